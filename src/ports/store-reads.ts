@@ -80,6 +80,9 @@ export type AppliedListener = (appends: readonly StoredAppend[]) => void;
  */
 export type EndsListing = (lastId: string, skipped: number) => boolean;
 
+/** Whether a read needs the events of system streams: all, none, or those of some streams. */
+export type NeedsSystem = boolean | ((streamId: string) => boolean);
+
 export interface StoreReads {
   /** Null until this process belongs to a cluster. Constant after that, until the process ends. */
   readonly identity: StoreIdentity | null;
@@ -140,14 +143,14 @@ export interface StoreReads {
    * contains `from`, or the first after it. Backwards: starts at the append that contains `from`,
    * or the last before it. Reads a consistent snapshot of what is applied when the iteration
    * begins, without removed events. Chunks may be empty. Ending the iteration early releases its
-   * resources. With `streamPrefix`, it may leave out streams whose ids do not begin with it. If
-   * `needsSystem` is false, it may leave out system events, and is faster after many deletions.
+   * resources. With `streamPrefix`, it may leave out streams whose ids do not begin with it. It
+   * may leave out system events that are not needed, and is then faster where there are many.
    */
   readAll(
     from: number,
     direction: ReadDirection,
     streamPrefix?: string,
-    needsSystem?: boolean,
+    needsSystem?: NeedsSystem,
   ): AsyncIterable<readonly StoredAppend[]>;
 
   /**

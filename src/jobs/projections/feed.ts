@@ -80,7 +80,8 @@ export class Feed {
     const index = appliedEnd - position < INDEX_FROM ? null : this.#index;
     let end = position;
     const held = await recent.since(position, appliedEnd);
-    const chunks = held === null ? openAll(store, index, 'forwards', false, this.isPerStream).open(position) : [held];
+    const needsSystem = this.isPerStream && ((streamId: string) => this.#subjectOf(streamId) !== null);
+    const chunks = held === null ? openAll(store, index, 'forwards', false, needsSystem).open(position) : [held];
     for await (const chunk of chunks) {
       let events: RecordedEvent[] = [];
       for (const append of chunk) {
@@ -105,9 +106,15 @@ export class Feed {
     yield { events: [], end: Math.max(end, appliedEnd) };
   }
 
+  /** Returns the stream of the source whose metadata is in this stream, or null. */
+  #subjectOf(streamId: string): string | null {
+    const subject = subjectOf(streamId);
+    return subject !== null && this.mayRead(subject) ? subject : null;
+  }
+
   #deletionIn(append: StoredAppend): Deletion | null {
-    const streamId = subjectOf(append.streamId);
-    if (streamId === null || !this.mayRead(streamId)) return null;
+    const streamId = this.#subjectOf(append.streamId);
+    if (streamId === null) return null;
     const event = append.event(append.count - 1);
     const below = decodeRetention(event.metadata).forgottenBelow;
     return below === 0 ? null : { input: { ...event, streamId, revision: below - 1, isDeletion: true }, below };

@@ -10,7 +10,7 @@ import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
 import { REMOVING_TYPES } from '../../domain/removal/removal-notice.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import type { NeedsSystem, StoreReads } from '../../ports/store-reads.ts';
 import type { AllRead, StreamRead } from '../event-pipeline.ts';
 import { awaitPositions, awaitRevisions } from './consistency.ts';
 import type { ConsistencyParts } from './consistency.ts';
@@ -113,7 +113,7 @@ export function openAll(
   filter: CompiledFilter | null,
   direction: ScanPlan['direction'],
   includeRemovals = false,
-  needsSystem = true,
+  needsSystem: NeedsSystem = true,
 ): Pick<ScanPlan, 'open' | 'isIndexed' | 'store'> {
   if (includeRemovals) {
     // The index of types finds the system events, but the index of a stream prefix does not.

@@ -12,6 +12,7 @@ import type { VisibleFrom } from '../../domain/removal/retention.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import type {
   EndsListing,
+  NeedsSystem,
   ReadDirection,
   StreamDocument,
   StreamLoad,
@@ -60,7 +61,7 @@ export abstract class StateReads<S extends ReadableState = EventState> {
     from: number,
     direction: ReadDirection,
     streamPrefix?: string,
-    needsSystem?: boolean,
+    needsSystem?: NeedsSystem,
   ): AsyncIterable<readonly StoredAppend[]> {
     return this.#chunks(() => this.state.reads.readAll(from, direction, streamPrefix, needsSystem));
   }

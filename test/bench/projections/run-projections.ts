@@ -124,8 +124,11 @@ async function catchUp(): Promise<void> {
   for (let done = 0; done < events;) {
     done = Math.min(events, done + 20_000);
     await projections.state('p', { atLeast: done - 1 });
+    if (done % 100_000 === 0) console.error(`${done} of ${events} events are folded`);
   }
+  const began = performance.now();
   const { state } = await projections.state('p', { partition: streamOf(0), atLeast: 'end' });
+  console.log(`passing its own states: ${Math.round(performance.now() - began)} ms`);
   assert.deepEqual(state, { balance: Math.ceil(events / partitions) });
 }
 

@@ -19,7 +19,13 @@ import {
 } from '../../../domain/removal/stream-metadata.ts';
 import { defined } from '../../../lib/assert.ts';
 import type { Clock } from '../../../lib/clock.ts';
-import type { EndsListing, ReadDirection, StreamDocument, StreamSummary } from '../../../ports/store-reads.ts';
+import type {
+  EndsListing,
+  NeedsSystem,
+  ReadDirection,
+  StreamDocument,
+  StreamSummary,
+} from '../../../ports/store-reads.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
 import { recordsIn } from '../../../record/removed-records.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
@@ -118,16 +124,16 @@ export class EventReads {
     from: number,
     direction: ReadDirection,
     streamPrefix = '',
-    needsSystem = true,
+    needsSystem: NeedsSystem = true,
   ): AsyncGenerator<readonly StoredAppend[]> {
     const view = this.#applied.view();
     const read = direction === 'forwards' ? readAllForwards : readAllBackwards;
-    const chunks = needsSystem ? read(view, from) : this.#empty.readAround(view, from, direction);
+    const chunks = needsSystem === false ? this.#empty.readAround(view, from, direction) : read(view, from);
     if (streamPrefix !== '' && !streamPrefix.startsWith(SYSTEM_PREFIX)) {
       yield* readPrefix(view, streamPrefix, from, direction, undefined, chunks);
       return;
     }
-    for await (const chunk of chunks) yield await view.visible(recordsIn(chunk));
+    for await (const chunk of chunks) yield await view.visible(needed(recordsIn(chunk), needsSystem));
   }
 
   records(from: number): AsyncIterable<readonly PageItem[]> {
@@ -297,4 +303,13 @@ export class EventReads {
     if (head !== null) await this.#applied.untilVisible(head.lastPosition);
     return head;
   }
+}
+
+/**
+ * Drops the system appends that are not needed, because finding out whether one is removed takes
+ * two lookups. The last append stays, and tells the reader how far the read has come.
+ */
+function needed(appends: readonly StoredAppend[], needsSystem: NeedsSystem): readonly StoredAppend[] {
+  if (typeof needsSystem === 'boolean') return appends;
+  return appends.filter((append) => append === appends.at(-1) || !append.isSystem || needsSystem(append.streamId));
 }

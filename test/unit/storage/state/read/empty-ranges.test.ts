@@ -36,3 +36,11 @@ it.each(['forwards', 'backwards'] as const)('jumps over what a read %s has found
     }
   }
 });
+
+it('leaves out the system streams that are not needed, but tells how far it has come', async () => {
+  const twins = await Twins.open();
+  await twins.play({ kind: 'append', parts: [['live', 1, 10]] });
+  for (const name of ['a', 'b', 'c']) await twins.play({ kind: 'change', name, document: '{"$maxCount":1}' });
+  const chunks = await Array.fromAsync(twins.plain.reads.readAll(0, 'forwards', '', (id) => id === '$$b'));
+  expect(chunks.flat().map(({ streamId }) => streamId)).toEqual(['live', '$$b', '$$c']);
+});

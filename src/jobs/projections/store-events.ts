@@ -30,7 +30,6 @@ export async function* streamChunks(
 /** Returns the last event of a stream, or null if it has none. */
 export async function newestEvent(store: StoreReads, streamId: string): Promise<RecordedEvent | null> {
   const loaded = await store.loadStream({ streamId, direction: 'backwards', fromRevision: null, limit: 1 });
-  if (loaded !== null && loaded.lastRevision < 0) return null;
   let newest = loaded?.appends[0];
   if (newest === undefined) {
     for await ([newest] of store.readStream(streamId, Number.MAX_SAFE_INTEGER, 'backwards')) {

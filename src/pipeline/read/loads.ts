@@ -7,6 +7,7 @@
  */
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { Query } from '../../domain/query/query.ts';
+import { SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
 import { isSameStore } from '../../domain/store-identity.ts';
 import { withAnySignal } from '../../lib/flow/deadline.ts';
 import type { ReadDirection } from '../../ports/store-reads.ts';
@@ -46,7 +47,8 @@ export class Loads {
     this.#operations.enter(signal);
     try {
       await this.#consistent(read, signal);
-      const part = await store.loadStream(read);
+      // Clients read reserved streams in one way only, which has all their rules.
+      const part = read.streamId.startsWith(SYSTEM_PREFIX) ? null : await store.loadStream(read);
       signal.throwIfAborted();
       if (part === null) return null;
       const { lastRevision, appends } = part;

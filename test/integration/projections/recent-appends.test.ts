@@ -61,3 +61,15 @@ it('answers only for what fits into its memory, and has no gap', async () => {
   for await (const chunk of scene.store.readAll(4, 'forwards')) recent.add(chunk);
   expect([await count(2, 5), await count(4, 5)]).toEqual([undefined, 1]);
 });
+
+it('gets a state that is not cached with a load, which concurrent reads share', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead({ memory: 1 });
+  await fallBehind(client);
+  await client.serverProjections.start('p');
+  await collected(client, 'p');
+  const readStream = vi.spyOn(scene.store, 'readStream');
+  await add(client, 'b', 4);
+  expect(await collected(client, 'p')).toEqual([1, 2, 3, 4]);
+  expect(readStream).not.toHaveBeenCalled();
+});

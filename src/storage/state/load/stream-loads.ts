@@ -9,7 +9,7 @@ import type { StreamHead } from '../../../domain/append.ts';
 import { streamTombstoned } from '../../../domain/errors.ts';
 import { streamExists } from '../../../domain/removal/retention.ts';
 import type { Retention } from '../../../domain/removal/retention.ts';
-import { SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
+import { subjectOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
 import { defined } from '../../../lib/assert.ts';
 import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
 import { fitsIntoLoad, LOAD_EVENTS_MAX } from '../../../ports/store-reads.ts';
@@ -63,10 +63,23 @@ export class StreamLoads {
     this.#hot?.take(appends, erased);
   }
 
-  async load(load: StreamLoad): Promise<StreamPart | null> {
+  load(load: StreamLoad): Promise<StreamPart | null> {
+    return load.streamId.startsWith(SYSTEM_PREFIX) ? this.#loadNewest(load) : this.#load(load);
+  }
+
+  /**
+   * Metadata and inherited events have rules of their own. Those of inherited events only show more
+   * events, so they do not matter if the newest one is wanted and visible.
+   */
+  async #loadNewest(load: StreamLoad): Promise<StreamPart | null> {
+    const { streamId, direction, fromRevision, limit } = load;
+    if (subjectOf(streamId) !== null || direction !== 'backwards' || fromRevision !== null || limit !== 1) return null;
+    const part = await this.#load(load);
+    return part?.appends.length === 1 ? part : null;
+  }
+
+  async #load(load: StreamLoad): Promise<StreamPart | null> {
     const { streamId, direction } = load;
-    // Metadata and inherited events have rules of their own.
-    if (streamId.startsWith(SYSTEM_PREFIX)) return null;
     const { heads, retentions, erasures, reader } = this.#parts;
     let head: StreamHead | null | undefined = heads.get(streamId);
     let retention = retentions.known(streamId);

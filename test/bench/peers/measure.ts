@@ -73,7 +73,7 @@ export async function measure(load: Load, servers: Servers, shape: Shape & Timin
     return { at: performance.now(), client, servers: serversMillis(servers) };
   };
   let [first, last] = [sample(), sample()];
-  const { calls, ...percentiles } = await load(address, shape, {
+  const { calls, p50Millis, p99Millis, p999Millis } = await load(address, shape, {
     begin(pid) {
       clientPid = pid;
       first = sample();
@@ -87,7 +87,9 @@ export async function measure(load: Load, servers: Servers, shape: Shape & Timin
   const client = last.client - first.client;
   return {
     perSecond: (events * 1000) / (last.at - first.at),
-    ...percentiles,
+    p50Millis,
+    p99Millis,
+    p999Millis,
     clientMicros: (client * 1000) / events,
     serversMicros: ((last.servers - first.servers) * 1000) / events,
   };

@@ -138,8 +138,8 @@ export class ReplicatedStore extends StateReads implements Store {
     return this.#parts.room.refuse(bytes, kind);
   }
 
-  refuseErasure(): StoreError<'OVERLOADED'> | null {
-    return refuseErasure(this.#parts);
+  refuseErasure(share?: number): StoreError<'OVERLOADED'> | null {
+    return refuseErasure(this.#parts, share);
   }
 
   async commit(group: EncodedGroup, epoch: number): Promise<CommitOutcome> {

@@ -69,9 +69,9 @@ export interface Store extends StoreReads {
 
   /**
    * Returns why another erasure must not be committed now: too many are not carried out yet.
-   * Returns null if it may be committed.
+   * Returns null if it may be committed. With `share`, only that part of the limit may be used.
    */
-  refuseErasure(): StoreError<'OVERLOADED'> | null;
+  refuseErasure(share?: number): StoreError<'OVERLOADED'> | null;
 
   /**
    * Atomically commits a group that was decided in `epoch`. May be called again before earlier

@@ -18,12 +18,13 @@ export interface ErasureCheckParts {
   readonly reports: Pick<MemberReports, 'of'>;
 }
 
-/** Why this leader must not accept another erasure now; null: it may. */
-export function refuseErasure({ driver, reports }: ErasureCheckParts): StoreError<'OVERLOADED'> | null {
+/** See `Store.refuseErasure`. */
+export function refuseErasure({ driver, reports }: ErasureCheckParts, share = 1): StoreError<'OVERLOADED'> | null {
   const { members, confState } = driver.configuration;
   for (const id of memberIds(confState)) {
     const report = reports.of(id);
-    const { bytes, limit } = report?.erasures ?? { bytes: 0, limit: 1 };
+    const bytes = report?.erasures?.bytes ?? 0;
+    const limit = Math.ceil(share * (report?.erasures?.limit ?? 1));
     if (bytes < limit || report?.quarantine != null) continue;
     if (id !== driver.id && !driver.isActive(id, driver.status().progress)) continue;
     return tooManyErasures(members.find((member) => member.id === id)?.name ?? String(id), bytes, limit);

@@ -77,6 +77,8 @@ export interface ProjectionState {
 const CLEARING_MILLIS = 3000;
 /** The usual memory of a step, with its events, states and transaction. */
 const STEP_BYTES = 8 * MiB;
+/** A reset takes only this part of the memory for erasures, so that users can still erase. */
+const CLEARING_SHARE = 3 / 4;
 const MEASURE_MILLIS = 5000;
 const STATE_READS_MAX = 16;
 
@@ -250,6 +252,7 @@ export class Projections {
         recent: new RecentAppends(store, memory / 8),
         turns: new ConcurrencyLimit(Math.max(2, Math.floor(memory / 2 / STEP_BYTES))),
         refuseEvents: () => store.refuseAppend(0, 'events'),
+        refuseClearing: () => store.refuseErasure(CLEARING_SHARE),
         discard: (reason) => this.#job.discard(signal, reason),
       });
       if (!signal.aborted) this.#started = directory;

@@ -49,6 +49,8 @@ export interface RunnerParts extends WriteParts, FeedParts {
   readonly turns: ConcurrencyLimit;
   /** Returns why the disks have no room for new events, or null. */
   readonly refuseEvents: () => StoreError | null;
+  /** Returns why a reset or deletion must wait for its earlier erasures, or null. */
+  readonly refuseClearing: () => StoreError | null;
   /** Returns the next revision of `$erasures`. */
   readonly erasuresEnd: () => number;
 }
@@ -348,9 +350,17 @@ export class Runner {
   async #clear({ extent, deletes }: NonNullable<Checkpoint['clearing']>): Promise<void> {
     const { store, cache, erasuresEnd } = this.#parts;
     this.logs = [];
-    this.#removals ??= clear(store, this.definition, this.states.prefix, extent);
-    const next = await this.#removals.next();
-    if (next.done !== true) return this.#progress.commit({}, next.value);
+    const refusal = this.#parts.refuseClearing();
+    if (refusal !== null) throw refusal;
+    const removals = this.#removals ?? clear(store, this.definition, this.states.prefix, extent);
+    // After a failure, the removals begin again, because their last transaction may not be stored.
+    this.#removals = null;
+    const next = await removals.next();
+    if (next.done !== true) {
+      await this.#progress.commit({}, next.value);
+      this.#removals = removals;
+      return;
+    }
     cache.clear();
     if (deletes) {
       await this.#progress.remove();
@@ -379,8 +389,6 @@ export class Runner {
 
   #failed(error: unknown): void {
     const { logger, signal } = this.#parts;
-    // The transaction that the removals have yielded last may not be stored.
-    this.#removals = null;
     this.#failures = Math.min(this.#failures + 1, FAILURES_MAX);
     if (error === signal.reason) return;
     if (isStoreError(error)) {

@@ -5,6 +5,7 @@ import { appendEvents } from '../../../src/domain/append-size.ts';
 import { diskFull } from '../../../src/domain/errors.ts';
 import { LEVEL_0_3, memberOutdated } from '../../../src/domain/feature-level.ts';
 import { limits } from '../../../src/domain/limits.ts';
+import { tooManyErasures } from '../../../src/domain/removal/erasure-limit.ts';
 import { eventsOf } from '../../../src/jobs/projections/store-events.ts';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { encodeGroup } from '../../../src/record/group.ts';
@@ -165,4 +166,26 @@ it('says that a leader has no memory for its script, and can still be deleted', 
   await expect(reading).rejects.toMatchObject({ code: 'PROJECTION_NOT_READY' });
   await client.serverProjections.delete('p');
   await expect.poll(() => client.serverProjections.list()).toEqual([]);
+});
+
+it('leaves room for the erasures of users during a reset, and keeps its place meanwhile', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await client.serverProjections.create('p', collecting('fromAll().foreachStream()'));
+  await Promise.all(Array.from({ length: limits.streamsPerTransaction + 1 }, (_, n) => add(client, `s-${n}`, n)));
+  await client.serverProjections.state('p', { atLeast: 'end' });
+  await client.serverProjections.stop('p');
+  const listings = vi.spyOn(scene.store, 'listStreams');
+  // The first step of the reset fills nine tenths of the memory for erasures.
+  const full = vi.spyOn(scene.store, 'refuseErasure').mockImplementation((share = 1) => {
+    return listings.mock.calls.length > 0 && share < 0.9 ? tooManyErasures('a', 9, 10 * share) : null;
+  });
+  await client.serverProjections.reset('p');
+  await expect
+    .poll(() => client.serverProjections.get('p'), { timeout: 20_000 })
+    .toMatchObject({ status: 'resetting', error: expect.stringContaining('not carried out') as string });
+  await client.eraseEvents('s-0', [0], { reason: 'asked' });
+  full.mockRestore();
+  await expect.poll(() => client.serverProjections.get('p')).toMatchObject({ status: 'stopped' });
+  expect(listings.mock.calls.filter(([, after]) => after === null)).toHaveLength(1);
 });

@@ -190,10 +190,11 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     return null;
   }
 
-  refuseErasure(): StoreError<'OVERLOADED'> | null {
+  refuseErasure(share = 1): StoreError<'OVERLOADED'> | null {
     const { name, erasureBytesMax } = this.#parts;
     const bytes = this.#leadership.term?.state.erasureBytes ?? 0;
-    return bytes < erasureBytesMax ? null : tooManyErasures(name, bytes, erasureBytesMax);
+    const limit = Math.ceil(share * erasureBytesMax);
+    return bytes < limit ? null : tooManyErasures(name, bytes, limit);
   }
 
   /** Returns the position below which no row has erased content. Only the leader may call this. */

@@ -12,7 +12,7 @@ import { stubDriver } from '../../../support/cluster/stub-driver.ts';
 const LIMIT = 1000;
 
 /** What leader 1 says when member 2 is active, and 3 is not, and they hold so many bytes. */
-function refusalWith([own, active, absent]: readonly number[], quarantine: QuarantineKind | null = null) {
+function refusalWith([own, active, absent]: readonly number[], quarantine: QuarantineKind | null = null, share = 1) {
   const reportOf = (bytes = 0) => ({ ...SOUND_REPORT, erasures: { bytes, limit: LIMIT } });
   const reports = new MemberReports(1, () => reportOf(own));
   reports.take(2, { ...reportOf(active), quarantine });
@@ -28,12 +28,17 @@ function refusalWith([own, active, absent]: readonly number[], quarantine: Quara
     status: () => ({ progress: [] }) as unknown as Status,
     isActive: (id) => id === 2 || id === 4,
   });
-  return refuseErasure({ driver, reports });
+  return refuseErasure({ driver, reports }, share);
 }
 
 describe('an erasure', () => {
   it('does not depend on a quarantined member', () => {
     expect(refusalWith([0, LIMIT, 0], 'damaged')).toBeNull();
+  });
+
+  it('can be limited to a share', () => {
+    expect(refusalWith([0, 749, 0], null, 0.75)).toBeNull();
+    expect(refusalWith([0, 750, 0], null, 0.75)).toMatchObject({ details: { limit: 750 } });
   });
 
   it.each([

@@ -5,6 +5,9 @@
  * A term that two other members have reached is never refused. A term that only one member claims
  * is accepted too, because that member may be a candidate or the next leader, but only a few times
  * in a row. To Raft, a refused message is a lost one.
+ *
+ * The limit must not keep a cluster without a leader from electing one. So requests for a vote then
+ * have an allowance of their own, which other messages cannot use up.
  */
 import type { Clock } from '../../lib/clock.ts';
 
@@ -12,6 +15,8 @@ import type { Clock } from '../../lib/clock.ts';
 const RAISES_MAX = 8;
 /** Election timeouts after which a member may cause another raise. */
 const REFILL_TIMEOUTS = 10;
+/** The same for a needed candidacy. In between, the timeouts of the other members can run out. */
+const CANDIDACY_TIMEOUTS = 3;
 /** More members than any cluster has. When there are more, all claims are forgotten. */
 const MEMBERS_MAX = 1000;
 
@@ -21,16 +26,20 @@ interface Claim {
   /** Raises that it may still cause alone, as of `at`. */
   left: number;
   at: number;
+  /** When it last used the allowance for a candidacy. */
+  candidacyAt: number;
 }
 
 export class TermClaims {
   readonly #clock: Clock;
   readonly #refillMillis: number;
+  readonly #candidacyMillis: number;
   readonly #claims = new Map<number, Claim>();
 
   constructor(clock: Clock, electionMillis: number) {
     this.#clock = clock;
     this.#refillMillis = REFILL_TIMEOUTS * electionMillis;
+    this.#candidacyMillis = CANDIDACY_TIMEOUTS * electionMillis;
   }
 
   /**
@@ -46,6 +55,14 @@ export class TermClaims {
     return true;
   }
 
+  /** Whether `sender` may ask for a vote beyond its limit, while no leader is known. Counts it. */
+  mayCampaign(sender: number): boolean {
+    const claim = this.#claimOf(sender);
+    if (claim.at - claim.candidacyAt < this.#candidacyMillis) return false;
+    claim.candidacyAt = claim.at;
+    return true;
+  }
+
   /** Whether a member other than `sender` has claimed to be in `term` or a later one. */
   isShared(sender: number, term: number): boolean {
     for (const [id, claim] of this.#claims) if (id !== sender && claim.term >= term) return true;
@@ -57,7 +74,7 @@ export class TermClaims {
     let claim = this.#claims.get(id);
     if (claim === undefined) {
       if (this.#claims.size >= MEMBERS_MAX) this.#claims.clear();
-      claim = { term: 0, left: RAISES_MAX, at: now };
+      claim = { term: 0, left: RAISES_MAX, at: now, candidacyAt: -Infinity };
       this.#claims.set(id, claim);
     }
     claim.left = Math.min(RAISES_MAX, claim.left + (now - claim.at) / this.#refillMillis);

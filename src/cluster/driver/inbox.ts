@@ -75,8 +75,9 @@ export class Inbox implements MessageReceiver {
   }
 
   #refuseRaise(message: Message, sender: number): Refusal | null {
-    const { node, terms } = this.#parts;
+    const { node, role, terms } = this.#parts;
     if (message.term <= node.term || !raisesTerm(message) || terms.mayRaise(sender, message.term)) return null;
+    if (message.type === MessageType.MsgVote && role.leaderId === 0 && terms.mayCampaign(sender)) return null;
     const reason = `has term ${message.term}, but its sender has raised the term too often`;
     return { kind: 'restless', reason: `${messageTypeName(message.type)} ${reason}` };
   }

@@ -1,5 +1,6 @@
 // Elections that begin as soon as the connections to the leader break, with complete members.
 import { afterEach, describe, expect, it } from 'vitest';
+import { MessageType, newMessage } from '../../../src/raft/messages.ts';
 import { eventually } from '../../support/eventually.ts';
 import { MemoryCluster } from '../../support/cluster/memory-cluster.ts';
 
@@ -24,6 +25,26 @@ describe('a cluster', () => {
     for (const name of others) breakConnection(name, id);
     const next = await cluster.leader([old.name]);
     expect(others).toContain(next.name);
+    expect(await cluster.append(2, 's', [old.name])).toMatchObject({ firstPosition: 1 });
+  });
+
+  it('elects a leader among members that have raised the term too often', async () => {
+    cluster = await MemoryCluster.start(['a', 'b', 'c'], { tickMillis: 200, electionTicks: 50 });
+    const old = await cluster.leader();
+    await cluster.append(1);
+    await cluster.level(1);
+    const { term, members } = old.node.admin.status();
+    const others = members.filter(({ name }) => name !== old.name);
+    cluster.network.isolate(old.name);
+    for (const { id, name } of others) {
+      const from = others.find((other) => other.id !== id)?.id ?? 0;
+      const inbox = cluster.network.reach('anybody', name)?.receivers.messages;
+      for (let raise = 1; raise <= 9; raise++) {
+        inbox?.receive({ ...newMessage(MessageType.MsgHeartbeatResp, id), from, term: term + raise }, from);
+      }
+      await eventually('eight raises', () => cluster.member(name).node.admin.status().term === term + 8);
+    }
+    for (const { name } of others) cluster.network.reach('anybody', name)?.receivers.connections.reached(0);
     expect(await cluster.append(2, 's', [old.name])).toMatchObject({ firstPosition: 1 });
   });
 

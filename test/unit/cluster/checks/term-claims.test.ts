@@ -21,3 +21,13 @@ it('never refuses a term that another member has reached too', () => {
   expect(Array.from({ length: 100 }, (_, i) => terms.mayRaise(3, i + 901)).every((may) => may)).toBe(true);
   expect([terms.isShared(3, 1_000), terms.isShared(3, 1_001), terms.isShared(2, 1_000)]).toEqual([true, false, true]);
 });
+
+it('allows a candidacy beyond the limit once in three election timeouts', () => {
+  const clock = new ManualClock();
+  const terms = new TermClaims(clock, 1_000);
+  expect(terms.mayCampaign(2)).toBe(true);
+  clock.advance(2_999);
+  expect([terms.mayCampaign(2), terms.mayCampaign(3)]).toEqual([false, true]);
+  clock.advance(1);
+  expect([terms.mayCampaign(2), terms.mayCampaign(2)]).toEqual([true, false]);
+});

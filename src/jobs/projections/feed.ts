@@ -6,7 +6,7 @@ import type { RecordedEvent } from '../../domain/event.ts';
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import { decodeRetention } from '../../domain/removal/retention.ts';
-import { isSystemStream, subjectOf } from '../../domain/removal/stream-metadata.ts';
+import { isSystemStream, METADATA_EVENT_TYPE, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { openAll } from '../../pipeline/read/read-plan.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
@@ -16,7 +16,8 @@ import type { Script, ScriptInput } from './sandbox/script.ts';
 
 /**
  * The stream of `input` was deleted when it had the events below a revision. Every later change of
- * its metadata says so again, and replaces the event that said it before.
+ * its metadata says so again, and replaces the event that said it before. So a feed also repeats
+ * the deletion before the first newer event of the stream that it reads.
  */
 export interface Deletion {
   readonly input: ScriptInput;
@@ -82,7 +83,10 @@ export class Feed {
     const held = await recent.since(position, appliedEnd);
     const needsSystem = this.isPerStream && ((streamId: string) => this.#subjectOf(streamId) !== null);
     const chunks = held === null ? openAll(store, index, 'forwards', false, needsSystem).open(position) : [held];
+    const deletedBelow = new Map<string, number>();
     for await (const chunk of chunks) {
+      // Recent appends never have a change of metadata after them.
+      if (this.isPerStream && held === null) await this.#findDeleted(chunk, deletedBelow);
       let events: RecordedEvent[] = [];
       for (const append of chunk) {
         const { firstPosition, count, isSystem } = append;
@@ -95,7 +99,15 @@ export class Feed {
         }
         for (let ordinal = Math.max(0, end - firstPosition); ordinal < count && !isSystem; ordinal++) {
           const event = append.event(ordinal);
-          if (!this.selects(event) || events.push(event) < PORTION_EVENTS) continue;
+          if (!this.selects(event)) continue;
+          const below = deletedBelow.get(event.streamId) ?? Infinity;
+          if (event.revision >= below) {
+            deletedBelow.set(event.streamId, Infinity);
+            yield { events, end: event.position };
+            events = [];
+            yield { events: [], deletion: deletionAt(event, event.streamId, below), end: event.position };
+          }
+          if (events.push(event) < PORTION_EVENTS) continue;
           yield { events, end: event.position + 1 };
           events = [];
         }
@@ -104,6 +116,20 @@ export class Feed {
       yield { events, end };
     }
     yield { events: [], end: Math.max(end, appliedEnd) };
+  }
+
+  /** Adds the streams that `deletedBelow` lacks, with Infinity if they were never deleted. */
+  async #findDeleted(chunk: readonly StoredAppend[], deletedBelow: Map<string, number>): Promise<void> {
+    const unknown = chunk.filter(
+      ({ streamId, firstRevision }) => firstRevision > 0 && !deletedBelow.has(streamId) && this.mayRead(streamId),
+    );
+    if (unknown.length === 0) return;
+    const streams = new Map(unknown.map(({ streamId }) => [streamId, []]));
+    const { retentions } = await this.#parts.store.loadForDecision({ streams });
+    for (const streamId of streams.keys()) {
+      const below = retentions.get(streamId)?.forgottenBelow ?? 0;
+      deletedBelow.set(streamId, below === 0 ? Infinity : below);
+    }
   }
 
   /** Returns the stream of the source whose metadata is in this stream, or null. */
@@ -117,6 +143,12 @@ export class Feed {
     if (streamId === null) return null;
     const event = append.event(append.count - 1);
     const below = decodeRetention(event.metadata).forgottenBelow;
-    return below === 0 ? null : { input: { ...event, streamId, revision: below - 1, isDeletion: true }, below };
+    return below === 0 ? null : deletionAt(event, streamId, below);
   }
+}
+
+/** Returns a deletion with the id, position and time of the event. */
+function deletionAt(event: RecordedEvent, streamId: string, below: number): Deletion {
+  const input = { ...event, type: METADATA_EVENT_TYPE, tags: [], streamId, revision: below - 1, isDeletion: true };
+  return { input, below };
 }

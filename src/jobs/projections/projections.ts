@@ -26,7 +26,7 @@ import { Directory, RESET } from './directory.ts';
 import type { ErasureReach } from './directory.ts';
 import { isOutputOf } from './output.ts';
 import { RecentAppends } from './recent-appends.ts';
-import { namesEverUsed } from './records.ts';
+import { namesEverUsed, skipping } from './records.ts';
 import type { Checkpoint, Definition, Extent } from './records.ts';
 import type { Runner } from './runner.ts';
 import { Sandbox } from './sandbox/sandbox.ts';
@@ -146,9 +146,10 @@ export class Projections {
     const end = Math.min(position + 1, this.#options.store.appliedEnd);
     await until(directory, runner, call, () => runner.status !== 'running' || runner.checkpoint.end >= end);
     await runner.change(() => {
-      if (runner.fault?.position === position) return { checkpoint: { end: position + 1, skipped: position } };
-      if (runner.checkpoint.skipped === position) return null;
-      const actual = runner.fault === null ? runner.status : `faulted at position ${runner.fault.position}`;
+      const { fault, checkpoint } = runner;
+      if (fault?.position === position) return { checkpoint: skipping(checkpoint, position, fault.isDeletion) };
+      if (checkpoint.skipped === position) return null;
+      const actual = fault === null ? runner.status : `faulted at position ${fault.position}`;
       throw invalidArgument('position', `server projection "${name}" is ${actual}`, 'the position of its fault');
     });
   }

@@ -36,10 +36,14 @@ export interface Checkpoint {
   /** The effects of all events below this position are stored. */
   readonly end: number;
   readonly handledEvents: number;
-  /** The position of the event that was skipped last. */
+  /** The position of the fault that was skipped last. */
   readonly skipped: number | null;
+  /** The positions of the last {@link SKIPPED_MAX} skipped events, which a rebuild leaves out. */
+  readonly skippedEvents: readonly number[];
   /** The erasures below this revision of `$erasures` are followed. */
   readonly erasuresEnd: number;
+  /** From this revision of `$erasures` on, a partition may be erased, but not rebuilt yet. */
+  readonly deferredFrom: number | null;
   /** The end of the store when the projection last had no states and no output. */
   readonly emptyAt: number;
   readonly hasEmitted: boolean;
@@ -60,6 +64,9 @@ export interface StoredProjection {
   readonly checkpoint: Checkpoint;
   readonly revision: number;
 }
+
+/** Every transaction stores the checkpoint, so it must stay small. */
+const SKIPPED_MAX = 100;
 
 export const ANY: ExpectedVersion = { kind: 'any' };
 
@@ -82,11 +89,19 @@ export function firstCheckpoint(known: Pick<Checkpoint, 'isStarted' | 'emptyAt' 
     end: 0,
     handledEvents: 0,
     skipped: null,
+    skippedEvents: [],
+    deferredFrom: null,
     hasEmitted: false,
     isMixed: false,
     isLost: false,
     clearing: null,
   };
+}
+
+/** Returns the change that skips a fault. A skipped deletion still removes its partition. */
+export function skipping({ skippedEvents }: Checkpoint, position: number, isDeletion: boolean): Partial<Checkpoint> {
+  if (isDeletion) return { skipped: position };
+  return { end: position + 1, skipped: position, skippedEvents: [...skippedEvents, position].slice(-SKIPPED_MAX) };
 }
 
 /** Returns the part that replaces the definition. */
@@ -127,9 +142,10 @@ export async function readProjections(store: StoreReads): Promise<StoredProjecti
     const definition = await newestEvent(store, streamId);
     // Other events are inherited from a release without system streams.
     if (checkpoint?.type !== CHECKPOINT_TYPE || definition?.type !== DEFINITION_TYPE) continue;
+    const stored = jsonOf(checkpoint) as Checkpoint;
     found.push({
       definition: jsonOf(definition) as Definition,
-      checkpoint: jsonOf(checkpoint) as Checkpoint,
+      checkpoint: { ...firstCheckpoint(stored), ...stored },
       revision: checkpoint.revision,
     });
   }

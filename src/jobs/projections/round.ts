@@ -19,19 +19,20 @@ import { ancestorsOf, outputEvent, partitionResultStream, resultStream, resultTa
 import { RESULT_TAG, validateTarget } from './output.ts';
 import type { Cause } from './output.ts';
 import type { OwnerRights } from './owner-rights.ts';
-import type { Definition } from './records.ts';
+import type { Checkpoint, Definition } from './records.ts';
 import type { FoldHost, ScriptFault, ScriptInput, Step } from './sandbox/script.ts';
 import { NEVER_STORED, stateBytes } from './states.ts';
 import type { PartitionState, States } from './states.ts';
-import { eventFrom, streamChunks } from './store-events.ts';
+import { eventFrom, isTombstoned, streamChunks } from './store-events.ts';
 import { Transaction } from './transaction.ts';
 import type { Output } from './transaction.ts';
 
 /** An event that cannot be handled. The message may quote the event, so it is never stored. */
-export type Fault = ServerProjectionFault & ScriptFault;
+export type Fault = ServerProjectionFault & ScriptFault & { readonly isDeletion: boolean };
 
 export interface RoundParts {
   readonly definition: Definition;
+  readonly checkpoint: Pick<Checkpoint, 'skipped' | 'skippedEvents'>;
   readonly feed: Feed;
   readonly states: States;
   readonly store: StoreReads;
@@ -54,6 +55,8 @@ export class Round {
   /** These two are as in the checkpoint, for this round alone. */
   hasEmitted = false;
   isMixed = false;
+  /** Whether it has left out an event that a later attempt might get. */
+  hasPassedOver = false;
   logs: readonly string[] = [];
   /** The round has ended before this event. */
   fault: Fault | null = null;
@@ -85,16 +88,34 @@ export class Round {
   }
 
   /**
-   * Folds the events of a stream below {@link end} into a new state for its partition. Nothing is
-   * emitted again. An event that fails is left out: it was skipped, or it needs an erased event.
+   * Replaces the state and result of a stream's partition after an erasure. Rejects with
+   * PERMISSION_DENIED if the owner may not read the source, or not publish the result.
    */
-  async refold(streamId: string): Promise<PartitionState> {
-    const { feed, store, rights, signal } = this.#parts;
+  async rebuild(streamId: string, cause: Cause): Promise<void> {
+    const { feed, rights } = this.#parts;
     await rights.checkSource(feed.script.definition);
+    const targets = await this.#resultStreamsOf(streamId);
+    for (const target of targets) await rights.checkAppend(target);
+    // The old result is erased, but subscribers may still have it.
+    const before = { state: '', result: '', from: 0 };
+    const after = await this.#refold(streamId);
+    this.transaction.setState(streamId, before, after);
+    if (targets.length > 0) await this.#publish(this.#resultOf(streamId, before, after.result, cause));
+  }
+
+  /**
+   * Folds the events of a stream below {@link end} into a new state. Nothing is emitted again. An
+   * event that fails is left out, because it needs an erased event.
+   */
+  async #refold(streamId: string): Promise<PartitionState> {
+    const { feed, store, rights, signal, checkpoint } = this.#parts;
     let last: PartitionState = { state: null, result: null, from: 0 };
     const host: FoldHost = { ...this.#host, states: () => Promise.resolve([last.state]) };
     for await (const chunk of streamChunks(store, streamId, 0)) {
-      let events = await rights.visible(chunk.filter((event) => event.position < this.end && feed.selects(event)));
+      const selected = chunk.filter((event) => event.position < this.end && feed.selects(event));
+      let events = await rights.visible(
+        selected.filter(({ position }) => !checkpoint.skippedEvents.includes(position)),
+      );
       while (events.length > 0) {
         signal.throwIfAborted();
         const { consumed, steps, fault } = await feed.script.fold(events, host);
@@ -106,19 +127,30 @@ export class Round {
     return last;
   }
 
-  /**
-   * Replaces a partition's state after a removal. A result that is refused must not prevent that.
-   */
-  async replace(partition: string, before: PartitionState, after: PartitionState, cause: Cause): Promise<void> {
-    this.transaction.setState(partition, before, after);
-    const result = this.#resultOf(partition, before, after.result, cause);
-    if (result !== null && (await this.#refusalOf([result])) === null) this.transaction.add(result);
+  /** Returns the streams that get a partition's results. A tombstone has ended them for good. */
+  async #resultStreamsOf(partition: string): Promise<string[]> {
+    const { definition, feed, store } = this.#parts;
+    const script = feed.script.definition;
+    if (!script.outputsResults) return [];
+    const targets = [partitionResultStream(definition, script, partition), resultStream(definition.name, script)];
+    for (const target of targets) if (await isTombstoned(store, target)) return [];
+    return targets;
+  }
+
+  /** Adds the result, or returns why it cannot be stored. */
+  async #publish(result: Output | null): Promise<string | null> {
+    if (result === null) return null;
+    const refusal = await this.#refusalOf([result]);
+    if (refusal === null) this.transaction.add(result);
+    return refusal;
   }
 
   /** Returns whether all inputs are done. Otherwise {@link end} is at the first that is not. */
   async #fold(all: readonly ScriptInput[], isLate: () => boolean): Promise<boolean> {
     const { feed, rights } = this.#parts;
-    for (let inputs = await rights.visible(all); inputs.length > 0;) {
+    let inputs = await rights.visible(all);
+    this.hasPassedOver ||= inputs.length < all.length;
+    while (inputs.length > 0) {
       const { consumed, steps, fault } = await feed.script.fold(inputs, this.#host);
       for (const step of steps) {
         const input = defined(inputs[step.index], 'the input of a step');
@@ -145,25 +177,29 @@ export class Round {
     if (step.logs.length > 0) this.logs = [...this.logs, ...step.logs].slice(-LOGS_MAX);
   }
 
-  #endBefore({ position, streamId, revision }: ScriptInput, fault: ScriptFault | null): false {
+  #endBefore({ position, streamId, revision, isDeletion = false }: ScriptInput, fault: ScriptFault | null): false {
     this.end = position;
-    this.fault = fault && { ...fault, position, streamId, revision };
+    this.fault = fault && { ...fault, position, streamId, revision, isDeletion };
     return false;
   }
 
   async #delete({ input, below }: Deletion): Promise<boolean> {
+    const { feed, rights, checkpoint } = this.#parts;
     const { streamId } = input;
     await this.#host.states([streamId]);
     const before = this.#stateOf(streamId);
     if (before.state === null || before.from >= below) return true;
-    // If this only repeats a deletion that the projection has missed, the stream has newer events.
-    const rebuilt = await this.refold(streamId);
-    if (rebuilt.state !== null || !this.#parts.feed.script.definition.handlesDeleted) {
-      await this.replace(streamId, before, rebuilt, input);
+    const isSkipped = checkpoint.skipped === input.position;
+    if (feed.script.definition.handlesDeleted && !isSkipped && (await rights.visible([input])).length > 0) {
+      if (!(await this.#fold([input], () => false))) return false;
+      this.transaction.setState(streamId, before, { ...this.#stateOf(streamId), from: below });
       return true;
     }
-    if (!(await this.#fold([input], () => false))) return false;
-    this.transaction.setState(streamId, before, { ...this.#stateOf(streamId), from: below });
+    if ((await this.#resultStreamsOf(streamId)).length > 0) {
+      const refusal = await this.#publish(this.#resultOf(streamId, before, null, input));
+      if (refusal !== null && !isSkipped) return this.#endBefore(input, { message: refusal, line: null });
+    }
+    this.transaction.setState(streamId, before, { state: null, result: null, from: 0 });
     return true;
   }
 
@@ -197,9 +233,11 @@ export class Round {
     linked: async (streamId, revision) => {
       const { store, rights, definition } = this.#parts;
       const event = isSystemStream(streamId) ? null : await eventFrom(store, streamId, revision);
-      if (event?.revision !== revision || ancestorsOf(event).includes(definition.name)) return null;
-      this.isMixed = true;
-      return (await rights.visible([event]))[0] ?? null;
+      const isFound = event?.revision === revision && !ancestorsOf(event).includes(definition.name);
+      const [visible = null] = isFound ? await rights.visible([event]) : [];
+      this.isMixed ||= isFound;
+      this.hasPassedOver ||= visible === null;
+      return visible;
     },
   };
 

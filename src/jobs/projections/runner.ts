@@ -8,13 +8,12 @@ import { randomUUID } from 'node:crypto';
 import type { StreamAppend } from '../../domain/append.ts';
 import { isStoreError } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
-import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
-import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
+import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { projectionError } from '../../domain/server-projection.ts';
 import type { ServerProjectionStatus } from '../../domain/server-projection.ts';
-import { isSystemEvent } from '../../domain/system-events.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { dropOldest } from '../../lib/collections/drop-oldest.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { allEnded } from '../../lib/flow/all-ended.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
@@ -36,7 +35,7 @@ import type { Sandbox } from './sandbox/sandbox.ts';
 import type { Script } from './sandbox/script.ts';
 import { ErasedState, States } from './states.ts';
 import type { StateCache } from './states.ts';
-import { streamChunks } from './store-events.ts';
+import { erasuresIn } from './store-events.ts';
 
 /** What the runners of one instance share. */
 export interface RunnerParts extends WriteParts, FeedParts {
@@ -77,6 +76,8 @@ const PACE_MILLIS = 15;
 const RETRY_MILLIS = 200;
 /** A failure that usually passes counts as a problem after so many steps in a row. */
 const FAILURES_MAX = 5;
+/** The rebuilds that are remembered, so that many erasures in one stream need only one. */
+const REBUILDS_MAX = 100;
 
 /** Projections leave memory for this many more scripts, because an update loads a second one. */
 export const SPARE_SCRIPTS = 1;
@@ -97,6 +98,8 @@ export class Runner {
   readonly #parts: RunnerParts;
   readonly #progress: Progress;
   readonly #alone = new ConcurrencyLimit(1);
+  /** For each stream, the end of `$erasures` when its last rebuild began. */
+  readonly #rebuilt = new Map<string, number>();
   #removals: Removals | null = null;
   #tombstoned: string | null = null;
   #failures = 0;
@@ -192,21 +195,15 @@ export class Runner {
    */
   repair(partition: string): Promise<void> {
     return this.#alone.run(async () => {
-      try {
-        // The reader may only have met the old state of a rebuild or reset that was being applied.
-        if (this.checkpoint.clearing === null) await this.states.read(partition);
-      } catch (error) {
-        if (!(error instanceof ErasedState)) throw error;
-        const notReady = projectionError(
-          'PROJECTION_NOT_READY',
-          this.definition.name,
-          `cannot answer: ${error.message}`,
-        );
-        if (this.feed?.isPerStream !== true) throw notReady;
-        await this.#rebuild(this.feed, partition, randomUUID()).catch((failure: unknown) => {
-          throw isStoreError(failure) && failure.is('PERMISSION_DENIED') ? notReady : failure;
-        });
-      }
+      // The reader may only have met the old state of a rebuild or reset that was being applied.
+      if (this.checkpoint.clearing !== null || !(await this.states.isErased(partition))) return;
+      const notReady = (reason: string): StoreError =>
+        projectionError('PROJECTION_NOT_READY', this.definition.name, `cannot answer: ${reason}`);
+      if (this.feed?.isPerStream !== true) throw notReady(new ErasedState(partition).message);
+      await this.#rebuild(this.feed, partition, randomUUID()).catch((error: unknown) => {
+        const isDenied = isStoreError(error) && error.is('PERMISSION_DENIED');
+        throw isDenied ? notReady(`a state was erased, and cannot be rebuilt yet: ${error.message}`) : error;
+      });
     });
   }
 
@@ -251,6 +248,7 @@ export class Runner {
   /** Runs a round. While there is much to do, the script runs the next round during each commit. */
   async #fold(feed: Feed): Promise<void> {
     this.checkNotLost();
+    if (!(await this.#rebuildDeferred(feed))) return;
     let round = this.#newRound(feed);
     await round.run(this.#timer());
     while (round.fault === null && round.handledEvents >= BUSY_EVENTS && !this.#isAwaited) {
@@ -262,9 +260,9 @@ export class Runner {
   }
 
   async #store(round: Round): Promise<void> {
-    const { end, handledEvents, hasEmitted, isMixed, fault } = round;
+    const { end, handledEvents, hasEmitted, isMixed, hasPassedOver, fault } = round;
     const before = this.checkpoint;
-    if (handledEvents === 0 && round.transaction.states.size === 0 && (before.isMixed || !isMixed)) {
+    if (handledEvents === 0 && round.transaction.states.size === 0 && !hasPassedOver && (before.isMixed || !isMixed)) {
       await this.#progress.advance({ end });
     } else {
       // States are system events, and would otherwise use up the reserve that deletions need.
@@ -298,53 +296,69 @@ export class Runner {
     const { store } = this.#parts;
     if (this.checkpoint.erasuresEnd >= end) return;
     const isLate = this.#timer();
-    for await (const chunk of streamChunks(store, ERASURES_STREAM, this.checkpoint.erasuresEnd)) {
-      for (const event of chunk.filter(({ revision }) => revision < end)) {
-        const streamId = isSystemEvent(event) ? decodeErasure(event.data)?.streamId : undefined;
-        const followed = { erasuresEnd: event.revision + 1 };
-        if (
-          streamId !== undefined &&
-          !isSystemStream(streamId) &&
-          (this.checkpoint.isMixed || feed.mayRead(streamId))
-        ) {
-          // Both may quote what is erased. If the fault's cause remains, the next round finds it.
-          this.fault = null;
-          this.logs = [];
-          if (feed.isPerStream && (await store.stream(this.states.streamOf(streamId))) !== null) {
-            await this.#rebuild(feed, streamId, event.id, followed);
-          }
+    for await (const [{ id, revision }, streamId] of erasuresIn(store, this.checkpoint.erasuresEnd, end)) {
+      if (streamId !== null && (this.checkpoint.isMixed || feed.mayRead(streamId))) {
+        // Both may quote what is erased. If the fault's cause remains, the next round finds it.
+        this.fault = null;
+        this.logs = [];
+        const isDue = feed.isPerStream && revision >= (this.#rebuilt.get(streamId) ?? 0);
+        if (isDue && (await store.stream(this.states.streamOf(streamId))) !== null) {
+          await this.#rebuildOrDefer(feed, streamId, id, revision);
         }
-        await this.#progress.advance(followed);
-        if (isLate()) return;
       }
+      await this.#progress.advance({ erasuresEnd: revision + 1 });
+      if (isLate()) return;
     }
     await this.#progress.advance({ erasuresEnd: end });
   }
 
+  /** An erasure must not wait for rights or disk space. Only the rebuild of the partition does. */
+  async #rebuildOrDefer(feed: Feed, streamId: string, causeId: string, revision: number): Promise<void> {
+    const erasuresEnd = revision + 1;
+    try {
+      await this.#rebuild(feed, streamId, causeId, { erasuresEnd });
+    } catch (error) {
+      if (!isStoreError(error) || !(error.is('PERMISSION_DENIED') || error.is('DISK_FULL'))) throw error;
+      const erasure = await this.#eraseResults(feed, streamId);
+      const deferredFrom = this.checkpoint.deferredFrom ?? revision;
+      await this.#progress.commit({ erasuresEnd, deferredFrom }, [erasure], () => this.#parts.cache.clear());
+    }
+  }
+
+  /** Returns whether no deferred rebuild remains. */
+  async #rebuildDeferred(feed: Feed): Promise<boolean> {
+    const { deferredFrom, erasuresEnd } = this.checkpoint;
+    if (deferredFrom === null || !feed.isPerStream) return true;
+    const refusal = this.#parts.refuseEvents();
+    if (refusal !== null) throw refusal;
+    const isLate = this.#timer();
+    for await (const [{ id, revision }, streamId] of erasuresIn(this.#parts.store, deferredFrom, erasuresEnd)) {
+      if (streamId !== null && (await this.states.isErased(streamId))) await this.#rebuild(feed, streamId, id);
+      if (!isLate()) continue;
+      await this.#progress.commit({ deferredFrom: revision + 1 });
+      return false;
+    }
+    await this.#progress.commit({ deferredFrom: null });
+    return true;
+  }
+
   /** Erases the states and results of a stream's partition, and folds what the stream still has. */
   async #rebuild(feed: Feed, streamId: string, causeId: string, change: Partial<Checkpoint> = {}): Promise<void> {
-    const { store, cache } = this.#parts;
+    const erasuresEnd = this.#parts.erasuresEnd();
+    const round = this.#newRound(feed);
+    await round.rebuild(streamId, { id: causeId, streamId: ERASURES_STREAM, tags: [] });
+    const erasure = await this.#eraseResults(feed, streamId);
+    await this.#commit(round, change, [erasure]);
+    dropOldest(this.#rebuilt.set(streamId, erasuresEnd), REBUILDS_MAX);
+  }
+
+  /** Erases the results of a stream's partition, and returns the part that erases its states. */
+  async #eraseResults(feed: Feed, streamId: string): Promise<StreamAppend> {
     const { definition } = this;
-    for await (const parts of eraseResults(store, definition, feed.script.definition, streamId)) {
+    for await (const parts of eraseResults(this.#parts.store, definition, feed.script.definition, streamId)) {
       await this.#progress.commit({}, parts);
     }
-    const erasure = erasurePart(definition.name, this.states.streamOf(streamId), null);
-    const round = this.#newRound(feed);
-    try {
-      // The old result is gone by now, but subscribers may still have it.
-      const before = { state: '', result: '', from: 0 };
-      await round.replace(streamId, before, await round.refold(streamId), {
-        id: causeId,
-        streamId: ERASURES_STREAM,
-        tags: [],
-      });
-      await this.#commit(round, change, [erasure]);
-    } catch (error) {
-      const isRefused = isStoreError(error) && (error.is('PERMISSION_DENIED') || error.is('DISK_FULL'));
-      if (!isRefused || change.erasuresEnd === undefined) throw error;
-      // The erasure must not wait. The partition is rebuilt when it is needed.
-      await this.#progress.commit(change, [erasure], () => cache.clear());
-    }
+    return erasurePart(definition.name, this.states.streamOf(streamId), null);
   }
 
   async #clear({ extent, deletes }: NonNullable<Checkpoint['clearing']>): Promise<void> {
@@ -375,10 +389,10 @@ export class Runner {
 
   #newRound(feed: Feed, committing?: Round): Round {
     const { store, access, signal } = this.#parts;
-    const { definition, states } = this;
+    const { definition, checkpoint, states } = this;
     const rights = new OwnerRights(definition.name, access.actingFor(definition.owner));
-    const parts = { definition, feed, states, store, rights, tombstoned: this.#tombstoned, signal };
-    return new Round(parts, committing?.end ?? this.checkpoint.end, committing?.transaction);
+    const parts = { definition, checkpoint, feed, states, store, rights, tombstoned: this.#tombstoned, signal };
+    return new Round(parts, committing?.end ?? checkpoint.end, committing?.transaction);
   }
 
   #timer(): () => boolean {

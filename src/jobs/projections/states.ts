@@ -126,6 +126,11 @@ export class States {
     return { state: state || null, result: (result === SAME ? state : result) || null, from: Number(from) };
   }
 
+  /** Returns whether the stored state was erased, and not replaced. */
+  async isErased(partition: string): Promise<boolean> {
+    return (await newestEvent(this.#store, this.streamOf(partition)))?.erased === true;
+  }
+
   /** Returns the parts that store a state. JSON from a script never contains a line break. */
   parts(partition: string, { state, result, from }: PartitionState, isFirst: boolean): StreamAppend[] {
     const streamId = this.streamOf(partition);

@@ -4,6 +4,9 @@
  */
 import { isStoreError } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
+import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
+import { isSystemEvent } from '../../domain/system-events.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 
@@ -48,6 +51,27 @@ export async function eventFrom(store: StoreReads, streamId: string, from: numbe
   }
   for await (const [first] of streamChunks(store, streamId, from)) if (first !== undefined) return first;
   return null;
+}
+
+/** Returns whether the stream can never have events again. */
+export async function isTombstoned(store: StoreReads, streamId: string): Promise<boolean> {
+  const { retentions } = await store.loadForDecision({ streams: new Map([[streamId, []]]) });
+  return retentions.get(streamId)?.state === 'tombstoned';
+}
+
+/** Yields a range of `$erasures`, each with its erased stream unless that is a system stream. */
+export async function* erasuresIn(
+  store: StoreReads,
+  from: number,
+  end: number,
+): AsyncGenerator<[event: RecordedEvent, streamId: string | null]> {
+  for await (const chunk of streamChunks(store, ERASURES_STREAM, from)) {
+    for (const event of chunk) {
+      if (event.revision >= end) return;
+      const streamId = isSystemEvent(event) ? decodeErasure(event.data)?.streamId : undefined;
+      yield [event, streamId === undefined || isSystemStream(streamId) ? null : streamId];
+    }
+  }
 }
 
 /** Throws every other error again. */

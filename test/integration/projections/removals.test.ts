@@ -1,0 +1,146 @@
+// Partitions of `foreachStream` when a deletion or erasure meets changes of metadata or rights.
+import { expect, it, vi } from 'vitest';
+import type { GraveyarClient } from '../../../src/client/index.ts';
+import { Scene } from '../../support/projections/scene.ts';
+import { add, collected, collecting, inStatus, texts } from '../../support/projections/scripts.ts';
+import { startSecured } from '../../support/security/secured-service.ts';
+
+const EACH = 'fromCategory("s").foreachStream()';
+const RESULTS = `${collecting(EACH)}.outputState()`;
+const REASON = { reason: 'request' };
+const HIDDEN = { acl: { read: ['admin'] } };
+const onDeletion = (code: string): string => RESULTS.replace('$any', `$deleted(s) { ${code} }, $any`);
+const results = (client: GraveyarClient): Promise<string[]> => texts(client, '$projections-p-s-1-result');
+
+async function fold(client: GraveyarClient, script: string, owner = client): Promise<void> {
+  await add(client, 's-1', 1, 2);
+  await owner.serverProjections.create('p', script);
+  await collected(client, 'p');
+}
+
+async function skip(client: GraveyarClient): Promise<void> {
+  const { fault } = await inStatus(client, 'p', 'faulted');
+  await client.serverProjections.skip('p', fault?.position ?? -1);
+}
+
+/** The last change of metadata replaces the event that has recorded the deletion. */
+async function missDeletion(client: GraveyarClient): Promise<void> {
+  await client.serverProjections.stop('p');
+  await client.deleteStream('s-1');
+  await add(client, 's-1', 3);
+  await client.setStreamMetadata('s-1', { maxCount: 1000 });
+  await client.serverProjections.start('p');
+}
+
+async function owned(script: string) {
+  const service = await startSecured();
+  const admin = service.as();
+  const grant = (...more: string[]) =>
+    admin.access.setRole('own', [{ actions: ['projection-admin', ...more], streams: '*' }]);
+  await grant('read', 'append');
+  await admin.access.setUser('ann', { password: 'password of ann', roles: ['own'] });
+  await fold(admin, script, service.as({ username: 'ann', password: 'password of ann' }));
+  return { admin, grant };
+}
+
+it.each([
+  ['without a handler', RESULTS, ['', '{"all":[3]}']],
+  ['with a handler', onDeletion('s.all = [0]'), ['{"all":[0]}', '{"all":[0,3]}']],
+])('handles a missed deletion before the newer events, %s', async (_, script, expected) => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await fold(client, script);
+  await missDeletion(client);
+  await collected(client, 'p');
+  expect((await results(client)).slice(2)).toEqual(expected);
+});
+
+it('removes the partition, and loses no event, when a fault of $deleted is skipped', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await fold(client, onDeletion('throw new Error("no")'));
+  await missDeletion(client);
+  await skip(client);
+  expect(await collected(client, 'p', 's-1')).toEqual([3]);
+  await client.deleteStream('s-1');
+  await skip(client);
+  expect(await collected(client, 'p', 's-1')).toBeUndefined();
+});
+
+it('passes the deletions of several streams whose result streams are tombstoned', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await add(client, 's-2', 1);
+  await fold(client, RESULTS);
+  await client.serverProjections.stop('p');
+  for (const streamId of ['s-1', 's-2', '$projections-p-s-1-result', '$projections-p-s-2-result']) {
+    await client.deleteStream(streamId, { tombstone: true });
+  }
+  await client.serverProjections.start('p');
+  expect(await collected(client, 'p', 's-2')).toBeUndefined();
+});
+
+it('folds a stream once for all erasures that wait', async () => {
+  await using scene = await Scene.open();
+  const first = await scene.lead();
+  await add(first.client, 's-1', 'a', 'b', 'c');
+  await fold(first.client, collecting(EACH));
+  await first.job.close();
+  for (const revision of [0, 1, 2]) await first.client.eraseEvents('s-1', [revision], REASON);
+  const reads = vi.spyOn(scene.store, 'readStream');
+  expect(await collected((await scene.lead()).client, 'p', 's-1')).toEqual([1, 2]);
+  expect(reads.mock.calls.filter(([streamId]) => streamId === 's-1')).toHaveLength(1);
+});
+
+it('leaves skipped events out when it folds a stream again', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await fold(client, collecting(EACH, 'if (e.data.v === "bad") emit("$no", "T", {})'));
+  await add(client, 's-1', 'bad', 'bad', 3);
+  await skip(client);
+  await skip(client);
+  await collected(client, 'p');
+  await client.eraseEvents('s-1', [0], REASON);
+  expect(await collected(client, 'p', 's-1')).toEqual([2, 3]);
+});
+
+it('has a fault if its owner may not publish the removal of a partition', async () => {
+  const { admin, grant } = await owned(RESULTS);
+  await grant('read');
+  await admin.deleteStream('s-1');
+  await expect(collected(admin, 'p')).rejects.toThrow('faulted');
+  await grant('read', 'append');
+  await admin.serverProjections.start('p');
+  await collected(admin, 'p');
+  expect((await results(admin)).slice(2)).toEqual(['']);
+});
+
+it.each(['read', 'append'])('publishes a result that was erased while its owner could only %s', async (action) => {
+  const { admin, grant } = await owned(RESULTS);
+  const kept = async (): Promise<string[]> => (await results(admin)).filter((text) => text !== '');
+  await grant(action);
+  await admin.eraseEvents('s-1', [0], REASON);
+  await expect(admin.serverProjections.state('p', { partition: 's-1' })).rejects.toThrow(/was erased.*"ann"/);
+  expect(await kept()).toEqual([]);
+  await inStatus(admin, 'p', 'blocked');
+  await grant('read', 'append');
+  await inStatus(admin, 'p', 'running');
+  expect(await kept()).toEqual(['{"all":[2]}']);
+});
+
+it('removes the partition of a hidden stream that is deleted', async () => {
+  const { admin } = await owned(onDeletion('s.all = []'));
+  await admin.setStreamMetadata('s-1', HIDDEN);
+  await admin.deleteStream('s-1');
+  expect(await collected(admin, 'p', 's-1')).toBeUndefined();
+});
+
+it('stores that it has passed over a hidden event, so that the next leader agrees', async () => {
+  const { admin } = await owned(RESULTS);
+  await admin.setStreamMetadata('s-1', HIDDEN);
+  const position = await add(admin, 's-1', 3);
+  expect(await collected(admin, 'p', 's-1')).toEqual([1, 2]);
+  const filter = { kind: 'type-prefix', prefix: '$projection-checkpoint' } as const;
+  const [checkpoint] = await admin.readAll({ filter, includeSystem: true }).toArray();
+  expect(checkpoint?.position).toBeGreaterThan(position);
+});

@@ -36,9 +36,14 @@ const STREAMS_AT_ONCE = limits.streamsPerTransaction;
 /** The events that are examined for one transaction, which bounds its time. */
 const EVENTS_AT_ONCE = 50_000;
 
+/** Returns the metadata of a projection's own erasures. No caller can set that of an erasure. */
+export function erasureMetadata(name: string): Buffer {
+  return Buffer.from(JSON.stringify({ requestedBy: '', projection: name }));
+}
+
 /** Returns the part that erases events of a stream. Without ranges, it erases all of them. */
 export function erasurePart(name: string, streamId: string, ranges: ErasureRequest['ranges']): StreamAppend {
-  const metadata = Buffer.from(JSON.stringify({ requestedBy: '' }));
+  const metadata = erasureMetadata(name);
   const events = [{ ...jsonEvent(ERASURE_EVENT_TYPE, {}), metadata }];
   const erasure = { streamId, ranges, reason: `outdated data of server projection "${name}"` };
   return { streamId: ERASURES_STREAM, events, expectedVersion: ANY, erasure };

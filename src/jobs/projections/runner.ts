@@ -20,7 +20,7 @@ import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { ConditionWaiters } from '../../lib/flow/condition-waiters.ts';
 import type { AccessControl } from '../../security/access-control.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import { clear, eraseResults, erasurePart } from './clearing.ts';
+import { clear, eraseResults, erasureMetadata, erasurePart } from './clearing.ts';
 import type { Removals } from './clearing.ts';
 import { Feed } from './feed.ts';
 import type { FeedParts } from './feed.ts';
@@ -296,13 +296,16 @@ export class Runner {
     const { store } = this.#parts;
     if (this.checkpoint.erasuresEnd >= end) return;
     const isLate = this.#timer();
-    for await (const [{ id, revision }, streamId] of erasuresIn(store, this.checkpoint.erasuresEnd, end)) {
-      if (streamId !== null && (this.checkpoint.isMixed || feed.mayRead(streamId))) {
+    const own = erasureMetadata(this.definition.name);
+    for await (const [{ id, revision, metadata }, streamId] of erasuresIn(store, this.checkpoint.erasuresEnd, end)) {
+      if (streamId !== null && !own.equals(metadata) && (this.checkpoint.isMixed || feed.mayRead(streamId))) {
         // Both may quote what is erased. If the fault's cause remains, the next round finds it.
         this.fault = null;
         this.logs = [];
-        const isDue = feed.isPerStream && revision >= (this.#rebuilt.get(streamId) ?? 0);
-        if (isDue && (await store.stream(this.states.streamOf(streamId))) !== null) {
+        if (revision < (this.#rebuilt.get(streamId) ?? 0)) {
+          // The next leader must not rebuild again, because events may have expired by then.
+          await this.#progress.commit({ erasuresEnd: revision + 1 });
+        } else if (feed.isPerStream && (await store.stream(this.states.streamOf(streamId))) !== null) {
           await this.#rebuildOrDefer(feed, streamId, id, revision);
         }
       }

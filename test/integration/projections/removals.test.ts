@@ -88,8 +88,23 @@ it('folds a stream once for all erasures that wait', async () => {
   await first.job.close();
   for (const revision of [0, 1, 2]) await first.client.eraseEvents('s-1', [revision], REASON);
   const reads = vi.spyOn(scene.store, 'readStream');
-  expect(await collected((await scene.lead()).client, 'p', 's-1')).toEqual([1, 2]);
+  for (let leaders = 0; leaders < 2; leaders++) {
+    const { client, job } = await scene.lead();
+    expect(await collected(client, 'p', 's-1')).toEqual([1, 2]);
+    await job.close();
+  }
   expect(reads.mock.calls.filter(([streamId]) => streamId === 's-1')).toHaveLength(1);
+});
+
+it('does not fold a stream again because it has erased its own results there', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await fold(client, `${collecting(EACH)}.outputTo('list', '{0}')`);
+  await client.eraseEvents('s-1', [0], REASON);
+  expect(await collected(client, 'p', 's-1')).toEqual([2]);
+  const { appliedEnd } = scene.store;
+  for (let reads = 0; reads < 3; reads++) await collected(client, 'p');
+  expect(scene.store.appliedEnd).toBe(appliedEnd);
 });
 
 it('leaves skipped events out when it folds a stream again', async () => {

@@ -36,7 +36,7 @@ export interface ErasureProgress {
   readonly done: boolean;
   /** Says what keeps the content although the erasure is done. Only the CQL engine sets it. */
   readonly caveat?: string;
-  /** The server projections that may hold derived data until they are reset, if there are any. */
+  /** The server projections that may hold derived data until they are reset in this order. */
   readonly projectionsToReset?: readonly string[];
   /** The server projections for which the erasure still waits, if there are any. */
   readonly pendingProjections?: readonly string[];

@@ -1,9 +1,10 @@
 // `graveyar projections` against real servers, through a fault, an erasure and a restore.
 import { writeFile } from 'node:fs/promises';
 import { expect, it, onTestFinished } from 'vitest';
+import { GraveyarClient } from '../../src/client/index.ts';
 import { runInProcess } from '../support/processes/in-process.ts';
 import { startServerProcess } from '../support/processes/server-process.ts';
-import { collecting } from '../support/projections/scripts.ts';
+import { add, collected, collecting, inStatus, texts } from '../support/projections/scripts.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 it('operates server projections, which go back with a restore', async () => {
@@ -49,7 +50,7 @@ it('operates server projections, which go back with a restore', async () => {
   await run(`backup restore --from ${path}/backup --into ${path}/restored --to-position ${later}`);
   server = await startServerProcess({ dataDirectory: `${path}/restored` });
   expect(await run('projections state each in')).toBe('{"all":[1]}');
-  expect(await run('projections state all', false)).toContain('reset the projection');
+  expect(await run('projections state all', false)).toContain('needs a reset');
   await run('projections update all --reset --yes');
   await append(9007199254740993n);
   expect(await run('projections state all --wait')).toBe('{"all":[1,9007199254740993]}');
@@ -60,4 +61,38 @@ it('operates server projections, which go back with a restore', async () => {
   expect(left.match(/deleted server projection "\w+"/g)).toEqual(['deleted server projection "each"']);
   expect(left).toContain("graveyar read --all --tag '$projection:each'");
   expect(await run('read --all --tag $projection:each')).toContain('$projections-each-in-result');
+});
+
+it('publishes a result again that a restore has lost to a later erasure, and shows lost states', async () => {
+  const { path, remove } = await temporaryDirectory();
+  let server = await startServerProcess({ dataDirectory: `${path}/data` });
+  onTestFinished(() => server.stop().then(remove));
+  const run = async (line: string): Promise<void> => {
+    const { code, stderr } = await runInProcess(line.split(' '), [], { GRAVEYAR_ADDRESS: server.address });
+    expect(code, stderr).toBe(0);
+  };
+  using before = new GraveyarClient(server.address);
+  await add(before, 'in', 1);
+  for (const name of ['kept', 'reset']) {
+    await before.serverProjections.create(name, `${collecting('fromStream("in").foreachStream()')}.outputState()`);
+    await collected(before, name);
+    await before.serverProjections.stop(name);
+  }
+  await before.serverProjections.start('reset');
+  await run(`backup create --to ${path}/backup`);
+  const later = await add(before, 'in', 2);
+  await before.untilErased(await before.eraseEvents('in', [1], { reason: 'request' }));
+  await before.serverProjections.reset('reset');
+  await collected(before, 'reset');
+  await run(`backup create --to ${path}/backup`);
+  await server.stop();
+
+  await run(`backup restore --from ${path}/backup --into ${path}/restored --to-position ${later}`);
+  server = await startServerProcess({ dataDirectory: `${path}/restored` });
+  using client = new GraveyarClient(server.address);
+  const results = async (): Promise<string[]> => (await texts(client, '$projections-kept-in-result')).filter(Boolean);
+  await expect.poll(results, { timeout: 20_000 }).toEqual(['{"all":[1]}']);
+  expect((await inStatus(client, 'reset', 'blocked')).error).toContain('needs a reset');
+  await client.serverProjections.reset('reset');
+  expect(await collected(client, 'reset', 'in')).toEqual([1]);
 });

@@ -21,6 +21,8 @@ export interface Retention {
    * append may use them again.
    */
   readonly forgottenBelow: number;
+  /** When it was deleted last, in microseconds. Releases before 0.3.0 do not record that. */
+  readonly deletedAt?: number | undefined;
   /** Events created before this time are removed. Microseconds since the epoch. */
   readonly removedBefore: number;
   /** Only the newest `maxCount` events are kept, from now on. */
@@ -90,6 +92,7 @@ export function changeRetention(
     // Do not remove future events: a truncation beyond the end removes only the existing ones.
     removedBelow: Math.max(before.revision, Math.min(rules.truncateBefore ?? 0, next)),
     forgottenBelow: rules.deletes ? next : previous.forgottenBelow,
+    deletedAt: rules.deletes ? createdAt : previous.deletedAt,
     removedBefore: before.createdAt,
     maxCount: rules.maxCount,
     maxAge:
@@ -118,10 +121,14 @@ export function encodeRetention(retention: Retention): Uint8Array {
 export function decodeRetention(bytes: Uint8Array): Retention {
   const found = parseObject(new TextDecoder().decode(bytes))?.['retention'];
   if (typeof found !== 'object' || found === null) return KEEP_ALL;
-  const { removedBelow, forgottenBelow, removedBefore, maxCount, maxAge, state } = found as Record<string, unknown>;
+  const { removedBelow, forgottenBelow, deletedAt, removedBefore, maxCount, maxAge, state } = found as Record<
+    string,
+    unknown
+  >;
   return {
     removedBelow: count(removedBelow) ?? 0,
     forgottenBelow: count(forgottenBelow) ?? 0,
+    deletedAt: count(deletedAt) ?? undefined,
     removedBefore: count(removedBefore) ?? 0,
     maxCount: count(maxCount),
     maxAge: count(maxAge),

@@ -127,8 +127,8 @@ function getErasure(
   return {
     read: (message) => decodeRequest(GetErasureRequest, message).position,
     run: async (asked, signal, { admitted }) => {
-      const { position = asked, holding = [], pending = [] } = (await projections?.reachOf(asked, signal)) ?? {};
-      const deleted = (await projections?.deletedWithOutput(signal)) ?? [];
+      const reach = await projections?.reachOf(asked, signal);
+      const { position = asked, holding = [], pending = [], abandoned = [] } = reach ?? {};
       const shown = (names: readonly string[]): string[] =>
         names.filter(
           (name) => admitted === null || admitted.may('erase') || admitted.projections.may('projection-read', name),
@@ -143,7 +143,7 @@ function getErasure(
         caveat,
         projectionsToReset: shown(holding),
         pendingProjections: shown(pending),
-        deletedProjections: shown(deleted),
+        deletedProjections: shown(abandoned),
       };
     },
     encode: (response) => GetErasureResponse.encode(response).finish(),

@@ -17,11 +17,14 @@ import { dropOldest } from '../../lib/collections/drop-oldest.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { JobInstance } from '../leader-job.ts';
-import { coversResultsOf, validateTarget } from './output.ts';
+import { oldestOutput } from './erasing/clearing.ts';
+import { reachOf } from './erasing/erasure-reach.ts';
+import type { PlacedErasure, Reach } from './erasing/erasure-reach.ts';
+import { coversResultsOf, isOutputOf, validateTarget } from './output.ts';
 import type { Declared } from './output.ts';
 import { OwnerRights } from './owner-rights.ts';
 import { writeFenced } from './progress.ts';
-import { creationParts, firstCheckpoint, readProjections } from './records.ts';
+import { creationParts, firstCheckpoint, namesEverUsed, readProjections } from './records.ts';
 import type { Checkpoint, Definition, StoredProjection } from './records.ts';
 import { Runner, SPARE_SCRIPTS } from './runner.ts';
 import type { RunnerParts } from './runner.ts';
@@ -29,11 +32,9 @@ import type { Script, ScriptDefinition } from './sandbox/script.ts';
 import { SYSTEM_SCRIPTS } from './sandbox/system-scripts.ts';
 
 /** How far an erasure has reached the projections. */
-export interface ErasureReach {
-  /** The projections that may hold derived data until they are reset. */
-  readonly holding: readonly string[];
-  /** The projections that have not followed the erasure yet. */
-  readonly pending: readonly string[];
+export interface ErasureReach extends Reach {
+  /** The deleted projections that have left output. No erasure reaches it. */
+  readonly abandoned: readonly string[];
   /** The erasures that the projections have added lie at or below this position. */
   readonly position: number;
 }
@@ -62,7 +63,10 @@ export class Directory implements JobInstance {
     await parts.store.awaitLinearizable(parts.signal);
     const directory = new Directory(parts);
     try {
-      for (const stored of await readProjections(parts.store)) await directory.#add(stored, null);
+      const projections = await readProjections(parts.store);
+      // A runner must never see an end of `$erasures` below its checkpoint's.
+      if (projections.length > 0) directory.#erasuresEnd = await directory.#readErasuresEnd();
+      for (const stored of projections) await directory.#add(stored, null);
     } catch (error) {
       directory.end();
       throw error;
@@ -124,28 +128,18 @@ export class Directory implements JobInstance {
     });
   }
 
-  /** Returns null if there are no projections, or the event at the position is no erasure. */
-  async reachOf(position: number): Promise<ErasureReach | null> {
+  /** Only deleted projections are named if the event at the position is no erasure. */
+  async reachOf(position: number, signal: AbortSignal): Promise<ErasureReach> {
+    const abandoned = await this.#abandoned(signal);
     const erasure = this.#runners.size === 0 ? null : await this.#erasureAt(position);
-    if (erasure === null) return null;
-    const holding: string[] = [];
-    const pending: string[] = [];
-    for (const { definition, checkpoint, feed, problem } of this.runners) {
-      const { emptyAt, erasuresEnd, handledEvents, hasEmitted, isMixed, clearing } = checkpoint;
-      if (emptyAt > position) continue;
-      const isBehind = erasuresEnd <= erasure.revision;
-      const mayHaveRead = handledEvents > 0 && (isMixed || (feed?.mayRead(erasure.streamId) ?? true));
-      const isRebuilt = feed?.isPerStream === true && !isBehind && !hasEmitted && !isMixed;
-      if (isBehind && problem === null && clearing === null) pending.push(definition.name);
-      else if (mayHaveRead && !isRebuilt) holding.push(definition.name);
-    }
+    if (erasure === null) return { holding: [], pending: [], abandoned, position };
+    const found = { ...reachOf(erasure, this.runners, abandoned), abandoned };
     // The position must stand still, or a wait would never end while others go on erasing.
     const known = this.#reaches.get(position);
-    if (known !== undefined && isDeepStrictEqual([known.holding, known.pending], [holding, pending])) return known;
+    if (known !== undefined && isDeepStrictEqual(known, { ...found, position: known.position })) return known;
     const newest = await this.parts.store.stream(ERASURES_STREAM);
-    const reach = { holding, pending, position: newest?.lastPosition ?? position };
-    this.#reaches.set(position, reach);
-    dropOldest(this.#reaches, REACHES_MAX);
+    const reach = { ...found, position: newest?.lastPosition ?? position };
+    dropOldest(this.#reaches.set(position, reach), REACHES_MAX);
     return reach;
   }
 
@@ -188,13 +182,27 @@ export class Directory implements JobInstance {
     return ((await this.parts.store.stream(ERASURES_STREAM))?.lastRevision ?? -1) + 1;
   }
 
-  async #erasureAt(position: number): Promise<{ readonly streamId: string; readonly revision: number } | null> {
+  async #abandoned(signal: AbortSignal): Promise<string[]> {
+    const { store } = this.parts;
+    // An import brings the output of projections that this store never had.
+    const names = new Set(this.runners.flatMap(({ checkpoint }) => checkpoint.upstream.map(([name]) => name)));
+    for await (const name of namesEverUsed(store)) names.add(name);
+    const found: string[] = [];
+    for (const name of names) {
+      signal.throwIfAborted();
+      const event = await oldestOutput(store, name);
+      if (event !== null && !this.runners.some(({ definition }) => isOutputOf(definition, event))) found.push(name);
+    }
+    return found.sort();
+  }
+
+  async #erasureAt(position: number): Promise<PlacedErasure | null> {
     for await (const [append] of this.parts.store.readAll(position, 'forwards')) {
       if (append === undefined) continue;
       if (append.streamId !== ERASURES_STREAM || append.firstPosition > position) break;
       const { data, revision } = append.event(position - append.firstPosition);
       const erasure = decodeErasure(data);
-      return erasure && { streamId: erasure.streamId, revision };
+      return erasure && { streamId: erasure.streamId, revision, position };
     }
     return null;
   }

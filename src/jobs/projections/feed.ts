@@ -5,7 +5,8 @@
 import type { RecordedEvent } from '../../domain/event.ts';
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
-import { decodeRetention } from '../../domain/removal/retention.ts';
+import { decodeRetention, KEEP_ALL } from '../../domain/removal/retention.ts';
+import type { Retention } from '../../domain/removal/retention.ts';
 import { isSystemStream, METADATA_EVENT_TYPE, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { openAll } from '../../pipeline/read/read-plan.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
@@ -83,10 +84,10 @@ export class Feed {
     const held = await recent.since(position, appliedEnd);
     const needsSystem = this.isPerStream && ((streamId: string) => this.#subjectOf(streamId) !== null);
     const chunks = held === null ? openAll(store, index, 'forwards', false, needsSystem).open(position) : [held];
-    const deletedBelow = new Map<string, number>();
+    const retentions = new Map<string, Retention>();
     for await (const chunk of chunks) {
       // Recent appends never have a change of metadata after them.
-      if (this.isPerStream && held === null) await this.#findDeleted(chunk, deletedBelow);
+      if (this.isPerStream && held === null) await this.#addRetentions(chunk, retentions);
       let events: RecordedEvent[] = [];
       for (const append of chunk) {
         const { firstPosition, count, isSystem } = append;
@@ -100,12 +101,12 @@ export class Feed {
         for (let ordinal = Math.max(0, end - firstPosition); ordinal < count && !isSystem; ordinal++) {
           const event = append.event(ordinal);
           if (!this.selects(event)) continue;
-          const below = deletedBelow.get(event.streamId) ?? Infinity;
-          if (event.revision >= below) {
-            deletedBelow.set(event.streamId, Infinity);
+          const retention = retentions.get(event.streamId) ?? KEEP_ALL;
+          if (retention.forgottenBelow > 0 && event.revision >= retention.forgottenBelow) {
+            retentions.set(event.streamId, KEEP_ALL);
             yield { events, end: event.position };
             events = [];
-            yield { events: [], deletion: deletionAt(event, event.streamId, below), end: event.position };
+            yield { events: [], deletion: deletionAt(event, event.streamId, retention), end: event.position };
           }
           if (events.push(event) < PORTION_EVENTS) continue;
           yield { events, end: event.position + 1 };
@@ -118,18 +119,15 @@ export class Feed {
     yield { events: [], end: Math.max(end, appliedEnd) };
   }
 
-  /** Adds the streams that `deletedBelow` lacks, with Infinity if they were never deleted. */
-  async #findDeleted(chunk: readonly StoredAppend[], deletedBelow: Map<string, number>): Promise<void> {
+  /** Adds the streams of the chunk that `known` lacks, if they may have been deleted. */
+  async #addRetentions(chunk: readonly StoredAppend[], known: Map<string, Retention>): Promise<void> {
     const unknown = chunk.filter(
-      ({ streamId, firstRevision }) => firstRevision > 0 && !deletedBelow.has(streamId) && this.mayRead(streamId),
+      ({ streamId, firstRevision }) => firstRevision > 0 && !known.has(streamId) && this.mayRead(streamId),
     );
     if (unknown.length === 0) return;
     const streams = new Map(unknown.map(({ streamId }) => [streamId, []]));
     const { retentions } = await this.#parts.store.loadForDecision({ streams });
-    for (const streamId of streams.keys()) {
-      const below = retentions.get(streamId)?.forgottenBelow ?? 0;
-      deletedBelow.set(streamId, below === 0 ? Infinity : below);
-    }
+    for (const streamId of streams.keys()) known.set(streamId, retentions.get(streamId) ?? KEEP_ALL);
   }
 
   /** Returns the stream of the source whose metadata is in this stream, or null. */
@@ -142,13 +140,14 @@ export class Feed {
     const streamId = this.#subjectOf(append.streamId);
     if (streamId === null) return null;
     const event = append.event(append.count - 1);
-    const below = decodeRetention(event.metadata).forgottenBelow;
-    return below === 0 ? null : deletionAt(event, streamId, below);
+    const retention = decodeRetention(event.metadata);
+    return retention.forgottenBelow === 0 ? null : deletionAt(event, streamId, retention);
   }
 }
 
-/** Returns a deletion with the id, position and time of the event. */
-function deletionAt(event: RecordedEvent, streamId: string, below: number): Deletion {
-  const input = { ...event, type: METADATA_EVENT_TYPE, tags: [], streamId, revision: below - 1, isDeletion: true };
-  return { input, below };
+/** Returns the stream's last deletion, with the id and position of the event. */
+function deletionAt(event: RecordedEvent, streamId: string, retention: Retention): Deletion {
+  const { forgottenBelow: below, deletedAt: createdAt = event.createdAt } = retention;
+  const place = { streamId, revision: below - 1, createdAt };
+  return { input: { ...event, ...place, type: METADATA_EVENT_TYPE, tags: [], isDeletion: true }, below };
 }

@@ -29,8 +29,12 @@ const CHECKSUM_DIGITS = 8;
 /** It ends with this many digits of its projection's id. */
 const MARK_DIGITS = 6;
 
-/** The event that a script was handling. */
-export type Cause = Pick<RecordedEvent, 'id' | 'streamId' | 'tags'>;
+/** The event or erasure that has led to output. */
+export interface Cause {
+  readonly id: string;
+  /** The names of the projections that have led to it. */
+  readonly ancestors: readonly string[];
+}
 
 /**
  * Returns the id with its checksum. An application that reacts to output may copy its tags, and in
@@ -51,11 +55,16 @@ export function resultTag({ id }: Definition, partition: string): string {
   return `${RESULT_TAG}:${partitionHash(id, partition)}`;
 }
 
-/** Returns the names of the projections that have led to the event, if it is output. */
-export function ancestorsOf({ id, streamId, tags }: Cause): string[] {
+/** Returns the names of the projections that have led to output, beginning with its author. */
+export function ancestorsOf({ id, streamId, tags }: RecordedEvent): string[] {
   const named = tags.filter((tag) => tag.startsWith(AUTHOR_TAG) || tag.startsWith(VIA_TAG));
   if (named.length === 0 || id !== withChecksum(id, streamId)) return [];
   return named.map((tag) => tag.slice(tag.indexOf(':') + 1));
+}
+
+/** Returns the event as the cause of further output. */
+export function causeOf(event: RecordedEvent): Cause {
+  return { id: event.id, ancestors: ancestorsOf(event) };
 }
 
 /**
@@ -80,7 +89,7 @@ export function outputEvent(
     data: Buffer.from(data),
     contentType: type === LINK_TYPE || type === TRACKED_TYPE || data === '' ? '' : 'application/json',
     metadata: Buffer.from(withCause(metadata, cause)),
-    tags: [authorTag(name), ...new Set(ancestorsOf(cause).map((ancestor) => VIA_TAG + ancestor)), ...tags],
+    tags: [authorTag(name), ...new Set(cause.ancestors.map((ancestor) => VIA_TAG + ancestor)), ...tags],
   };
 }
 

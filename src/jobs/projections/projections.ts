@@ -21,12 +21,10 @@ import type { ProjectionAction } from '../../security/role.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { LeaderJob } from '../leader-job.ts';
 import type { Leadership } from '../leader-job.ts';
-import { oldestOutput } from './clearing.ts';
 import { Directory, RESET } from './directory.ts';
 import type { ErasureReach } from './directory.ts';
-import { isOutputOf } from './output.ts';
 import { RecentAppends } from './recent-appends.ts';
-import { namesEverUsed, skipping } from './records.ts';
+import { skipping } from './records.ts';
 import type { Checkpoint, Definition, Extent } from './records.ts';
 import type { Runner } from './runner.ts';
 import { Sandbox } from './sandbox/sandbox.ts';
@@ -147,7 +145,7 @@ export class Projections {
     await until(directory, runner, call, () => runner.status !== 'running' || runner.checkpoint.end >= end);
     await runner.change(() => {
       const { fault, checkpoint } = runner;
-      if (fault?.position === position) return { checkpoint: skipping(checkpoint, position, fault.isDeletion) };
+      if (fault?.position === position) return { checkpoint: skipping(checkpoint, fault) };
       if (checkpoint.skipped === position) return null;
       const actual = fault === null ? runner.status : `faulted at position ${fault.position}`;
       throw invalidArgument('position', `server projection "${name}" is ${actual}`, 'the position of its fault');
@@ -202,7 +200,8 @@ export class Projections {
       call.signal.throwIfAborted();
       await until(directory, runner, call, () => (atLeast === null || hasReached(runner, atLeast)) && hasErased());
       call.guard?.check('projection-read', name);
-      const { end, clearing, emptyAt } = runner.checkpoint;
+      const { checkpoint } = runner;
+      const { end, clearing, emptyAt } = checkpoint;
       if (clearing !== null) return { state: null, result: null, position: null };
       runner.checkNotLost();
       try {
@@ -212,28 +211,14 @@ export class Projections {
         if (!wasReset) return { state, result, position: end === 0 ? null : end - 1 };
       } catch (error) {
         if (!(error instanceof ErasedState)) throw error;
-        await runner.repair(partition);
+        await until(directory, runner, call, () => mayBeRebuilt(runner, checkpoint, error));
       }
     }
   }
 
   /** Says how far the erasure at this position has reached the projections. */
-  async reachOf(position: number, signal: AbortSignal): Promise<ErasureReach | null> {
-    return (await this.#directory(signal)).reachOf(position);
-  }
-
-  /** Returns the names of the deleted projections that have left output. No erasure reaches it. */
-  async deletedWithOutput(signal: AbortSignal): Promise<string[]> {
-    const { store } = this.#options;
-    const directory = await unlessAborted(signal, () => this.#job.current());
-    const names: string[] = [];
-    for await (const name of namesEverUsed(store)) {
-      signal.throwIfAborted();
-      const event = await oldestOutput(store, name);
-      if (event !== null && !directory.runners.some(({ definition }) => isOutputOf(definition, event)))
-        names.push(name);
-    }
-    return names;
+  async reachOf(position: number, signal: AbortSignal): Promise<ErasureReach> {
+    return (await this.#directory(signal)).reachOf(position, signal);
   }
 
   /** Ends the job and the sandbox for good. */
@@ -304,6 +289,15 @@ export class Projections {
 /** Waits until a condition on the runner holds. Rejects when the call or the instance ends. */
 async function until({ parts }: Directory, runner: Runner, call: ProjectionCall, holds: () => boolean): Promise<void> {
   await withAnySignal([call.signal, parts.signal], (signal) => runner.changes.until(() => holds() || null, signal));
+}
+
+/** Returns whether to read an erased state again. Throws if waiting would not help. */
+function mayBeRebuilt(runner: Runner, before: Checkpoint, erased: ErasedState): boolean {
+  const { checkpoint, problem, hasErasureWork, definition } = runner;
+  if (checkpoint !== before) return true;
+  if (hasErasureWork && problem === null) return false;
+  const reason = hasErasureWork ? `a state was erased, and cannot be rebuilt yet: ${problem}` : erased.message;
+  throw projectionError('PROJECTION_NOT_READY', definition.name, `cannot answer: ${reason}`);
 }
 
 /** Throws if waiting would not help. */

@@ -9,6 +9,7 @@ import type { RecordedEvent } from '../../domain/event.ts';
 import { limits } from '../../domain/limits.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
 import { CHECKPOINT_TYPE } from '../../domain/server-projection.ts';
+import type { ServerProjectionFault } from '../../domain/server-projection.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Owner } from '../../security/owner.ts';
 import { jsonEvent, keepNewest } from '../job-events.ts';
@@ -31,6 +32,9 @@ export interface Definition {
 /** What is erased: the states, also the emitted events, or the results too. */
 export type Extent = 'states' | 'emitted' | 'output';
 
+/** A projection's name, and the end of the store before its output was first read. */
+export type Upstream = readonly [name: string, readAt: number];
+
 export interface Checkpoint {
   readonly isStarted: boolean;
   /** The effects of all events below this position are stored. */
@@ -40,19 +44,25 @@ export interface Checkpoint {
   readonly skipped: number | null;
   /** The positions of the last {@link SKIPPED_MAX} skipped events, which a rebuild leaves out. */
   readonly skippedEvents: readonly number[];
+  /** The deletion that was skipped last. Its position may change, but its revision cannot. */
+  readonly skippedDeletion: Pick<ServerProjectionFault, 'streamId' | 'revision'> | null;
   /** The erasures below this revision of `$erasures` are followed. */
   readonly erasuresEnd: number;
   /** From this revision of `$erasures` on, a partition may be erased, but not rebuilt yet. */
   readonly deferredFrom: number | null;
   /** The end of the store when the projection last had no states and no output. */
   readonly emptyAt: number;
+  /** The end of the store when it had last erased the results of a partition. */
+  readonly erasedAt: number;
+  /** The projections whose output it has handled since {@link emptyAt}. */
+  readonly upstream: readonly Upstream[];
   readonly hasEmitted: boolean;
   /**
    * Whether it may hold data of streams outside its source, or outside their own partitions. That
    * happens through links, the output of other projections, and earlier scripts.
    */
   readonly isMixed: boolean;
-  /** Whether a salvage has renumbered the events, so that only a reset can go on. */
+  /** Whether only a reset can go on: a salvage has renumbered the events, or states are erased. */
   readonly isLost: boolean;
   /** The reset or deletion that is under way. */
   readonly clearing: { readonly extent: Extent; readonly deletes: boolean } | null;
@@ -90,7 +100,10 @@ export function firstCheckpoint(known: Pick<Checkpoint, 'isStarted' | 'emptyAt' 
     handledEvents: 0,
     skipped: null,
     skippedEvents: [],
+    skippedDeletion: null,
     deferredFrom: null,
+    erasedAt: 0,
+    upstream: [],
     hasEmitted: false,
     isMixed: false,
     isLost: false,
@@ -99,9 +112,21 @@ export function firstCheckpoint(known: Pick<Checkpoint, 'isStarted' | 'emptyAt' 
 }
 
 /** Returns the change that skips a fault. A skipped deletion still removes its partition. */
-export function skipping({ skippedEvents }: Checkpoint, position: number, isDeletion: boolean): Partial<Checkpoint> {
-  if (isDeletion) return { skipped: position };
+export function skipping(
+  { skippedEvents }: Checkpoint,
+  { position, streamId, revision, isDeletion }: ServerProjectionFault & { readonly isDeletion: boolean },
+): Partial<Checkpoint> {
+  if (isDeletion) return { skipped: position, skippedDeletion: { streamId, revision } };
   return { end: position + 1, skipped: position, skippedEvents: [...skippedEvents, position].slice(-SKIPPED_MAX) };
+}
+
+/**
+ * Returns the list with the names that it lacks. The list is bounded: if it has more names than
+ * there can be projections, one of them is deleted, and every erasure names the reader anyway.
+ */
+export function withUpstream(known: readonly Upstream[], names: Iterable<string>, readAt: number): Upstream[] {
+  const added = [...names].filter((name) => !known.some(([other]) => other === name));
+  return [...known, ...added.map((name): Upstream => [name, readAt])].slice(0, limits.projections + 1);
 }
 
 /** Returns the part that replaces the definition. */

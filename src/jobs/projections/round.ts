@@ -5,6 +5,7 @@
  * Invariant: the transaction has all effects of the events below {@link Round.end}, and no others.
  */
 import { isStoreError, streamTombstoned } from '../../domain/errors.ts';
+import type { StoreError } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import type { ServerProjectionFault } from '../../domain/server-projection.ts';
@@ -15,7 +16,7 @@ import { allEnded } from '../../lib/flow/all-ended.ts';
 import { MiB } from '../../lib/sizes.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Deletion, Feed } from './feed.ts';
-import { ancestorsOf, outputEvent, partitionResultStream, resultStream, resultTag } from './output.ts';
+import { ancestorsOf, causeOf, outputEvent, partitionResultStream, resultStream, resultTag } from './output.ts';
 import { RESULT_TAG, validateTarget } from './output.ts';
 import type { Cause } from './output.ts';
 import type { OwnerRights } from './owner-rights.ts';
@@ -32,7 +33,7 @@ export type Fault = ServerProjectionFault & ScriptFault & { readonly isDeletion:
 
 export interface RoundParts {
   readonly definition: Definition;
-  readonly checkpoint: Pick<Checkpoint, 'skipped' | 'skippedEvents'>;
+  readonly checkpoint: Pick<Checkpoint, 'skippedDeletion' | 'skippedEvents'>;
   readonly feed: Feed;
   readonly states: States;
   readonly store: StoreReads;
@@ -55,6 +56,10 @@ export class Round {
   /** These two are as in the checkpoint, for this round alone. */
   hasEmitted = false;
   isMixed = false;
+  /** The projections whose output it has handled. */
+  readonly upstream = new Set<string>();
+  /** The end of the store before it has read anything. */
+  readonly readAt: number;
   /** Whether it has left out an event that a later attempt might get. */
   hasPassedOver = false;
   logs: readonly string[] = [];
@@ -71,6 +76,7 @@ export class Round {
     this.#committing = committing;
     this.#parts = parts;
     this.end = from;
+    this.readAt = parts.store.appliedEnd;
   }
 
   /** Handles events until none waits, the transaction is full, one fails or `isLate` says so. */
@@ -88,28 +94,33 @@ export class Round {
   }
 
   /**
-   * Replaces the state and result of a stream's partition after an erasure. Rejects with
-   * PERMISSION_DENIED if the owner may not read the source, or not publish the result.
+   * Replaces the state and result of a stream's partition after an erasure. Rejects if the owner
+   * may not read the source, or the result cannot be stored.
    */
-  async rebuild(streamId: string, cause: Cause): Promise<void> {
+  async rebuild(streamId: string, erasure: Cause): Promise<void> {
     const { feed, rights } = this.#parts;
     await rights.checkSource(feed.script.definition);
     const targets = await this.#resultStreamsOf(streamId);
     for (const target of targets) await rights.checkAppend(target);
     // The old result is erased, but subscribers may still have it.
     const before = { state: '', result: '', from: 0 };
-    const after = await this.#refold(streamId);
+    const [after, ancestors] = await this.#refold(streamId);
     this.transaction.setState(streamId, before, after);
-    if (targets.length > 0) await this.#publish(this.#resultOf(streamId, before, after.result, cause));
+    if (targets.length === 0) return;
+    const cause = { id: erasure.id, ancestors: [...erasure.ancestors, ...ancestors] };
+    const refusal = await this.#publish(this.#resultOf(streamId, before, after.result, cause));
+    if (refusal !== null) throw refusal;
   }
 
   /**
    * Folds the events of a stream below {@link end} into a new state. Nothing is emitted again. An
-   * event that fails is left out, because it needs an erased event.
+   * event that fails is left out, because it needs an erased event. Also returns the ancestors of
+   * the last event that is handled.
    */
-  async #refold(streamId: string): Promise<PartitionState> {
+  async #refold(streamId: string): Promise<[PartitionState, readonly string[]]> {
     const { feed, store, rights, signal, checkpoint } = this.#parts;
     let last: PartitionState = { state: null, result: null, from: 0 };
+    let ancestors: readonly string[] = [];
     const host: FoldHost = { ...this.#host, states: () => Promise.resolve([last.state]) };
     for await (const chunk of streamChunks(store, streamId, 0)) {
       const selected = chunk.filter((event) => event.position < this.end && feed.selects(event));
@@ -119,12 +130,24 @@ export class Round {
       while (events.length > 0) {
         signal.throwIfAborted();
         const { consumed, steps, fault } = await feed.script.fold(events, host);
-        for (const step of steps) last = stateAfter(last, step, defined(events[step.index], 'the event of a step'));
+        for (const step of steps) {
+          const event = defined(events[step.index], 'the event of a step');
+          last = stateAfter(last, step, event);
+          ancestors = this.#noteAuthor(event);
+        }
         events = events.slice(fault === null ? consumed : consumed + 1);
       }
       if (chunk.some(({ position }) => position >= this.end)) break;
     }
-    return last;
+    return [last, ancestors];
+  }
+
+  /** Notes that the script has got an event, which may be output. Returns its ancestors. */
+  #noteAuthor(event: RecordedEvent): readonly string[] {
+    const ancestors = ancestorsOf(event);
+    if (ancestors[0] !== undefined) this.upstream.add(ancestors[0]);
+    this.isMixed ||= ancestors.length > 0;
+    return ancestors;
   }
 
   /** Returns the streams that get a partition's results. A tombstone has ended them for good. */
@@ -138,7 +161,7 @@ export class Round {
   }
 
   /** Adds the result, or returns why it cannot be stored. */
-  async #publish(result: Output | null): Promise<string | null> {
+  async #publish(result: Output | null): Promise<StoreError | null> {
     if (result === null) return null;
     const refusal = await this.#refusalOf([result]);
     if (refusal === null) this.transaction.add(result);
@@ -158,7 +181,7 @@ export class Round {
         const before = this.#stateOf(step.partition);
         const output = this.#outputOf(step, before, input);
         const refusal = output.length === 0 ? null : await this.#refusalOf(output);
-        if (refusal !== null) return this.#endBefore(input, { message: refusal, line: null });
+        if (refusal !== null) return this.#endBefore(input, { message: refusal.message, line: null });
         this.#take(step, before, input, output);
       }
       inputs = inputs.slice(consumed);
@@ -173,7 +196,7 @@ export class Round {
     for (const one of output) this.transaction.add(one);
     this.handledEvents += 1;
     this.hasEmitted ||= step.emitted.length > 0;
-    this.isMixed ||= input.tags.length > 0 && ancestorsOf(input).length > 0;
+    if (input.tags.length > 0) this.#noteAuthor(input);
     if (step.logs.length > 0) this.logs = [...this.logs, ...step.logs].slice(-LOGS_MAX);
   }
 
@@ -189,15 +212,16 @@ export class Round {
     await this.#host.states([streamId]);
     const before = this.#stateOf(streamId);
     if (before.state === null || before.from >= below) return true;
-    const isSkipped = checkpoint.skipped === input.position;
+    const { skippedDeletion } = checkpoint;
+    const isSkipped = skippedDeletion?.streamId === streamId && skippedDeletion.revision === input.revision;
     if (feed.script.definition.handlesDeleted && !isSkipped && (await rights.visible([input])).length > 0) {
       if (!(await this.#fold([input], () => false))) return false;
       this.transaction.setState(streamId, before, { ...this.#stateOf(streamId), from: below });
       return true;
     }
     if ((await this.#resultStreamsOf(streamId)).length > 0) {
-      const refusal = await this.#publish(this.#resultOf(streamId, before, null, input));
-      if (refusal !== null && !isSkipped) return this.#endBefore(input, { message: refusal, line: null });
+      const refusal = await this.#publish(this.#resultOf(streamId, before, null, causeOf(input)));
+      if (refusal !== null && !isSkipped) return this.#endBefore(input, { message: refusal.message, line: null });
     }
     this.transaction.setState(streamId, before, { state: null, result: null, from: 0 });
     return true;
@@ -237,16 +261,13 @@ export class Round {
       const [visible = null] = isFound ? await rights.visible([event]) : [];
       this.isMixed ||= isFound;
       this.hasPassedOver ||= visible === null;
+      if (visible !== null) this.#noteAuthor(visible);
       return visible;
     },
   };
 
-  #outputOf(
-    { emitted, partition, result }: Step,
-    before: PartitionState,
-    { id, streamId, tags }: ScriptInput,
-  ): Output[] {
-    const cause = { id, streamId, tags };
+  #outputOf({ emitted, partition, result }: Step, before: PartitionState, input: ScriptInput): Output[] {
+    const cause = causeOf(input);
     const output = emitted.map((one) => {
       return { streamId: one.streamId, event: outputEvent(this.#parts.definition, one, cause, []), cause };
     });
@@ -271,7 +292,7 @@ export class Round {
   }
 
   /** Returns why the output of one event cannot be stored, or null if it can. */
-  async #refusalOf(output: readonly Output[]): Promise<string | null> {
+  async #refusalOf(output: readonly Output[]): Promise<StoreError | null> {
     const { definition, rights, tombstoned } = this.#parts;
     try {
       for (const [index, { streamId, event, listedIn }] of output.entries()) {
@@ -290,7 +311,7 @@ export class Round {
       return null;
     } catch (error) {
       if (!isStoreError(error) || !REFUSALS.has(error.code)) throw error;
-      return error.message;
+      return error;
     }
   }
 }

@@ -4,30 +4,28 @@
  * Invariants: one step or change runs at a time. Erasures are followed even while the projection is
  * stopped, faulted or behind. A fault is kept only in memory, and the next leader meets it again.
  */
-import { randomUUID } from 'node:crypto';
-import type { StreamAppend } from '../../domain/append.ts';
 import { isStoreError } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
-import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { projectionError } from '../../domain/server-projection.ts';
 import type { ServerProjectionStatus } from '../../domain/server-projection.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { dropOldest } from '../../lib/collections/drop-oldest.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { allEnded } from '../../lib/flow/all-ended.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { ConditionWaiters } from '../../lib/flow/condition-waiters.ts';
 import type { AccessControl } from '../../security/access-control.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import { clear, eraseResults, erasureMetadata, erasurePart } from './clearing.ts';
-import type { Removals } from './clearing.ts';
+import { clear } from './erasing/clearing.ts';
+import type { Removals } from './erasing/clearing.ts';
+import { followErasures, rebuildErased } from './erasing/erasure-follower.ts';
+import type { FollowerParts } from './erasing/erasure-follower.ts';
 import { Feed } from './feed.ts';
 import type { FeedParts } from './feed.ts';
 import { OwnerRights } from './owner-rights.ts';
 import { Progress } from './progress.ts';
 import type { WriteParts } from './progress.ts';
-import { definitionPart, firstCheckpoint } from './records.ts';
+import { definitionPart, firstCheckpoint, withUpstream } from './records.ts';
 import type { Checkpoint, Definition, StoredProjection } from './records.ts';
 import { LOGS_MAX, Round } from './round.ts';
 import type { Fault } from './round.ts';
@@ -35,7 +33,6 @@ import type { Sandbox } from './sandbox/sandbox.ts';
 import type { Script } from './sandbox/script.ts';
 import { ErasedState, States } from './states.ts';
 import type { StateCache } from './states.ts';
-import { erasuresIn } from './store-events.ts';
 
 /** What the runners of one instance share. */
 export interface RunnerParts extends WriteParts, FeedParts {
@@ -76,8 +73,6 @@ const PACE_MILLIS = 15;
 const RETRY_MILLIS = 200;
 /** A failure that usually passes counts as a problem after so many steps in a row. */
 const FAILURES_MAX = 5;
-/** The rebuilds that are remembered, so that many erasures in one stream need only one. */
-const REBUILDS_MAX = 100;
 
 /** Projections leave memory for this many more scripts, because an update loads a second one. */
 export const SPARE_SCRIPTS = 1;
@@ -98,8 +93,6 @@ export class Runner {
   readonly #parts: RunnerParts;
   readonly #progress: Progress;
   readonly #alone = new ConcurrencyLimit(1);
-  /** For each stream, the end of `$erasures` when its last rebuild began. */
-  readonly #rebuilt = new Map<string, number>();
   #removals: Removals | null = null;
   #tombstoned: string | null = null;
   #failures = 0;
@@ -141,7 +134,7 @@ export class Runner {
     throw projectionError(
       'PROJECTION_NOT_READY',
       this.definition.name,
-      'needs a reset, because the store was salvaged',
+      'needs a reset, because the store was salvaged, or was restored to a point before a reset or deletion',
     );
   }
 
@@ -189,22 +182,10 @@ export class Runner {
     });
   }
 
-  /**
-   * Makes an erased state readable again. Rejects with PROJECTION_NOT_READY if only a reset can, or
-   * if the owner lacks the rights.
-   */
-  repair(partition: string): Promise<void> {
-    return this.#alone.run(async () => {
-      // The reader may only have met the old state of a rebuild or reset that was being applied.
-      if (this.checkpoint.clearing !== null || !(await this.states.isErased(partition))) return;
-      const notReady = (reason: string): StoreError =>
-        projectionError('PROJECTION_NOT_READY', this.definition.name, `cannot answer: ${reason}`);
-      if (this.feed?.isPerStream !== true) throw notReady(new ErasedState(partition).message);
-      await this.#rebuild(this.feed, partition, randomUUID()).catch((error: unknown) => {
-        const isDenied = isStoreError(error) && error.is('PERMISSION_DENIED');
-        throw isDenied ? notReady(`a state was erased, and cannot be rebuilt yet: ${error.message}`) : error;
-      });
-    });
+  /** Whether an erasure waits, or a partition waits for its rebuild. */
+  get hasErasureWork(): boolean {
+    const { erasuresEnd, deferredFrom } = this.checkpoint;
+    return erasuresEnd < this.#parts.erasuresEnd() || deferredFrom !== null;
   }
 
   get #isActive(): boolean {
@@ -218,9 +199,9 @@ export class Runner {
   }
 
   #hasWork(): boolean {
-    const { clearing, end, erasuresEnd } = this.checkpoint;
+    const { clearing, end } = this.checkpoint;
     if (clearing !== null || this.feed === null || this.#failures > 0) return true;
-    return erasuresEnd < this.#parts.erasuresEnd() || (this.#isActive && end < this.#parts.store.appliedEnd);
+    return this.hasErasureWork || (this.#isActive && end < this.#parts.store.appliedEnd);
   }
 
   async #step(): Promise<void> {
@@ -233,22 +214,22 @@ export class Runner {
       await sandbox.load(this.definition.script, SPARE_SCRIPTS),
       this.#parts,
     );
+    const { feed } = this;
     // Later erasures wait for the next round, so that `$deleted` runs for a stream that is erased.
     const erasuresEnd = this.#parts.erasuresEnd();
     try {
-      if (this.#isActive) await this.#fold(this.feed);
+      if ((await this.#rebuildErased(feed)) && this.#isActive && !this.checkpoint.isLost) await this.#fold(feed);
     } catch (error) {
-      if (!(error instanceof ErasedState) || !this.feed.isPerStream) throw error;
-      await this.#rebuild(this.feed, error.partition, randomUUID());
+      // After a restore, the erasure that explains an erased state may not be followed yet.
+      if (!(error instanceof ErasedState) || !this.hasErasureWork) throw error;
     } finally {
-      if (!signal.aborted) await this.#followErasures(this.feed, erasuresEnd);
+      if (!signal.aborted) await this.#followErasures(feed, erasuresEnd);
     }
+    this.checkNotLost();
   }
 
   /** Runs a round. While there is much to do, the script runs the next round during each commit. */
   async #fold(feed: Feed): Promise<void> {
-    this.checkNotLost();
-    if (!(await this.#rebuildDeferred(feed))) return;
     let round = this.#newRound(feed);
     await round.run(this.#timer());
     while (round.fault === null && round.handledEvents >= BUSY_EVENTS && !this.#isAwaited) {
@@ -265,9 +246,7 @@ export class Runner {
     if (handledEvents === 0 && round.transaction.states.size === 0 && !hasPassedOver && (before.isMixed || !isMixed)) {
       await this.#progress.advance({ end });
     } else {
-      // States are system events, and would otherwise use up the reserve that deletions need.
-      const refusal = this.#parts.refuseEvents();
-      if (refusal !== null) throw refusal;
+      this.#checkRoom();
       await this.#commit(round, {
         end,
         handledEvents: before.handledEvents + handledEvents,
@@ -283,85 +262,42 @@ export class Runner {
     this.#parts.logger.warn('a server projection cannot handle an event; see "graveyar projections show"', fields);
   }
 
-  async #commit(round: Round, given: Partial<Checkpoint>, first: StreamAppend[] = []): Promise<void> {
-    const { transaction, isMixed } = round;
-    const change = isMixed ? { ...given, isMixed } : given;
+  /** States are system events, and would otherwise use up the reserve that deletions need. */
+  #checkRoom(): void {
+    const refusal = this.#parts.refuseEvents();
+    if (refusal !== null) throw refusal;
+  }
+
+  async #commit(round: Round, change: Partial<Checkpoint>): Promise<void> {
+    const { transaction } = round;
+    const isMixed = this.checkpoint.isMixed || round.isMixed;
+    const upstream = withUpstream(this.checkpoint.upstream, round.upstream, round.readAt);
     const parts = await transaction.parts(this.definition, this.states, this.#parts.store);
-    await this.#progress.commit(change, [...first, ...parts], () => {
+    await this.#progress.commit({ ...change, isMixed, upstream }, parts, () => {
       for (const [partition, state] of transaction.states) this.states.remember(partition, state);
     });
   }
 
-  async #followErasures(feed: Feed, end: number): Promise<void> {
-    const { store } = this.#parts;
-    if (this.checkpoint.erasuresEnd >= end) return;
-    const isLate = this.#timer();
-    const own = erasureMetadata(this.definition.name);
-    for await (const [{ id, revision, metadata }, streamId] of erasuresIn(store, this.checkpoint.erasuresEnd, end)) {
-      if (streamId !== null && !own.equals(metadata) && (this.checkpoint.isMixed || feed.mayRead(streamId))) {
-        // Both may quote what is erased. If the fault's cause remains, the next round finds it.
-        this.fault = null;
-        this.logs = [];
-        if (revision < (this.#rebuilt.get(streamId) ?? 0)) {
-          // The next leader must not rebuild again, because events may have expired by then.
-          await this.#progress.commit({ erasuresEnd: revision + 1 });
-        } else if (feed.isPerStream && (await store.stream(this.states.streamOf(streamId))) !== null) {
-          await this.#rebuildOrDefer(feed, streamId, id, revision);
-        }
-      }
-      await this.#progress.advance({ erasuresEnd: revision + 1 });
-      if (isLate()) return;
-    }
-    await this.#progress.advance({ erasuresEnd: end });
+  #followErasures(feed: Feed, end: number): Promise<void> {
+    return followErasures(this.#followerParts(feed), end, () => {
+      // Both may quote what is erased. If the fault's cause remains, the next round finds it.
+      this.fault = null;
+      this.logs = [];
+    });
   }
 
-  /** An erasure must not wait for rights or disk space. Only the rebuild of the partition does. */
-  async #rebuildOrDefer(feed: Feed, streamId: string, causeId: string, revision: number): Promise<void> {
-    const erasuresEnd = revision + 1;
-    try {
-      await this.#rebuild(feed, streamId, causeId, { erasuresEnd });
-    } catch (error) {
-      if (!isStoreError(error) || !(error.is('PERMISSION_DENIED') || error.is('DISK_FULL'))) throw error;
-      const erasure = await this.#eraseResults(feed, streamId);
-      const deferredFrom = this.checkpoint.deferredFrom ?? revision;
-      await this.#progress.commit({ erasuresEnd, deferredFrom }, [erasure], () => this.#parts.cache.clear());
-    }
+  #rebuildErased(feed: Feed): Promise<boolean> {
+    return rebuildErased(this.#followerParts(feed), this.#parts.erasuresEnd(), async (partition, cause) => {
+      this.#checkRoom();
+      const round = this.#newRound(feed);
+      await round.rebuild(partition, cause);
+      await this.#commit(round, {});
+    });
   }
 
-  /** Returns whether no deferred rebuild remains. */
-  async #rebuildDeferred(feed: Feed): Promise<boolean> {
-    const { deferredFrom, erasuresEnd } = this.checkpoint;
-    if (deferredFrom === null || !feed.isPerStream) return true;
-    const refusal = this.#parts.refuseEvents();
-    if (refusal !== null) throw refusal;
-    const isLate = this.#timer();
-    for await (const [{ id, revision }, streamId] of erasuresIn(this.#parts.store, deferredFrom, erasuresEnd)) {
-      if (streamId !== null && (await this.states.isErased(streamId))) await this.#rebuild(feed, streamId, id);
-      if (!isLate()) continue;
-      await this.#progress.commit({ deferredFrom: revision + 1 });
-      return false;
-    }
-    await this.#progress.commit({ deferredFrom: null });
-    return true;
-  }
-
-  /** Erases the states and results of a stream's partition, and folds what the stream still has. */
-  async #rebuild(feed: Feed, streamId: string, causeId: string, change: Partial<Checkpoint> = {}): Promise<void> {
-    const erasuresEnd = this.#parts.erasuresEnd();
-    const round = this.#newRound(feed);
-    await round.rebuild(streamId, { id: causeId, streamId: ERASURES_STREAM, tags: [] });
-    const erasure = await this.#eraseResults(feed, streamId);
-    await this.#commit(round, change, [erasure]);
-    dropOldest(this.#rebuilt.set(streamId, erasuresEnd), REBUILDS_MAX);
-  }
-
-  /** Erases the results of a stream's partition, and returns the part that erases its states. */
-  async #eraseResults(feed: Feed, streamId: string): Promise<StreamAppend> {
-    const { definition } = this;
-    for await (const parts of eraseResults(this.#parts.store, definition, feed.script.definition, streamId)) {
-      await this.#progress.commit({}, parts);
-    }
-    return erasurePart(definition.name, this.states.streamOf(streamId), null);
+  #followerParts(feed: Feed): FollowerParts {
+    const { definition, states } = this;
+    return { definition, feed, states, progress: this.#progress, store: this.#parts.store, isLate: this.#timer() };
   }
 
   async #clear({ extent, deletes }: NonNullable<Checkpoint['clearing']>): Promise<void> {

@@ -24,13 +24,10 @@ export interface PartitionState {
 /** Stands for a partition that has no stream yet. */
 export const NEVER_STORED: PartitionState = { state: null, result: null, from: 0 };
 
-/** A state was erased and not replaced. For example, a restore applies the later erasures. */
+/** A state was erased, and not rebuilt yet. */
 export class ErasedState extends Error {
-  readonly partition: string;
-
-  constructor(partition: string) {
+  constructor() {
     super('a state was erased, and could not be rebuilt; reset the projection');
-    this.partition = partition;
   }
 }
 
@@ -73,6 +70,11 @@ export class StateCache {
     this.#used += stateBytes(state) + (old === undefined ? 4 * partition.length : -stateBytes(old));
     this.#projections.set(id, states.set(partition, state));
     if (this.#used > this.#limit) this.clear();
+  }
+
+  /** The memory of the entry still counts, until the cache begins anew. */
+  delete(id: string, partition: string): void {
+    this.#projections.get(id)?.delete(partition);
   }
 
   clear(): void {
@@ -121,14 +123,21 @@ export class States {
   async read(partition: string): Promise<PartitionState> {
     const event = await newestEvent(this.#store, this.streamOf(partition));
     if (event === null) return NEVER_STORED;
-    if (event.erased === true) throw new ErasedState(partition);
+    if (event.erased === true) throw new ErasedState();
     const [, from, state = '', result = ''] = new TextDecoder().decode(event.data).split('\n');
     return { state: state || null, result: (result === SAME ? state : result) || null, from: Number(from) };
   }
 
-  /** Returns whether the stored state was erased, and not replaced. */
-  async isErased(partition: string): Promise<boolean> {
-    return (await newestEvent(this.#store, this.streamOf(partition)))?.erased === true;
+  /** Says whether a stream of states exists, and whether its newest state is erased. */
+  async conditionOf(streamId: string): Promise<'absent' | 'erased' | 'stored'> {
+    const event = await newestEvent(this.#store, streamId);
+    if (event === null) return 'absent';
+    return event.erased === true ? 'erased' : 'stored';
+  }
+
+  /** Drops a state from the cache. Only the projection's runner may call it. */
+  forget(partition: string): void {
+    this.#cache.delete(this.#id, partition);
   }
 
   /** Returns the parts that store a state. JSON from a script never contains a line break. */

@@ -5,7 +5,6 @@
 import { isStoreError } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
-import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
@@ -59,7 +58,7 @@ export async function isTombstoned(store: StoreReads, streamId: string): Promise
   return retentions.get(streamId)?.state === 'tombstoned';
 }
 
-/** Yields a range of `$erasures`, each with its erased stream unless that is a system stream. */
+/** Yields a range of `$erasures`, each with its stream, or with null if it erases nothing. */
 export async function* erasuresIn(
   store: StoreReads,
   from: number,
@@ -68,8 +67,7 @@ export async function* erasuresIn(
   for await (const chunk of streamChunks(store, ERASURES_STREAM, from)) {
     for (const event of chunk) {
       if (event.revision >= end) return;
-      const streamId = isSystemEvent(event) ? decodeErasure(event.data)?.streamId : undefined;
-      yield [event, streamId === undefined || isSystemStream(streamId) ? null : streamId];
+      yield [event, isSystemEvent(event) ? (decodeErasure(event.data)?.streamId ?? null) : null];
     }
   }
 }

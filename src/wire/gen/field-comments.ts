@@ -319,7 +319,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "GetErasureResponse.members": "All members of the cluster, sorted by name.",
   "GetErasureResponse.archive": "Not set when the store has no archive.",
   "GetErasureResponse.caveat": "What keeps the content although the erasure is done. Empty except with the CQL engine.",
-  "GetErasureResponse.projectionsToReset": "The server projections that may hold data derived from the erased events, until they are reset. They do not keep the erasure from being done.",
+  "GetErasureResponse.projectionsToReset": "The server projections that may hold data derived from the erased events, until they are reset. Each comes after those whose output it reads. They do not keep the erasure from being done.",
   "GetErasureResponse.pendingProjections": "The server projections that have not followed the erasure yet. It is not done until they have.",
   "GetErasureResponse.deletedProjections": "The deleted server projections whose output still exists, whichever streams they have read. It has the tag \"$projection:NAME\", and may hold derived data.",
   "ErasingArchive.target": "As in ArchiveState.",

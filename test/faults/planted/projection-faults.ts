@@ -18,8 +18,8 @@ export const PROJECTION_FAULTS: readonly PlantedFault[] = [
   {
     name: 'projection-output-apart',
     mistake: 'the checkpoint of a projection is stored before its output',
-    find: 'await this.#progress.commit(change, [...first, ...parts],',
-    replace: 'await this.#progress.commit(change); await this.#progress.commit({}, [...first, ...parts],',
+    find: 'await this.#progress.commit({ ...change, isMixed, upstream }, parts,',
+    replace: 'await this.#progress.commit(change); await this.#progress.commit({ isMixed, upstream }, parts,',
     caughtBy: ONCE,
   },
   {
@@ -45,9 +45,9 @@ export const PROJECTION_FAULTS: readonly PlantedFault[] = [
   },
   {
     name: 'projection-rebuild-keeps-old-states',
-    mistake: 'a rebuilt partition only supersedes the states with erased data',
-    find: 'await this.#commit(round, change, [erasure]);',
-    replace: 'await this.#commit(round, change);',
+    mistake: 'an erasure reaches only the newest state of a partition',
+    find: 'erasurePart({ ...origin, partition }, streamId, null)',
+    replace: 'erasurePart({ ...origin, partition }, streamId, [[1, 1]])',
     caughtBy: FORGET,
   },
   {

@@ -172,7 +172,7 @@ describe('removed events', () => {
     await projections.create('p-next', collecting('fromStream("mail")'));
     await projections.create('p-sum', collecting(source));
     await add(client, 'person-1', 'Ann');
-    const names = ['p-emit', 'p-next', 'p-sum'];
+    const names = ['p-emit', 'p-sum', 'p-next'];
     for (const name of ['p-each', ...names]) await collected(client, name);
     const position = await client.eraseStream('person-1', { reason: 'request' });
     await client.untilErased(position);

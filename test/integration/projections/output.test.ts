@@ -57,7 +57,7 @@ it('names a deleted projection for as long as its output exists', async () => {
   await using scene = await Scene.open();
   const { client, job } = await scene.lead();
   const projections = client.serverProjections;
-  const named = (): Promise<string[]> => job.deletedWithOutput(new AbortController().signal);
+  const named = async () => (await job.reachOf(0, new AbortController().signal)).abandoned;
   const create = async (name: string, output: string): Promise<void> => {
     await projections.create(name, collecting('fromStream("in")', `emit("${output}", "T", e.data)`), EMIT);
     await collected(client, name);

@@ -1,6 +1,8 @@
 // Partitions of `foreachStream` when a deletion or erasure meets changes of metadata or rights.
 import { expect, it, vi } from 'vitest';
 import type { GraveyarClient } from '../../../src/client/index.ts';
+import { diskFull } from '../../../src/domain/errors.ts';
+import { eventually } from '../../support/eventually.ts';
 import { Scene } from '../../support/projections/scene.ts';
 import { add, collected, collecting, inStatus, texts } from '../../support/projections/scripts.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
@@ -65,6 +67,60 @@ it('removes the partition, and loses no event, when a fault of $deleted is skipp
   await client.deleteStream('s-1');
   await skip(client);
   expect(await collected(client, 'p', 's-1')).toBeUndefined();
+});
+
+it('gives $deleted the time of the deletion, whatever happens to the metadata later', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await fold(client, onDeletion('s.all = [Date.now()]'));
+  await client.serverProjections.stop('p');
+  await client.deleteStream('s-1');
+  const [deletion] = await client.readAll({ direction: 'backwards', includeSystem: true, limit: 1 }).toArray();
+  const millis = Math.floor((deletion?.createdAt ?? 0) / 1000);
+  await eventually('a later time', () => Date.now() > millis + 1);
+  await client.setStreamMetadata('s-1', { maxCount: 1000 });
+  await client.serverProjections.start('p');
+  expect(await collected(client, 'p', 's-1')).toEqual([millis]);
+});
+
+it('keeps a fault of $deleted skipped when the metadata changes', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await fold(client, onDeletion('throw new Error("no")'));
+  await client.deleteStream('s-1');
+  const { fault } = await inStatus(client, 'p', 'faulted');
+  await client.setStreamMetadata('s-1', { maxCount: 1000 });
+  await client.serverProjections.skip('p', fault?.position ?? -1);
+  expect(await collected(client, 'p', 's-1')).toBeUndefined();
+});
+
+it('erases a partition on a full disk, and rebuilds it later although it is stopped', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await add(client, 's-1', 'Ann Smith');
+  await fold(client, RESULTS);
+  await client.serverProjections.stop('p');
+  const full = diskFull({ member: 'm', path: '/data', freeBytes: 0, neededBytes: 1 });
+  const disk = vi.spyOn(scene.store, 'refuseAppend').mockImplementation((_, kind) => (kind === 'events' ? full : null));
+  await client.eraseEvents('s-1', [0], REASON);
+  await expect(client.serverProjections.state('p', { partition: 's-1' })).rejects.toThrow(full.message);
+  expect(await scene.holds('Ann Smith')).toBe(false);
+  disk.mockRestore();
+  await expect.poll(async () => (await results(client)).at(-1), { timeout: 20_000 }).toBe('{"all":[1,2]}');
+});
+
+it('is blocked while a rebuilt result has no valid stream', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await add(client, '$mine', 1, 2);
+  const script = collecting('fromStream("$mine").foreachStream()');
+  await fold(client, script);
+  await client.serverProjections.update('p', { script: `${script}.outputTo("list", "{0}-out")` });
+  await client.eraseEvents('$mine', [0], REASON);
+  expect((await inStatus(client, 'p', 'blocked')).error).toContain('reserved stream');
+  await client.serverProjections.update('p', { script: `${script}.outputTo("list", "out-{0}")` });
+  await collected(client, 'p');
+  expect(await texts(client, 'out-')).toEqual(['{"all":[2]}']);
 });
 
 it('passes the deletions of several streams whose result streams are tombstoned', async () => {

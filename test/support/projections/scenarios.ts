@@ -100,7 +100,7 @@ export async function projectionsForget(): Promise<void> {
   await collected(client, 'copy');
   const position = await client.eraseEvents('in', [0], { reason: 'request' });
   const { signal } = new AbortController();
-  await eventually('the erasure', async () => (await job.reachOf(position, signal))?.pending.length === 0);
+  await eventually('the erasure', async () => (await job.reachOf(position, signal)).pending.length === 0);
   assert.deepEqual((await projections.state('each', { partition: 'in' })).state, { all: ['kept'] });
   assert.equal(await scene.holds('Ann Smith'), true);
   await projections.reset('copy');

@@ -472,7 +472,7 @@ export interface GetErasureResponse {
   caveat: string;
   /**
    * The server projections that may hold data derived from the erased events, until they are reset.
-   * They do not keep the erasure from being done.
+   * Each comes after those whose output it reads. They do not keep the erasure from being done.
    */
   projectionsToReset: string[];
   /** The server projections that have not followed the erasure yet. It is not done until they have. */

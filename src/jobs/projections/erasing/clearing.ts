@@ -4,14 +4,15 @@
  *
  * Invariant: an event that someone else has appended to an output stream stays readable.
  */
-import type { StreamAppend } from '../../domain/append.ts';
-import type { RecordedEvent } from '../../domain/event.ts';
-import { limits } from '../../domain/limits.ts';
-import { ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
-import type { ErasureRequest } from '../../domain/removal/erasure.ts';
-import { METADATA_EVENT_TYPE, metadataStreamOf, withTruncation } from '../../domain/removal/stream-metadata.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
-import { jsonEvent } from '../job-events.ts';
+import type { StreamAppend } from '../../../domain/append.ts';
+import type { RecordedEvent } from '../../../domain/event.ts';
+import { limits } from '../../../domain/limits.ts';
+import { ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../domain/removal/erasure.ts';
+import type { ErasureRequest } from '../../../domain/removal/erasure.ts';
+import { METADATA_EVENT_TYPE, metadataStreamOf, withTruncation } from '../../../domain/removal/stream-metadata.ts';
+import { parseObject } from '../../../lib/text/raw-members.ts';
+import type { StoreReads } from '../../../ports/store-reads.ts';
+import { jsonEvent } from '../../job-events.ts';
 import {
   ancestorsOf,
   authorTag,
@@ -20,11 +21,11 @@ import {
   RESULT_TAG,
   RESULTS_PREFIX,
   resultTag,
-} from './output.ts';
-import { ANY, deletionPart } from './records.ts';
-import type { Definition, Extent } from './records.ts';
-import type { ScriptDefinition } from './sandbox/script.ts';
-import { eventFrom, eventsOf, streamChunks } from './store-events.ts';
+} from '../output.ts';
+import { ANY, deletionPart } from '../records.ts';
+import type { Definition, Extent } from '../records.ts';
+import type { ScriptDefinition } from '../sandbox/script.ts';
+import { eventFrom, eventsOf, streamChunks } from '../store-events.ts';
 
 /** Yields transactions. The caller must have committed each before it asks for the next. */
 export type Removals = AsyncGenerator<StreamAppend[], void, undefined>;
@@ -36,29 +37,40 @@ const STREAMS_AT_ONCE = limits.streamsPerTransaction;
 /** The events that are examined for one transaction, which bounds its time. */
 const EVENTS_AT_ONCE = 50_000;
 
-/** Returns the metadata of a projection's own erasures. No caller can set that of an erasure. */
-export function erasureMetadata(name: string): Buffer {
-  return Buffer.from(JSON.stringify({ requestedBy: '', projection: name }));
+/** What a projection notes in the metadata of its erasures. No caller can set that metadata. */
+export interface Origin {
+  readonly projection: string;
+  /** The other projections whose erasures have led to this one. */
+  readonly via?: readonly string[];
+  /** The stream whose partition loses its states, and must be rebuilt. */
+  readonly partition?: string;
+}
+
+/** Returns null for the erasure of a user. */
+export function originOf({ metadata }: RecordedEvent): Origin | null {
+  const members = parseObject(new TextDecoder().decode(metadata));
+  return typeof members?.['projection'] === 'string' ? (members as unknown as Origin) : null;
 }
 
 /** Returns the part that erases events of a stream. Without ranges, it erases all of them. */
-export function erasurePart(name: string, streamId: string, ranges: ErasureRequest['ranges']): StreamAppend {
-  const metadata = erasureMetadata(name);
+export function erasurePart(origin: Origin, streamId: string, ranges: ErasureRequest['ranges']): StreamAppend {
+  const metadata = Buffer.from(JSON.stringify({ requestedBy: '', ...origin }));
   const events = [{ ...jsonEvent(ERASURE_EVENT_TYPE, {}), metadata }];
-  const erasure = { streamId, ranges, reason: `outdated data of server projection "${name}"` };
+  const erasure = { streamId, ranges, reason: `outdated data of server projection "${origin.projection}"` };
   return { streamId: ERASURES_STREAM, events, expectedVersion: ANY, erasure };
 }
 
 /** Removes the streams of states, which begin with `prefix`, and the output within the extent. */
 export async function* clear(store: StoreReads, definition: Definition, prefix: string, extent: Extent): Removals {
-  const { name } = definition;
+  const origin = { projection: definition.name };
   for (let after: string | null = null; ;) {
     const ids: string[] = (await store.listStreams(prefix, after, STREAMS_AT_ONCE)).map(({ streamId }) => streamId);
     if (ids.length === 0) break;
-    yield ids.flatMap((streamId) => [deletionPart(streamId, ANY), erasurePart(name, streamId, null)]);
+    yield ids.flatMap((streamId) => [deletionPart(streamId, ANY), erasurePart(origin, streamId, null)]);
     after = ids.at(-1) ?? null;
   }
-  if (extent !== 'states') yield* eraseOutput(store, definition, authorTag(name), extent === 'emitted');
+  if (extent === 'states') return;
+  yield* eraseOutput(store, definition, origin, authorTag(definition.name), extent === 'emitted');
 }
 
 /** Removes the results of a partition of `foreachStream`. */
@@ -67,15 +79,16 @@ export async function* eraseResults(
   definition: Definition,
   script: ScriptDefinition,
   partition: string,
+  origin: Origin,
 ): Removals {
   const streamId = partitionResultStream(definition, script, partition);
   if (script.outputsResults && streamId.startsWith(RESULTS_PREFIX)) {
     // No tag finds the results that are deleted or have expired, but disks and backups have them.
     const { heads } = await store.loadForDecision({ streams: new Map([[streamId, []]]) });
     const end = (await eventFrom(store, streamId, 0))?.revision ?? (heads.get(streamId)?.lastRevision ?? -1) + 1;
-    if (end > 0) yield [erasurePart(definition.name, streamId, [[0, end - 1]])];
+    if (end > 0) yield [erasurePart(origin, streamId, [[0, end - 1]])];
   }
-  yield* eraseOutput(store, definition, resultTag(definition, partition));
+  yield* eraseOutput(store, definition, origin, resultTag(definition, partition));
 }
 
 /** Returns the oldest readable output of all projections that have had this name. */
@@ -89,7 +102,13 @@ export async function oldestOutput(store: StoreReads, name: string): Promise<Rec
 }
 
 /** Removes the projection's output that has this tag. */
-async function* eraseOutput(store: StoreReads, definition: Definition, tag: string, keepsResults = false): Removals {
+async function* eraseOutput(
+  store: StoreReads,
+  definition: Definition,
+  origin: Origin,
+  tag: string,
+  keepsResults = false,
+): Removals {
   const isDue = (event: RecordedEvent): boolean =>
     isOutputOf(definition, event) &&
     event.tags.includes(tag) &&
@@ -103,7 +122,7 @@ async function* eraseOutput(store: StoreReads, definition: Definition, tag: stri
     for (const { streamId, revision } of firsts) {
       if (budget.events <= 0) break;
       const ranges = await dueRanges(streamChunks(store, streamId, revision), isDue, budget);
-      parts.push(...(await removalOf(store, definition.name, streamId, ranges)));
+      parts.push(...(await removalOf(store, origin, streamId, ranges)));
     }
     yield parts;
   }
@@ -148,13 +167,13 @@ async function dueRanges(
 /**
  * Erases the ranges. If the stream begins with the first range, its events also leave the stream.
  */
-async function removalOf(store: StoreReads, name: string, streamId: string, ranges: Ranges): Promise<StreamAppend[]> {
+async function removalOf(store: StoreReads, origin: Origin, streamId: string, ranges: Ranges): Promise<StreamAppend[]> {
   const [first, ...others] = ranges;
   if (first === undefined) return [];
   const [from, to] = first;
-  if ((await eventFrom(store, streamId, 0))?.revision !== from) return [erasurePart(name, streamId, ranges)];
+  if ((await eventFrom(store, streamId, 0))?.revision !== from) return [erasurePart(origin, streamId, ranges)];
   // Results that a maximum count has hidden cannot be found, but may still be on a disk.
-  const erasure = erasurePart(name, streamId, streamId.startsWith(RESULTS_PREFIX) ? [[0, to], ...others] : ranges);
+  const erasure = erasurePart(origin, streamId, streamId.startsWith(RESULTS_PREFIX) ? [[0, to], ...others] : ranges);
   if ((await store.stream(streamId))?.lastRevision === to) {
     return [deletionPart(streamId, { kind: 'revision', revision: to }), erasure];
   }

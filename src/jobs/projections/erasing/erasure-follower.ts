@@ -1,0 +1,111 @@
+/**
+ * Carries erasures into the partitions of one projection, in two steps. The first erases the states
+ * and results of a partition, and needs neither rights nor disk space. The second rebuilds it.
+ *
+ * Invariants: the erasure of a partition's states names the partition, so it is also the request to
+ * rebuild it, for the next leader and after a restore. A projection does not follow an erasure that
+ * it has caused, so a chain of erasures ends.
+ */
+import type { RecordedEvent } from '../../../domain/event.ts';
+import { isSystemStream } from '../../../domain/removal/stream-metadata.ts';
+import type { StoreReads } from '../../../ports/store-reads.ts';
+import { eraseResults, erasurePart, originOf } from './clearing.ts';
+import type { Feed } from '../feed.ts';
+import type { Cause } from '../output.ts';
+import type { Progress } from '../progress.ts';
+import type { Definition } from '../records.ts';
+import type { States } from '../states.ts';
+import { erasuresIn } from '../store-events.ts';
+
+export interface FollowerParts {
+  readonly definition: Definition;
+  readonly feed: Feed;
+  readonly states: States;
+  readonly progress: Progress;
+  readonly store: StoreReads;
+  /** Says when to leave the remaining erasures to the next step. */
+  readonly isLate: () => boolean;
+}
+
+/**
+ * Follows the erasures below a revision of `$erasures`. `onErased` runs for each erasure of events
+ * that the script may have got.
+ */
+export async function followErasures(parts: FollowerParts, end: number, onErased: () => void): Promise<void> {
+  const { definition, feed, states, progress, store, isLate } = parts;
+  if (progress.current.erasuresEnd >= end) return;
+  for await (const [event, streamId] of erasuresIn(store, progress.current.erasuresEnd, end)) {
+    if (streamId?.startsWith(states.prefix) === true) {
+      await noteErasedStates(parts, event, streamId);
+    } else if (streamId !== null && !isSystemStream(streamId) && (progress.current.isMixed || feed.mayRead(streamId))) {
+      const origin = originOf(event);
+      const via = origin === null ? [] : [origin.projection, ...(origin.via ?? [])];
+      if (!via.includes(definition.name)) {
+        onErased();
+        if (feed.isPerStream) await erasePartition(parts, streamId, via, event.revision);
+      }
+    }
+    await progress.advance({ erasuresEnd: event.revision + 1 });
+    if (isLate()) return;
+  }
+  await progress.advance({ erasuresEnd: end });
+}
+
+/**
+ * Calls `rebuild` for the partitions that erasures below `end` have left without a state. Returns
+ * whether none remains.
+ */
+export async function rebuildErased(
+  { feed, states, progress, store, isLate }: FollowerParts,
+  end: number,
+  rebuild: (partition: string, cause: Cause) => Promise<void>,
+): Promise<boolean> {
+  const { deferredFrom, isLost } = progress.current;
+  if (deferredFrom === null) return true;
+  for await (const [event, streamId] of erasuresIn(store, deferredFrom, feed.isPerStream && !isLost ? end : 0)) {
+    const { partition, via = [] } = originOf(event) ?? {};
+    const isOwn = partition !== undefined && streamId === states.streamOf(partition);
+    if (isOwn && (await states.conditionOf(streamId)) === 'erased') {
+      await rebuild(partition, { id: event.id, ancestors: via });
+    }
+    await progress.advance({ deferredFrom: event.revision + 1 });
+    if (isLate()) return false;
+  }
+  await progress.advance({ deferredFrom: null });
+  return true;
+}
+
+/** Further erasures find nothing to do until the rebuild, so they all share it. */
+async function erasePartition(
+  { definition, feed, states, progress, store }: FollowerParts,
+  partition: string,
+  via: readonly string[],
+  revision: number,
+): Promise<void> {
+  const streamId = states.streamOf(partition);
+  if ((await states.conditionOf(streamId)) !== 'stored') return;
+  const origin = { projection: definition.name, via };
+  for await (const parts of eraseResults(store, definition, feed.script.definition, partition, origin)) {
+    await progress.commit({}, parts);
+  }
+  const deferredFrom = progress.current.deferredFrom ?? revision;
+  const change = { erasuresEnd: revision + 1, deferredFrom, erasedAt: store.appliedEnd };
+  await progress.commit(change, [erasurePart({ ...origin, partition }, streamId, null)], () =>
+    states.forget(partition),
+  );
+}
+
+/**
+ * A restore repeats the erasures that came after its point in time, but not what replaced the
+ * erased states. Without a partition, the erasure belongs to a reset or a deletion.
+ */
+async function noteErasedStates(
+  { states, progress }: FollowerParts,
+  event: RecordedEvent,
+  streamId: string,
+): Promise<void> {
+  const { isLost, deferredFrom } = progress.current;
+  if (isLost || (await states.conditionOf(streamId)) !== 'erased') return;
+  if (originOf(event)?.partition === undefined) await progress.commit({ isLost: true });
+  else await progress.advance({ deferredFrom: deferredFrom ?? event.revision });
+}

@@ -1,0 +1,70 @@
+/**
+ * Says which projections may still hold data that they have derived from erased events. Pure.
+ *
+ * Invariant: it may name a projection that holds nothing, but never leaves out one that does. After
+ * the named projections were reset in the given order, it names none of them, unless they read each
+ * other's output, or that of a deleted projection.
+ */
+import type { Feed } from '../feed.ts';
+import type { StoredProjection } from '../records.ts';
+
+/** A projection, as its runner has it. */
+interface Subject extends Pick<StoredProjection, 'definition' | 'checkpoint'> {
+  readonly feed: Feed | null;
+  readonly problem: string | null;
+}
+
+/** An event of `$erasures`, with the stream that it erases. */
+export interface PlacedErasure {
+  readonly streamId: string;
+  readonly revision: number;
+  readonly position: number;
+}
+
+/** How far an erasure has reached the projections. */
+export interface Reach {
+  /** The projections that may hold derived data until they are reset in this order. */
+  readonly holding: readonly string[];
+  /** The projections that have not followed the erasure yet. */
+  readonly pending: readonly string[];
+}
+
+/** `abandoned` has the names of deleted projections that have left output. */
+export function reachOf(erasure: PlacedErasure, subjects: readonly Subject[], abandoned: readonly string[]): Reach {
+  const byName = new Map(subjects.map((subject) => [subject.definition.name, subject]));
+  const hasReadOutdated = ({ checkpoint }: Subject): boolean =>
+    checkpoint.upstream.some(([name, readAt]) => {
+      const writer = byName.get(name)?.checkpoint;
+      return writer === undefined || abandoned.includes(name) || Math.max(writer.emptyAt, writer.erasedAt) > readAt;
+    });
+  const pending = subjects.filter((subject) => isPending(subject, erasure));
+  const settled = subjects.filter((subject) => !pending.includes(subject));
+  const holders = new Set(settled.filter((subject) => hasReadErased(subject, erasure) || hasReadOutdated(subject)));
+  const holding = settled
+    .map((subject) => ({ name: subject.definition.name, writers: [...withWriters(subject, byName)] }))
+    .filter(({ writers }) => writers.some((writer) => holders.has(writer)))
+    // A reader has all the writers of its writers, and so has more of them.
+    .sort((a, b) => a.writers.length - b.writers.length);
+  return { holding: holding.map(({ name }) => name), pending: pending.map(({ definition }) => definition.name) };
+}
+
+function isPending({ checkpoint, problem }: Subject, { position, revision }: PlacedErasure): boolean {
+  const { emptyAt, erasuresEnd, clearing } = checkpoint;
+  return emptyAt <= position && erasuresEnd <= revision && problem === null && clearing === null;
+}
+
+function hasReadErased({ checkpoint, feed }: Subject, { position, revision, streamId }: PlacedErasure): boolean {
+  const { emptyAt, erasuresEnd, handledEvents, hasEmitted, isMixed } = checkpoint;
+  if (emptyAt > position || handledEvents === 0) return false;
+  if (isMixed || feed === null) return true;
+  return feed.mayRead(streamId) && (!feed.isPerStream || erasuresEnd <= revision || hasEmitted);
+}
+
+/** Returns the projection, and those whose output has reached it, directly or not. */
+function withWriters(subject: Subject, byName: ReadonlyMap<string, Subject>): Set<Subject> {
+  const found = new Set([subject]);
+  for (const { checkpoint } of found) {
+    for (const [name] of checkpoint.upstream) found.add(byName.get(name) ?? subject);
+  }
+  return found;
+}

@@ -2,6 +2,7 @@
 import { expect, it, vi } from 'vitest';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import { diskFull } from '../../../src/domain/errors.ts';
+import { erasurePart } from '../../../src/jobs/projections/erasing/clearing.ts';
 import { eventually } from '../../support/eventually.ts';
 import { Scene } from '../../support/projections/scene.ts';
 import { add, collected, collecting, inStatus, texts } from '../../support/projections/scripts.ts';
@@ -121,6 +122,18 @@ it('is blocked while a rebuilt result has no valid stream', async () => {
   await client.serverProjections.update('p', { script: `${script}.outputTo("list", "out-{0}")` });
   await collected(client, 'p');
   expect(await texts(client, 'out-')).toEqual(['{"all":[2]}']);
+});
+
+it('needs a reset when a restore repeats the erasures of one, even if it has rebuilt the partition', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await fold(client, RESULTS);
+  await client.eraseEvents('s-1', [0], REASON);
+  expect(await collected(client, 'p', 's-1')).toEqual([2]);
+  const [states] = await scene.store.listStreams('$graveyar-state:', null, 1);
+  const streams = [erasurePart({ projection: 'p' }, states?.streamId ?? '', [[0, 0]])];
+  await scene.pipeline.append({ streams, condition: null }, new AbortController().signal);
+  await expect(client.serverProjections.state('p', { partition: 's-1' })).rejects.toThrow('needs a reset');
 });
 
 it('passes the deletions of several streams whose result streams are tombstoned', async () => {

@@ -104,8 +104,11 @@ async function noteErasedStates(
   event: RecordedEvent,
   streamId: string,
 ): Promise<void> {
-  const { isLost, deferredFrom } = progress.current;
-  if (isLost || (await states.conditionOf(streamId)) !== 'erased') return;
-  if (originOf(event)?.partition === undefined) await progress.commit({ isLost: true });
-  else await progress.advance({ deferredFrom: deferredFrom ?? event.revision });
+  const { isLost, deferredFrom, emptyAt } = progress.current;
+  if (isLost || event.position < emptyAt) return;
+  if (originOf(event)?.partition === undefined) {
+    await progress.commit({ isLost: true });
+  } else if (deferredFrom === null && (await states.conditionOf(streamId)) === 'erased') {
+    await progress.advance({ deferredFrom: event.revision });
+  }
 }

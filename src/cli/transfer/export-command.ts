@@ -11,7 +11,6 @@ import type { Command } from 'commander';
 import type { GraveyarClient, ReadFilter, ReadLimits } from '../../client/index.ts';
 import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
-import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
@@ -194,7 +193,7 @@ async function copy(client: GraveyarClient, options: CopyOptions): Promise<numbe
     const wanted = matches === undefined ? events : events.filter(matches);
     await write(output, wanted.map(lineOf).join(''));
     for (const event of wanted) {
-      if (isSystemStream(event.streamId)) notes.take(event);
+      notes.take(event);
       if (!isSystemEvent(event)) count += 1;
     }
     const at = events.at(-1)?.position ?? 0;

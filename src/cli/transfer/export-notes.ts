@@ -3,6 +3,7 @@
  * get no placeholders to keep the revisions, because subscribers would see them.
  */
 import type { RecordedEvent } from '../../domain/event.ts';
+import { LINK_TYPE } from '../../domain/query/derived-stream.ts';
 import { decodeRetention } from '../../domain/removal/retention.ts';
 import { isSystemStream, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
@@ -17,13 +18,18 @@ const NOTES = {
   reserved: 'streams of release 5c81a1b have names that are now reserved; rename them in the file before an import',
 } as const;
 
+const LINKS =
+  'the file has links, which name revisions: after an import, a link to a stream that lacks events in the file leads to another event, or to none; `graveyar copy` keeps the revisions';
+
 /** The notes of one export. */
 export class ExportNotes {
   readonly #streams = new Map<keyof typeof NOTES, { count: number; readonly named: string[] }>();
   readonly #others = new Set<string>();
 
-  /** Takes an event of a system stream. */
+  /** Takes each exported event, and those of system streams. */
   take(event: RecordedEvent): void {
+    if (event.type === LINK_TYPE) this.say(LINKS);
+    if (!isSystemStream(event.streamId)) return;
     if (!isSystemEvent(event) && event.revision === 0) this.add('reserved', event.streamId);
     const stream = isSystemEvent(event) ? subjectOf(event.streamId) : null;
     if (stream === null || isSystemStream(stream)) return;

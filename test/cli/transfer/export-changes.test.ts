@@ -1,4 +1,4 @@
-// An export of a store whose metadata changes meanwhile.
+// An export of a store whose metadata changes meanwhile, or whose revisions an import would change.
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -63,4 +63,14 @@ it('applies erasures when it resumes with a filter, and says that deleted events
   const notes = await resume();
   expect(readFileSync(file, 'utf8').match(/secret-\w+/g)).toEqual(['secret-kept', 'secret-deleted']);
   expect(notes).toContain('events that were deleted since');
+});
+
+it('says that an import may misdirect links, if the file has any', async () => {
+  const source = await serviceOfTest();
+  const client = source.client();
+  await client.append('s', [{ type: 't' }, { type: 't' }]);
+  await client.setStreamMetadata('s', { truncateBefore: 1 });
+  expect(await graveyar(source, 'export', '-')).not.toContain('links');
+  await client.append('list', [{ type: '$>', data: Buffer.from('1@s') }]);
+  expect(await graveyar(source, 'export', '-')).toContain('leads to another event');
 });

@@ -128,6 +128,14 @@ export function validateTarget(name: string, streamId: string, field: string): v
   throw invalidArgument(field, `writes to the reserved stream "${streamId}"`, 'a name that does not begin with "$"');
 }
 
+/** Throws INVALID_ARGUMENT if the output has no room for the tags of all its causes. */
+export function validateChain({ tags }: ProposedEvent): void {
+  const most = limits.tagsPerEvent;
+  if (tags.length <= most) return;
+  const limit = `a chain of ${most} server projections, or of ${most - 1} if the last one writes a result`;
+  throw invalidArgument('output', 'comes from an event that has passed through too many projections', limit);
+}
+
 /** A projection's name, and what its script declares. */
 export type Declared = readonly [name: string, script: ScriptDefinition];
 

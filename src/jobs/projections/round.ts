@@ -17,7 +17,7 @@ import { MiB } from '../../lib/sizes.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Deletion, Feed } from './feed.ts';
 import { ancestorsOf, causeOf, outputEvent, partitionResultStream, resultStream, resultTag } from './output.ts';
-import { RESULT_TAG, validateTarget } from './output.ts';
+import { RESULT_TAG, validateChain, validateTarget } from './output.ts';
 import type { Cause } from './output.ts';
 import type { OwnerRights } from './owner-rights.ts';
 import type { Checkpoint, Definition } from './records.ts';
@@ -299,6 +299,7 @@ export class Round {
         if (listedIn === undefined && !definition.emit) {
           throw invalidArgument('emit', 'is off, but the script calls emit or linkTo; update the projection');
         }
+        validateChain(event);
         validateEvent(event, 'emitted ', index);
         for (const target of [streamId, listedIn ?? streamId]) {
           if (this.#writable.has(target)) continue;

@@ -1,11 +1,13 @@
 // Erasures where one server projection reads the output of another.
 import { expect, it } from 'vitest';
 import type { GraveyarClient } from '../../../src/client/index.ts';
+import { limits } from '../../../src/domain/limits.ts';
 import { eventually } from '../../support/eventually.ts';
 import { Scene } from '../../support/projections/scene.ts';
 import type { Leader } from '../../support/projections/scene.ts';
-import { add, collected, collecting } from '../../support/projections/scripts.ts';
+import { add, collected, collecting, inStatus, texts } from '../../support/projections/scripts.ts';
 
+const CHAIN_MAX = limits.tagsPerEvent;
 const REASON = { reason: 'request' };
 const { signal } = new AbortController();
 
@@ -109,6 +111,16 @@ it('gives a rebuilt result the causes of the result that it replaces', async () 
   await client.eraseEvents('mid', [0], REASON);
   expect(await collected(client, 'b', 'mid')).toEqual([1]);
   expect((await client.readStream('$projections-b-mid-result').toArray()).at(-1)?.tags).toContain('$via:a');
+});
+
+it('says when an event has passed through too many projections', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await add(client, 'step0', 1);
+  for (let n = 0; n < CHAIN_MAX; n++) await copy(client, `p${n}`, `step${n}`, `step${n + 1}`);
+  expect(await texts(client, `step${CHAIN_MAX}`)).toEqual(['{"v":1}']);
+  await expect(copy(client, 'more', `step${CHAIN_MAX}`, 'beyond')).rejects.toThrow('faulted');
+  expect((await inStatus(client, 'more', 'faulted')).error).toContain(`a chain of ${CHAIN_MAX} server projections`);
 });
 
 it('comes to rest after an erasure in a stream into which two projections write their results', async () => {

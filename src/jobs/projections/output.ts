@@ -28,6 +28,8 @@ const VIA_TAG = '$via:';
 const CHECKSUM_DIGITS = 8;
 /** It ends with this many digits of its projection's id. */
 const MARK_DIGITS = 6;
+/** A longer id might not fit beside the metadata of the script. */
+const CORRELATION_ID = /^.{1,255}$/su;
 
 /** The event or erasure that has led to output. */
 export interface Cause {
@@ -88,16 +90,24 @@ export function outputEvent(
     type,
     data: Buffer.from(data),
     contentType: type === LINK_TYPE || type === TRACKED_TYPE || data === '' ? '' : 'application/json',
-    metadata: Buffer.from(withCause(metadata, cause)),
+    metadata: Buffer.from(withMember(metadata, '$causedBy', cause.id)),
     tags: [authorTag(name), ...new Set(cause.ancestors.map((ancestor) => VIA_TAG + ancestor)), ...tags],
   };
 }
 
-/** Adds `$causedBy`, unless the script has set it. Encoding anew would round large integers. */
-function withCause(metadata: string, { id }: Cause): string {
-  const member = `"$causedBy":${JSON.stringify(id)}`;
+/** Returns the events with the `$correlationId` of the event that the script was handling. */
+export function withCorrelation(emitted: readonly Emitted[], { metadata }: RecordedEvent): readonly Emitted[] {
+  if (emitted.length === 0 || metadata.length === 0) return emitted;
+  const id = parseObject(new TextDecoder().decode(metadata))?.['$correlationId'];
+  if (typeof id !== 'string' || !CORRELATION_ID.test(id)) return emitted;
+  return emitted.map((one) => ({ ...one, metadata: withMember(one.metadata, '$correlationId', id) }));
+}
+
+/** Adds a member, unless the script has set it. Encoding anew would round large integers. */
+function withMember(metadata: string, name: string, value: string): string {
+  const member = `"${name}":${JSON.stringify(value)}`;
   if (metadata === '' || metadata === '{}') return `{${member}}`;
-  return parseObject(metadata)?.['$causedBy'] === undefined ? `{${member},${metadata.slice(1)}` : metadata;
+  return parseObject(metadata)?.[name] === undefined ? `{${member},${metadata.slice(1)}` : metadata;
 }
 
 /** Returns the note that the projection has created a stream. */

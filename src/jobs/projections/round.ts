@@ -17,7 +17,7 @@ import { MiB } from '../../lib/sizes.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Deletion, Feed } from './feed.ts';
 import { ancestorsOf, causeOf, outputEvent, partitionResultStream, resultStream, resultTag } from './output.ts';
-import { RESULT_TAG, validateChain, validateTarget } from './output.ts';
+import { RESULT_TAG, validateChain, validateTarget, withCorrelation } from './output.ts';
 import type { Cause } from './output.ts';
 import type { OwnerRights } from './owner-rights.ts';
 import type { Checkpoint, Definition } from './records.ts';
@@ -268,7 +268,7 @@ export class Round {
 
   #outputOf({ emitted, partition, result }: Step, before: PartitionState, input: ScriptInput): Output[] {
     const cause = causeOf(input);
-    const output = emitted.map((one) => {
+    const output = withCorrelation(emitted, input).map((one) => {
       return { streamId: one.streamId, event: outputEvent(this.#parts.definition, one, cause, []), cause };
     });
     const published = this.#resultOf(partition, before, result, cause);

@@ -34,6 +34,22 @@ it('keeps the digits of large integers in emitted metadata', async () => {
   }
 });
 
+it('passes $correlationId on to emitted events and links, unless the script sets it', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  const emits = 'emit("out", "T", {}); linkTo("out", e, { n: 1 }); emit("out", "T", {}, { $correlationId: "own" })';
+  await client.serverProjections.create('p', collecting('fromStream("in")', emits), EMIT);
+  const ids = ['a"b', '😀'.repeat(255), 'x'.repeat(256), 7];
+  for (const $correlationId of ids) {
+    await client.append('in', [{ type: 'T', data: {}, metadata: Buffer.from(JSON.stringify({ $correlationId })) }]);
+  }
+  await collected(client, 'p');
+  const found = (await client.readStream('out').toArray()).map(
+    ({ metadata }) => (JSON.parse(Buffer.from(metadata).toString()) as { $correlationId?: string }).$correlationId,
+  );
+  expect(found).toEqual([ids[0], ids[1], undefined, undefined].flatMap((id) => [id, id, 'own']));
+});
+
 it.each(['deleted', 'tombstoned', 'truncated'])('erases the results of a partition that were %s', async (how) => {
   await using scene = await Scene.open();
   const { client } = await scene.lead();

@@ -148,6 +148,10 @@ describe('a script', () => {
     await expect(sandbox.load(text)).rejects.toThrow(message);
   });
 
+  it('may begin with a line for the shell', async () => {
+    expect((await fold(`#!/usr/bin/env -S graveyar query\n${any('return 1')}`)).states).toEqual({ '': '1' });
+  });
+
   it('may use unsupported names in comments, strings and for its own functions', async () => {
     const text = `function copyTo(a) { return a } // fetch(it)\n${any('return copyTo({ async: "import x" })')}`;
     expect((await fold(text)).states).toEqual({ '': '{"async":"import x"}' });

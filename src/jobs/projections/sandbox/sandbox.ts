@@ -59,7 +59,10 @@ export class Sandbox {
     };
     try {
       const { readDefinition } = await import('./definition.ts');
-      const given = text.replace(/^\uFEFF/, '').replace(/\r\n?/g, '\n');
+      const given = text
+        .replace(/^\uFEFF/, '')
+        .replace(/^#!/, '//')
+        .replace(/\r\n?/g, '\n');
       const { values, fault } = await this.#thread.ask({
         task: 'load',
         scriptId,

@@ -19,7 +19,7 @@ let plane: ControlPlane;
 beforeAll(async () => {
   plane = await startControlPlane();
   await plane.api.create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', customResourceDefinition());
-  await plane.kubectl(['wait', '--for=condition=Established', 'crd/graveyarclusters.graveyar.dev', '--timeout=60s']);
+  await plane.established('graveyarclusters.graveyar.dev');
 }, BUILD_MILLIS);
 
 afterAll(() => plane.stop());

@@ -23,7 +23,7 @@ let log = '';
 beforeAll(async () => {
   plane = await startControlPlane({ controllers: true });
   await plane.api.create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', customResourceDefinition());
-  await plane.kubectl(['wait', '--for=condition=Established', 'crd/graveyarclusters.graveyar.dev', '--timeout=60s']);
+  await plane.established('graveyarclusters.graveyar.dev');
   for (const name of ['shop', 'stage']) await plane.api.create('/api/v1/namespaces', { metadata: { name } });
 }, BUILD_MILLIS);
 

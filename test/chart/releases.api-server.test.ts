@@ -44,7 +44,7 @@ afterAll(async () => {
 async function installOperator(...args: readonly string[]): Promise<string> {
   const place = ['--namespace', OPERATOR_NAMESPACE, '--create-namespace'];
   const notes = await helm.run('install', 'graveyar-db-operator', CHART.operator, ...place, ...args);
-  await plane.kubectl(['wait', '--for=condition=Established', 'crd/graveyarclusters.graveyar.dev', '--timeout=60s']);
+  await plane.established('graveyarclusters.graveyar.dev');
   return notes;
 }
 

@@ -14,6 +14,7 @@ import type { ApiServerPrograms } from './binaries.ts';
 import { CertificateAuthority } from './certificates.ts';
 import { Daemon } from './daemon.ts';
 import { KubernetesApi } from './kubernetes-api.ts';
+import { eventually } from '../../support/eventually.ts';
 import { freePorts } from '../../support/processes/free-ports.ts';
 
 export interface ControlPlaneOptions {
@@ -151,6 +152,15 @@ export class ControlPlane {
   /** A kubeconfig file for another user, whose rights depend on roles. */
   kubeconfigFor(user: string, groups: readonly string[] = []): string {
     return this.authority.kubeconfig(this.url, user, groups);
+  }
+
+  /** Waits for a CRD. `kubectl wait` fails while the conditions of a new one are still null. */
+  established(name: string): Promise<void> {
+    return eventually(`the CRD ${name}`, async () => {
+      const found = await this.api.find(`/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${name}`);
+      const crd = found as { status?: { conditions?: { type: string; status: string }[] | null } } | null;
+      return crd?.status?.conditions?.some(({ type, status }) => type === 'Established' && status === 'True') === true;
+    });
   }
 
   /**

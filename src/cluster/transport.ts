@@ -19,6 +19,12 @@ import type { Message } from '../raft/messages.ts';
 import type { ClusterCredentials } from './membership/cluster-secrets.ts';
 import type { Introduction } from './membership/member.ts';
 
+/**
+ * How long a member waits for the answer to a small request. Each request opens a connection, so it
+ * takes up to six round trips.
+ */
+export const ANSWER_MILLIS = 5_000;
+
 /** Where a member listens for other members. */
 export interface Peer {
   readonly id: number;
@@ -86,6 +92,8 @@ export interface MessageReceiver {
    * trusted.
    */
   receive(message: Message, sender: number): void;
+  /** A part of a large message or of a snapshot has arrived from the member `sender`. */
+  receiving?(sender: number): void;
   /**
    * Messages to this member were dropped, or its connection broke. At most about once per second
    * and peer.
@@ -207,7 +215,7 @@ export interface Transport {
    * Sends the MsgSnap `message` and the records that its receiver lacks: asks for the receiver's
    * next position, streams chunks as fast as the receiver takes them, and ends with `complete`. One
    * transfer for each peer at a time. Resolves when the receiver has completed. Rejects when the
-   * transfer fails, makes no progress for some seconds, or `signal` is aborted.
+   * transfer fails, no byte moves for some seconds, or `signal` is aborted.
    */
   sendSnapshot(message: Message, source: SnapshotSource, signal: AbortSignal): Promise<void>;
 

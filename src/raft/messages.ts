@@ -265,3 +265,8 @@ export function isResponseMessage(type: MessageType): boolean {
 export function isLocalTarget(id: number): boolean {
   return id === LOCAL_APPEND_THREAD || id === LOCAL_APPLY_THREAD;
 }
+
+/** Whether the message is an append that carries only a place in the log and the commit index. */
+export function isEmptyAppend({ type, entries }: Message): boolean {
+  return type === MessageType.MsgApp && entries.length === 0;
+}

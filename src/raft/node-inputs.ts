@@ -25,6 +25,7 @@ import { StateType } from './ready.ts';
 import type { SoftState } from './ready.ts';
 import type { ProposalResult, StepResult } from './results.ts';
 import type { ProgressStatus, Status } from './status.ts';
+import { ProgressState } from './status.ts';
 import { step, tick } from './step.ts';
 import type { LogMiss } from './log/storage.ts';
 
@@ -55,6 +56,11 @@ export abstract class NodeInputs {
   /** Index of the last entry, durable or not. */
   get lastIndex(): number {
     return this.raft.log.lastIndex();
+  }
+
+  /** Whether this leader is still looking for the last entry that it shares with `id`. */
+  isProbing(id: number): boolean {
+    return this.raft.tracker.get(id)?.state === ProgressState.Probe;
   }
 
   /** Advances logical time by one tick. */

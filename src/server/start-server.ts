@@ -64,6 +64,9 @@ import { stopParts } from './stop-parts.ts';
 import type { StartedParts } from './stop-parts.ts';
 import { countWorkers, planWorkers } from './worker-plan.ts';
 
+/** Enough for a round trip of 400 ms, and half of Raft's window of messages. */
+const EXTRA_GROUPS_MAX = 128;
+
 /** The process-wide parts that a server uses. */
 export interface ServerContext {
   readonly logger: Logger;
@@ -220,6 +223,8 @@ function openPipeline(
       awaitsImport: settings.awaitImport,
       admission: { ...DEFAULT_APPEND_OPTIONS.admission, bytesMax: memory.appends },
       group: { ...group, bytesMax: node.groupBytesMax ?? group.bytesMax },
+      // A CQL database commits one group after the other.
+      extraGroupsMax: settings.storage === 'cql' ? 0 : EXTRA_GROUPS_MAX,
       unappliedBytesMax: memory.replication,
       afterLarge: () => untilCompacted(node.store, clock),
     },

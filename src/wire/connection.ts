@@ -38,8 +38,8 @@ export class NotConnected extends Error {
   override readonly name = 'NotConnected';
 }
 
-/** Time limit for the TLS handshake and the first HTTP/2 frames. */
-const HANDSHAKE_MILLIS = 2_000;
+/** Time limit for TCP, TLS and the first HTTP/2 frames, which take up to four round trips. */
+const HANDSHAKE_MILLIS = 2_500;
 
 const CLOSED = 'the client is closed';
 
@@ -87,6 +87,11 @@ export class Connection {
   /** Allows no new calls; open calls may finish. */
   release(): void {
     this.#closed = true;
+    this.renew();
+  }
+
+  /** Makes the next call open a new connection; open calls may finish. */
+  renew(): void {
     this.#client?.close();
     this.#client = null;
   }

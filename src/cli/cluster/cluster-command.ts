@@ -27,7 +27,7 @@ interface ClusterFlags extends ServerFlags {
 }
 
 /** How long `status` waits for the leader's view of the members. */
-const LEADER_MILLIS = 3_000;
+const LEADER_MILLIS = 5_000;
 
 /** How long to wait for a learner by default. It may have to receive the whole store. */
 const WAIT_MILLIS = 10 * 60_000;

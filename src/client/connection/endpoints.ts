@@ -27,8 +27,9 @@ const DISCOVERED_MAX = 8;
  */
 const SKIP_MILLIS = 10_000;
 
-/** How long reads avoid a member that failed. */
+/** How long reads avoid a member that failed. The time doubles while it keeps failing. */
 const AVOID_MILLIS = 2_000;
+const AVOID_MILLIS_MAX = 32_000;
 
 /**
  * How long members are asked to forward appends, after the leader that they named could not be
@@ -81,8 +82,8 @@ export class Endpoints {
   readonly #clock: Clock;
   readonly #connections = new Map<string, Connection>();
   readonly #reachability: Reachability;
-  /** Until when reads avoid an address. */
-  readonly #avoidedUntil = new Map<string, number>();
+  /** Until when reads avoid an address, and for how long they have avoided it then. */
+  readonly #avoided = new Map<string, { readonly until: number; readonly millis: number }>();
   /**
    * The discovered addresses, each with the time until which it is skipped. They are tried in this
    * order when the configured addresses fail.
@@ -92,6 +93,7 @@ export class Endpoints {
   #current: string;
   #turn = 0;
   #detourUntil = -Infinity;
+  #renewedAt = -Infinity;
   #closed = false;
 
   /** `addresses`: at least one, as `host:port`. */
@@ -185,9 +187,11 @@ export class Endpoints {
   /**
    * Records a failed call and chooses the next address, unless another call has chosen one already.
    */
-  failed({ address }: Connection, error: Error): void {
+  failed(connection: Connection, error: Error): void {
+    const { address } = connection;
     const now = this.#clock.monotonicMillis();
-    if (isNoReader(error)) this.#avoidedUntil.set(address, now + AVOID_MILLIS);
+    if (isNoReader(error)) this.#avoid(address, now);
+    if (error instanceof UnavailableError && error.code === 'NOT_SERVING') this.#rebalance(connection, now);
     if (!(error instanceof UnavailableError) || address !== this.#current) return;
     const named = error instanceof NotLeaderError ? error.endpoint : null;
     // A local address of another machine would lead to another store.
@@ -227,15 +231,33 @@ export class Endpoints {
     return connection;
   }
 
+  #avoid(address: string, now: number): void {
+    const last = this.#avoided.get(address);
+    if (last !== undefined && now < last.until) return;
+    const isLasting = last !== undefined && now < last.until + AVOID_MILLIS_MAX;
+    const millis = isLasting ? Math.min(2 * last.millis, AVOID_MILLIS_MAX) : AVOID_MILLIS;
+    this.#avoided.set(address, { until: now + millis, millis });
+  }
+
+  /** A single address may be a balancer's, which leads only a new connection to a ready member. */
+  #rebalance(connection: Connection, now: number): void {
+    if (this.#addresses.some((address) => address !== connection.address)) return;
+    if (connection.ready === null || now < this.#renewedAt + AVOID_MILLIS) return;
+    this.#renewedAt = now;
+    connection.renew();
+  }
+
   #reader(): string {
     const now = this.#clock.monotonicMillis();
-    const isUsable = (address: string): boolean => (this.#avoidedUntil.get(address) ?? -Infinity) <= now;
+    const isUsable = (address: string): boolean => (this.#avoided.get(address)?.until ?? -Infinity) <= now;
     for (let tried = 0; tried < this.#addresses.length; tried++) {
       const address = this.#turnOf(this.#addresses);
       if (isUsable(address)) return address;
     }
     // All configured addresses failed recently.
-    return this.#turnOf([...this.#learned.filter(isUsable), ...this.#addresses]);
+    const learned = this.#learned;
+    const usable = learned.filter(isUsable);
+    return this.#turnOf([...(usable.length > 0 ? usable : learned), ...this.#addresses]);
   }
 
   #turnOf(addresses: readonly string[]): string {
@@ -253,7 +275,7 @@ export class Endpoints {
       if (address === this.#current || this.#addresses.includes(address)) continue;
       connection.release();
       this.#connections.delete(address);
-      this.#avoidedUntil.delete(address);
+      this.#avoided.delete(address);
     }
   }
 }

@@ -9,11 +9,13 @@ import { isStoreError, StoreError } from '../../domain/errors.ts';
 import { delay } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import { isOutOfSpace } from '../../storage/files/out-of-space.ts';
 import type { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts';
 import type { Failure } from '../driver/failure.ts';
 import { memberIds } from '../membership/configuration.ts';
 import type { Transport } from '../transport.ts';
+import { ANSWER_MILLIS } from '../transport.ts';
 import type { Attestation, LogPlace, MemberStart } from './attestation.ts';
 import { decodeAttestation, encodeAttestation } from './attestation.ts';
 import { HistoryReview } from './history-review.ts';
@@ -123,11 +125,14 @@ export class Attester {
   }
 
   /**
-   * Asks these members now, and resolves when each has answered or did not answer in time. Calls
-   * that overlap share one exchange with each member.
+   * Asks these members now, and resolves when each has answered, or after `timeouts` election
+   * timeouts. A later answer still counts. Calls that overlap share one exchange with each member.
    */
-  async refresh(ids: readonly number[]): Promise<void> {
-    await Promise.all(ids.map((id) => this.#refreshOne(id)));
+  async refresh(ids: readonly number[], timeouts = 1): Promise<void> {
+    const { clock, driver } = this.#parts;
+    const late = Promise.withResolvers<undefined>();
+    const cancel = clock.setTimer(timeouts * driver.electionMillis, () => late.resolve(undefined));
+    await Promise.race([Promise.all(ids.map((id) => this.#refreshOne(id))), late.promise]).finally(cancel);
   }
 
   #refreshOne(id: number): Promise<void> {
@@ -175,7 +180,7 @@ export class Attester {
       // A member that answered before this start was recognised has not remembered it yet.
       const isSound = votes.attested && quarantine.reason === null;
       const isSettled = answer !== null && wasRecognised && isSound && driver.leaderId !== 0;
-      if (isSettled)
+      if (isSettled && !records.isSaving)
         records.save().catch((error: unknown) => {
           // The next round writes it. A peer whose start is not remembered yet asks again.
           if (!isOutOfSpace(error)) failure.raise(error);
@@ -195,9 +200,10 @@ export class Attester {
    */
   async #exchange(id: number, own: Attestation, transport: Transport): Promise<Attestation | null> {
     const { driver, contacts, clock, signal } = this.#parts;
-    const expired = (): Error => new Error('no answer within --election-timeout');
+    const millis = Math.max(ANSWER_MILLIS, driver.electionMillis);
+    const expired = (): Error => new Error(`no answer within ${describeDuration(millis)}`);
     try {
-      const bytes = await withDeadline(clock, driver.electionMillis, signal, expired, (either) =>
+      const bytes = await withDeadline(clock, millis, signal, expired, (either) =>
         transport.attest(id, encodeAttestation(own), either),
       );
       this.#conflictSince = null;

@@ -12,7 +12,7 @@ import type { Clock } from '../../lib/clock.ts';
  * short enough to limit the harm that a faulty member can do.
  */
 export const ROUND_MILLIS = 5_000;
-/** A request may be late by this many election timeouts. One attempt takes at most one timeout. */
+/** A request may be late by this many election timeouts. */
 const LATE_TIMEOUTS = 3;
 
 /** The outcome of the newest request to a member. */

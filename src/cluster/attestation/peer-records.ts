@@ -46,6 +46,9 @@ export class PeerRecords {
   readonly #levels = new Map<number, number>();
   #writing: Promise<void> = Promise.resolve();
   #written = '';
+  #saves = 0;
+  /** Settles when all starts are durable. Other changes need not be, and their write may hang. */
+  #startsSaved: Promise<void> = Promise.resolve();
 
   private constructor(file: TextFile) {
     this.#file = file;
@@ -71,6 +74,11 @@ export class PeerRecords {
       logger.warn('the records of other members are damaged: starting with empty ones', { reason });
     }
     return records;
+  }
+
+  /** Whether a write is under way. */
+  get isSaving(): boolean {
+    return this.#saves > 0;
   }
 
   /** Null: nothing is remembered. */
@@ -111,12 +119,15 @@ export class PeerRecords {
   /** Remembers the start of a member, unless a later one is known. Resolves when it is durable. */
   async remember(id: number, { generation, startId }: MemberStart): Promise<void> {
     const known = this.#starts.get(id);
-    if (known !== undefined && known.generation >= generation) return this.#writing.catch(() => this.save());
+    if (known !== undefined && known.generation >= generation) {
+      return this.#startsSaved.catch(() => (this.#startsSaved = this.save()));
+    }
     this.#starts.set(id, { generation, startId });
     // Members that were removed while this one was down are never forgotten otherwise.
     const [oldest] = this.#starts.keys();
     if (this.#starts.size > PEERS_MAX && oldest !== undefined) this.forget([oldest]);
-    await this.save();
+    this.#startsSaved = this.save();
+    await this.#startsSaved;
   }
 
   /** Forgets members that were removed from the cluster. Ids are never reused. */
@@ -129,6 +140,7 @@ export class PeerRecords {
    * space on the disk it rejects, the old file stays, and a later call writes everything.
    */
   save(): Promise<void> {
+    this.#saves += 1;
     this.#writing = this.#writing.catch(onlyOutOfSpace).then(async () => {
       const peers = [...this.#starts.keys()]
         .sort((a, b) => a - b)
@@ -138,7 +150,7 @@ export class PeerRecords {
       await this.#file.write(text);
       this.#written = text;
     });
-    return this.#writing;
+    return this.#writing.finally(() => (this.#saves -= 1));
   }
 }
 

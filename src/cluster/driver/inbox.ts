@@ -21,8 +21,10 @@ import type { MemberDisk } from '../disk/member-disk.ts';
 import type { MessageReceiver } from '../transport.ts';
 import type { Applier } from './applier.ts';
 import type { FollowerActivity } from './follower-activity.ts';
+import type { LogWriter } from './log-writer.ts';
 import type { ReadyLoop } from './ready-loop.ts';
 import type { RoleState } from './role-state.ts';
+import type { SlowLinks } from './slow-links.ts';
 
 export interface InboxParts extends GatedMember {
   readonly records: PeerRecords;
@@ -31,6 +33,8 @@ export interface InboxParts extends GatedMember {
   readonly applier: Applier;
   readonly role: RoleState;
   readonly loop: ReadyLoop;
+  readonly writer: LogWriter;
+  readonly links: SlowLinks;
   readonly followers: FollowerActivity;
   readonly terms: TermClaims;
   readonly observer: ClusterObserver;
@@ -55,7 +59,7 @@ export class Inbox implements MessageReceiver {
     }
     if (refusal === null) {
       records.received(message);
-      this.#step(message);
+      if (this.#parts.links.admits(message)) this.#step(message);
       return;
     }
     this.#refuse(refusal, sender);
@@ -87,6 +91,12 @@ export class Inbox implements MessageReceiver {
     return refuseEntryData(message, (group) => {
       this.#parts.applier.expect(group);
     });
+  }
+
+  receiving(sender: number): void {
+    const { links, role } = this.#parts;
+    const heartbeat = links.standIn(sender);
+    if (heartbeat !== null && mayTake(heartbeat, this.#parts, role.term, role.commitIndex)) this.#step(heartbeat);
   }
 
   unreachable(id: number): void {
@@ -126,7 +136,8 @@ export class Inbox implements MessageReceiver {
    * lost: the leader waits for this member, and sends the entries again.
    */
   #isWithoutRoom({ type, entries }: Message): boolean {
-    return entries.length > 0 && type === MessageType.MsgApp && this.#parts.disk.level === 'exhausted';
+    const { writer, disk } = this.#parts;
+    return type === MessageType.MsgApp && (writer.isFull || (entries.length > 0 && disk.level === 'exhausted'));
   }
 
   #step(message: Message): void {

@@ -26,6 +26,9 @@ interface PendingTask {
   written: boolean;
 }
 
+/** Far more than a leader's window. Only its probes add tasks without end, while the disk hangs. */
+const TASKS_MAX = 4096;
+
 export interface LogWriterParts {
   readonly log: RaftLogStore;
   readonly clock: Clock;
@@ -56,6 +59,11 @@ export class LogWriter {
   /** Bytes of entries written since the start. */
   get appendedBytes(): number {
     return this.#appendedBytes;
+  }
+
+  /** Whether so many tasks wait that the member must take no more appends. */
+  get isFull(): boolean {
+    return this.#pending.length >= TASKS_MAX;
   }
 
   /** How long the oldest task has been waiting for the disk, in milliseconds; 0 when none waits. */

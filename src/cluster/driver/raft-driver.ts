@@ -31,6 +31,7 @@ import { ReadIndex } from './read-index.ts';
 import { ReadyLoop } from './ready-loop.ts';
 import { RoleState } from './role-state.ts';
 import { coreSettings } from './settings.ts';
+import { SlowLinks } from './slow-links.ts';
 import { Ticker } from './ticker.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 
@@ -123,6 +124,8 @@ export class RaftDriver {
       role,
       loop,
       followers,
+      writer,
+      links: new SlowLinks(node, clock, settings.electionTicks * settings.tickMillis),
       terms: new TermClaims(clock, settings.electionTicks * settings.tickMillis),
       observer,
       warnings: new RepeatedWarnings(logger, clock),

@@ -2,30 +2,32 @@
  * Linearizable reads by ReadIndex (Raft dissertation, section 6.4), in rounds that many reads
  * share.
  *
- * Invariants: a read is answered only by a round that began after the read arrived. One round is
- * under way at a time. A round restarts after some ticks without an answer, or when the leader
- * changes, because messages get lost. Reads are bounded by their callers' deadlines and by
- * `READS_MAX`. Must not know what is read.
+ * Invariants: a read is answered by any round that began after the read arrived, however late the
+ * answer comes, and by no other. The next round begins when the newest is answered, after a tick
+ * if new reads wait, and after some ticks or a change of the leader, because messages get lost.
+ * Reads are bounded by their callers' deadlines and by `READS_MAX`. Must not know what is read.
  */
 import { StoreError } from '../../domain/errors.ts';
 import type { ReadState } from '../../raft/ready.ts';
 
 interface Reader {
+  /** The first round that may answer it. */
+  readonly round: number;
   readonly resolve: (index: number) => void;
   readonly reject: (error: Error) => void;
 }
 
 const READS_MAX = 65_536;
-/** Ticks after which a round counts as lost. */
+/** Ticks after which a round is repeated. */
 const ROUND_TICKS = 3;
 
 export class ReadIndex {
   readonly #id: number;
-  #waiting = new Set<Reader>();
-  /** The reads of the round under way. */
-  #reading = new Set<Reader>();
-  /** Number of the round under way; 0 when there is none. */
-  #round = 0;
+  /** In the order of their arrival. */
+  #readers = new Set<Reader>();
+  /** Whether the next round waits for the answer to the newest. */
+  #isUnderWay = false;
+  #hasNewReads = false;
   #lastRound: number;
   #ticks = 0;
   #failure: Error | null = null;
@@ -46,17 +48,17 @@ export class ReadIndex {
   read(signal: AbortSignal): Promise<number> {
     const refusal = this.#failure ?? (signal.aborted ? (signal.reason as Error) : null);
     if (refusal !== null) return Promise.reject(refusal);
-    if (this.#waiting.size >= READS_MAX) {
+    if (this.#readers.size >= READS_MAX) {
       const details = { queue: 'linearizable reads', limit: READS_MAX };
       return Promise.reject(new StoreError('OVERLOADED', `${READS_MAX} linearizable reads are waiting`, details));
     }
     return new Promise((resolve, reject) => {
       const abort = (): void => {
-        this.#waiting.delete(reader);
-        this.#reading.delete(reader);
+        this.#readers.delete(reader);
         reject(signal.reason as Error);
       };
       const reader: Reader = {
+        round: this.#lastRound + 1,
         resolve: (index) => {
           signal.removeEventListener('abort', abort);
           resolve(index);
@@ -67,7 +69,8 @@ export class ReadIndex {
         },
       };
       signal.addEventListener('abort', abort, { once: true });
-      this.#waiting.add(reader);
+      this.#readers.add(reader);
+      this.#hasNewReads = true;
     });
   }
 
@@ -76,46 +79,47 @@ export class ReadIndex {
    * core, or null.
    */
   nextRound(): Uint8Array | null {
-    if (this.#round !== 0 || this.#waiting.size + this.#reading.size === 0) return null;
-    for (const reader of this.#waiting) this.#reading.add(reader);
-    this.#waiting.clear();
+    if (this.#isUnderWay || this.#readers.size === 0) return null;
+    this.#isUnderWay = true;
+    this.#hasNewReads = false;
     this.#ticks = 0;
     this.#lastRound += 1;
-    this.#round = this.#lastRound;
     const context = new Uint8Array(16);
     const view = new DataView(context.buffer);
     view.setFloat64(0, this.#id);
-    view.setFloat64(8, this.#round);
+    view.setFloat64(8, this.#lastRound);
     return context;
   }
 
-  /** The core's answer to a round. Answers to earlier rounds are ignored. */
+  /** The core's answer to a round. */
   answer({ index, context }: ReadState): void {
-    if (this.#round === 0 || this.#roundOf(context) !== this.#round) return;
-    const readers = this.#reading;
-    this.#reading = new Set();
-    this.#round = 0;
-    for (const reader of readers) reader.resolve(index);
+    const round = this.#roundOf(context);
+    // Only an earlier process can have begun a round with a higher number.
+    if (round > this.#lastRound) return;
+    if (round === this.#lastRound) this.#isUnderWay = false;
+    const readers = this.#readers;
+    this.#readers = new Set();
+    for (const reader of readers) {
+      if (reader.round <= round) reader.resolve(index);
+      else this.#readers.add(reader);
+    }
   }
 
   tick(): void {
-    if (this.#round === 0) return;
     this.#ticks += 1;
-    if (this.#ticks >= ROUND_TICKS) this.restart();
+    if (this.#hasNewReads || this.#ticks >= ROUND_TICKS) this.restart();
   }
 
-  /** Gives up the round under way, whose leader may have changed; its reads join the next one. */
+  /** Lets the next round begin without waiting for an answer, as when the leader has changed. */
   restart(): void {
-    this.#round = 0;
+    this.#isUnderWay = false;
   }
 
   /** Rejects all reads with `error`, now and later. */
   fail(error: Error): void {
     this.#failure = error;
-    for (const reader of [...this.#reading, ...this.#waiting]) reader.reject(error);
-    this.#reading.clear();
-    this.#waiting.clear();
-    this.#round = 0;
+    for (const reader of this.#readers) reader.reject(error);
+    this.#readers.clear();
   }
 
   #roundOf(context: Uint8Array): number {

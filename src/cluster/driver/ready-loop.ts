@@ -147,7 +147,8 @@ export class ReadyLoop {
   #send(wanted: readonly Message[]): void {
     // The core campaigns when it knows no leader, even while this member may not lead. Dropping its
     // vote requests keeps it from winning.
-    const messages = this.#parts.votes.mayLead ? wanted : wanted.filter(({ type }) => !isVoteRequest(type));
+    const allowed = this.#parts.votes.mayLead ? wanted : wanted.filter(({ type }) => !isVoteRequest(type));
+    const messages = allowed.map((message) => this.#withoutProbedData(message));
     const isSnapshot = ({ type }: Message): boolean => type === MessageType.MsgSnap;
     if (!messages.some(isSnapshot)) {
       this.#notices.send(messages);
@@ -155,6 +156,15 @@ export class ReadyLoop {
     }
     this.#notices.send(messages.filter((message) => !isSnapshot(message)));
     for (const message of messages.filter(isSnapshot)) this.#sendSnapshot(message);
+  }
+
+  /**
+   * The core repeats a probe after each heartbeat until it is answered. With their data, the copies
+   * would fill a thin link for ever. An empty probe finds the same place, and the entries follow.
+   */
+  #withoutProbedData(message: Message): Message {
+    if (message.type !== MessageType.MsgApp || !this.#node.isProbing(message.to)) return message;
+    return message.entries.some(({ data }) => data.length > 0) ? { ...message, entries: [] } : message;
   }
 
   #sendSnapshot(message: Message): void {

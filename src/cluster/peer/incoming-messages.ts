@@ -19,6 +19,7 @@ export function receiveMessages(
   payloadMax: number,
 ): Promise<never> {
   connection.payloadMax = payloadMax;
+  connection.onPartial = () => receiver.receiving?.(from);
   connection.keepAlive();
   return new Promise((_, reject) => {
     connection.onClosed(reject);

@@ -1,9 +1,10 @@
 /**
  * Receives a snapshot: applies one chunk at a time, and confirms each with the next position that
  * this member lacks. Chunks that arrive meanwhile wait in the connection, whose flow control holds
- * the sender back.
+ * the sender back. While a large chunk arrives, the same position is confirmed again and again, so
+ * that the sender sees the progress.
  */
-import type { SnapshotReceiver, SnapshotTarget } from '../transport.ts';
+import type { SnapshotReceiver, TransportReceivers } from '../transport.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
@@ -17,6 +18,9 @@ import { expect } from './handshake/greeting.ts';
 import { RECORDS_PAYLOAD_MAX, snapshotWindow } from './limits.ts';
 import { readMessage } from './frames/message-reader.ts';
 
+/** The pause between two confirmations of one position. It is shorter than that between pings. */
+const CONFIRM_MILLIS = 250;
+
 /**
  * Receives one snapshot from the member `from`. Resolves when it is complete, and rejects when the
  * transfer ends early. Counts the chunk that is being applied in `memory`; what waits behind it is
@@ -25,7 +29,7 @@ import { readMessage } from './frames/message-reader.ts';
 export async function receiveSnapshot(
   connection: FrameConnection,
   from: number,
-  target: SnapshotTarget,
+  { snapshots, messages }: Pick<TransportReceivers, 'snapshots' | 'messages'>,
   memory: ByteBudget,
 ): Promise<void> {
   connection.payloadMax = RECORDS_PAYLOAD_MAX;
@@ -33,14 +37,14 @@ export async function receiveSnapshot(
   connection.keepAlive();
   const begin = await nextStep(connection);
   if (begin.$case !== 'begin') throw invalidArgument('begin', 'must come first');
-  const receiver = await target.begin(messageOf(begin.begin), from);
+  const receiver = await snapshots.begin(messageOf(begin.begin), from);
   // Abort even while a chunk is being applied.
   const forget = connection.onClosed(({ message }) => {
     receiver.abort(message);
   });
   let end: number;
   try {
-    end = await takeAll(connection, receiver, memory);
+    end = await takeAll(connection, receiver, memory, () => messages.receiving?.(from));
   } catch (error) {
     receiver.abort(errorMessage(error));
     throw error;
@@ -51,9 +55,18 @@ export async function receiveSnapshot(
 }
 
 /** Resolves with the position after the last event, when the receiver has completed. */
-async function takeAll(connection: FrameConnection, receiver: SnapshotReceiver, memory: ByteBudget): Promise<number> {
+async function takeAll(
+  connection: FrameConnection,
+  receiver: SnapshotReceiver,
+  memory: ByteBudget,
+  receiving: () => void,
+): Promise<number> {
   let next = receiver.nextPosition;
   connection.send(FrameKind.SnapshotProgress, progress(next, false));
+  connection.onPartial = () => {
+    receiving();
+    if (connection.quietMillis >= CONFIRM_MILLIS) connection.send(FrameKind.SnapshotProgress, progress(next, false));
+  };
   for (;;) {
     const step = await nextStep(connection);
     switch (step.$case) {

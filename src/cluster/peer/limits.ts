@@ -56,5 +56,5 @@ export const HANDSHAKE_MILLIS = 3_000;
 /** How long a guest may wait for its answer: being added takes a configuration change. */
 export const GUEST_MILLIS = 30_000;
 
-/** A snapshot transfer without progress for this long is aborted. */
+/** A snapshot transfer in which no byte arrives for this long is aborted. */
 export const SNAPSHOT_STALL_MILLIS = 15_000;

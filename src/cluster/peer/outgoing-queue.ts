@@ -2,6 +2,7 @@
  * A bounded queue of messages for one stream. When a new message does not fit, the oldest ones are
  * dropped: Raft recovers from the loss, and the newest messages matter most.
  */
+import { isEmptyAppend } from '../../raft/messages.ts';
 import { messageSize } from './frames/message-writer.ts';
 import type { SizedMessage } from './frames/message-writer.ts';
 import type { Message } from '../../raft/messages.ts';
@@ -30,6 +31,12 @@ export class OutgoingQueue {
   /** Adds a message. Returns how many old ones were dropped to make room. */
   push(message: Message): number {
     const size = messageSize(message);
+    const last = this.#messages.at(-1);
+    // One follows each heartbeat, so they would fill the queue behind a large append on a thin link.
+    if (last !== undefined && isEmptyAppend(last.message) && isEmptyAppend(message)) {
+      this.#messages.pop();
+      this.#bytes -= last.size;
+    }
     this.#messages.push({ message, size });
     this.#bytes += size;
     let dropped = 0;

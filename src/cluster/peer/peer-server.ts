@@ -225,7 +225,7 @@ async function serveMember(
     case Purpose.PURPOSE_CONTROL:
       return receiveMessages(connection, from, receivers.messages, CONTROL_PAYLOAD_MAX);
     case Purpose.PURPOSE_SNAPSHOT:
-      return receiveSnapshot(connection, from, receivers.snapshots, snapshotMemory);
+      return receiveSnapshot(connection, from, receivers, snapshotMemory);
     case Purpose.PURPOSE_REQUEST:
       return answerMember(connection, greeting, receivers);
     default: {

@@ -24,6 +24,8 @@ export interface AppendOptions {
    * ready while the current one is synced.
    */
   readonly groupsInFlightMax: number;
+  /** Up to this many more groups are in flight while commits take long, as with far members. */
+  readonly extraGroupsMax: number;
   /**
    * The next group waits while the groups that are decided but not applied exceed this size, in
    * bytes.
@@ -60,6 +62,7 @@ export const DEFAULT_APPEND_OPTIONS: AppendOptions = {
   group: { appendsMax: 512, eventsMax: 5_000, bytesMax: 8 * MiB },
   conditions: { searchesMax: 64, appendsMax: 4096, bytesMax: 64 * MiB, waitMillisMax: 10_000 },
   groupsInFlightMax: 2,
+  extraGroupsMax: 0,
   unappliedBytesMax: 64 * MiB,
   afterLarge: null,
   racesMax: 16,

@@ -3,7 +3,7 @@
  * This file composes the stages, one file each, and runs the loop that drives them.
  *
  * Invariants: appends are decided in the order of {@link AppendLanes}; one group is loaded and
- * decided at a time; at most `groupsInFlightMax` groups are in flight, and one large one; every
+ * decided at a time; the groups in flight are bounded, and at most one of them is large; every
  * append gets exactly one answer. After a group has failed, the loop waits until nothing is in
  * flight and starts again from fresh state.
  */
@@ -174,7 +174,9 @@ export class AppendPipeline {
   }
 
   #mayTake(): boolean {
-    return this.#groups.count < this.#options.groupsInFlightMax && this.#admission.lanes.next(this.#wanted) !== null;
+    const { groupsInFlightMax, extraGroupsMax } = this.#options;
+    const limit = groupsInFlightMax + Math.min(extraGroupsMax, this.#groups.extraWanted);
+    return this.#groups.count < limit && this.#admission.lanes.next(this.#wanted) !== null;
   }
 
   async #process(group: readonly PendingAppend[]): Promise<void> {

@@ -29,12 +29,21 @@ const NOTHING_DONE: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['NOT_LEADER', '
 /** `empty`: there was nothing to commit, so the outcome depends on the groups before it. */
 type Outcome = CommitOutcome | 'empty' | StoreError;
 
+/** Faster commits are limited by work and not by distance, so more groups would only cost more. */
+const NEAR_MILLIS = 10;
+/** Beyond that, each such time allows one more group in flight. */
+const GROUP_MILLIS = 3;
+/** How fast the estimate of the shortest commit follows slower commits. */
+const RISE = 1 / 64;
+
 export class GroupsInFlight {
   readonly #store: Store;
   readonly #context: AnswerContext;
   readonly #onSettled: (wasLarge: boolean) => void;
   #count = 0;
   #large = 0;
+  /** About how long a commit takes that waits for no other. */
+  #shortestMillis = Infinity;
   /** Settles when the newest group has settled. */
   #newest: Promise<void> = Promise.resolve();
   /** The outcome of the first group that failed; null while none has. */
@@ -53,6 +62,12 @@ export class GroupsInFlight {
   /** Groups launched and not yet settled. */
   get count(): number {
     return this.#count;
+  }
+
+  /** How many more groups than usual must be in flight so that appends seldom wait for a place. */
+  get extraWanted(): number {
+    if (this.#shortestMillis === Infinity) return 0;
+    return Math.max(0, Math.floor((this.#shortestMillis - NEAR_MILLIS) / GROUP_MILLIS));
   }
 
   /** Resolves when the groups that are in flight now have settled. */
@@ -123,7 +138,9 @@ export class GroupsInFlight {
       if (!isStoreError(error)) throw error;
       outcome = error;
     }
-    observer.groupCommitted(outcome instanceof StoreError ? 'failed' : outcome, clock.monotonicMillis() - start);
+    const millis = clock.monotonicMillis() - start;
+    if (outcome === 'committed') this.#shortestMillis = Math.min(millis, this.#shortestMillis + millis * RISE);
+    observer.groupCommitted(outcome instanceof StoreError ? 'failed' : outcome, millis);
     return outcome;
   }
 

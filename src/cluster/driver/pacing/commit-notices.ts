@@ -14,7 +14,7 @@
  */
 import type { CancelTimer, Clock } from '../../../lib/clock.ts';
 import type { Message } from '../../../raft/messages.ts';
-import { MessageType } from '../../../raft/messages.ts';
+import { isEmptyAppend, MessageType } from '../../../raft/messages.ts';
 import type { Transport } from '../../transport.ts';
 
 /**
@@ -65,10 +65,10 @@ export class CommitNotices {
   }
 
   #withoutNotices(messages: readonly Message[]): readonly Message[] {
-    if (this.#waiting.size === 0 && !messages.some(isNotice)) return messages;
+    if (this.#waiting.size === 0 && !messages.some(isEmptyAppend)) return messages;
     const now: Message[] = [];
     for (const message of messages) {
-      if (isNotice(message)) {
+      if (isEmptyAppend(message)) {
         this.#keep(message);
         continue;
       }
@@ -98,8 +98,4 @@ export class CommitNotices {
       else this.flush();
     });
   }
-}
-
-function isNotice({ type, entries }: Message): boolean {
-  return type === MessageType.MsgApp && entries.length === 0;
 }

@@ -15,12 +15,11 @@ import type { RaftDriver } from '../../driver/raft-driver.ts';
 import { addressesOf } from '../../member-options.ts';
 import type { Beginning } from '../../member-options.ts';
 import type { AdoptionService, Transport } from '../../transport.ts';
+import { ANSWER_MILLIS } from '../../transport.ts';
 import type { ConfigurationCopy } from '../configuration-copy.ts';
 import type { ClusterCredentials } from '../cluster-secrets.ts';
 import { credentialsOf, isSameCluster } from '../cluster-secrets.ts';
 
-/** How long the members at the addresses have to prove that they know the key. */
-const ANSWER_MILLIS = 2000;
 /**
  * Offers that are checked at the same time. Any process can make one, and each check contacts other
  * members.

@@ -16,6 +16,7 @@ import type { MemberInfo } from '../../../ports/cluster-admin.ts';
 import type { RaftDriver } from '../../driver/raft-driver.ts';
 import type { Beginning } from '../../member-options.ts';
 import type { DiscoveryService, Introduced, Peer, Transport, TransportSelf } from '../../transport.ts';
+import { ANSWER_MILLIS } from '../../transport.ts';
 import type { Adoption } from './adoption.ts';
 import type { MemberStart } from '../../attestation/attestation.ts';
 import { memberIds } from '../configuration.ts';
@@ -24,7 +25,6 @@ import type { Introduction } from '../member.ts';
 /**
  * An introduction is quick: at an address that does not answer for this long, there is no member.
  */
-const ANSWER_MILLIS = 5000;
 /**
  * Limit on addresses that are not in the configuration. The oldest announcement is forgotten first.
  */

@@ -14,6 +14,7 @@ import { errorMessage } from '../../../lib/error-message.ts';
 import type { LogFields, Logger } from '../../../telemetry/logger.ts';
 import type { Beginning } from '../../member-options.ts';
 import type { Transport } from '../../transport.ts';
+import { ANSWER_MILLIS } from '../../transport.ts';
 import type { Bootstrap } from './bootstrap.ts';
 import type { Discovery } from './discovery.ts';
 import type { Introduction } from '../member.ts';
@@ -29,7 +30,6 @@ export interface FindClusterParts {
 }
 
 const ROUND_MILLIS = 500;
-const ANSWER_MILLIS = 2000;
 /** Joining takes a configuration change, and perhaps a redirect to the leader. */
 const JOIN_MILLIS = 10_000;
 /** Limit on distinct messages that one search logs. Each is logged once. */

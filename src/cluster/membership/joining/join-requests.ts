@@ -10,11 +10,10 @@ import { withDeadline } from '../../../lib/flow/deadline.ts';
 import type { MemberInfo } from '../../../ports/cluster-admin.ts';
 import type { RaftDriver } from '../../driver/raft-driver.ts';
 import type { JoinService, Transport } from '../../transport.ts';
+import { ANSWER_MILLIS } from '../../transport.ts';
 import type { Discovery } from './discovery.ts';
 import type { Introduction } from '../member.ts';
 import type { RaftAdmin } from '../raft-admin.ts';
-
-const ANSWER_MILLIS = 5000;
 
 export interface JoinRequestsParts {
   readonly driver: RaftDriver;

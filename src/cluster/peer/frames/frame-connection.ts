@@ -18,6 +18,8 @@ import type { Frame } from './frame.ts';
 const PING_MILLIS = 1_000;
 /** After this long without a byte, the other side or the network has failed. */
 const SILENCE_MILLIS = 3_000;
+/** The same within a large frame: a full link loses packets, and the frame would begin again. */
+const BULK_SILENCE_MILLIS = 8_000;
 
 /**
  * Limit of the buffer: as many bytes as this number of frames of maximum length. One frame may
@@ -33,6 +35,8 @@ const nothing = (): void => undefined;
 export class FrameConnection {
   /** Limit on the bytes of frames that wait to be delivered. One frame may exceed it. */
   waitingMax = WAITING_BYTES;
+  /** Called when bytes have arrived that leave a frame incomplete. It must not throw. */
+  onPartial: () => void = nothing;
   readonly #socket: Socket;
   readonly #clock: Clock;
   readonly #reader: FrameReader;
@@ -70,6 +74,11 @@ export class FrameConnection {
 
   get remoteAddress(): string {
     return this.#socket.remoteAddress ?? '';
+  }
+
+  /** How long this side has sent nothing. */
+  get quietMillis(): number {
+    return this.#clock.monotonicMillis() - this.#sentAt;
   }
 
   /** Why the connection ended. Null while it is open. */
@@ -148,7 +157,7 @@ export class FrameConnection {
   finish(kind: FrameKind, payload: Uint8Array): void {
     if (this.#end !== null) return;
     this.#socket.end(encodeFrame(kind, payload));
-    const cancel = this.#clock.setTimer(PING_MILLIS, () => {
+    const cancel = this.#clock.setTimer(SILENCE_MILLIS, () => {
       this.#socket.destroy();
     });
     this.#socket.once('close', cancel);
@@ -192,6 +201,7 @@ export class FrameConnection {
         this.#waitingBytes += frame.payload.length;
         this.#deliver();
       });
+      if (this.#reader.isWithinFrame) this.onPartial();
     } catch (error) {
       this.close(error as Error);
     }
@@ -218,11 +228,13 @@ export class FrameConnection {
     const now = this.#clock.monotonicMillis();
     const paused = now - expected > PING_MILLIS || this.#socket.isPaused();
     if (paused) this.#heardAt = now;
-    if (now - this.#heardAt > SILENCE_MILLIS) {
-      this.close(new Error(`nothing arrived for ${describeDuration(SILENCE_MILLIS)}`));
+    const isSending = this.#socket.writableLength > 0;
+    const limit = isSending || this.#reader.isWithinFrame ? BULK_SILENCE_MILLIS : SILENCE_MILLIS;
+    if (now - this.#heardAt > limit) {
+      this.close(new Error(`nothing arrived for ${describeDuration(limit)}`));
       return;
     }
-    if (now - this.#sentAt >= PING_MILLIS) this.#write(PING);
+    if (!isSending && this.quietMillis >= PING_MILLIS / 2) this.#write(PING);
     this.#cancelWatch = this.#clock.setTimer(PING_MILLIS, () => {
       this.#watch(now + PING_MILLIS);
     });

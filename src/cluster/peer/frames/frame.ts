@@ -95,6 +95,11 @@ export class FrameReader {
     this.payloadMax = payloadMax;
   }
 
+  /** Whether a frame has begun to arrive, and is not complete yet. */
+  get isWithinFrame(): boolean {
+    return this.#partial !== null;
+  }
+
   /**
    * Calls `take` with each frame that is complete now. Throws {@link FrameError}, and must not be
    * used after.

@@ -24,15 +24,26 @@ describe('read index requests', () => {
     expect(reads.nextRound()).toBeNull();
   });
 
-  it('are repeated after some ticks without a response, and the late response is ignored', async () => {
+  it('are repeated after some ticks without a response, and the late response serves the reads before it', async () => {
     const reads = new ReadIndex(7, 100);
     const read = reads.read(SIGNAL);
     const lost = reads.nextRound() ?? NO_DATA;
     for (let i = 0; i < 2; i += 1) reads.tick();
     expect(reads.nextRound()).toBeNull();
     reads.tick();
+    const later = reads.read(SIGNAL);
     const context = reads.nextRound() ?? NO_DATA;
     reads.answer({ index: 1, context: lost });
+    reads.answer({ index: 4, context });
+    expect([await read, await later]).toEqual([1, 4]);
+  });
+
+  it.each([50, 150])('ignore the response to an earlier process that counted from %d', async (salt) => {
+    const [earlier, reads] = [new ReadIndex(7, salt), new ReadIndex(7, 100)];
+    void earlier.read(SIGNAL);
+    const read = reads.read(SIGNAL);
+    const context = reads.nextRound() ?? NO_DATA;
+    reads.answer({ index: 1, context: earlier.nextRound() ?? NO_DATA });
     reads.answer({ index: 4, context });
     expect(await read).toBe(4);
   });

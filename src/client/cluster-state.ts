@@ -48,6 +48,17 @@ export interface ClusterMember {
    * knows only its own.
    */
   readonly version?: string | null;
+  /**
+   * Why it cannot keep up, and serves only local reads: `log`, `state`, `leader`, `behind`, or a
+   * value of a later version. Null when it is not stuck.
+   */
+  readonly stuck?: string | null;
+  /** Its priority for leadership. Null until it has reported it. */
+  readonly priority?: number | null;
+  /** How many events of a snapshot it has received. Null when it receives none. */
+  readonly snapshot?: { readonly received: number; readonly total: number } | null;
+  /** The features that its version lacks, such as `webhooks`. */
+  readonly cannotRun?: readonly string[];
 }
 
 /** The disk of a member. */
@@ -90,7 +101,7 @@ export interface ArchiveState {
 }
 
 /** The cluster as one member sees it. */
-export interface ClusterState {
+export interface ClusterState extends Pick<ClusterMember, 'stuck' | 'snapshot'> {
   /** Null when the member belongs to no cluster yet. */
   readonly clusterId: string | null;
   /**
@@ -145,6 +156,8 @@ export function stateOf(message: StateMessage | undefined): ClusterState {
     leaderId,
     newestEventAt,
     quarantine,
+    stuck: rest.stuck ?? null,
+    snapshot: rest.snapshot ?? null,
     quarantineKind: quarantine === null ? null : (textOrNull(rest.quarantineKind) ?? 'unknown'),
     archive: archive === undefined ? null : archiveOf(archive),
     members: members.map(memberOf),
@@ -168,7 +181,8 @@ export function memberOf(message: MemberMessage): ClusterMember {
   const { caughtUp = snapshotting === null ? null : !snapshotting } = message;
   const { healthy = active === null ? null : active && caughtUp === true } = message;
   const quarantine = textOrNull(message.quarantine);
-  const reported = { quarantine, disk, version };
+  const { stuck = null, priority = null, snapshot = null } = message;
+  const reported = { quarantine, disk, version, stuck, priority, snapshot };
   return { ...rest, role: roleOf(role), active, matchIndex, snapshotting, caughtUp, healthy, ...reported };
 }
 

@@ -7,6 +7,7 @@ import type { MemberInfo } from '../ports/cluster-admin.ts';
 import type { QuarantineReason } from '../ports/member-health.ts';
 import { Attester, endOf } from './attestation/attester.ts';
 import type { MemberStart } from './attestation/attestation.ts';
+import { Handover } from './leadership/handover.ts';
 import { addressesOf } from './member-options.ts';
 import type { Beginning, MemberAddresses } from './member-options.ts';
 import { MemberContacts } from './attestation/member-contacts.ts';
@@ -27,9 +28,11 @@ import type { ConfigurationCopy } from './membership/configuration-copy.ts';
 import { decodeConfiguration } from './membership/configuration.ts';
 import { Discovery } from './membership/joining/discovery.ts';
 import { JoinRequests } from './membership/joining/join-requests.ts';
+import type { ReportedFields } from './membership/member-report.ts';
 import { RaftAdmin } from './membership/raft-admin.ts';
 import { RemovalWatch } from './membership/removal-watch.ts';
 import { SelfDescription } from './membership/self-description.ts';
+import { ProgressWatch } from './progress/progress-watch.ts';
 import { Quarantine } from './quarantine.ts';
 import { SelfRepair } from './self-repair.ts';
 import type { Rejoining } from './self-repair.ts';
@@ -86,19 +89,8 @@ export type RunningParts = ReturnType<typeof assembleMember>;
 /** Constructs the parts in the order of their dependencies. `signal` ends their background work. */
 export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
   const parts = assembleDriver(memberParts);
-  const { driver, reports, state, quarantine, disk, copy, beginning, clock, reclaimer } = parts;
-  const { self, start, featureLevel, log, transport, observer, logger, newClusterKey, healsItself } = parts;
-  const { records, failure, votes, told, absentVoterTimeouts } = parts;
-  reports.reportAs(() => ({
-    quarantine: quarantine.reason?.kind ?? null,
-    version: BUILD_VERSION,
-    featureLevel,
-    erasedThrough: parts.hasOldData() ? 0 : state.erasedThrough,
-    erasures: { bytes: state.erasureBytes, limit: parts.settings.erasureBytesMax },
-    reclaimRemaining: reclaimer.remaining,
-    keyStep: copy.keyStep,
-    disk: disk.report,
-  }));
+  const { driver, reports, state, quarantine, disk, copy, beginning, clock } = parts;
+  const { self, start, featureLevel, records, transport, observer, logger, newClusterKey, healsItself } = parts;
   const adoption = new Adoption({ beginning, copy, driver, transport, clock, signal });
   const snapshots = new IncomingSnapshots({ driver, state, disk, quarantine, observer, logger, adoption });
   const leadership = new Leadership(driver, clock);
@@ -126,25 +118,17 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     discarded.resolve(undefined);
   };
   const selfRepair = new SelfRepair({ healsItself, quarantine, driver, logger, discard, addresses });
-  const attester = new Attester({
-    contacts: parts.contacts,
-    start,
-    log,
-    state,
-    driver,
-    transport,
-    records,
-    reports,
-    votes,
-    told,
-    absentVoterTimeouts,
-    failure,
-    quarantine,
-    selfRepair,
-    clock,
-    logger,
-    signal,
-  });
+  const attester = new Attester({ ...parts, selfRepair, signal });
+  const hurry = (): void => attester.hurry();
+  const progress = new ProgressWatch({ ...parts, hurry, changed: () => leadership.changed(), signal });
+  const handover = new Handover({ ...parts, leadership, progress, attester, signal }, parts.settings.priority);
+  reports.reportAs(() => ({
+    ...reportOnData(parts),
+    stuck: progress.stuck,
+    storageLagMillis: progress.storageLagMillis,
+    priority: handover.priority,
+    snapshot: snapshots.progress,
+  }));
   const admin = new RaftAdmin({
     driver,
     records,
@@ -154,6 +138,8 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     quarantine,
     attester,
     leadership,
+    progress,
+    handover,
     discovery,
     bootstrap,
     removal,
@@ -182,7 +168,23 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     healing,
     keyRotation,
     attester,
+    progress,
+    handover,
     discarded,
+  };
+}
+
+function reportOnData(parts: ReturnType<typeof assembleDriver>): ReportedFields {
+  const { quarantine, featureLevel, state, reclaimer, copy, disk } = parts;
+  return {
+    quarantine: quarantine.reason?.kind ?? null,
+    version: BUILD_VERSION,
+    featureLevel,
+    erasedThrough: parts.hasOldData() ? 0 : state.erasedThrough,
+    erasures: { bytes: state.erasureBytes, limit: parts.settings.erasureBytesMax },
+    reclaimRemaining: reclaimer.remaining,
+    keyStep: copy.keyStep,
+    disk: disk.report,
   };
 }
 

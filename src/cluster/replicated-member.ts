@@ -9,6 +9,7 @@ import { notServing } from '../domain/errors.ts';
 import type { ClusterAdmin } from '../ports/cluster-admin.ts';
 import type { DriverListener } from './driver/ports.ts';
 import { keepReclaiming } from './keep-reclaiming.ts';
+import { LOWEST_PRIORITY } from './leadership/successor.ts';
 import { transferLeadershipAway } from './leadership/transfer.ts';
 import { whyNoLeader } from './leadership/why-no-leader.ts';
 import { useAddressFallback } from './membership/address-fallback.ts';
@@ -55,6 +56,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
       featureLevel,
       reclaimer,
       room,
+      progress: parts.progress,
       uncommittedBytesMax: parts.settings.uncommittedBytesMax,
       leaderWaitMillis: parts.settings.leaderWaitTimeouts * parts.driver.electionMillis,
       shutDown: (failed) => this.#shutDown(failed),
@@ -91,6 +93,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
   }
 
   transferLeadership(millis: number): Promise<void> {
+    this.#parts.handover.priority = LOWEST_PRIORITY;
     return transferLeadershipAway(this.#parts, millis);
   }
 
@@ -134,6 +137,12 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
     disk.written(driver.appendedBytes);
     leadership.applied();
     selfDescription.check();
+  }
+
+  ticked(): void {
+    this.#parts.progress.tick();
+    this.#parts.handover.tick();
+    this.store.endHungReads();
   }
 
   #diskMeasured(isChanged: boolean): void {

@@ -10,10 +10,12 @@
 import type { DecisionFacts, DecisionNeed } from '../domain/append.ts';
 import { notLeader, notServing, StoreError } from '../domain/errors.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
+import { STUCK_CAUSES } from '../domain/member/stuck.ts';
 import { assert } from '../lib/assert.ts';
 import type { Clock } from '../lib/clock.ts';
-import { withAnySignal, withDeadline } from '../lib/flow/deadline.ts';
+import { waitAtMost, withAnySignal, withDeadline } from '../lib/flow/deadline.ts';
 import { errorMessage } from '../lib/error-message.ts';
+import { PendingWork } from '../lib/flow/pending-work.ts';
 import type { AppliedListener } from '../ports/store-reads.ts';
 import type { EventState } from '../storage/state/event-state.ts';
 import type { EncodedGroup } from '../record/group.ts';
@@ -29,10 +31,14 @@ import type { AppendRoom } from './disk/append-room.ts';
 import type { Leadership } from './leadership/leadership.ts';
 import type { Failure } from './driver/failure.ts';
 import { refusalAtLevel } from './membership/feature-support.ts';
+import type { ProgressWatch } from './progress/progress-watch.ts';
 import type { Quarantine } from './quarantine.ts';
 import type { RaftDriver } from './driver/raft-driver.ts';
 
 const CLOSED = 'the store is closed';
+const HUNG = `this member is stuck: ${STUCK_CAUSES.state}`;
+/** How long the metrics wait for those of the state, which need a thread that may hang. */
+const GAUGES_MILLIS = 1_000;
 
 export interface ReplicatedStoreParts {
   readonly driver: RaftDriver;
@@ -47,6 +53,7 @@ export interface ReplicatedStoreParts {
   readonly featureLevel: number;
   readonly reclaimer: Pick<Reclaimer, 'gauges'>;
   readonly room: AppendRoom;
+  readonly progress: Pick<ProgressWatch, 'stuck' | 'lagMillis'>;
   /** The core's limit on uncommitted entries, quoted in the OVERLOADED error. */
   readonly uncommittedBytesMax: number;
   /** How long a grant waits for a leader. */
@@ -74,11 +81,20 @@ export class ReplicatedStore extends StateReads implements Store {
   /** A group of the epoch did not commit, so no group decided on top of it may commit. */
   #broken = false;
   #caughtUp = false;
+  /** Aborted when this member no longer decides in the last granted epoch. */
+  #epochEnd = new AbortController();
+  readonly #reads: PendingWork;
+  #stateGauges: ReadonlyMap<string, number> = new Map();
+  #measuring: Promise<unknown> | null = null;
 
   constructor(parts: ReplicatedStoreParts) {
     super(parts.state);
     this.#parts = parts;
     this.#driver = parts.driver;
+    this.#reads = new PendingWork(parts.clock);
+    parts.leadership.onChange(() => {
+      if (!this.#decides(this.#epoch)) this.#epochEnd.abort(notLeader(parts.leadership.hint));
+    });
     this.failed = new Promise((_, reject) => {
       this.#rejectFailed = reject;
     });
@@ -105,13 +121,17 @@ export class ReplicatedStore extends StateReads implements Store {
       leadership.knownWithin(leaderWaitMillis, either),
     );
     this.#assertServing();
-    if (!hint.self) throw notLeader(hint);
+    if (!hint.self || !this.#driver.deciding) throw notLeader(leadership.hint);
     const { term } = this.#driver;
-    if (this.#epoch !== term) this.#tail = this.state.tail();
-    else if (this.#broken) this.#tail = await this.#tailInDoubt(signal);
+    if (this.#epoch !== term) {
+      this.#tail = this.state.tail();
+      this.#epochEnd = new AbortController();
+    } else if (this.#broken) {
+      this.#tail = await withAnySignal([signal, this.#epochEnd.signal], (either) => this.#tailInDoubt(either));
+    }
     this.#epoch = term;
     this.#broken = false;
-    return { ...this.#tail, epoch: term };
+    return { ...this.#tail, epoch: term, ended: this.#epochEnd.signal };
   }
 
   async confirm(epoch: number): Promise<CommitOutcome> {
@@ -212,7 +232,7 @@ export class ReplicatedStore extends StateReads implements Store {
   async loadForDecision(need: DecisionNeed): Promise<DecisionFacts> {
     this.#assertServing();
     try {
-      return await this.state.loadForDecision(need);
+      return await this.awaitStep(this.state.loadForDecision(need));
     } catch (error) {
       throw this.readFailed(error);
     }
@@ -222,7 +242,7 @@ export class ReplicatedStore extends StateReads implements Store {
     const { applier, term, leading, commitIndex } = this.#driver;
     const log = this.#parts.log.status();
     return new Map([
-      ...(await this.state.gauges()),
+      ...(await this.#measureState()),
       ...this.#parts.reclaimer.gauges(),
       ['event_time_ahead_seconds', this.#eventTimeAhead()],
       ['log_bytes', log.bytes],
@@ -237,11 +257,17 @@ export class ReplicatedStore extends StateReads implements Store {
       ['raft_term', term],
       ['raft_leading', leading ? 1 : 0],
       ['replication_lag_entries', this.#lag()],
+      ['lag_seconds', this.#parts.progress.lagMillis / 1000],
       ['commit_index', commitIndex],
       ['applied_index', applier.appliedIndex],
       ['applied_events', applier.appliedEnd],
       ['apply_backlog_bytes', applier.backlogBytes],
     ]);
+  }
+
+  /** Lets the callers of reads go if the disk does not answer them. To be called with each tick. */
+  endHungReads(): void {
+    if (this.#areReadsHung) this.#reads.abandon(notServing(HUNG));
   }
 
   close(): Promise<void> {
@@ -288,6 +314,20 @@ export class ReplicatedStore extends StateReads implements Store {
     return this.state.tail();
   }
 
+  get #areReadsHung(): boolean {
+    return this.#parts.progress.stuck !== null && this.state.engineReads.oldestMillis > this.#driver.electionMillis;
+  }
+
+  /** Returns the state's gauges, or their last values if the state does not answer. */
+  async #measureState(): Promise<ReadonlyMap<string, number>> {
+    this.#measuring ??= this.state
+      .gauges()
+      .then((gauges) => (this.#stateGauges = gauges))
+      .finally(() => (this.#measuring = null));
+    await waitAtMost(this.#parts.clock, GAUGES_MILLIS, this.#measuring);
+    return this.#stateGauges;
+  }
+
   /** How far the time of the newest event is ahead of the clock of this machine. Normally 0. */
   #eventTimeAhead(): number {
     return Math.max(0, this.state.tail().lastCreatedAt - this.#parts.clock.nowMicros()) / 1_000_000;
@@ -305,6 +345,11 @@ export class ReplicatedStore extends StateReads implements Store {
 
   protected override assertReadable(): void {
     this.#parts.quarantine.assertServing();
+    if (this.#areReadsHung) throw notServing(HUNG);
+  }
+
+  protected override awaitStep<T>(step: Promise<T>): Promise<T> {
+    return this.#reads.track(step);
   }
 
   protected override readFailed(error: unknown): unknown {

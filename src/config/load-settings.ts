@@ -214,6 +214,7 @@ function checkStorage(settings: Settings, problems: string[]): void {
       '--storage cql: cannot be combined with --initial-members, --join, --wait-for-cluster or --peer-port; start more servers over the same database instead',
     );
   }
+  if (settings.leaderPriority !== 0) problems.push('--leader-priority: must be 0 with --storage cql');
   if (settings.port === 0 && settings.advertiseClient === null) {
     problems.push('--port: must not be 0 with --storage cql, because servers tell each other their ports');
   }

@@ -110,11 +110,12 @@ export function integerSetting(
   range: { readonly min: number; readonly max: number },
   fallback: number,
 ): Setting<number> {
+  const digits = range.min < 0 ? /^-?\d+$/ : /^\d+$/;
   return {
     description,
     placeholder: '<number>',
     fallback: String(fallback),
-    schema: ranged(range, (value) => (/^\d+$/.test(value) ? Number(value) : null), String, 'a whole number'),
+    schema: ranged(range, (value) => (digits.test(value) ? Number(value) : null), String, 'a whole number'),
     print: (value) => value,
   };
 }

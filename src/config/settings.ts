@@ -134,6 +134,11 @@ export const settings = {
     { min: 10, max: 10 * SECOND },
     '100ms',
   ),
+  leaderPriority: integerSetting(
+    'a leader hands over to a healthy voter whose priority is higher than its own; any voter still leads when it must',
+    { min: -(2 ** 31), max: 2 ** 31 - 1 },
+    0,
+  ),
   maxClockStep: durationSetting(
     'largest forward jump of the clock that event times follow at once; after a larger jump, event times follow the clock once it has not jumped for 15 minutes',
     { min: SECOND, max: 366 * 24 * 3600 * SECOND },

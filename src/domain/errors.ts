@@ -241,3 +241,15 @@ export class PlatformError extends Error {
     super(`this machine (${machine}) cannot run the server or open a data directory: ${problem}`, options);
   }
 }
+
+const CATCHING_UP = 'this member is catching up from a snapshot: ask another member, or try again later';
+
+/** The error for a read while a snapshot has left the state inconsistent. */
+export function catchingUp(): StoreError {
+  return notServing(CATCHING_UP);
+}
+
+/** Whether {@link catchingUp} has made the error. */
+export function isCatchingUp(error: unknown): boolean {
+  return isStoreError(error) && error.is('NOT_SERVING') && error.details.reason === CATCHING_UP;
+}

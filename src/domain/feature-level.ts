@@ -22,6 +22,21 @@ export const FEATURE_LEVEL = 4;
 /** The level for {@link Append.level} of what only release 0.3.0 and later understand. */
 export const LEVEL_0_3 = 4;
 
+/** What people call the features of each level. */
+const FEATURES = [
+  [2, 'deletion and erasure'],
+  [3, 'streams that begin with $'],
+  [LEVEL_0_3, 'webhooks'],
+  [LEVEL_0_3, 'server projections'],
+] as const;
+
+export type Feature = (typeof FEATURES)[number][1];
+
+/** The features that a member of this level cannot run. */
+export function featuresAbove(level: number): Feature[] {
+  return FEATURES.filter(([needed]) => needed > level).map(([, feature]) => feature);
+}
+
 /** The level that a member needs to apply the append. */
 export function levelOf({ streams, level }: Append): number {
   if (level !== undefined) return level;

@@ -7,6 +7,7 @@
  * MEMBER_NOT_FOUND, OUTCOME_UNKNOWN (check `status` and retry), NOT_SERVING, or the signal's
  * reason.
  */
+import type { Feature } from '../domain/feature-level.ts';
 import type { DiskReport, QuarantineKind, QuarantineReason } from './member-health.ts';
 
 /**
@@ -44,7 +45,7 @@ export interface MemberStatus extends MemberInfo {
    * member does not lead.
    */
   readonly caughtUp: boolean | null;
-  /** It is active, has caught up and is not quarantined. Null: this member does not lead. */
+  /** It is active, has caught up and is not quarantined or stuck. Null: this one does not lead. */
   readonly healthy: boolean | null;
   /** Why it is quarantined, as it reports. Null: it is not, or it has not reported yet. */
   readonly quarantine: QuarantineKind | null;
@@ -54,6 +55,20 @@ export interface MemberStatus extends MemberInfo {
   readonly disk: Pick<DiskReport, 'level' | 'freeBytes' | 'reserveBytes'> | null;
   /** The version and commit that the member reports. */
   readonly version?: string | undefined;
+  /** Why it is stuck, as it reports; see `STUCK_CAUSES`. */
+  readonly stuck?: string | null;
+  /** Its priority for leadership, as it reports. */
+  readonly priority?: number | undefined;
+  /** The snapshot that it receives, as it reports. */
+  readonly snapshot?: SnapshotProgress | null | undefined;
+  /** The features that its version lacks. */
+  readonly cannotRun?: readonly Feature[];
+}
+
+/** How many events of a snapshot a member has, and how many it will have. */
+export interface SnapshotProgress {
+  readonly received: number;
+  readonly total: number;
 }
 
 export interface ClusterStatus {
@@ -86,6 +101,10 @@ export interface ClusterStatus {
   readonly sharesDatabase?: true;
   /** Why this process is quarantined. Null: it is not. */
   readonly quarantine: QuarantineReason | null;
+  /** Why this process is stuck; see `STUCK_CAUSES`. */
+  readonly stuck?: string | null;
+  /** The snapshot that this process receives. */
+  readonly snapshot?: SnapshotProgress | null;
   /** Sorted by name. */
   readonly members: readonly MemberStatus[];
 }
@@ -117,6 +136,8 @@ export interface LeaderHint {
   readonly endpoint: string | null;
   /** This process leads and may decide appends. */
   readonly self: boolean;
+  /** Set if this process has had no answer from a leader for so long that it is stuck. */
+  readonly isCutOff?: true;
 }
 
 /** Lets one process join the cluster (`--join-token-file`). */
@@ -201,11 +222,20 @@ export interface ClusterAdmin {
   replace(oldId: number, newId: number, signal: AbortSignal): Promise<void>;
 
   /**
-   * Transfers leadership to this voter, or with null to the one with the most entries. Resolves
+   * Transfers leadership to this voter, or with null to the most suitable one. Resolves
    * when another member is known to lead. MEMBERSHIP_REFUSED when none does within two election
    * timeouts.
    */
   transferLeadership(memberId: number | null, signal: AbortSignal): Promise<void>;
+
+  /** Tries once to take over from the leader, which may run any release. */
+  requestLeadership(): void;
+
+  /**
+   * Sets this member's priority until it restarts. Throws MEMBERSHIP_REFUSED if the engine has no
+   * priorities.
+   */
+  setPriority(priority: number): void;
 
   /**
    * The progress of every erasure up to `position`. Asks the members that were not done yet; one

@@ -36,6 +36,8 @@ export interface DecisionGrant extends StoreTail {
    * such period.
    */
   readonly epoch: number;
+  /** Aborted when the epoch has ended. A store has it if waits for its state can outlast that. */
+  readonly ended?: AbortSignal;
 }
 
 export interface Store extends StoreReads {

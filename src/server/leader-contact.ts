@@ -1,7 +1,7 @@
 /**
- * Tracks how long a member has known no leader, and derives whether it is still in touch with its
- * cluster. This is the only place that decides when contact is lost. A partitioned member and a
- * member of a cluster without a quorum look the same from here.
+ * Tracks how long a member has known no leader and whether it is stuck, and derives whether it is
+ * still in touch with its cluster. A partitioned member and a member of a cluster without a quorum
+ * look the same from here.
  */
 import type { CancelTimer, Clock } from '../lib/clock.ts';
 import type { Contact, ContactState } from '../pipeline/contact.ts';
@@ -24,6 +24,7 @@ export class LeaderContact implements Contact {
   readonly #lostMillis: number;
   readonly #listeners = new Set<() => void>();
   #state: ContactState = 'in-touch';
+  #stuck: string | null = null;
   /** Pending transitions to `doubtful` and `lost`; empty while a leader is known. */
   #timers: CancelTimer[] = [];
 
@@ -42,6 +43,10 @@ export class LeaderContact implements Contact {
     return this.#state;
   }
 
+  get stuck(): string | null {
+    return this.#stuck;
+  }
+
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => {
@@ -49,12 +54,13 @@ export class LeaderContact implements Contact {
     };
   }
 
-  /** Reports whether the member knows a leader now. */
-  look(leaderKnown: boolean): void {
-    if (leaderKnown) {
+  /** Reports whether the member knows a leader now, and why it is stuck. */
+  look(leaderKnown: boolean, stuck: string | null = null): void {
+    this.#stuck = leaderKnown ? stuck : null;
+    if (leaderKnown || stuck !== null) {
       this.stop();
-      this.#become('in-touch');
-    } else if (this.#timers.length === 0) {
+      this.#become(stuck === null ? 'in-touch' : 'lost');
+    } else if (this.#timers.length === 0 && this.#state !== 'lost') {
       this.#timers = [this.#later('doubtful', this.#doubtfulMillis), this.#later('lost', this.#lostMillis)];
     }
   }

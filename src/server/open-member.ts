@@ -101,6 +101,7 @@ export async function openMember(settings: Settings, context: MemberContext): Pr
         erasureBytesMax: context.memory.erasures,
         tickMillis: heartbeatInterval,
         heartbeatTicks: 1,
+        priority: settings.leaderPriority,
         electionTicks: Math.round(electionTimeout / heartbeatInterval),
       },
     });

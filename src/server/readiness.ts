@@ -1,11 +1,13 @@
 /**
  * Decides whether a member is ready: it belongs to a cluster, has caught up with it, can follow its
- * rights, and has been in contact with a leader recently. A normal election does not make it
+ * rights, is not stuck, and has known a leader recently. A normal election does not make it
  * unready, because clients need not go elsewhere then. The callers report the result to gRPC health
  * checks and /readyz.
  */
+import { describeStuck } from '../domain/member/stuck.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
+import { counted } from '../lib/text/quantities.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import type { ClusterAdmin, ClusterStatus } from '../ports/cluster-admin.ts';
 import type { Store } from '../ports/store.ts';
@@ -38,6 +40,8 @@ export class Readiness {
   #role: ClusterStatus['role'] = 'waiting';
   #quarantine: string | null = null;
   #isDiskFull = false;
+  /** The progress of the snapshot that the member receives. */
+  #copying: string | null = null;
   #member: FollowedMember | null = null;
   #catchingUp = false;
   #caughtUp = false;
@@ -97,12 +101,15 @@ export class Readiness {
     }
   }
 
-  /** Logs why no leader is known whenever the cause changes, until {@link stop}. Never rejects. */
+  /** Logs each new cause of a lost contact, and a snapshot's progress. Never rejects. */
   async logCauses(logger: Logger, clock: Clock): Promise<void> {
     let logged: string | null = null;
     while (!this.stopped) {
-      const reason = this.#leaderless;
-      if (reason !== null && reason !== logged) logger.warn('this member cannot serve', { reason });
+      const reason = (this.#contact.stuck ?? this.#copying) === null ? this.#leaderless : this.notReady;
+      if (reason !== null && reason !== logged) {
+        if (reason !== this.#copying) logger.warn('this member cannot serve', { reason });
+        else logger.info(reason);
+      }
       logged = reason;
       await delay(clock, LOG_MILLIS, this.#stop.signal).catch(() => undefined);
     }
@@ -121,13 +128,16 @@ export class Readiness {
     this.#set(reason);
   }
 
-  #look({ role, leaderId, quarantine, memberId, members }: ClusterStatus): void {
+  #look({ role, leaderId, quarantine, memberId, members, stuck, snapshot = null }: ClusterStatus): void {
     const disk = members.find(({ id }) => id === memberId)?.disk ?? null;
     this.#isDiskFull = disk !== null && disk.level !== 'ample';
     this.#quarantine = quarantine?.kind ?? null;
     this.#role = role;
     this.#leaderKnown = leaderId !== null;
-    this.#contact.look(this.#leaderKnown);
+    this.#copying =
+      snapshot &&
+      `receiving a snapshot: ${snapshot.received.toLocaleString('en-US')} of ${counted(snapshot.total, 'event')}`;
+    this.#contact.look(this.#leaderKnown, stuck);
     this.#judge();
   }
 
@@ -151,9 +161,13 @@ export class Readiness {
 
   #judge(): void {
     if (this.#stop.signal.aborted || this.#member === null) return;
+    const { stuck } = this.#contact;
     if (this.#quarantine !== null) this.#set(`quarantined: ${this.#quarantine}`);
+    else if (this.#copying !== null && (stuck === 'behind' || (stuck === null && !this.#caughtUp)))
+      this.#set(this.#copying);
     else if (this.#role === 'waiting') this.#set('waiting to be a member of a cluster');
     else if (this.#role === 'removed') this.#set('removed from the cluster');
+    else if (stuck !== null) this.#set(`stuck: ${describeStuck(stuck)}`);
     else if (this.#contact.state === 'lost' || !(this.#leaderKnown || this.#caughtUp)) this.#set(NO_LEADER);
     else if (!this.#caughtUp) this.#set('catching up with the cluster');
     else this.#set(this.#rights?.problem ?? null);

@@ -37,6 +37,7 @@ import { PodApi } from './kubernetes/pod-api.ts';
 import { apiServerAddress } from './kubernetes/service-account.ts';
 import { LeaderContact } from './leader-contact.ts';
 import type { Stoppable } from './lifecycle.ts';
+import { watchOlderMembers } from './older-members.ts';
 import { openFilesMax, planDescriptors } from './resources/descriptor-plan.ts';
 import type { DescriptorPlan } from './resources/descriptor-plan.ts';
 import { collectBuffers } from './resources/collect-buffers.ts';
@@ -152,6 +153,8 @@ export async function startServer(settings: Settings, context: ServerContext): P
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);
     logger.info('serving', { ...BUILD, ...bound, ...describeServing(settings, web, node, memory), startMillis });
     started.stopWatching = watchStalls(registry, context);
+    const isReady = (): boolean => readiness.notReady === null;
+    started.stopComparing = watchOlderMembers({ node, pipeline, isReady, clock, logger });
     void reportInherited(node.store, logger);
     label?.follow(node.admin);
     started.label = label;

@@ -20,6 +20,7 @@ export interface StartedParts {
   stopCollecting?: () => void;
   stopWatching?: () => void;
   stopMarking?: () => void;
+  stopComparing?: () => void;
   tls?: ServerTls;
   http?: MonitoringServer;
   node?: ReplicatedNode;
@@ -54,6 +55,7 @@ export async function stopParts(
   parts.stopCollecting?.();
   parts.stopWatching?.();
   parts.stopMarking?.();
+  parts.stopComparing?.();
   const steps: readonly (() => unknown)[] = [
     () => Promise.all([groups?.stop(), backups?.stop(), parts.projections?.close()]),
     () => handOver(parts, clock, graceMillis),

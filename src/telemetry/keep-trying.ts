@@ -2,6 +2,7 @@
  * The one way in which background tasks retry. No caller sees their errors, so every failure is
  * counted, a lasting one stays in the log, and a bug ends the task. Must not know the tasks.
  */
+import { isCatchingUp } from '../domain/errors.ts';
 import { InvariantViolation } from '../lib/assert.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -63,6 +64,12 @@ export async function keepTrying(background: BackgroundTask, attempt: () => Prom
       return;
     } catch (error) {
       if (isOver()) return;
+      const millis = typeof pauseMillis === 'number' ? pauseMillis : pauseMillis(error);
+      // Waiting for a snapshot is no failure, and the member reports that itself.
+      if (isCatchingUp(error) && isExpected(error)) {
+        await pause(background, millis);
+        continue;
+      }
       failures += 1;
       count(task, 1);
       if (!isExpected(error)) throw error;
@@ -75,7 +82,7 @@ export async function keepTrying(background: BackgroundTask, attempt: () => Prom
         logged.add(reason);
         logger.warn(`cannot ${task}; retrying`, { reason, failures });
       }
-      await pause(background, typeof pauseMillis === 'number' ? pauseMillis : pauseMillis(error));
+      await pause(background, millis);
     }
   }
 }

@@ -142,7 +142,12 @@ async function showStatus(
   const own = await client.cluster.status();
   // Only the leader knows the health of the other members.
   const seen = own.leaderId === null ? null : await leadersView(client);
-  const state = { ...own, members: await Promise.all((seen ?? own.members).map((member) => withVersion(member, ask))) };
+  const members = (seen ?? own.members).map((member) => {
+    // An older leader does not know what it lacks.
+    const { cannotRun = [] } = own.members.find(({ id }) => id === member.id) ?? {};
+    return cannotRun.length === 0 ? member : { ...member, cannotRun };
+  });
+  const state = { ...own, members: await Promise.all(members.map((member) => withVersion(member, ask))) };
   if (print.json) await print.value(state);
   else await print.text(statusText(state, systemClock.nowMicros()));
 }

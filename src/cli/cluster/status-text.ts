@@ -5,6 +5,7 @@
  */
 import type { ArchiveState, ClusterMember, ClusterState, Moments } from '../../client/index.ts';
 import { describeRisks, UNSYNCED } from '../../config/exposure.ts';
+import { describeStuck } from '../../domain/member/stuck.ts';
 import { grouped, renderTable } from '../table.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { printable } from '../../lib/text/printable.ts';
@@ -25,6 +26,9 @@ export function statusText(state: ClusterState, nowMicros: number): string {
     ['leader', leader === undefined ? 'none known' : `${leader.name} at ${leader.clientAddress}`],
     ['health', healthText(state)],
     ...disksRow(state.members),
+    ...troubleRows({ name: 'this member', ...self, ...state }),
+    ...state.members.filter((member) => member !== self).flatMap(troubleRows),
+    ...priorityRows(state.members),
     ...(state.quarantine === null ? [] : [['serves', `no, quarantined: ${state.quarantine}`]]),
     ...(insecure.length === 0 ? [] : [['insecure', describeRisks(insecure)]]),
     ...(state.risks.includes(UNSYNCED.risk) ? [['unsynced', UNSYNCED.text]] : []),
@@ -42,6 +46,23 @@ export function statusText(state: ClusterState, nowMicros: number): string {
   ];
   const facts = rows.map(([title = '', value = '']) => `${title.padEnd(8)} ${value}`).join('\n');
   return state.members.length === 0 ? facts : `${facts}\n\n${tableOf(state)}`;
+}
+
+/** Says whether a member is stuck, receives a snapshot, or lacks features. */
+function troubleRows(member: Pick<ClusterMember, 'name' | 'stuck' | 'snapshot' | 'cannotRun'>): string[][] {
+  const { name, stuck = null, snapshot = null, cannotRun = [] } = member;
+  const rows: string[][] = [];
+  if (snapshot !== null)
+    rows.push(['snapshot', `${name} has ${grouped(snapshot.received)} of ${counted(snapshot.total, 'event')}`]);
+  if (stuck !== null && (stuck !== 'behind' || snapshot === null))
+    rows.push(['stuck', `${name}: ${describeStuck(stuck)}`]);
+  if (cannotRun.length > 0) rows.push(['outdated', `${name} cannot run ${cannotRun.join(', ')}; upgrade it`]);
+  return rows.map((row) => row.map((text) => printable(text)));
+}
+
+function priorityRows(members: readonly ClusterMember[]): string[][] {
+  if (members.every(({ priority }) => (priority ?? 0) === 0)) return [];
+  return [['priority', members.map(({ name, priority }) => `${name} ${priority ?? 'unknown'}`).join(', ')]];
 }
 
 /** Names the members whose disks are full. No row when there is none. */

@@ -288,6 +288,9 @@ export class Caller {
     const isServed = !(failure instanceof UnavailableError || failure instanceof UnauthenticatedError);
     if (isServed) this.#discovery?.answered(connection);
     this.#endpoints.failed(connection, failure);
+    if (failure instanceof GraveyarError && failure.code === 'UNIMPLEMENTED') {
+      failure.message += ` (asked ${connection.address}; "graveyar cluster status" shows the version of each member)`;
+    }
     return failure;
   }
 

@@ -8,7 +8,7 @@
 import { isStoreError, StoreError } from '../../domain/errors.ts';
 import { delay } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
-import { withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
+import { waitAtMost, withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import { isOutOfSpace } from '../../storage/files/out-of-space.ts';
 import type { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts';
@@ -130,9 +130,7 @@ export class Attester {
    */
   async refresh(ids: readonly number[], timeouts = 1): Promise<void> {
     const { clock, driver } = this.#parts;
-    const late = Promise.withResolvers<undefined>();
-    const cancel = clock.setTimer(timeouts * driver.electionMillis, () => late.resolve(undefined));
-    await Promise.race([Promise.all(ids.map((id) => this.#refreshOne(id))), late.promise]).finally(cancel);
+    await waitAtMost(clock, timeouts * driver.electionMillis, Promise.all(ids.map((id) => this.#refreshOne(id))));
   }
 
   #refreshOne(id: number): Promise<void> {
@@ -180,7 +178,8 @@ export class Attester {
       // A member that answered before this start was recognised has not remembered it yet.
       const isSound = votes.attested && quarantine.reason === null;
       const isSettled = answer !== null && wasRecognised && isSound && driver.leaderId !== 0;
-      if (isSettled && !records.isSaving)
+      // A write that hangs would take one of the few threads that local reads need.
+      if (isSettled && !records.isSaving && !driver.diskStalled)
         records.save().catch((error: unknown) => {
           // The next round writes it. A peer whose start is not remembered yet asks again.
           if (!isOutOfSpace(error)) failure.raise(error);

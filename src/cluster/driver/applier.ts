@@ -13,6 +13,7 @@
  * Must not know where entries come from.
  */
 import { assert } from '../../lib/assert.ts';
+import type { Clock } from '../../lib/clock.ts';
 import { ThresholdWaiters } from '../../lib/flow/threshold-waiters.ts';
 import type { AppliedListener } from '../../ports/store-reads.ts';
 import type { Entry } from '../../raft/messages.ts';
@@ -55,6 +56,7 @@ export class Applier {
   readonly #failure: Failure;
   readonly #nextTurn: () => Promise<void>;
   readonly #batching: ApplyBatching;
+  readonly #clock: Clock;
   readonly #indexes: ThresholdWaiters;
   readonly #ends: ThresholdWaiters;
   readonly #listeners = new Set<AppliedListener>();
@@ -65,6 +67,8 @@ export class Applier {
   #backlog: Work[] = [];
   #backlogBytes = 0;
   #running: Promise<void> | null = null;
+  /** When the batch began that is being applied. */
+  #stepSince: number | null = null;
   #failed = false;
   #isClosing = false;
   /** The last entry that was handed over, and the last one that must not be gathered. */
@@ -74,7 +78,14 @@ export class Applier {
   #gatheredIndex = 0;
 
   /** @param nextTurn Resolves one turn of the event loop later. */
-  constructor(state: EventState, failure: Failure, nextTurn: () => Promise<void>, batching: ApplyBatching) {
+  constructor(
+    state: EventState,
+    failure: Failure,
+    nextTurn: () => Promise<void>,
+    batching: ApplyBatching,
+    clock: Clock,
+  ) {
+    this.#clock = clock;
     this.#state = state;
     this.#failure = failure;
     this.#nextTurn = nextTurn;
@@ -102,6 +113,11 @@ export class Applier {
   /** Bytes of the entries that are not applied yet. */
   get backlogBytes(): number {
     return this.#backlogBytes;
+  }
+
+  /** How long the current batch has taken so far, or 0 if there is none. */
+  get stalledMillis(): number {
+    return this.#stepSince === null ? 0 : this.#clock.monotonicMillis() - this.#stepSince;
   }
 
   /** Announces a group that will come back as an entry with this very byte array. */
@@ -231,7 +247,9 @@ export class Applier {
           this.#noteGathered();
           await this.#batching.wait();
         }
+        this.#stepSince = this.#clock.monotonicMillis();
         await this.#step();
+        this.#stepSince = null;
         this.#batching.recordApply();
       }
     } catch (error) {

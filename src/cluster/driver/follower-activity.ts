@@ -63,9 +63,9 @@ export class FollowerActivity {
 
   /**
    * The best voter to lead next, or null. Prefers voters that responded to the last heartbeats, and
-   * among those the one with the most entries.
+   * among those the first by `compare`, and then the one with the most entries.
    */
-  successor(mayLead: (id: number) => boolean): number | null {
+  successor(mayLead: (id: number) => boolean, compare: (a: number, b: number) => number = () => 0): number | null {
     const { id: self, configuration } = this.#role;
     const { progress } = this.#node.status();
     const active = progress.filter(
@@ -73,7 +73,7 @@ export class FollowerActivity {
         id !== self && configuration.confState.voters.includes(id) && mayLead(id) && this.isActive(id, progress),
     );
     const recent = active.filter(({ id }) => this.#answeredWithin(id, this.#missedMillis));
-    const best = (recent.length > 0 ? recent : active).sort((a, b) => b.match - a.match)[0];
+    const best = (recent.length > 0 ? recent : active).sort((a, b) => compare(a.id, b.id) || b.match - a.match)[0];
     return best?.id ?? null;
   }
 

@@ -53,4 +53,6 @@ export interface DriverListener {
   leaderChanged(): void;
   /** Entries were applied. */
   applied(): void;
+  /** A tick has passed. */
+  ticked?(): void;
 }

@@ -2,8 +2,7 @@
  * The driver of one member's Raft core: everything that the rest of the member may read from the
  * core and ask of it. `ready-loop.ts` handles the core's outputs.
  *
- * Invariant: a member with a stalled disk starts no election, and transfers its leadership away.
- * Must not know events or gRPC.
+ * Invariant: a member with a stalled disk starts no election. Must not know events or gRPC.
  */
 import { StoreError } from '../../domain/errors.ts';
 import type { ConfChange } from '../../raft/conf-change/conf-change.ts';
@@ -17,6 +16,7 @@ import type { EncodedGroup } from '../../record/group.ts';
 import type { CommitOutcome } from '../../ports/store.ts';
 import { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
 import { TermClaims } from '../checks/term-claims.ts';
+import { bySuitability } from '../leadership/successor.ts';
 import type { Configuration } from '../membership/configuration.ts';
 import { Applier } from './applier.ts';
 import { BlockingWrites } from './pacing/blocking-writes.ts';
@@ -67,7 +67,7 @@ export class RaftDriver {
       applied: state.appliedIndex,
     });
     const batching = new ApplyBatching(clock, settings.gatherMillis, () => this.role);
-    const applier = new Applier(state, failure, nextTurn, batching);
+    const applier = new Applier(state, failure, nextTurn, batching, clock);
     const role = new RoleState(node, applier, configuration);
     const blocking = new BlockingWrites(clock, () => role.isSoleMember, nextTurn);
     const writer = new LogWriter({ log, clock, observer, failure, blocking });
@@ -204,6 +204,11 @@ export class RaftDriver {
     return this.#writer.stalledMillis > this.electionMillis / 2;
   }
 
+  /** How long the oldest write to the log, or the oldest operation of the state, has waited. */
+  get storageStalledMillis(): number {
+    return Math.max(this.#writer.stalledMillis, this.applier.stalledMillis, this.#parts.state.engineReads.oldestMillis);
+  }
+
   /** A copy of the core's state. Costs more than the properties above. */
   status(): Status {
     return this.#node.status();
@@ -217,12 +222,11 @@ export class RaftDriver {
     return this.#followers.isActive(id, progress);
   }
 
-  /** The voter that is the best next leader, or null. Prefers voters whose disks have room. */
+  /** The voter that is the best next leader, or null. */
   successor(): number | null {
     const { reports } = this.#parts;
     const isSound = (id: number): boolean => (reports.of(id)?.quarantine ?? null) === null;
-    const hasRoom = (id: number): boolean => (reports.of(id)?.disk?.level ?? 'ample') === 'ample';
-    return this.#followers.successor((id) => isSound(id) && hasRoom(id)) ?? this.#followers.successor(isSound);
+    return this.#followers.successor(isSound, bySuitability(reports, this.electionMillis));
   }
 
   // Operations.
@@ -235,6 +239,7 @@ export class RaftDriver {
     this.#loop.start(listener);
     this.#ticker.start(() => {
       this.#tick();
+      if (!this.stopped) listener.ticked?.();
     });
     // Entries that were committed before the start are applied without a leader.
     this.#loop.schedule();
@@ -321,6 +326,7 @@ export class RaftDriver {
     if (successor !== null) this.transferLeadership(successor);
   }
 
+  /** On a follower, this asks the leader for the transfer. */
   transferLeadership(id: number): void {
     this.#loop.input((node) => {
       node.transferLeadership(id);
@@ -348,10 +354,11 @@ export class RaftDriver {
     const stalled = this.#writer.stalledMillis;
     if (stalled > (this.leading ? this.electionMillis : this.electionMillis / 2)) {
       this.#parts.observer.diskStalled(stalled);
-      // Without ticks a follower starts no election. A leader keeps ticking, but another member
-      // should lead.
-      if (!this.leading) return;
-      this.transferLeadershipAway();
+      // Without ticks a follower starts no election. For a leader, see `Handover`.
+      if (!this.leading) {
+        if (this.leaderId !== 0) this.#proposals.giveUp('this member no longer leads, and its disk stalls');
+        return;
+      }
     }
     if (this.leading && this.#parts.quarantine.reason !== null) this.transferLeadershipAway();
     this.#loop.input((node) => {

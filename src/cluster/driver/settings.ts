@@ -59,6 +59,8 @@ export interface DriverSettings {
    * Then it takes part without them; see ../attestation/README.md.
    */
   readonly absentVoterTimeouts: number;
+  /** The member's priority for leadership at its start; see ../leadership/handover.ts. */
+  readonly priority: number;
 }
 
 export const DEFAULT_DRIVER_SETTINGS: DriverSettings = {
@@ -82,6 +84,7 @@ export const DEFAULT_DRIVER_SETTINGS: DriverSettings = {
   archiveTarget: null,
   leaderWaitTimeouts: 3,
   absentVoterTimeouts: 3,
+  priority: 0,
 };
 
 assert(

@@ -41,6 +41,10 @@ export class Leadership {
   }
 
   /** Leadership is being transferred: meanwhile, this member accepts no new appends. */
+  get transferring(): boolean {
+    return this.#transferring;
+  }
+
   set transferring(transferring: boolean) {
     this.#transferring = transferring;
     this.changed();

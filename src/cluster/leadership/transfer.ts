@@ -1,9 +1,11 @@
 /**
- * Transfers leadership away from a member that is about to stop, in bounded time. Must not know why
- * it stops.
+ * Transfers leadership, in bounded time. Must not know why.
  */
+import { membershipRefused } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
+import { withDeadline } from '../../lib/flow/deadline.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
@@ -15,6 +17,29 @@ export interface TransferParts {
   readonly admin: Pick<ClusterAdmin, 'transferLeadership'>;
   readonly clock: Clock;
   readonly logger: Logger;
+}
+
+/**
+ * Resolves when another member is known to lead. This leader accepts no appends meanwhile. Rejects
+ * with MEMBERSHIP_REFUSED after two election timeouts, and with the signal's reason.
+ */
+export async function transferLeadershipTo(
+  { driver, leadership, clock }: Pick<TransferParts, 'driver' | 'leadership' | 'clock'>,
+  target: number,
+  signal: AbortSignal,
+): Promise<void> {
+  const millis = 2 * driver.electionMillis;
+  const expired = (): Error =>
+    membershipRefused(`member ${target} did not take over within ${describeDuration(millis)}`);
+  leadership.transferring = true;
+  try {
+    driver.transferLeadership(target);
+    await withDeadline(clock, millis, signal, expired, (own) =>
+      leadership.until(() => (driver.leaderId !== 0 && driver.leaderId !== driver.id ? true : null), own),
+    );
+  } finally {
+    leadership.transferring = false;
+  }
 }
 
 /**

@@ -3,8 +3,9 @@
  * the other members have reported.
  *
  * A member is healthy if it has answered the leader within an election timeout, has caught up, and
- * is not quarantined.
+ * is neither quarantined nor stuck.
  */
+import { featuresAbove } from '../../domain/feature-level.ts';
 import { MiB } from '../../lib/sizes.ts';
 import type { DiskReport } from '../../ports/member-health.ts';
 import { StateType } from '../../raft/ready.ts';
@@ -41,7 +42,8 @@ export function clusterStatus({ driver, reports, quarantine }: StatusParts, remo
     const self = member.id === driver.id;
     const active = seen === undefined ? null : driver.isActive(member.id, status.progress);
     const caughtUp = seen === undefined ? null : self || hasCaughtUp(seen, status.lastIndex);
-    const { quarantine: kind = null, disk = null, version } = reports.of(member.id) ?? {};
+    const report = reports.of(member.id);
+    const { quarantine: kind = null, disk = null, stuck = null, version, priority, snapshot } = report ?? {};
     const role = member.id === driver.leaderId ? 'leader' : voting.has(member.id) ? 'voter' : 'learner';
     return {
       ...member,
@@ -52,10 +54,14 @@ export function clusterStatus({ driver, reports, quarantine }: StatusParts, remo
       snapshotting: seen === undefined ? null : seen.state === ProgressState.Snapshot,
       caughtUp,
       quarantine: kind,
-      reclaimRemaining: reports.of(member.id)?.reclaimRemaining ?? 0,
+      reclaimRemaining: report?.reclaimRemaining ?? 0,
       disk: disk === null ? null : shownDisk(disk),
       version,
-      healthy: active === null ? null : active && caughtUp === true && kind === null,
+      stuck,
+      priority,
+      snapshot,
+      cannotRun: report === null ? [] : featuresAbove(report.featureLevel),
+      healthy: active === null ? null : active && caughtUp === true && kind === null && stuck === null,
     };
   });
   return {
@@ -72,6 +78,8 @@ export function clusterStatus({ driver, reports, quarantine }: StatusParts, remo
     newestEventAt: driver.applier.newestEventAt,
     changing: confState.votersOutgoing.length > 0 || (driver.leading && !driver.configurationDurable),
     quarantine: quarantine.reason,
+    stuck: reports.own.stuck,
+    snapshot: reports.own.snapshot,
     members: shown.sort(byName),
   };
 }

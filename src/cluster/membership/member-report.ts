@@ -44,6 +44,14 @@ export const MEMBER_REPORT = {
   reclaimRemaining: z.int().nonnegative().default(0),
   /** Step of the newest cluster keys on its disk; see `ClusterSecrets.keyStep`. */
   keyStep: z.int().nonnegative().optional(),
+  /** Why the member is stuck; see `STUCK_CAUSES`. Null: it is not. */
+  stuck: z.string().max(64).nullable().default(null),
+  /** See `ProgressWatch.storageLagMillis`. */
+  storageLagMillis: z.int().nonnegative().default(0),
+  /** A leader hands over to a voter whose priority is higher than its own. */
+  priority: z.int32().default(0),
+  /** The progress of the snapshot that the member receives, in positions. Null: there is none. */
+  snapshot: z.object({ received: z.int().nonnegative(), total: z.int().nonnegative() }).nullable().default(null),
   /** See `DiskReport`. Null: the member does not know. */
   disk: z
     .object({

@@ -7,16 +7,17 @@
  * deleted. An operation that has already taken effect does nothing. Must not know gRPC.
  */
 import { membershipRefused, notLeader } from '../../domain/errors.ts';
-import type { StoreError } from '../../domain/errors.ts';
 import { watchStatus } from '../../ports/watch-status.ts';
 import type { Attester } from '../attestation/attester.ts';
 import { beyondEnd } from '../../domain/beyond-end.ts';
 import { assert } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { withDeadline } from '../../lib/flow/deadline.ts';
-import { counted, describeDuration } from '../../lib/text/quantities.ts';
+import { counted } from '../../lib/text/quantities.ts';
 import { ConfChangeType } from '../../raft/conf-change/conf-change.ts';
 import type { PeerRecords } from '../attestation/peer-records.ts';
+import type { Handover } from '../leadership/handover.ts';
+import { transferLeadershipTo } from '../leadership/transfer.ts';
+import type { ProgressWatch } from '../progress/progress-watch.ts';
 import type { Bootstrap } from './joining/bootstrap.ts';
 import type {
   ClusterAdmin,
@@ -50,6 +51,8 @@ export interface RaftAdminParts extends StatusParts {
   /** What this member can apply. */
   readonly featureLevel: number;
   readonly leadership: Leadership;
+  readonly progress: Pick<ProgressWatch, 'stuck'>;
+  readonly handover: Pick<Handover, 'priority'>;
   readonly clock: Clock;
   readonly discovery: Discovery;
   readonly bootstrap: Bootstrap;
@@ -82,7 +85,8 @@ export class RaftAdmin implements ClusterAdmin {
   }
 
   leader(): LeaderHint {
-    return this.#leadership.hint;
+    const { hint } = this.#leadership;
+    return this.#parts.progress.stuck === 'leader' ? { ...hint, isCutOff: true } : hint;
   }
 
   waitForLeader(signal: AbortSignal): Promise<LeaderHint> {
@@ -215,18 +219,15 @@ export class RaftAdmin implements ClusterAdmin {
     const target = memberId ?? driver.successor();
     if (target === driver.id) return;
     if (target === null) throw membershipRefused('no other voter answers');
-    const millis = 2 * driver.electionMillis;
-    const expired = (): StoreError =>
-      membershipRefused(`member ${target} did not take over within ${describeDuration(millis)}`);
-    this.#leadership.transferring = true;
-    try {
-      driver.transferLeadership(target);
-      await withDeadline(this.#parts.clock, millis, signal, expired, (own) =>
-        this.#leadership.until(() => (driver.leaderId !== 0 && driver.leaderId !== driver.id ? true : null), own),
-      );
-    } finally {
-      this.#leadership.transferring = false;
-    }
+    await transferLeadershipTo(this.#parts, target, signal);
+  }
+
+  requestLeadership(): void {
+    this.#driver.transferLeadership(this.#driver.id);
+  }
+
+  setPriority(priority: number): void {
+    this.#parts.handover.priority = priority;
   }
 
   async erasure(position: number, signal: AbortSignal): Promise<ErasureStatus> {

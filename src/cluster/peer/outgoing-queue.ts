@@ -32,7 +32,7 @@ export class OutgoingQueue {
   push(message: Message): number {
     const size = messageSize(message);
     const last = this.#messages.at(-1);
-    // One follows each heartbeat, so they would fill the queue behind a large append on a thin link.
+    // An empty append follows each heartbeat. They would fill the queue behind a large append.
     if (last !== undefined && isEmptyAppend(last.message) && isEmptyAppend(message)) {
       this.#messages.pop();
       this.#bytes -= last.size;

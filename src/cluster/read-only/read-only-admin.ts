@@ -52,6 +52,9 @@ export function readOnlyAdmin(parts: ReadOnlyAdminParts): ClusterAdmin {
     remove: refuse,
     replace: refuse,
     transferLeadership: refuse,
+    // The only voter leads whatever it is asked.
+    requestLeadership: () => undefined,
+    setPriority: () => undefined,
   };
 }
 

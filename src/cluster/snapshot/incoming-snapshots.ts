@@ -11,6 +11,7 @@
  * they are committed data, and the next transfer resumes at the newest of them.
  */
 import { notServing } from '../../domain/errors.ts';
+import type { SnapshotProgress } from '../../ports/cluster-admin.ts';
 import type { Message } from '../../raft/messages.ts';
 import { checksum } from '../../record/checksum.ts';
 import { corruption } from '../../record/corruption.ts';
@@ -41,10 +42,16 @@ export class IncomingSnapshots implements SnapshotTarget {
   readonly #driver: RaftDriver;
   readonly #parts: IncomingSnapshotsParts;
   #current: SnapshotReceiver | null = null;
+  #end = 0;
 
   constructor(parts: IncomingSnapshotsParts) {
     this.#driver = parts.driver;
     this.#parts = parts;
+  }
+
+  /** The progress of the current transfer, or null if there is none. */
+  get progress(): SnapshotProgress | null {
+    return this.#current === null ? null : { received: this.#driver.applier.appliedEnd, total: this.#end };
   }
 
   async begin(message: Message, sender: number): Promise<SnapshotReceiver> {
@@ -103,6 +110,7 @@ export class IncomingSnapshots implements SnapshotTarget {
       },
     };
     this.#current = receiver;
+    this.#end = end;
     return receiver;
   }
 

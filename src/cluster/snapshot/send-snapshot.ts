@@ -28,8 +28,10 @@ interface SenderParts extends Pick<
   readonly role: { readonly commitIndex: number };
 }
 
-/** How long the next attempt waits when the receiver's disk is full. */
-const FULL_DISK_MILLIS = 5_000;
+/** How long the next attempt waits when the receiver's disk is full or hangs. */
+const SICK_DISK_MILLIS = 5_000;
+/** A receiver that has waited this long for its disk would only pile up further chunks. */
+const HUNG_DISK_MILLIS = 15_000;
 
 /** Sends the MsgSnap `message`. Resolves with the outcome to report to the core; never rejects. */
 export async function sendSnapshot(
@@ -39,8 +41,9 @@ export async function sendSnapshot(
 ): Promise<'finished' | 'failed'> {
   if (transport === null || message.snapshot === null) return 'failed';
   const { nextPosition } = decodeSnapshotFacts(message.snapshot.data);
-  if ((reports.of(message.to)?.disk?.level ?? 'ample') !== 'ample') {
-    await delay(clock, FULL_DISK_MILLIS, signal).catch(() => undefined);
+  const { disk, storageLagMillis = 0 } = reports.of(message.to) ?? {};
+  if ((disk?.level ?? 'ample') !== 'ample' || storageLagMillis > HUNG_DISK_MILLIS) {
+    await delay(clock, SICK_DISK_MILLIS, signal).catch(() => undefined);
     return 'failed';
   }
   try {

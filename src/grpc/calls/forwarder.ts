@@ -90,10 +90,11 @@ export class Forwarder {
           const deadline = deadlineForGrpc(this.#clock, facts.deadline);
           return await passUnary(client, { path, deadline, facts }, message, signal);
         }
-        if (this.#now() + pause >= until) throw notLeader(this.#leaders.leader(), UNREACHABLE);
+        if (this.#now() + pause >= until || this.#isCutOff) throw notLeader(this.#leaders.leader(), UNREACHABLE);
       } catch (error) {
         signal.throwIfAborted();
-        if (this.#now() + pause >= until || !mayTryAgain(error, call.repeatable)) throw asFailure(error);
+        const isOver = this.#now() + pause >= until || this.#isCutOff;
+        if (isOver || !mayTryAgain(error, call.repeatable)) throw asFailure(error, leader.endpoint);
       }
       await delay(this.#clock, pause, signal);
     }
@@ -108,7 +109,8 @@ export class Forwarder {
     const millis = passesOn ? SEARCH_MILLIS : REFUSAL_MILLIS;
     const until = Math.min(this.#now() + millis, facts.deadline);
     const leader = await this.#leader(until, signal);
-    const client = passesOn ? await this.#reach(leader, until) : null;
+    // The first connection to a far leader may take longer than one wait.
+    const client = passesOn ? ((await this.#reach(leader, until)) ?? (await this.#reach(leader, until))) : null;
     if (client === null) throw notLeader(leader, passesOn ? UNREACHABLE : adviceFor(facts));
     const deadline = deadlineForGrpc(this.#clock, facts.deadline);
     return passDuplex(client, { path, deadline, facts });
@@ -137,9 +139,22 @@ export class Forwarder {
   async #leader(until: number, signal: AbortSignal): Promise<LeaderHint> {
     const now = this.#leaders.leader();
     if (now.self) return now;
-    const millis = Math.max(0, until - this.#now());
     const late = (): StoreError => notLeader(this.#leaders.leader());
-    return withDeadline(this.#clock, millis, signal, late, (own) => this.#leaders.waitForLeader(own));
+    for (;;) {
+      const left = Math.max(0, until - this.#now());
+      try {
+        return await withDeadline(this.#clock, Math.min(left, REFUSAL_MILLIS), signal, late, (own) =>
+          this.#leaders.waitForLeader(own),
+        );
+      } catch (error) {
+        if (left <= REFUSAL_MILLIS || !mayTryAgain(error, false) || this.#isCutOff) throw error;
+      }
+    }
+  }
+
+  /** Whether callers should try another member, instead of waiting for a leader here. */
+  get #isCutOff(): boolean {
+    return this.#leaders.leader().isCutOff === true;
   }
 
   #now(): number {
@@ -173,12 +188,14 @@ function mayTryAgain(error: unknown, repeatable: boolean): boolean {
  * The error that the caller gets: the leader's own error if it sent one, UNIMPLEMENTED if it does
  * not know the method, otherwise DEADLINE_EXCEEDED or OUTCOME_UNKNOWN.
  */
-export function asFailure(error: unknown): unknown {
+export function asFailure(error: unknown, endpoint: string | null = null): unknown {
   if (!isServiceError(error)) return error;
   const status = statusOf(error.metadata);
   if (status !== null) return new PassedOnFailure({ code: error.code, message: error.details, status });
-  // The leader has an earlier version.
-  if (error.code === Code.UNIMPLEMENTED) return new ProtocolError(error.code, error.details);
+  if (error.code === Code.UNIMPLEMENTED) {
+    const leader = endpoint === null ? 'the leader' : `the leader at ${endpoint}`;
+    return new ProtocolError(error.code, `${error.details}: ${leader} runs an older version; upgrade it`);
+  }
   const reason = `the leader did not answer: ${error.details}`;
   if (error.code === Code.DEADLINE_EXCEEDED) return new StoreError('DEADLINE_EXCEEDED', reason, { reason });
   return new StoreError('OUTCOME_UNKNOWN', reason, { reason });

@@ -24,9 +24,9 @@ export function clusterInfo(admin: ClusterAdmin | null, called: string, clock: C
   const members =
     status === undefined || others.length < 2
       ? [member(status?.memberId ?? 1, called, true, clock)]
-      : others.map(({ id, clientAddress, active }) => ({
+      : others.map(({ id, clientAddress, active, stuck = null }) => ({
           ...member(id, clientAddress, id === status.leaderId, clock),
-          isAlive: active !== false,
+          isAlive: active !== false && stuck === null,
         }));
   return ClusterInfo.encode({ members }).finish();
 }

@@ -46,7 +46,11 @@ export const RULES = {
     changePassword: access.changePassword,
     details: access.listUsers,
   },
-  operations: { resignNode: cluster.transferLeadership, restartPersistentSubscriptions: groups.updateGroup },
+  operations: {
+    resignNode: cluster.transferLeadership,
+    setNodePriority: cluster.transferLeadership,
+    restartPersistentSubscriptions: groups.updateGroup,
+  },
   // Clients call these while they connect, without credentials.
   serverFeatures: { getSupportedMethods: health.check },
   gossip: { read: health.check },

@@ -47,6 +47,10 @@ export function memberMessage(member: MemberStatus): ClusterMember {
     reclaimRemaining,
     disk: disk ?? undefined,
     version,
+    stuck: member.stuck ?? undefined,
+    priority: member.priority,
+    snapshot: member.snapshot ?? undefined,
+    cannotRun: [...(member.cannotRun ?? [])],
   };
 }
 
@@ -64,6 +68,8 @@ export function discoveryMessage(member: MemberStatus): ClusterMember {
     quarantine: '',
     reclaimRemaining: 0,
     disk: undefined,
+    snapshot: undefined,
+    cannotRun: [],
   };
 }
 
@@ -105,6 +111,8 @@ export function stateMessage(
     quarantineKind: quarantine?.kind ?? '',
     risks: [...risks],
     sharesDatabase: status.sharesDatabase,
+    stuck: status.stuck ?? undefined,
+    snapshot: status.snapshot ?? undefined,
     archive:
       archive === null
         ? undefined

@@ -261,6 +261,20 @@ export class GroupDirectory implements JobInstance {
   }
 }
 
+/** Returns whether any consumer group has a webhook. It works on every member. */
+export async function hasWebhooks(pipeline: EventPipeline, signal: AbortSignal): Promise<boolean> {
+  const names = new Set<string>();
+  for await (const event of streamEvents(pipeline, GROUPS_STREAM, signal)) {
+    const change = readChange(event);
+    if (change === null) continue;
+    const { name, webhook }: Pick<GroupDefinition, 'name' | 'webhook'> =
+      change.kind === 'created' ? change.definition : change;
+    if (change.kind === 'deleted' || webhook === null) names.delete(name);
+    else if (webhook !== undefined) names.add(name);
+  }
+  return names.size > 0;
+}
+
 /** Estimated memory of a consumer group that does not run. */
 function bytesOf({ name, source, annotation = '', aclNames, webhook }: GroupDefinition): number {
   return 1_500 + 2 * (name.length + annotation.length + JSON.stringify([source, aclNames, webhook]).length);

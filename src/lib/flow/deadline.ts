@@ -84,3 +84,9 @@ export async function unlessAborted<T>(signal: AbortSignal | undefined, work: ()
     forget();
   }
 }
+
+/** Settles with `work`, or resolves after `millis`. The work goes on. */
+export async function waitAtMost(clock: Clock, millis: number, work: Promise<unknown>): Promise<void> {
+  const late = withResolvers<undefined>();
+  await Promise.race([work, late.promise]).finally(clock.setTimer(millis, () => late.resolve(undefined)));
+}

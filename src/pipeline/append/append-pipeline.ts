@@ -9,6 +9,8 @@
  */
 import type { Append, AppendResult } from '../../domain/append.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
+import { onAbort } from '../../lib/flow/abort.ts';
+import { unlessAborted } from '../../lib/flow/deadline.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Store } from '../../ports/store.ts';
 import { QueryGaps } from '../query-gaps.ts';
@@ -44,8 +46,8 @@ export class AppendPipeline {
   readonly #room: RoomForRemovals;
   readonly #finished: Promise<void>;
   /**
-   * Aborted when a group in flight has failed, or the store has failed for good. Ends the waits of
-   * the loop.
+   * Aborted when a group in flight has failed, the epoch has ended, or the store has failed for
+   * good. Ends the waits of the loop.
    */
   #over = new AbortController();
   #failure: StoreError | null = null;
@@ -57,7 +59,8 @@ export class AppendPipeline {
    * committed.
    */
   #epoch = 0;
-  /** Set when a group failed before its commit. The in-flight state must then be rebuilt. */
+  #forgetEpoch: () => void = () => undefined;
+  /** The in-flight state must be rebuilt: a group failed before its commit, or the epoch ended. */
   #stale = false;
   /** Whether large appends wait for `afterLarge`. */
   #isResting = false;
@@ -186,7 +189,7 @@ export class AppendPipeline {
       const refusing = refuseLostRevisions(group, this.#store);
       if (refusing !== null) await refusing;
       inFlight.dropApplied(this.#store.appliedEnd);
-      const facts = await this.#store.loadForDecision(need);
+      const facts = await unlessAborted(this.#over.signal, () => this.#store.loadForDecision(need));
       if (this.#room.isAwaitedBy(group)) await this.#room.wait(this.#over.signal);
       if (this.#groups.broken) {
         this.#admission.putBack(group);
@@ -211,7 +214,7 @@ export class AppendPipeline {
       const events = accepted.reduce((sum, part) => sum + part.events.length, 0);
       observer.groupDecided(accepted.length, events, bytes);
     } catch (error) {
-      if (this.#groups.broken && this.#failure === null) {
+      if ((this.#groups.broken || this.#stale) && this.#failure === null) {
         // Nothing of this group was decided. Decide it later, on fresh state.
         this.#admission.putBack(group);
         return;
@@ -243,6 +246,10 @@ export class AppendPipeline {
     const { signal } = this.#over;
     if (this.#inFlight === null) {
       const grant = await this.#store.grant(signal);
+      this.#forgetEpoch = onAbort(grant.ended, () => {
+        this.#stale = true;
+        this.#over.abort();
+      });
       // Appends that are committed but not applied are neither in the loaded facts nor in the new
       // in-flight state. Wait until they are applied.
       await this.#store.waitForApplied(grant.nextPosition, signal);
@@ -269,6 +276,7 @@ export class AppendPipeline {
       else pending.fail(lostTooOften(this.#options.racesMax));
     }
     this.#admission.putBack(again);
+    this.#forgetEpoch();
     this.#inFlight = null;
     this.#stale = false;
     if (this.#failure === null) this.#over = new AbortController();

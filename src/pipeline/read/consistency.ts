@@ -11,7 +11,7 @@ import { beyondEnd } from '../../domain/beyond-end.ts';
 import { StoreError } from '../../domain/errors.ts';
 import { unreachable } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
-import { withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
+import { waitAtMost, withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Contact } from '../contact.ts';
@@ -100,11 +100,7 @@ export const GATHERED_WAIT_MILLIS = 100;
 /** On the leader, waits briefly until the entries that it has gathered are applied. */
 async function awaitGathered({ store, clock }: ConsistencyParts, signal: AbortSignal): Promise<void> {
   const applied = store.applyGathered?.(signal) ?? null;
-  if (applied === null) return;
-  const late = Promise.withResolvers<undefined>();
-  await Promise.race([applied, late.promise]).finally(
-    clock.setTimer(GATHERED_WAIT_MILLIS, () => late.resolve(undefined)),
-  );
+  if (applied !== null) await waitAtMost(clock, GATHERED_WAIT_MILLIS, applied);
 }
 
 /**
@@ -154,7 +150,7 @@ async function bounded(
   };
   const left = new AbortController();
   const look = (): void => {
-    if (contact.state !== 'in-touch') left.abort(outOfTouch(`it cannot wait for ${wanted}`));
+    if (contact.state !== 'in-touch') left.abort(outOfTouch(contact, `it cannot wait for ${wanted}`));
   };
   const stop = contact.onChange(look);
   try {

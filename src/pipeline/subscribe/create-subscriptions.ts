@@ -99,7 +99,7 @@ export function createSubscriptions(store: StoreReads, options: SubscriptionOpti
   const searches = new Searches(store, clock, slices);
   let begun = 0;
   const stopLooking = contact.onChange(() => {
-    if (contact.state === 'lost') operations.endAll(cutOff());
+    if (contact.state === 'lost') operations.endAll(cutOff(contact));
   });
 
   /**
@@ -138,7 +138,7 @@ export function createSubscriptions(store: StoreReads, options: SubscriptionOpti
     target: SubscriptionTarget,
     caller: AbortSignal,
   ): AsyncGenerator<SubscriptionMessage, never, undefined> {
-    if (contact.state === 'lost') throw cutOff();
+    if (contact.state === 'lost') throw cutOff(contact);
     const { filter, search, signal, close } = begin(target, caller);
     let end: (() => void) | null = null;
     try {
@@ -193,8 +193,8 @@ function endWith(subscription: Subscription, signal: AbortSignal): () => void {
 }
 
 /** A subscriber of this member would get no events, and could not tell that there are new ones. */
-function cutOff(): StoreError {
-  return outOfTouch('it receives no new events');
+function cutOff(contact: Contact): StoreError {
+  return outOfTouch(contact, 'it receives no new events');
 }
 
 function gauges(hub: LiveHub, subscribers: number): SubscriptionGauges {

@@ -4,6 +4,7 @@
  * wait behind a queue of reads.
  */
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
+import type { PendingWork } from '../../lib/flow/pending-work.ts';
 import type { KeyRange } from '../state/keys.ts';
 import type { KeyValueEntry, KeyValueReader, ScanOptions } from './key-value.ts';
 
@@ -13,16 +14,19 @@ const READS_AT_ONCE = 3;
 export class LimitedReader implements KeyValueReader {
   readonly #inner: KeyValueReader;
   readonly #limit = new ConcurrencyLimit(READS_AT_ONCE);
+  readonly #running: PendingWork;
 
-  constructor(inner: KeyValueReader) {
+  /** `running` tracks the reads that the engine has. */
+  constructor(inner: KeyValueReader, running: PendingWork) {
+    this.#running = running;
     this.#inner = inner;
   }
 
   getMany(keys: readonly Uint8Array[], form?: 'packed'): Promise<(Uint8Array | null)[]> {
-    return this.#limit.run(() => this.#inner.getMany(keys, form));
+    return this.#limit.run(() => this.#running.track(this.#inner.getMany(keys, form)));
   }
 
   scan(range: KeyRange, options: ScanOptions): Promise<KeyValueEntry[]> {
-    return this.#limit.run(() => this.#inner.scan(range, options));
+    return this.#limit.run(() => this.#running.track(this.#inner.scan(range, options)));
   }
 }

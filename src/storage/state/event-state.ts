@@ -11,6 +11,7 @@ import type { DecisionFacts, DecisionNeed, StreamHead } from '../../domain/appen
 import { assert } from '../../lib/assert.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { PendingWork } from '../../lib/flow/pending-work.ts';
 import { WorkSlices } from '../../lib/flow/work-slices.ts';
 import type { ReadDirection } from '../../ports/store-reads.ts';
 import { EventIdIndex } from './event-id-index/event-id-index.ts';
@@ -95,6 +96,8 @@ interface OpenedState {
 export class EventState {
   /** The reads for users, which leave out removed events. */
   readonly reads: EventReads;
+  /** The reads for users and for decisions that wait for the engine. */
+  readonly engineReads: PendingWork;
   readonly #keyValue: KeyValue;
   /** For reads that no append waits for. */
   readonly #reader: LimitedReader;
@@ -123,7 +126,8 @@ export class EventState {
     this.#refresh = refresh;
     this.#keyValue = keyValue;
     this.#slices = new WorkSlices(clock);
-    this.#reader = new LimitedReader(keyValue);
+    this.engineReads = new PendingWork(clock);
+    this.#reader = new LimitedReader(keyValue, this.engineReads);
     this.#retentions = retentions;
     this.#erasures = erasures;
     this.#tagKeys = tagKeys;
@@ -400,7 +404,7 @@ export class EventState {
   /** See `Store`. */
   loadForDecision(need: DecisionNeed): Promise<DecisionFacts> {
     const eventIds = { index: this.#eventIds, settle: () => this.#applying };
-    return loadDecisionFacts(this.#view(), need, this.#recentHeads, this.#retentions, eventIds);
+    return this.engineReads.track(loadDecisionFacts(this.#view(), need, this.#recentHeads, this.#retentions, eventIds));
   }
 
   /**

@@ -6,7 +6,7 @@
  * inconsistent, because a snapshot brings removed records, reads are refused, and those in progress
  * end.
  */
-import { notServing } from '../../domain/errors.ts';
+import { catchingUp } from '../../domain/errors.ts';
 import type { Query } from '../../domain/query/query.ts';
 import type { VisibleFrom } from '../../domain/removal/retention.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
@@ -42,6 +42,11 @@ export abstract class StateReads<S extends ReadableState = EventState> {
   /** Called before every read. Throws if reads are not allowed. */
   protected assertReadable(): void {
     // Most stores are readable as long as they are open.
+  }
+
+  /** Called with every step of a read. The result may reject early, which ends the read. */
+  protected awaitStep<T>(step: Promise<T>): Promise<T> {
+    return step;
   }
 
   /** Called with the error of every failed read. Returns the error for the caller. */
@@ -122,7 +127,7 @@ export abstract class StateReads<S extends ReadableState = EventState> {
   async #read<T>(read: () => Promise<T>): Promise<T> {
     const isCurrent = this.#begin();
     try {
-      const result = await read();
+      const result = await this.awaitStep(read());
       if (isCurrent()) return result;
     } catch (error) {
       if (isCurrent()) throw this.readFailed(error);
@@ -133,7 +138,7 @@ export abstract class StateReads<S extends ReadableState = EventState> {
   async *#chunks<T>(read: () => AsyncIterable<T>): AsyncGenerator<T> {
     const isCurrent = this.#begin();
     try {
-      for await (const chunk of read()) {
+      for await (const chunk of this.#inSteps(read())) {
         if (!isCurrent()) break;
         yield chunk;
       }
@@ -143,6 +148,15 @@ export abstract class StateReads<S extends ReadableState = EventState> {
     if (!isCurrent()) throw catchingUp();
   }
 
+  #inSteps<T>(chunks: AsyncIterable<T>): AsyncIterable<T> {
+    const iterator = chunks[Symbol.asyncIterator]();
+    const steps: AsyncIterator<T> = {
+      next: () => this.awaitStep(iterator.next()),
+      return: async () => (await iterator.return?.()) ?? { done: true, value: undefined },
+    };
+    return { [Symbol.asyncIterator]: () => steps };
+  }
+
   /** Begins a read. The returned function tells whether the state has been consistent since. */
   #begin(): () => boolean {
     this.assertReadable();
@@ -150,8 +164,4 @@ export abstract class StateReads<S extends ReadableState = EventState> {
     if (!isConsistent) throw catchingUp();
     return () => this.state.consistentFrom === consistentFrom;
   }
-}
-
-function catchingUp(): Error {
-  return notServing('this member is catching up from a snapshot: ask another member, or try again later');
 }

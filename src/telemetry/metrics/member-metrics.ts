@@ -1,17 +1,24 @@
 /**
- * Reports which members answer. Prometheus's own metric `up` has no series for a member whose pod
- * is gone.
+ * Reports which members answer and keep up. Prometheus's own metric `up` has no series for a member
+ * whose pod is gone.
  */
 import { Gauge } from 'prom-client';
+import { STUCK_CAUSES } from '../../domain/member/stuck.ts';
 import { METRIC_PREFIX } from './metrics-registry.ts';
 import type { MetricsRegistry } from './metrics-registry.ts';
 
 /** What is used of a `ClusterStatus`. */
 interface SeenCluster {
-  readonly members: readonly { readonly name: string; readonly active: boolean | null }[];
+  readonly lastIndex: number;
+  readonly stuck?: string | null;
+  readonly members: readonly {
+    readonly name: string;
+    readonly active: boolean | null;
+    readonly matchIndex: number | null;
+  }[];
 }
 
-/** Registers the metric. `status` is called for each scrape. */
+/** Registers the metrics. `status` is called for each scrape. */
 export function createMemberMetrics({ registry }: MetricsRegistry, status: () => SeenCluster): void {
   new Gauge({
     name: `${METRIC_PREFIX}member_active`,
@@ -21,6 +28,29 @@ export function createMemberMetrics({ registry }: MetricsRegistry, status: () =>
     collect() {
       this.reset();
       for (const { name, active } of status().members) if (active !== null) this.set({ member: name }, Number(active));
+    },
+  });
+  new Gauge({
+    name: `${METRIC_PREFIX}member_lag_entries`,
+    help: 'On the leader, for each member that has answered it: how many log entries the member lacks.',
+    labelNames: ['member'],
+    registers: [registry],
+    collect() {
+      this.reset();
+      const { members, lastIndex } = status();
+      for (const { name, active, matchIndex } of members) {
+        if (active !== null && matchIndex !== null) this.set({ member: name }, lastIndex - matchIndex);
+      }
+    },
+  });
+  new Gauge({
+    name: `${METRIC_PREFIX}stuck`,
+    help: '1 while this member is stuck for this cause: log, state, leader or behind.',
+    labelNames: ['cause'],
+    registers: [registry],
+    collect() {
+      const { stuck } = status();
+      for (const cause of Object.keys(STUCK_CAUSES)) this.set({ cause }, Number(cause === stuck));
     },
   });
 }

@@ -69,6 +69,8 @@ async function leaderOf(
       members.delete(id);
     },
     replace: (oldId, newId) => note('replace', oldId, newId),
+    requestLeadership: () => undefined,
+    setPriority: () => undefined,
     transferLeadership: async (id) => {
       await note('transfer', id);
       if (refusal !== null) throw refusal;

@@ -46,8 +46,8 @@ export const NODE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'tail-kept-across-terms',
     mistake: 'a new term continues from the end of the last term that this member led',
-    find: 'if (this.#epoch !== term) this.#tail = this.state.tail();',
-    replace: 'if (this.#epoch === 0) this.#tail = this.state.tail();',
+    find: 'if (this.#epoch !== term) { this.#tail = this.state.tail();',
+    replace: 'if (this.#epoch !== term) { if (this.#epoch === 0) this.#tail = this.state.tail();',
     caughtBy: whole(100),
   },
   {

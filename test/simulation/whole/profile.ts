@@ -117,6 +117,7 @@ export function wholeProfileOf(seed: number): WholeProfile {
       reclaimCheckMillis: 1_000,
       reclaimEverythingMillis: 3_600_000,
       archiveTarget: null,
+      priority: 0,
       leaderWaitTimeouts: pick(1, 3),
       // A loss that only an absent voter knows of cannot be detected. So members wait longer for
       // absent voters than faults last.

@@ -11,4 +11,8 @@ export const SOUND_REPORT: MemberReport = {
   erasures: null,
   reclaimRemaining: 0,
   disk: null,
+  stuck: null,
+  storageLagMillis: 0,
+  priority: 0,
+  snapshot: null,
 };

@@ -2,7 +2,7 @@
  * Several members in one process, with in-memory network and disks, and an append pipeline each.
  * The basis of the cluster tests. Ticks are short, so elections take tens of milliseconds.
  */
-import type { Beginning } from '../../../src/cluster/member-options.ts';
+import type { Beginning, OpenReplicatedStoreOptions } from '../../../src/cluster/member-options.ts';
 import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
 import type { DriverSettings } from '../../../src/cluster/driver/settings.ts';
 import { isStoreError } from '../../../src/domain/errors.ts';
@@ -43,6 +43,8 @@ export class MemoryCluster {
   readonly clientAddresses = new Map<string, string>();
   /** For members opened later; see `OpenReplicatedStoreOptions`. */
   healsItself = false;
+  /** Time and randomness of members opened later. */
+  ports: Pick<OpenReplicatedStoreOptions, 'clock' | 'random'> = {};
   readonly #settings: Partial<DriverSettings>;
   readonly #logger: Logger;
   readonly #disks = new Map<string, MemoryDisk>();
@@ -92,6 +94,7 @@ export class MemoryCluster {
     const disk = this.disk(name);
     const node = await disk.openMember({
       beginning,
+      ...this.ports,
       name,
       peerAddress: address,
       clientAddress: this.clientAddresses.get(name) ?? `${address}:client`,

@@ -30,6 +30,8 @@ export class MemoryNetwork {
   /** Records sent in snapshots, as [from position, to position). */
   readonly chunks: (readonly [number, number])[] = [];
   messages = 0;
+  /** Messages for which this returns true are lost. */
+  loses: (message: Message) => boolean = () => false;
 
   transport(address: string): MemoryTransport {
     return new MemoryTransport(this, address);
@@ -170,7 +172,7 @@ export class MemoryTransport implements Transport {
   #deliver(message: Message): void {
     const own = this.#endpoint;
     const address = this.#peers.get(message.to);
-    if (own === null || address === undefined) return;
+    if (own === null || address === undefined || this.#network.loses(message)) return;
     const target = this.#network.reach(this.#address, address);
     if (target === null) {
       own.receivers.messages.unreachable(message.to);

@@ -38,6 +38,9 @@ export class MemoryDisk {
   isDamaged = false;
   /** While set, scans of the state fail with it. */
   scanFailure: Error | null = null;
+  /** If set, each lookup in the state and each write to it waits for this first. */
+  beforeLookup: (() => Promise<void>) | null = null;
+  beforeWrite: (() => Promise<void>) | null = null;
   /** How the next member is to join, once the member has given up its data. */
   discarded: Rejoining | null = null;
   /** The damage that the member has recorded. */
@@ -165,7 +168,9 @@ export class MemoryDisk {
     return {
       recoveredBytes: memory.recoveredBytes,
       getMany: (keys) =>
-        this.isDamaged ? Promise.reject(corruption('a page', 'a bit is flipped')) : memory.getMany(keys),
+        this.isDamaged
+          ? Promise.reject(corruption('a page', 'a bit is flipped'))
+          : (this.beforeLookup?.().then(() => memory.getMany(keys)) ?? memory.getMany(keys)),
       scan: (range, options) => {
         const failure = this.isDamaged ? corruption('a page', 'a bit is flipped') : this.scanFailure;
         return failure === null ? memory.scan(range, options) : Promise.reject(failure);
@@ -175,6 +180,7 @@ export class MemoryDisk {
       approximateSize: (range) => memory.approximateSize(range),
       gauges: () => memory.gauges(),
       write: async (fill) => {
+        if (this.beforeWrite !== null) await this.beforeWrite();
         powered();
         // The caller may reuse its buffers: record the values that the batch puts, not the
         // callback.

@@ -3,21 +3,26 @@
  */
 import type { MemoryDisk } from './memory-disk.ts';
 
+/** Makes the syncs of files that are opened from now on wait for `wait`. */
+export function beforeEachSync({ fileSystem }: Pick<MemoryDisk, 'fileSystem'>, wait: () => Promise<void>): void {
+  const openFile = fileSystem.open.bind(fileSystem);
+  fileSystem.open = async (path, mode) => {
+    const file = await openFile(path, mode);
+    const sync = file.datasync.bind(file);
+    file.datasync = async () => {
+      await wait();
+      await sync();
+    };
+    return file;
+  };
+}
+
 export class SyncGate {
   #opened: Promise<void> = Promise.resolve();
   #open: () => void = () => undefined;
 
-  constructor({ fileSystem }: Pick<MemoryDisk, 'fileSystem'>) {
-    const openFile = fileSystem.open.bind(fileSystem);
-    fileSystem.open = async (path, mode) => {
-      const file = await openFile(path, mode);
-      const sync = file.datasync.bind(file);
-      file.datasync = async () => {
-        await this.#opened;
-        await sync();
-      };
-      return file;
-    };
+  constructor(disk: Pick<MemoryDisk, 'fileSystem'>) {
+    beforeEachSync(disk, () => this.#opened);
   }
 
   close(): void {

@@ -52,6 +52,8 @@ export async function server(given?: EventPipeline, options: Partial<GrpcServerO
     promote: () => (state.refusal === null ? Promise.resolve() : Promise.reject(state.refusal)),
     remove: notExpected,
     replace: notExpected,
+    requestLeadership: () => undefined,
+    setPriority: () => undefined,
     transferLeadership: notExpected,
     erasure: notExpected,
     watch: notExpected,

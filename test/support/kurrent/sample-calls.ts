@@ -97,6 +97,7 @@ export function sampleCalls(stream: string): Record<string, Fields[]> {
     'Users/Details': [{ 1: { 1: 'ann' } }],
     'Users/Delete': [{ 1: { 1: 'ann' } }],
     'Operations/ResignNode': [{}],
+    'Operations/SetNodePriority': [{}],
     'Operations/RestartPersistentSubscriptions': [{}],
     'Gossip/Read': [{}],
     'ServerFeatures/GetSupportedMethods': [{}],

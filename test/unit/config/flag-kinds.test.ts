@@ -31,7 +31,8 @@ const ONE_VALUE = names(`
   election-timeout event-bytes events exec exec-timeout expect first-retry format from from-time grace-period heal
   heartbeat-interval host identity in-flight insecure into join-token-file jwt-audience jwt-issuer jwt-keys
   jwt-keys-authority jwt-keys-token-file jwt-roles-claim jwt-user-claim keep key-file kubeconfig
-  kubernetes-credentials kubernetes-pod kubernetes-pod-ip kurrent-port lease-duration lease-name lease-namespace limit
+  kubernetes-credentials kubernetes-pod kubernetes-pod-ip kurrent-port leader-priority
+  lease-duration lease-name lease-namespace limit
   log-format log-level log-size longest-retry max-age max-clock-step max-count member-timeout members memory-limit
   metadata metrics-host metrics-port name operator-token-file owner password-file peer-host peer-port
   peer-tls-authority peer-tls-certificate peer-tls-key port rate reason reclaim-rate relist report resync retries

@@ -4,6 +4,7 @@
  */
 import { beyondEnd } from '../../../domain/beyond-end.ts';
 import { membershipRefused, notLeader } from '../../../domain/errors.ts';
+import { featuresAbove } from '../../../domain/feature-level.ts';
 import { BUILD_VERSION } from '../../../lib/build-info.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { errorMessage } from '../../../lib/error-message.ts';
@@ -17,6 +18,7 @@ import type {
   MemberStatus,
 } from '../../../ports/cluster-admin.ts';
 import type { CqlStore } from './cql-store.ts';
+import { UNREPORTED_LEVEL } from './cql-store.ts';
 import type { Election } from './election.ts';
 import { STALE_LEASES } from './freshness.ts';
 
@@ -54,6 +56,7 @@ export class CqlAdmin implements ClusterAdmin {
         ...memberOf(node, leaderId, election.isAlive(node.id)),
         version: node.id === id ? BUILD_VERSION : undefined,
         reclaimRemaining: node.id === id ? store.reclaimRemaining : 0,
+        cannotRun: featuresAbove(node.level ?? UNREPORTED_LEVEL),
       }));
     return {
       clusterId,
@@ -127,6 +130,14 @@ export class CqlAdmin implements ClusterAdmin {
 
   transferLeadership(): Promise<never> {
     return refused('elected automatically: stop the leader instead');
+  }
+
+  requestLeadership(): void {
+    this.#parts.store.takeOver();
+  }
+
+  setPriority(): never {
+    throw membershipRefused('the nodes of a store on a CQL database have no priorities');
   }
 
   /**

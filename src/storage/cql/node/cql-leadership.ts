@@ -68,7 +68,7 @@ export class CqlLeadership {
 
   /** Looks up the leader, and takes over if there is none. Rejects like `Election.look`. */
   async look(): Promise<void> {
-    const { election, closing, closed } = this.#parts;
+    const { election, closed } = this.#parts;
     try {
       await election.look(closed);
     } catch (error) {
@@ -77,7 +77,12 @@ export class CqlLeadership {
       throw error;
     }
     if (election.record.epoch > (this.#term?.epoch ?? 0)) this.#term?.end(null);
-    if (!this.leads && election.isLeaderless && !closing.aborted) this.#takingOver ??= this.#takeOver();
+    if (election.isLeaderless) this.takeOver();
+  }
+
+  /** Begins a term, which fences off the current leader if there is one. */
+  takeOver(): void {
+    if (!this.leads && !this.#parts.closing.aborted) this.#takingOver ??= this.#takeOver();
   }
 
   /** Whether the log still has this epoch. False also if the database does not answer. */

@@ -40,7 +40,7 @@ import { LogFollower } from './log-follower.ts';
 export type CqlGauge = 'cql_epoch' | 'cql_in_contact' | 'cql_leading' | 'cql_nodes';
 
 /** Servers before 0.3.0 report no feature level, and accept all appends up to this level. */
-const UNREPORTED_LEVEL = 3;
+export const UNREPORTED_LEVEL = 3;
 const CLOSED = 'the store is closed';
 
 export interface CqlStoreParts extends Omit<TermParts, 'show' | 'showUpTo'> {
@@ -160,6 +160,11 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     const { term } = this.#leadership;
     if (term?.epoch !== epoch || term.isOver) return 'lost-race';
     return (await this.#leadership.holds(epoch)) ? 'committed' : 'lost-race';
+  }
+
+  /** See `CqlLeadership.takeOver`. */
+  takeOver(): void {
+    this.#leadership.takeOver();
   }
 
   refusalAtLevel(level: number): StoreError | null {

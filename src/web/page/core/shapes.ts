@@ -74,6 +74,9 @@ export interface Member {
   readonly quarantine: string;
   readonly disk?: { readonly level: string; readonly freeBytes: number; readonly reserveBytes: number };
   readonly version?: string;
+  readonly stuck?: string;
+  readonly snapshot?: { readonly received: number; readonly total: number };
+  readonly cannotRun?: readonly string[];
 }
 
 /** A period. Both ends are in microseconds since the epoch. */

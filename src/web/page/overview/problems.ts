@@ -2,6 +2,7 @@
  * What is wrong with a store, in plain words, and what to do about it. Pure, and independent of the
  * DOM.
  */
+import { describeStuck } from '../../../domain/member/stuck.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import type { Command } from '../core/command.ts';
 import { age, size } from '../core/format.ts';
@@ -97,7 +98,7 @@ function ofCluster({ state, members, server }: Health): Problem[] {
 }
 
 function ofMember(
-  { name, quarantine, active, caughtUp, disk }: Member,
+  { name, quarantine, active, caughtUp, disk, stuck, snapshot, cannotRun = [] }: Member,
   { sharesDatabase }: Health['state'],
 ): Problem[] {
   if (quarantine === 'diverged-log') {
@@ -121,6 +122,16 @@ function ofMember(
     const advice = `It has ${size(disk.freeBytes)} free, and reserves ${size(disk.reserveBytes)}. Appends fail unless a majority has free space. Enlarge the disk, or delete streams.`;
     return [bad(`The disk of ${name} is full`, advice)];
   }
+  if (snapshot !== undefined) {
+    return [
+      warning(
+        `${name} receives a snapshot`,
+        `It has ${snapshot.received.toLocaleString('en-US')} of ${counted(snapshot.total, 'event')}.`,
+      ),
+    ];
+  }
+  if (stuck !== undefined) return [bad(`${name} is stuck`, `The reason: ${describeStuck(stuck)}.`)];
+  if (cannotRun.length > 0) return [warning(`${name} cannot run ${cannotRun.join(', ')}`, 'Upgrade this member.')];
   return caughtUp === false
     ? [
         warning(

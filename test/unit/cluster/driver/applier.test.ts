@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { Applier } from '../../../../src/cluster/driver/applier.ts';
 import { Failure } from '../../../../src/cluster/driver/failure.ts';
 import { AFTER_READER_MILLIS, ApplyBatching } from '../../../../src/cluster/driver/pacing/apply-batching.ts';
-import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
+import { systemClock, yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import type { Entry } from '../../../../src/raft/messages.ts';
 import { EntryType, NO_DATA } from '../../../../src/raft/messages.ts';
 import { StateType } from '../../../../src/raft/ready.ts';
@@ -39,7 +39,7 @@ const atOnce = (): ApplyBatching => new ApplyBatching(new ManualClock(), 0, () =
 describe('the applier', () => {
   it('applies entries in order, and decides a configuration change once all earlier entries are visible', async () => {
     const state = await EventState.open(new MemoryKeyValue());
-    const applier = new Applier(state, new Failure(), yieldToEventLoop, atOnce());
+    const applier = new Applier(state, new Failure(), yieldToEventLoop, atOnce(), systemClock);
     const [first, second] = groups(2);
     const seen: string[] = [];
     applier.onApplied((appends) => seen.push(`events ${appends.length} at index ${applier.appliedIndex}`));
@@ -71,7 +71,7 @@ describe('the applier', () => {
       new Promise((resolve) => {
         turns.push(resolve);
       });
-    const applier = new Applier(state, new Failure(), nextTurn, atOnce());
+    const applier = new Applier(state, new Failure(), nextTurn, atOnce(), systemClock);
     const [first, second] = groups(2);
     applier.apply([entry(1, first?.bytes ?? NO_DATA)], never, () => undefined);
     const drained = applier.drain();
@@ -88,7 +88,7 @@ describe('the applier', () => {
 
   it('accepts records ahead of their entries, which then have no effect', async () => {
     const state = await EventState.open(new MemoryKeyValue());
-    const applier = new Applier(state, new Failure(), yieldToEventLoop, atOnce());
+    const applier = new Applier(state, new Failure(), yieldToEventLoop, atOnce(), systemClock);
     const [group] = groups(1);
     if (group === undefined) throw new Error('one group');
     await applier.applyRecords(group, 0);
@@ -100,7 +100,7 @@ describe('the applier', () => {
 
   it('begins nothing after it was drained, because the state may be closed then', async () => {
     const state = await EventState.open(new MemoryKeyValue());
-    const applier = new Applier(state, new Failure(), yieldToEventLoop, atOnce());
+    const applier = new Applier(state, new Failure(), yieldToEventLoop, atOnce(), systemClock);
     const [first, second] = groups(2);
     if (first === undefined || second === undefined) throw new Error('two groups');
     void applier.applyRecords(first, 0);
@@ -118,7 +118,7 @@ describe('the applier', () => {
     const failed = new Promise((resolve) => {
       failure.onRaised(resolve);
     });
-    const applier = new Applier(state, failure, yieldToEventLoop, atOnce());
+    const applier = new Applier(state, failure, yieldToEventLoop, atOnce(), systemClock);
     await keyValue.close();
     const waiting = applier.waitForIndex(1);
     applier.apply([entry(1, groups(1)[0]?.bytes ?? NO_DATA)], never, () => undefined);
@@ -133,7 +133,13 @@ describe('the applier', () => {
 async function gathering(role: StateType = StateType.Follower, count = 2) {
   const clock = new ManualClock();
   const state = await EventState.open(new MemoryKeyValue());
-  const applier = new Applier(state, new Failure(), yieldToEventLoop, new ApplyBatching(clock, 10, () => role));
+  const applier = new Applier(
+    state,
+    new Failure(),
+    yieldToEventLoop,
+    new ApplyBatching(clock, 10, () => role),
+    systemClock,
+  );
   const writes: number[] = [];
   applier.onApplied((appends) => writes.push(appends.length));
   const decider = new Decider();

@@ -1,6 +1,7 @@
 // The order in which the parts of a Ready are sent, persisted, applied and acknowledged, with the
 // production Raft core.
 import { describe, expect, it } from 'vitest';
+import { NOTICE_MILLIS } from '../../../../src/cluster/driver/pacing/commit-notices.ts';
 import { encodeSnapshotFacts } from '../../../../src/cluster/membership/configuration.ts';
 import { notServing } from '../../../../src/domain/errors.ts';
 import { confChange, ConfChangeTransition, ConfChangeType } from '../../../../src/raft/conf-change/conf-change.ts';
@@ -101,6 +102,7 @@ describe('a leader', () => {
     };
     /** Member 4 has an empty log, and the leader's begins later. */
     const lacksEntries = async (): Promise<void> => {
+      member.clock.advance(NOTICE_MILLIS);
       const index = member.sent.findLast(({ type, to }) => type === MessageType.MsgApp && to === 4)?.index ?? 0;
       member.receive(4, MessageType.MsgAppResp, { index, reject: true });
       await member.settle();
@@ -199,22 +201,5 @@ describe('a stalled disk', () => {
     member.clock.advance(3_000);
     await member.settle();
     expect(member.events).toContain('MsgPreVote to 2');
-  });
-
-  it('makes a leader transfer leadership', async () => {
-    const member = await DrivenMember.start();
-    await member.lead();
-    member.log.fast = false;
-    member.driver.propose(member.group());
-    await member.settle();
-    for (let i = 0; i < 12; i += 1) {
-      member.clock.advance(100);
-      for (const follower of [2, 3]) member.receive(follower, MessageType.MsgHeartbeatResp);
-      await member.settle();
-    }
-    expect(member.events).toContain('MsgApp to 2 with 1');
-    member.acknowledge(2, 2);
-    await member.settle();
-    expect(member.events).toContain('MsgTimeoutNow to 2');
   });
 });

@@ -97,7 +97,7 @@ export interface ClusterMember {
   caughtUp?:
     | boolean
     | undefined;
-  /** Whether it is active, has caught up and is not quarantined. Set by the leader only. */
+  /** Whether it is active, has caught up and is not quarantined or stuck. Set by the leader only. */
   healthy?:
     | boolean
     | undefined;
@@ -119,7 +119,35 @@ export interface ClusterMember {
    * The version and commit that it runs, such as "0.2.0+1a2b3c4d5e6f". Not set until it has reported
    * it, and for members before 0.2.0. A server over a CQL database knows only its own.
    */
-  version?: string | undefined;
+  version?:
+    | string
+    | undefined;
+  /**
+   * Why it cannot keep up, and serves only local reads: "log" (it cannot write its log), "state" (it
+   * cannot apply or read events), "leader" (it gets no answer from a leader) or "behind" (events
+   * reach it too slowly). Later versions may add values. Not set unless it has reported one.
+   */
+  stuck?:
+    | string
+    | undefined;
+  /** Its priority for leadership (--leader-priority). Not set until it has reported it. */
+  priority?:
+    | number
+    | undefined;
+  /** The snapshot that it receives. Not set when there is none. */
+  snapshot:
+    | ReceivedSnapshot
+    | undefined;
+  /** The features that its version lacks, for people, such as "webhooks". */
+  cannotRun: string[];
+}
+
+/** The progress of a snapshot. */
+export interface ReceivedSnapshot {
+  /** The number of events that the member has. */
+  received: number;
+  /** The number of events at the end of the snapshot. */
+  total: number;
 }
 
 /** The free space on the file system that holds a member's data directory. */
@@ -201,7 +229,15 @@ export interface ClusterState {
    * True when the members are servers over one CQL database. They do not vote, whatever their role
    * says, and any one of them can serve the store. Not set otherwise, and before 0.3.0.
    */
-  sharesDatabase?: boolean | undefined;
+  sharesDatabase?:
+    | boolean
+    | undefined;
+  /** Why the answering member is stuck, with the values of ClusterMember.stuck. */
+  stuck?:
+    | string
+    | undefined;
+  /** The snapshot that the answering member receives. Not set when there is none. */
+  snapshot: ReceivedSnapshot | undefined;
 }
 
 /** The continuous archive (--archive-to), as one member sees it. */
@@ -528,6 +564,10 @@ function createBaseClusterMember(): ClusterMember {
     reclaimRemaining: 0,
     disk: undefined,
     version: undefined,
+    stuck: undefined,
+    priority: undefined,
+    snapshot: undefined,
+    cannotRun: [],
   };
 }
 
@@ -577,6 +617,18 @@ export const ClusterMember: MessageFns<ClusterMember> = {
     }
     if (message.version !== undefined) {
       writer.uint32(130).string(message.version);
+    }
+    if (message.stuck !== undefined) {
+      writer.uint32(138).string(message.stuck);
+    }
+    if (message.priority !== undefined) {
+      writer.uint32(144).int32(message.priority);
+    }
+    if (message.snapshot !== undefined) {
+      ReceivedSnapshot.encode(message.snapshot, writer.uint32(154).fork()).join();
+    }
+    for (const v of message.cannotRun) {
+      writer.uint32(162).string(v!);
     }
     return writer;
   },
@@ -714,6 +766,95 @@ export const ClusterMember: MessageFns<ClusterMember> = {
             message.version = reader.string();
             continue;
           }
+          case 17: {
+            if (tag !== 138) {
+              break;
+            }
+
+            message.stuck = reader.string();
+            continue;
+          }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.priority = reader.int32();
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.snapshot = ReceivedSnapshot.decode(reader, reader.uint32());
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.cannotRun.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReceivedSnapshot(): ReceivedSnapshot {
+  return { received: 0, total: 0 };
+}
+
+export const ReceivedSnapshot: MessageFns<ReceivedSnapshot> = {
+  encode(message: ReceivedSnapshot, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.received !== 0) {
+      writer.uint32(8).uint64(message.received);
+    }
+    if (message.total !== 0) {
+      writer.uint32(16).uint64(message.total);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReceivedSnapshot {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReceivedSnapshot();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.received = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.total = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -815,6 +956,8 @@ function createBaseClusterState(): ClusterState {
     risks: [],
     archive: undefined,
     sharesDatabase: undefined,
+    stuck: undefined,
+    snapshot: undefined,
   };
 }
 
@@ -873,6 +1016,12 @@ export const ClusterState: MessageFns<ClusterState> = {
     }
     if (message.sharesDatabase !== undefined) {
       writer.uint32(144).bool(message.sharesDatabase);
+    }
+    if (message.stuck !== undefined) {
+      writer.uint32(154).string(message.stuck);
+    }
+    if (message.snapshot !== undefined) {
+      ReceivedSnapshot.encode(message.snapshot, writer.uint32(162).fork()).join();
     }
     return writer;
   },
@@ -1032,6 +1181,22 @@ export const ClusterState: MessageFns<ClusterState> = {
             }
 
             message.sharesDatabase = reader.bool();
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.stuck = reader.string();
+            continue;
+          }
+          case 20: {
+            if (tag !== 162) {
+              break;
+            }
+
+            message.snapshot = ReceivedSnapshot.decode(reader, reader.uint32());
             continue;
           }
         }

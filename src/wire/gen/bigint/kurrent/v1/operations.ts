@@ -5,6 +5,7 @@
 // source: kurrent/v1/operations.proto
 
 /* eslint-disable */
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import {
   type CallOptions,
   type ChannelCredentials,
@@ -25,6 +26,56 @@ export const protobufFileName = "kurrent/v1/operations.proto";
 
 /** The methods of the Operations service that this store serves. Written for this project. */
 
+export interface SetNodePriorityReq {
+  priority: number;
+}
+
+function createBaseSetNodePriorityReq(): SetNodePriorityReq {
+  return { priority: 0 };
+}
+
+export const SetNodePriorityReq: MessageFns<SetNodePriorityReq> = {
+  encode(message: SetNodePriorityReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.priority !== 0) {
+      writer.uint32(8).int32(message.priority);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetNodePriorityReq {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetNodePriorityReq();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.priority = reader.int32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 export type OperationsService = typeof OperationsService;
 export const OperationsService = {
   resignNode: {
@@ -33,6 +84,15 @@ export const OperationsService = {
     responseStream: false as const,
     requestSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
     requestDeserialize: (value: Buffer): Empty => Empty.decode(value),
+    responseSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Empty => Empty.decode(value),
+  },
+  setNodePriority: {
+    path: "/event_store.client.operations.Operations/SetNodePriority" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetNodePriorityReq): Buffer => Buffer.from(SetNodePriorityReq.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetNodePriorityReq => SetNodePriorityReq.decode(value),
     responseSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
     responseDeserialize: (value: Buffer): Empty => Empty.decode(value),
   },
@@ -49,6 +109,7 @@ export const OperationsService = {
 
 export interface OperationsServer extends UntypedServiceImplementation {
   resignNode: handleUnaryCall<Empty, Empty>;
+  setNodePriority: handleUnaryCall<SetNodePriorityReq, Empty>;
   restartPersistentSubscriptions: handleUnaryCall<Empty, Empty>;
 }
 
@@ -61,6 +122,21 @@ export interface OperationsClient extends Client {
   ): ClientUnaryCall;
   resignNode(
     request: Empty,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  setNodePriority(
+    request: SetNodePriorityReq,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  setNodePriority(
+    request: SetNodePriorityReq,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  setNodePriority(
+    request: SetNodePriorityReq,
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: Empty) => void,
@@ -90,3 +166,8 @@ export const OperationsClient = makeGenericClientConstructor(
   service: typeof OperationsService;
   serviceName: string;
 };
+
+export interface MessageFns<T> {
+  encode(message: T, writer?: BinaryWriter): BinaryWriter;
+  decode(input: BinaryReader | Uint8Array, length?: number): T;
+}

@@ -1,0 +1,124 @@
+/**
+ * Lets a leader hand over to a better voter: at once if its own storage stalls and the other's does
+ * not, and after a probation if the other has a higher priority. Elections know neither rule, so
+ * any voter leads when it must.
+ *
+ * Invariant: leadership never goes back and forth. Both rules hold in one direction only, and each
+ * handover to a voter doubles its next probation.
+ */
+import { errorMessage } from '../../lib/error-message.ts';
+import { isBug } from '../../telemetry/keep-trying.ts';
+import type { Attester } from '../attestation/attester.ts';
+import type { DriverParts } from '../driver/ports.ts';
+import type { RaftDriver } from '../driver/raft-driver.ts';
+import { clusterStatus } from '../membership/cluster-status.ts';
+import { SLOWER_FACTOR } from '../progress/progress-watch.ts';
+import type { ProgressWatch } from '../progress/progress-watch.ts';
+import type { Leadership } from './leadership.ts';
+import { isFitToLead } from './successor.ts';
+import { transferLeadershipTo } from './transfer.ts';
+
+/** A leader hands over when its storage has stalled for this many election timeouts. */
+const STALL_TIMEOUTS = 2;
+/** How long it waits for the successor's report before that, in election timeouts. */
+const REPORT_TIMEOUTS = 3;
+/** How long a voter of higher priority must have been healthy, in election timeouts. */
+const PROBATION_TIMEOUTS = 10;
+const DOUBLINGS_MAX = 6;
+/** The doublings are forgotten after this many election timeouts without a handover. */
+const FORGIVEN_TIMEOUTS = 1_800;
+
+export interface HandoverParts extends Pick<DriverParts, 'reports' | 'quarantine' | 'clock' | 'logger' | 'failure'> {
+  readonly driver: RaftDriver;
+  readonly leadership: Leadership;
+  readonly progress: ProgressWatch;
+  readonly attester: Pick<Attester, 'refresh' | 'hurry'>;
+  readonly signal: AbortSignal;
+}
+
+export class Handover {
+  readonly #parts: HandoverParts;
+  #priority: number;
+  #nextLookAt = 0;
+  /** The healthy voter with the highest priority above this leader's, and since when it is that. */
+  #preferred: { readonly id: number; readonly since: number } | null = null;
+  /** The newest handover by priority. */
+  #last = { id: 0, at: -Infinity, doublings: 0 };
+
+  constructor(parts: HandoverParts, priority: number) {
+    this.#parts = parts;
+    this.#priority = priority;
+  }
+
+  /** This member's priority. The other members learn of a change at once. */
+  get priority(): number {
+    return this.#priority;
+  }
+
+  set priority(priority: number) {
+    this.#priority = priority;
+    this.#parts.attester.hurry();
+  }
+
+  /** To be called with each tick. */
+  tick(): void {
+    const { driver, leadership, progress, clock, logger, failure, signal } = this.#parts;
+    if (!driver.leading) this.#preferred = null;
+    if (!driver.leading || driver.isOnlyVoter || leadership.transferring) return;
+    if (clock.monotonicMillis() < this.#nextLookAt) return;
+    this.#nextLookAt = Infinity;
+    const look = progress.stalledMillis > driver.electionMillis ? this.#leaveStall() : this.#followPriority();
+    void look
+      .catch((error: unknown) => {
+        if (isBug(error)) failure.raise(error);
+        else if (!signal.aborted) logger.warn('leadership not transferred', { reason: errorMessage(error) });
+      })
+      .finally(() => (this.#nextLookAt = clock.monotonicMillis() + driver.electionMillis / 4));
+  }
+
+  async #leaveStall(): Promise<void> {
+    const { driver, attester, progress, reports } = this.#parts;
+    const asked = driver.successor();
+    if (asked === null) return;
+    // All disks may have become slow just now.
+    await attester.refresh([asked], REPORT_TIMEOUTS);
+    const id = driver.successor();
+    if (id === null) return;
+    const theirs = reports.of(id)?.storageLagMillis ?? 0;
+    if (progress.stalledMillis <= Math.max(STALL_TIMEOUTS * driver.electionMillis, SLOWER_FACTOR * theirs)) return;
+    await this.#handOver(id, 'the storage of this member stalls');
+  }
+
+  async #followPriority(): Promise<void> {
+    const { driver, clock } = this.#parts;
+    const now = clock.monotonicMillis();
+    const id = this.#bestVoter();
+    if (id !== this.#preferred?.id) this.#preferred = id === null ? null : { id, since: now };
+    if (id === null || this.#preferred === null) return;
+    const isRepeated = this.#last.id === id && now - this.#last.at < FORGIVEN_TIMEOUTS * driver.electionMillis;
+    const doublings = isRepeated ? Math.min(this.#last.doublings + 1, DOUBLINGS_MAX) : 0;
+    if (now - this.#preferred.since < 2 ** doublings * PROBATION_TIMEOUTS * driver.electionMillis) return;
+    this.#last = { id, at: now, doublings };
+    this.#preferred = null;
+    await this.#handOver(id, 'that voter has a higher priority');
+  }
+
+  #bestVoter(): number | null {
+    const { driver, reports } = this.#parts;
+    if (!reports.some(({ priority }) => priority > this.#priority)) return null;
+    const { members, changing } = clusterStatus(this.#parts, false);
+    const better = members.filter(
+      ({ id, role, healthy, priority = -Infinity }) =>
+        role === 'voter' &&
+        healthy === true &&
+        priority > this.#priority &&
+        isFitToLead(reports, id, driver.electionMillis),
+    );
+    return changing ? null : (better.sort((a, b) => (b.priority ?? 0) - (a.priority ?? 0))[0]?.id ?? null);
+  }
+
+  async #handOver(to: number, reason: string): Promise<void> {
+    this.#parts.logger.info('transferring leadership', { to, reason });
+    await transferLeadershipTo(this.#parts, to, this.#parts.signal);
+  }
+}

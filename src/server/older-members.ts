@@ -1,0 +1,55 @@
+/**
+ * Keeps a member of an older release from silently stopping features. It logs what such a member
+ * cannot run, and takes over from it if it leads while the store has jobs that it would not run.
+ *
+ * Invariant: while all members have all features, it reads nothing from the store.
+ */
+import type { Feature } from '../domain/feature-level.ts';
+import { hasWebhooks } from '../jobs/consumer-groups/group-directory.ts';
+import { readProjections } from '../jobs/projections/records.ts';
+import type { Clock } from '../lib/clock.ts';
+import type { EventPipeline } from '../pipeline/event-pipeline.ts';
+import type { ReplicatedNode } from '../ports/replicated-node.ts';
+import { keepRepeating } from '../telemetry/keep-trying.ts';
+import type { Logger } from '../telemetry/logger.ts';
+
+/** A transfer that fails holds up appends for an election timeout, so attempts are rare. */
+const LOOK_MILLIS = 5_000;
+
+export interface OlderMembersParts {
+  readonly node: Pick<ReplicatedNode, 'admin' | 'store'>;
+  readonly pipeline: EventPipeline;
+  readonly isReady: () => boolean;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/** Watches until the returned function is called. */
+export function watchOlderMembers(parts: OlderMembersParts): () => void {
+  const { node, clock, logger } = parts;
+  const stopped = new AbortController();
+  const { signal } = stopped;
+  let logged = new Set<number>();
+  void keepRepeating({ task: 'check for older members', clock, logger, signal, pauseMillis: LOOK_MILLIS }, async () => {
+    const { members, role, term } = node.admin.status();
+    const older = members.filter(({ cannotRun = [] }) => cannotRun.length > 0);
+    for (const { id, name, cannotRun } of older) {
+      if (!logged.has(id)) logger.warn('a member runs an older version', { member: name, cannotRun });
+    }
+    logged = new Set(older.map(({ id }) => id));
+    const leader = older.find((member) => member.role === 'leader');
+    if (leader === undefined || role !== 'follower' || !parts.isReady()) return;
+    const cannotRun = (await jobsInUse(parts, signal)).filter((job) => leader.cannotRun?.includes(job));
+    if (cannotRun.length === 0 || node.admin.status().term !== term) return;
+    logger.warn('taking over from a leader of an older version', { leader: leader.name, cannotRun });
+    node.admin.requestLeadership();
+  });
+  return () => stopped.abort();
+}
+
+async function jobsInUse({ node, pipeline }: OlderMembersParts, signal: AbortSignal): Promise<Feature[]> {
+  const jobs: Feature[] = [];
+  if (await hasWebhooks(pipeline, signal)) jobs.push('webhooks');
+  if ((await readProjections(node.store)).length > 0) jobs.push('server projections');
+  return jobs;
+}

@@ -1,0 +1,125 @@
+// A member that cannot keep up says so and lets its clients go. Slowness of all members does not.
+import { describe, expect, it } from 'vitest';
+import { HUNG_MILLIS, RELAPSE_MILLIS, STUCK_MILLIS } from '../../../../src/cluster/progress/progress-watch.ts';
+import { STUCK_CAUSES } from '../../../../src/domain/member/stuck.ts';
+import type { StuckCause } from '../../../../src/domain/member/stuck.ts';
+import { MessageType } from '../../../../src/raft/messages.ts';
+import { SIGNAL, startTimedCluster } from '../../../support/cluster/timed-cluster.ts';
+import type { TimedMember } from '../../../support/cluster/timed-cluster.ts';
+
+type Cluster = Awaited<ReturnType<typeof startTimedCluster>>;
+
+function read({ pipeline }: TimedMember, kind: 'local' | 'linearizable'): Promise<unknown> {
+  const request = { streamId: 's-1', direction: 'forwards', fromRevision: null, limit: null } as const;
+  return Array.fromAsync(pipeline.readStream({ ...request, consistency: { kind } }, SIGNAL)).catch(
+    (error: unknown) => error,
+  );
+}
+
+describe('a follower', () => {
+  it.each<[string, StuckCause, (cluster: Cluster) => unknown]>([
+    ['whose log hangs', 'log', ({ c }) => (c.millis.log = Infinity)],
+    ['whose state hangs', 'state', ({ c }) => (c.millis.writes = Infinity)],
+    ['that hears the leader, but is not heard', 'leader', ({ network }) => network.cut('c', 'a')],
+    [
+      'that gets heartbeats, but no entries',
+      'behind',
+      ({ network, c }) => (network.loses = ({ type, to }) => type === MessageType.MsgApp && to === c.id),
+    ],
+  ])('%s ends its calls, answers local reads, and recovers', async (_, cause, harm) => {
+    const cluster = await startTimedCluster();
+    const { a, b, c, network, pass, within, outcome, appendAt } = cluster;
+    void appendAt(a);
+    const target = { kind: 'stream', streamId: 's-1', start: { kind: 'end' } } as const;
+    const subscription = Array.fromAsync(c.pipeline.subscribe(target, SIGNAL)).catch((error: unknown) => error);
+    await pass(1000);
+    harm(cluster);
+    await outcome(100, appendAt(a));
+    const waiting = read(c, 'linearizable');
+    await pass(STUCK_MILLIS - 300);
+    expect(c.readiness.notReady).toBeNull();
+    await pass(1000);
+
+    expect(c.readiness.notReady).toBe(`stuck: ${STUCK_CAUSES[cause]}`);
+    expect(a.admin.status().members[2]?.healthy).toBe(false);
+    expect(b.admin.status().members[2]?.stuck).toBe(cause);
+    expect((await c.node.store.gauges()).get('lag_seconds')).toBeGreaterThan(4);
+    for (const call of [subscription, waiting, read(c, 'linearizable')]) {
+      expect(await outcome(100, call)).toMatchObject({ code: 'NOT_SERVING' });
+      expect(String(await call)).toContain(STUCK_CAUSES[cause]);
+    }
+    expect(await outcome(100, read(c, 'local'))).toHaveLength(1);
+
+    Object.assign(c.millis, { log: 0, writes: 0 });
+    network.heal();
+    network.loses = () => false;
+    await within(2000, () => a.admin.status().members.every(({ healthy }) => healthy === true));
+    expect([a.changes, b.changes, c.changes]).toEqual([[true], [true], [true, false, true]]);
+  });
+
+  it('whose reads hang ends them, although the cluster is idle', async () => {
+    const { a, c, pass, outcome, appendAt } = await startTimedCluster();
+    void appendAt(a);
+    await pass(1000);
+    c.millis.reads = Infinity;
+    expect(await outcome(STUCK_MILLIS + 500, read(c, 'local'))).toMatchObject({ code: 'NOT_SERVING' });
+    expect(c.admin.status().stuck).toBe('state');
+  });
+
+  it('that keeps relapsing stays away until it has kept up for a while', async () => {
+    const { a, c, pass, within, appendAt } = await startTimedCluster();
+    for (let round = 0; round < 5; round += 1) {
+      c.millis.log = Infinity;
+      void appendAt(a);
+      await pass(STUCK_MILLIS + 1000);
+      c.millis.log = 0;
+      await pass(RELAPSE_MILLIS - 1000);
+    }
+    expect(c.changes).toEqual([true, false, true, false]);
+    await within(2500, () => c.readiness.notReady === null);
+  });
+});
+
+it.each(['log', 'writes', 'reads'] as const)(
+  'a leader whose %s hang hands over, and releases its appends',
+  async (part) => {
+    const { a, pass, outcome, appendAt, leader, within } = await startTimedCluster();
+    a.millis[part] = Infinity;
+    const appends: Promise<unknown>[] = [];
+    await within(3000, () => {
+      appends.push(appendAt(a));
+      return (leader() ?? a) !== a;
+    });
+    await outcome(200, Promise.all(appends));
+    expect(await appends.at(-1)).toMatchObject({ code: 'NOT_LEADER' });
+    await pass(2500);
+    expect(a.readiness.notReady).toMatch(/^stuck/);
+  },
+);
+
+describe('slow disks on all members', () => {
+  it.each(['log', 'writes'] as const)('change neither readiness nor the leader: %s', async (part) => {
+    const { a, b, c, members, pass, appendAt } = await startTimedCluster();
+    const { term } = a.admin.status();
+    [a.millis[part], b.millis[part], c.millis[part]] = [5000, 4000, 6500];
+    for (let second = 0; second < 90; second += 1) {
+      // Busy and idle times alternate.
+      if (second % 45 < 20) void appendAt(a);
+      await pass(1000);
+    }
+    expect(members.map(({ changes }) => changes)).toEqual([[true], [true], [true]]);
+    expect(a.admin.status()).toMatchObject({ term, role: 'leader' });
+    expect(c.node.store.appliedEnd).toBeGreaterThan(10);
+  });
+
+  it('are reported once they hang for a minute', async () => {
+    const { a, members, pass, appendAt } = await startTimedCluster();
+    for (const { millis } of members) millis.log = Infinity;
+    void appendAt(a);
+    const causes = () => members.map(({ admin }) => admin.status().stuck);
+    await pass(HUNG_MILLIS - 500);
+    expect(causes()).toEqual([null, null, null]);
+    await pass(1000);
+    expect(causes()).toEqual(['log', 'log', 'log']);
+  });
+});

@@ -11,7 +11,7 @@ import { fillDirectory } from '../../storage/files/directory/fill-directory.ts';
 import { IDENTITY_FILE, readIdentity } from '../../storage/files/directory/identity-file.ts';
 import type { Identity } from '../../storage/files/directory/identity.ts';
 import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
-import { assertForkable, forkDirectory, summariseDirectory } from './fork-directory.ts';
+import { assertForkable, forkDirectory, neverJoined, refuseOldData, summariseDirectory } from './fork-directory.ts';
 import type { DirectorySummary, Fork, ForkOptions } from './fork-directory.ts';
 
 /**
@@ -56,6 +56,11 @@ async function newestOf(copies: readonly string[]): Promise<string> {
       throw new StoreError('IDENTITY_CONFLICT', `${path} has no ${IDENTITY_FILE}: ${advice}`, { path, advice });
     }
     const summary = { ...(await summariseDirectory(path)), path };
+    // Skipping the copy would let the user count it towards a majority.
+    if (summary.clusterId === null) {
+      await refuseOldData(path);
+      throw neverJoined(path);
+    }
     if (newest !== null && summary.clusterId !== newest.clusterId) {
       const advice = 'name copies of one cluster only';
       const clusters = `${newest.path} belongs to cluster ${newest.clusterId}, but ${path} to ${summary.clusterId}`;

@@ -98,10 +98,7 @@ export async function forkDirectory(path: string, options: ForkOptions): Promise
     const { identity } = directory;
     assertForkable(path, { damage: identity.damage, complete: true });
     await refuseOldData(path);
-    if (identity.clusterId === null) {
-      const advice = 'use the data directory of a cluster member';
-      throw new StoreError('IDENTITY_CONFLICT', `${path} belongs to no cluster: ${advice}`, { path, advice });
-    }
+    if (identity.clusterId === null) throw neverJoined(path);
     const { name, owner, clusterId = randomUUID() } = options;
     const self = { id: newId(), name, peerAddress: '', clientAddress: '' };
     const lineage = randomUUID();
@@ -113,6 +110,13 @@ export async function forkDirectory(path: string, options: ForkOptions): Promise
   } finally {
     await directory.close();
   }
+}
+
+/** The error for a directory that belongs to no cluster. */
+export function neverJoined(path: string): StoreError {
+  const advice = 'name only the data directories of other members';
+  const message = `${path} belongs to no cluster, because its member has not finished joining: ${advice}`;
+  return new StoreError('IDENTITY_CONFLICT', message, { path, advice });
 }
 
 /** Throws if the directory has discarded data, which may have more events than the rest. */

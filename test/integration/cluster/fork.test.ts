@@ -195,6 +195,17 @@ describe('a fork', () => {
     await expect(forkDirectory(root, options)).rejects.toThrow(/a page is damaged.*another member/);
   }, 180_000);
 
+  it('names a copy that never joined, and can then be repeated without that copy', async () => {
+    const [good, empty, into] = [`${root}/good`, `${root}/empty`, `${root}/new`];
+    await (await openReplicatedStore(good, { segmentBytes: SEGMENT_BYTES })).close();
+    await (await open(new MemoryNetwork(), empty, 'b')).close();
+    const options = { name: 'x', owner: null };
+    for (const copies of [[good, empty], [empty, good], [empty]]) {
+      await expect(forkCopies(copies, into, options)).rejects.toThrow(`${empty} belongs to no cluster`);
+    }
+    expect(await forkCopies([good], into, options)).toMatchObject({ events: 0 });
+  });
+
   it('is refused for a copy that lacks events, which stays as it is', async () => {
     const node = await openReplicatedStore(`${root}/a`, { segmentBytes: SEGMENT_BYTES });
     await new StoreWriter(node.store).write({ streamId: 's', events: [{}] });

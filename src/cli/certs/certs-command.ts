@@ -17,7 +17,7 @@ create makes a private certificate authority, and for each member and client a d
 directory to its machine, and pass it as --tls-directory. Keep ca.key: create --add needs it. Files are never overwritten: to renew a
 certificate, move its directory away and run create --add.
 To replace the authority, create a directory with --trust, and copy its files over the old ones, first on the members and within 3
-minutes on the clients. No restart is needed.
+minutes on the clients. No restart is needed. Keep the old authority in each ca.crt until 4 minutes after the last member's copy.
 show exits with 1 when a certificate expires within 30 days or cannot be used.
 
 Examples:

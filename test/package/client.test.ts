@@ -214,6 +214,7 @@ describe('with the tools of a developer', () => {
 it.each([
   ['today', ROOT],
   ['0.2.0', checkOutRelease('8288002e').root],
+  ['0.3.0', checkOutRelease('057f8db3').root],
 ])('the example application of %s compiles, passes its tests and runs', async (manual, root) => {
   const folder = join(scratch.path, `accounts-${manual}`);
   await install(folder, { type: 'module' });

@@ -197,8 +197,10 @@ it.each(RELEASES)('imports, transactions and reads of this version work with a s
   await Promise.all(streams.map((streamId) => client.transaction([{ streamId, events: ABC }])));
   const read = await Promise.all(streams.map(async (stream) => types(await client.readStream(stream).toArray())));
   expect(read).toEqual(streams.map(() => 'abc'));
+  const canSearch = RELEASES.indexOf(release) >= RELEASES.indexOf('057f8db3');
   const filter = { kind: 'search', streamPrefix: 's-', text: 'a' } as const;
   for (const events of [client.readAll({ filter }), client.subscribe({ filter })]) {
-    await expect(take(events, 1)).rejects.toThrow('filter: is a search, which this server does not know');
+    const found = await take(events, 1).then(types, String);
+    expect(found).toMatch(canSearch ? /^a$/ : 'filter: is a search, which this server does not know');
   }
 });

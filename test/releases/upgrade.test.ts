@@ -11,9 +11,12 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { nth } from '../support/nth.ts';
 import { ROOT } from '../tooling/source-tree.ts';
 
-async function clusterOf(release: ReleaseName): Promise<ClusterProcesses> {
+/** Starts three members of a release, or of this checkout (null). */
+async function clusterOf(release: ReleaseName | null): Promise<ClusterProcesses> {
   const directory = await temporaryDirectory();
-  const cluster = await startCluster(directory.path, 3, { main: checkOutRelease(release).main });
+  const cluster = await startCluster(directory.path, 3, {
+    main: release === null ? MAIN : checkOutRelease(release).main,
+  });
   onTestFinished(async () => {
     await cluster.stop();
     await directory.remove();
@@ -21,9 +24,9 @@ async function clusterOf(release: ReleaseName): Promise<ClusterProcesses> {
   return cluster;
 }
 
-async function upgrade(node: ClusterNode): Promise<void> {
+async function restart(node: ClusterNode, main = MAIN): Promise<void> {
   await node.stop();
-  node.main = MAIN;
+  node.main = main;
   await node.start();
 }
 
@@ -46,6 +49,7 @@ async function versionsOf({ nodes }: ClusterProcesses): Promise<string[]> {
 it.each([
   ['0e67bb42', 'unknown'],
   ['8288002e', '0.2.0'],
+  ['057f8db3', '0.3.0'],
 ] as const)('upgrades the members of %s one by one, and no append fails', async (release, shown) => {
   const cluster = await clusterOf(release);
   const client = cluster.client();
@@ -67,7 +71,7 @@ it.each([
 
   for (const node of cluster.nodes) {
     await goOn();
-    await upgrade(node);
+    await restart(node);
     await cluster.leader((members) => members.every(({ healthy }) => healthy === true));
     // Old followers must also apply what a new leader writes.
     const upgraded = (await client.cluster.members()).find(({ name }) => name === node.name);
@@ -87,11 +91,28 @@ it.each([
   expect(metrics).toContain(`graveyar_build_info{version="${BUILD.version}",commit="${BUILD.commit}"} 1`);
 });
 
+it('goes back to 0.3.0 and then to 0.2.0 as the manual says, and keeps every event', async () => {
+  const cluster = await clusterOf(null);
+  const client = cluster.client();
+  const acknowledged: number[] = [];
+  for (const release of ['057f8db3', '8288002e'] as const) {
+    const leader = await cluster.leader();
+    for (const node of [...cluster.nodes.filter((other) => other !== leader), leader]) {
+      await client.append('numbers', [{ type: 'Counted', data: acknowledged.length }]);
+      acknowledged.push(acknowledged.length);
+      await restart(node, checkOutRelease(release).main);
+      await cluster.leader((members) => members.every(({ healthy }) => healthy === true));
+    }
+    expect(await numbersOf(cluster)).toEqual([acknowledged, acknowledged, acknowledged]);
+  }
+  await expect(client.append('numbers', [{ type: 'Counted' }])).resolves.toMatchObject({ duplicate: false });
+});
+
 it('names 5c81a1b as the reason why members cannot talk, and the steps in the log work', async () => {
   const cluster = await clusterOf('5c81a1b');
   await cluster.client().append('numbers', [{ type: 'Counted', data: 0 }]);
   const early = nth(cluster.nodes, 2);
-  await upgrade(early);
+  await restart(early);
   for (const message of ['cannot reach a member', 'refused a connection on the peer port']) {
     const reasons = (): unknown[] =>
       (early.process?.log ?? []).filter((line) => line.message === message).map(({ reason }) => reason);
@@ -102,7 +123,7 @@ it('names 5c81a1b as the reason why members cannot talk, and the steps in the lo
   await cluster.client({}, cluster.nodes.slice(0, 2)).append('numbers', [{ type: 'Counted', data: 1 }]);
 
   await Promise.all(cluster.nodes.map((node) => node.stop()));
-  await Promise.all(cluster.nodes.map(upgrade));
+  await Promise.all(cluster.nodes.map((node) => restart(node)));
   await cluster.client().append('numbers', [{ type: 'Counted', data: 2 }]);
   expect(await numbersOf(cluster)).toEqual(cluster.nodes.map(() => [0, 1, 2]));
 });

@@ -8,8 +8,8 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync }
 import { join } from 'node:path';
 import { ROOT } from '../../tooling/source-tree.ts';
 
-/** The commits that were released, oldest first. 8288002e is version 0.2.0. */
-export const RELEASES = ['5c81a1b', '0e67bb42', '8288002e'] as const;
+/** The commits that were released, oldest first. 8288002e is version 0.2.0, and 057f8db3 0.3.0. */
+export const RELEASES = ['5c81a1b', '0e67bb42', '8288002e', '057f8db3'] as const;
 export type ReleaseName = (typeof RELEASES)[number];
 
 /** The files of a release. */
@@ -25,7 +25,10 @@ export interface Release {
 const CACHE = join(ROOT, '.cache', 'releases');
 const PATHS = ['package.json', 'src', 'proto', 'operator', 'charts'];
 /** Where a release has the bundler of its client package. */
-const BUNDLERS: Partial<Record<ReleaseName, string>> = { '8288002e': 'test/tooling/client-package/bundle.ts' };
+const BUNDLERS: Partial<Record<ReleaseName, string>> = {
+  '8288002e': 'test/tooling/client-package/bundle.ts',
+  '057f8db3': 'src/build/client-package/bundle.ts',
+};
 
 /** Unpacks a release unless it is in the cache. Safe for several processes at once. */
 export function checkOutRelease(name: ReleaseName): Release {

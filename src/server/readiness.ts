@@ -163,8 +163,7 @@ export class Readiness {
     if (this.#stop.signal.aborted || this.#member === null) return;
     const { stuck } = this.#contact;
     if (this.#quarantine !== null) this.#set(`quarantined: ${this.#quarantine}`);
-    else if (this.#copying !== null && (stuck === 'behind' || (stuck === null && !this.#caughtUp)))
-      this.#set(this.#copying);
+    else if (this.#copying !== null && (stuck !== null || !this.#caughtUp)) this.#set(this.#copying);
     else if (this.#role === 'waiting') this.#set('waiting to be a member of a cluster');
     else if (this.#role === 'removed') this.#set('removed from the cluster');
     else if (stuck !== null) this.#set(`stuck: ${describeStuck(stuck)}`);

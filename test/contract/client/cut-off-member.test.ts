@@ -1,6 +1,10 @@
 // Three members behind real servers, one of which is partitioned from the others. The SDK knows all
 // three.
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+import type { AddressInfo } from 'node:net';
+import { pipeline as pipe } from 'node:stream';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { LeaderContact } from '../../../src/server/leader-contact.ts';
 import { Readiness } from '../../../src/server/readiness.ts';
 import { GraveyarClient } from '../../../src/client/index.ts';
@@ -147,6 +151,21 @@ describe('a partitioned member', () => {
     const streams = [];
     for await (const { streamId } of client.listStreams()) streams.push(streamId);
     expect(streams).toEqual(['s']);
+  });
+
+  it('loses the clients that a balancer has led to it', async () => {
+    const balancer = createServer((socket) => {
+      const ready = [cutOff, ...members].find(({ readiness }) => readiness.notReady === null) ?? cutOff;
+      pipe(socket, connect(Number(ready.service.address.split(':')[1]), '127.0.0.1'), socket, () => undefined);
+    }).listen(0, '127.0.0.1');
+    onTestFinished(() => void balancer.close());
+    await once(balancer, 'listening');
+    const client = new GraveyarClient(`127.0.0.1:${(balancer.address() as AddressInfo).port}`, { discover: false });
+    clients.push(client);
+    expect(await client.readStream('s').toArray()).toHaveLength(3);
+    cluster.network.isolate(cutOff.name);
+    await eventually('it to be lost', () => cutOff.readiness.notReady !== null);
+    expect(await client.readStream('s').toArray()).toHaveLength(3);
   });
 
   it('tells a plain gRPC client to use another member', async () => {

@@ -131,6 +131,21 @@ it('refuses feature level 4 only beside a server that does not report it', async
   await tables.control.beat({ id: 999_999, name: 'old', endpoint: '', beat: 1, shown: 0 });
   await eventually('the refusal', () => store.refusalAtLevel(4)?.code === 'MEMBER_OUTDATED');
   expect(store.refusalAtLevel(3)).toBeNull();
+  expect(leader.admin.status().members.map(({ cannotRun }) => cannotRun)).toEqual([
+    [],
+    ['webhooks', 'server projections'],
+  ]);
+});
+
+it('lets a server take over from a living leader, as it must from an older one', async () => {
+  const tables = memoryTables(3);
+  const leader = await RemovingNode.open(tables, 'a');
+  await leader.append('s', ['before']);
+  const next = await RemovingNode.open(tables, 'b');
+  next.admin.requestLeadership();
+  await eventually('the takeover', () => next.admin.leader().self && !leader.admin.leader().self);
+  await next.append('s', ['after']);
+  await expect.poll(() => leader.texts('s')).toEqual(['before', 'after']);
 });
 
 it('rewrites nothing beside an older server, and then shuts such servers out', async () => {

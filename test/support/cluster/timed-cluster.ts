@@ -48,7 +48,7 @@ export async function startTimedCluster(prepare: (cluster: MemoryCluster) => voi
   const clock = new ManualClock();
   const cluster = new MemoryCluster(DEFAULT_DRIVER_SETTINGS);
   const random = new SeededRandom(1);
-  cluster.ports = { clock, random: () => random.below(1000) / 1000 };
+  cluster.ports = { clock, random: () => random.fraction() };
   prepare(cluster);
   const open = (name: string) => openMember(cluster, clock, name);
   const members = await Promise.all([open('a'), open('b'), open('c')]);
@@ -85,5 +85,5 @@ export async function startTimedCluster(prepare: (cluster: MemoryCluster) => voi
   await within(10_000, () => leader() !== undefined && members.every(({ readiness }) => readiness.notReady === null));
   await outcome(3000, Promise.resolve(leader()?.admin.transferLeadership(a.id, SIGNAL)));
   await within(1000, () => leader() === a);
-  return { a, b, c, members, network: cluster.network, pass, within, outcome, appendAt, leader };
+  return { a, b, c, members, open, network: cluster.network, pass, within, outcome, appendAt, leader };
 }

@@ -1,7 +1,7 @@
 // Background tasks log and count their failures, and stop on a bug.
 import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { notServing } from '../../../src/domain/errors.ts';
+import { catchingUp, notServing } from '../../../src/domain/errors.ts';
 import { InvariantViolation } from '../../../src/lib/assert.ts';
 import {
   keepRepeating,
@@ -81,6 +81,15 @@ it('repeats after each success, and ends silently when it is stopped', async () 
     return Promise.resolve();
   });
   await pass(4);
+  await done;
+  expect([attempts, lines, taskFailures().get(task)]).toEqual([3, [], 0]);
+});
+
+it('waits for a snapshot without counting or logging failures', async () => {
+  const { background, task, lines, pass } = subject();
+  let attempts = 0;
+  const done = keepTrying(background, () => (++attempts < 3 ? Promise.reject(catchingUp()) : Promise.resolve()));
+  await pass(2);
   await done;
   expect([attempts, lines, taskFailures().get(task)]).toEqual([3, [], 0]);
 });

@@ -1,7 +1,10 @@
 // A leader hands over to a healthy voter of higher priority, and leadership then stays there.
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
+import { GraveyarClient } from '../../../../src/client/index.ts';
 import { FEATURE_LEVEL } from '../../../../src/domain/feature-level.ts';
+import { startPair } from '../../../support/cluster/local-servers.ts';
 import { startTimedCluster } from '../../../support/cluster/timed-cluster.ts';
+import { RawClient } from '../../../support/grpc/grpc-service.ts';
 
 it('moves to the highest priority after ten seconds, and not among equals', async () => {
   const { a, b, c, pass, leader } = await startTimedCluster();
@@ -56,4 +59,16 @@ it('passes over voters that are older, stuck or stopping', async () => {
   await c.node.transferLeadership(1000);
   await pass(20_000);
   expect(a.admin.status()).toMatchObject({ term, role: 'leader' });
+});
+
+it("follows the setting, and then KurrentDB's SetNodePriority", async () => {
+  const [a] = await startPair(({ flags }) => ({ leaderPriority: flags['name'] === 'a' ? '-1' : '0' }));
+  const address = `127.0.0.1:${a.flags['port']}`;
+  using client = new GraveyarClient(address);
+  const raw = new RawClient(address);
+  onTestFinished(() => raw.close());
+  const first = async () => (await client.cluster.members())[0];
+  await expect.poll(first).toMatchObject({ name: 'a', role: 'voter', priority: -1 });
+  await raw.unary('event_store.client.operations.Operations/SetNodePriority', Buffer.of(0x08, 7));
+  await expect.poll(first).toMatchObject({ name: 'a', role: 'leader', priority: 7 });
 });

@@ -123,3 +123,18 @@ describe('slow disks on all members', () => {
     expect(causes()).toEqual(['log', 'log', 'log']);
   });
 });
+
+it('a member that receives its first copy shows its progress', async () => {
+  const { a, open, outcome, within, appendAt } = await startTimedCluster(({ ownSettings }) =>
+    ownSettings.set('a', { snapshotChunkBytes: 1 }),
+  );
+  for (let n = 0; n < 20; n += 1) await outcome(100, appendAt(a));
+  const d = await open('d');
+  d.millis.writes = 1500;
+  await outcome(1000, a.admin.addLearner('d', SIGNAL));
+  await within(10_000, () => d.readiness.notReady === 'receiving a snapshot: 2 of 20 events');
+  await within(20_000, () => d.readiness.notReady === 'receiving a snapshot: 10 of 20 events');
+  expect(a.admin.status().members[3]?.snapshot).toMatchObject({ total: 20 });
+  d.millis.writes = 0;
+  await within(3000, () => d.readiness.notReady === null);
+});

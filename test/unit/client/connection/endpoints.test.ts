@@ -79,3 +79,16 @@ describe('a redirect', () => {
     expect(afterFailure(endpointsOf('127.0.0.1:4000'), to('db.example:4000'))).toBe('db.example:4000');
   });
 });
+
+it('avoids a member for longer each time that it fails again', () => {
+  const endpoints = endpointsOf('a:1', 'b:1');
+  const sick = endpoints.next('read');
+  const isTried = (): boolean => [endpoints.next('read'), endpoints.next('read')].includes(sick);
+  for (const seconds of [2, 4, 8, 16, 32, 32]) {
+    endpoints.failed(sick, new UnavailableError('NOT_SERVING', 'stuck'));
+    clock.advance(seconds * 1000 - 1);
+    expect(isTried()).toBe(false);
+    clock.advance(1);
+    expect(isTried()).toBe(true);
+  }
+});

@@ -166,3 +166,19 @@ describe('stopping', () => {
     expect([first.answer, second.answer]).toEqual([accepted(0, 0), accepted(1, 1)]);
   });
 });
+
+it.each([
+  [12, 2],
+  [13, 3],
+  [400, 6],
+])('after a commit of %d ms, up to %d groups are in flight', async (millis, groups) => {
+  const bench = new AppendBench({ extraGroupsMax: 4 });
+  for (let n = 0; n < 10; n++) {
+    bench.ask(append(`s${n}`, [n]));
+    await bench.load();
+    if (n > 0) continue;
+    bench.clock.advance(millis);
+    await bench.commit();
+  }
+  expect(bench.store.commits).toHaveLength(groups);
+});

@@ -83,6 +83,8 @@ export class ReplicatedStore extends StateReads implements Store {
   #caughtUp = false;
   /** Aborted when this member no longer decides in the last granted epoch. */
   #epochEnd = new AbortController();
+  /** When that happened, as long as no leader has been known since. */
+  #deposedAt: number | null = null;
   readonly #reads: PendingWork;
   #stateGauges: ReadonlyMap<string, number> = new Map();
   #measuring: Promise<unknown> | null = null;
@@ -92,9 +94,7 @@ export class ReplicatedStore extends StateReads implements Store {
     this.#parts = parts;
     this.#driver = parts.driver;
     this.#reads = new PendingWork(parts.clock);
-    parts.leadership.onChange(() => {
-      if (!this.#decides(this.#epoch)) this.#epochEnd.abort(notLeader(parts.leadership.hint));
-    });
+    parts.leadership.onChange(() => this.#leaderChanged());
     this.failed = new Promise((_, reject) => {
       this.#rejectFailed = reject;
     });
@@ -116,9 +116,11 @@ export class ReplicatedStore extends StateReads implements Store {
 
   async grant(signal: AbortSignal): Promise<DecisionGrant> {
     this.#assertServing();
-    const { leadership, leaderWaitMillis } = this.#parts;
+    const { leadership, leaderWaitMillis, clock } = this.#parts;
+    // All appends that a deposed leader still has share one wait.
+    const millis = leaderWaitMillis - (this.#deposedAt === null ? 0 : clock.monotonicMillis() - this.#deposedAt);
     const hint = await withAnySignal([signal, this.#closed.signal], (either) =>
-      leadership.knownWithin(leaderWaitMillis, either),
+      leadership.knownWithin(Math.max(0, millis), either),
     );
     this.#assertServing();
     if (!hint.self || !this.#driver.deciding) throw notLeader(leadership.hint);
@@ -279,6 +281,15 @@ export class ReplicatedStore extends StateReads implements Store {
     await this.#newestCommit;
     this.#closed.abort(notServing(CLOSED));
     await this.#parts.shutDown(this.#failure !== null);
+  }
+
+  #leaderChanged(): void {
+    const { leadership, clock } = this.#parts;
+    if (this.#epoch !== 0 && !this.#epochEnd.signal.aborted && !this.#decides(this.#epoch)) {
+      this.#deposedAt = clock.monotonicMillis();
+      this.#epochEnd.abort(notLeader(leadership.hint));
+    }
+    if (this.#driver.leaderId !== 0) this.#deposedAt = null;
   }
 
   /** Rejects everything from now on. */

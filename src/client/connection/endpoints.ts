@@ -91,6 +91,8 @@ export class Endpoints {
   #discovered = new Map<string, number>();
   readonly #useProxy: boolean;
   #current: string;
+  /** The current address, if a redirect has named it and it has not answered since. */
+  #named: string | null = null;
   #turn = 0;
   #detourUntil = -Infinity;
   #renewedAt = -Infinity;
@@ -143,6 +145,7 @@ export class Endpoints {
   /** Records that the member answered. */
   answered({ address }: Connection): void {
     this.#reachability.reached(address);
+    if (address === this.#named) this.#named = null;
   }
 
   /**
@@ -196,7 +199,9 @@ export class Endpoints {
     const named = error instanceof NotLeaderError ? error.endpoint : null;
     // A local address of another machine would lead to another store.
     const leader = named !== null && isAddress(named) && (isLocal(address) || !isLocal(named)) ? named : null;
-    const isLeaderUnreachable = error.code === 'UNAVAILABLE' && !this.#addresses.includes(this.#current);
+    const isLeaderUnreachable =
+      error.code === 'UNAVAILABLE' && (address === this.#named || !this.#addresses.includes(address));
+    this.#named = leader;
     if (isLeaderUnreachable || leader !== named) this.#detourUntil = now + DETOUR_MILLIS;
     this.#current = leader ?? this.#following();
     this.#forgetNamedLeaders();

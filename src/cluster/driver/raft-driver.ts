@@ -75,26 +75,10 @@ export class RaftDriver {
     const reads = new ReadIndex(id, Math.floor(random() * READ_SALTS));
     const barrier = new ConfChangeBarrier(node, role);
     const followers = new FollowerActivity(node, role, clock, settings);
-    const { transport, joinCluster, votes, records, reports, quarantine, disk } = parts;
+    const { votes, records, quarantine, disk } = parts;
     const loop = new ReadyLoop({
-      id,
-      log,
-      state,
-      configuration,
-      settings,
-      transport,
-      joinCluster,
-      failure,
-      votes,
-      records,
-      reports,
-      quarantine,
-      disk,
-      clock,
-      random,
-      nextTurn,
-      observer,
-      logger,
+      ...parts,
+      isStalled: () => this.storageStalledMillis > this.electionMillis / 2,
       node,
       role,
       writer,

@@ -52,6 +52,8 @@ export interface ReadyLoopParts extends DriverParts {
   readonly proposals: PendingProposals;
   readonly reads: ReadIndex;
   readonly barrier: ConfChangeBarrier;
+  /** Whether this member's storage stalls, so that it should start no election. */
+  readonly isStalled: () => boolean;
 }
 
 export class ReadyLoop {
@@ -148,7 +150,9 @@ export class ReadyLoop {
     // The core campaigns when it knows no leader, even while this member may not lead. Dropping its
     // vote requests keeps it from winning.
     const allowed = this.#parts.votes.mayLead ? wanted : wanted.filter(({ type }) => !isVoteRequest(type));
-    const messages = allowed.map((message) => this.#withoutProbedData(message));
+    const messages = allowed
+      .filter(({ type }) => type !== MessageType.MsgPreVote || !this.#parts.isStalled())
+      .map((message) => this.#withoutProbedData(message));
     const isSnapshot = ({ type }: Message): boolean => type === MessageType.MsgSnap;
     if (!messages.some(isSnapshot)) {
       this.#notices.send(messages);

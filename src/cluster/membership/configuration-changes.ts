@@ -21,10 +21,18 @@ export interface ConfigurationChange {
 export class ConfigurationChanges {
   readonly #driver: RaftDriver;
   readonly #leadership: Leadership;
+  /** The entry of the newest change. */
+  #proposed = { term: 0, index: 0 };
 
   constructor(driver: RaftDriver, leadership: Leadership) {
     this.#driver = driver;
     this.#leadership = leadership;
+  }
+
+  /** Whether this leader still waits for a change, and would refuse another. */
+  get isBusy(): boolean {
+    const { leading, term, applier } = this.#driver;
+    return leading && term === this.#proposed.term && applier.appliedIndex < this.#proposed.index;
   }
 
   /**
@@ -37,6 +45,7 @@ export class ConfigurationChanges {
     const driver = this.#driver;
     const { term } = driver;
     const index = this.#propose(steps, { members: [], invitations: null, ...context });
+    this.#proposed = { term, index };
     await this.#leadership.until(() => {
       const { configuration, applier } = driver;
       if (applier.appliedIndex >= index && configuration.confState.votersOutgoing.length === 0) {

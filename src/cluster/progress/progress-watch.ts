@@ -114,7 +114,9 @@ export class ProgressWatch {
       this.#hurriedAt = this.#now;
       this.#parts.hurry();
     }
-    this.#judge(waitMillis);
+    // Noticing that the leader is gone takes up to two election timeouts.
+    const excusedMillis = driver.leaderId === 0 ? 2 * driver.electionMillis : 0;
+    this.#judge(Math.max(storageMillis, waitMillis - excusedMillis));
   }
 
   #advanceProbe(): void {
@@ -128,7 +130,7 @@ export class ProgressWatch {
       this.#recoveredAt = -Infinity;
       this.#relapses = 0;
       this.#leaderLagMillis = 0;
-      probe.millis = probe.storageMillis;
+      if (probe.index === null) probe.millis = 0;
     }
     if (probe.index !== null && driver.applier.appliedIndex >= probe.index) {
       this.#finished = probe;
@@ -181,8 +183,6 @@ export class ProgressWatch {
     const { driver } = this.#parts;
     // A leader stays ready, and hands over if another voter does better.
     if (driver.leading) return Infinity;
-    // Noticing that the leader is gone takes up to two election timeouts.
-    if (driver.leaderId === 0) return this.#limitMillis + 2 * driver.electionMillis;
     return Math.max(this.#limitMillis, SLOWER_FACTOR * this.#leaderLagMillis);
   }
 

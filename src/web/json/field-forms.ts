@@ -31,6 +31,11 @@ const text: Form = { schema: { type: 'string' }, read: readText, write: same };
 const boolean: Form = { schema: { type: 'boolean' }, read: readBoolean, write: same };
 const long: Form = { schema: COUNT_SCHEMA, read: (input, path) => BigInt(readInteger(input, path)), write: Number };
 const short: Form = { ...long, read: (input, path) => readInteger(input, path, 0, 2 ** 32 - 1) };
+const signed: Form = {
+  schema: { type: 'integer' },
+  read: (input, path) => readInteger(input, path, -(2 ** 31), 2 ** 31 - 1),
+  write: same,
+};
 const micros: Form = {
   schema: TIME_SCHEMA,
   read: (input, path) => BigInt(readTime(input, path)),
@@ -64,6 +69,7 @@ const SCALARS: Partial<Record<ScalarType, Form>> = {
   [ScalarType.UINT64]: long,
   [ScalarType.INT64]: long,
   [ScalarType.UINT32]: short,
+  [ScalarType.INT32]: signed,
 };
 
 /** Messages that are a choice of some markers and one number. */

@@ -43,7 +43,10 @@ export class Joining {
 
   /** `replaces`: see {@link Invitation}. */
   async invite(validMillis: number, signal: AbortSignal, replaces?: number): Promise<InvitationToken> {
-    this.#parts.leadership.assertLeading();
+    const { changes, leadership } = this.#parts;
+    // A script invites the next member while the last one joins, which may take seconds.
+    while (changes.isBusy) await leadership.until(() => (changes.isBusy ? null : true), signal);
+    leadership.assertLeading();
     const { id, configuration } = this.#parts.driver;
     const invitation = invite(configuration.secrets, validMillis * 1000, this.#parts.clock.nowMicros(), replaces);
     if (invitation === null)
@@ -53,7 +56,7 @@ export class Joining {
     const isMade = ({ secrets }: Configuration): boolean =>
       secrets.invitations.some(({ tokenHash }) => tokenHash === hash);
     const steps = [{ type: ConfChangeType.UpdateNode, nodeId: id }];
-    await this.#parts.changes.make({ steps, context: { invitations }, isMade }, signal);
+    await changes.make({ steps, context: { invitations }, isMade }, signal);
     return { token, expiresAt };
   }
 

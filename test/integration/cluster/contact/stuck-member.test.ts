@@ -97,6 +97,15 @@ it.each(['log', 'writes', 'reads'] as const)(
   },
 );
 
+it('a leader that is cut off releases all its appends after one wait for a leader', async () => {
+  const { a, network, within, outcome, appendAt } = await startTimedCluster();
+  network.isolate('a');
+  const appends = Array.from({ length: 3000 }, () => appendAt(a));
+  await within(2500, () => !a.admin.leader().self);
+  await outcome(3500, Promise.all(appends));
+  expect(await appends.at(-1)).toMatchObject({ code: 'NOT_LEADER' });
+});
+
 describe('slow disks on all members', () => {
   it.each(['log', 'writes'] as const)('change neither readiness nor the leader: %s', async (part) => {
     const { a, b, c, members, pass, appendAt } = await startTimedCluster();
@@ -137,4 +146,9 @@ it('a member that receives its first copy shows its progress', async () => {
   expect(a.admin.status().members[3]?.snapshot).toMatchObject({ total: 20 });
   d.millis.writes = 0;
   await within(3000, () => d.readiness.notReady === null);
+});
+
+it('an invitation waits for the change before it', async () => {
+  const { a, outcome } = await startTimedCluster();
+  expect(await outcome(1000, Promise.all([1, 2, 3].map(() => a.admin.invite(60_000, SIGNAL))))).toHaveLength(3);
 });

@@ -74,6 +74,17 @@ describe('a redirect', () => {
     expect(afterFailure(endpoints)).toBe('db-1.example:4000');
   });
 
+  it.each([false, true])(
+    'to a configured leader that fails leads to forwarding, unless it had answered: %s',
+    (hasAnswered) => {
+      const endpoints = endpointsOf('a:1', 'b:1');
+      expect(afterFailure(endpoints, to('b:1'))).toBe('b:1');
+      if (hasAnswered) endpoints.answered(endpoints.next('append'));
+      expect(afterFailure(endpoints)).toBe('a:1');
+      expect(endpoints.requiresLeader).toBe(hasAnswered);
+    },
+  );
+
   it('is followed on the same machine, and to another one', () => {
     expect(afterFailure(endpointsOf('127.0.0.1:4000'), to('127.0.0.1:4010'))).toBe('127.0.0.1:4010');
     expect(afterFailure(endpointsOf('127.0.0.1:4000'), to('db.example:4000'))).toBe('db.example:4000');

@@ -54,7 +54,8 @@ const operatorSettings = {
     '10m',
   ),
   callTimeout: durationSetting('deadline of a call to the API server', { min: 1 * SECOND, max: 60 * SECOND }, '10s'),
-  memberTimeout: durationSetting('deadline of a status query to a member', { min: 100, max: 30 * SECOND }, '2s'),
+  // The first query takes at least four round trips, because it opens a connection with TLS.
+  memberTimeout: durationSetting('deadline of a status query to a member', { min: 100, max: 30 * SECOND }, '4s'),
   changeTimeout: durationSetting(
     'deadline of a membership change or leadership transfer',
     { min: 1 * SECOND, max: 120 * SECOND },

@@ -21,7 +21,7 @@ interface Pooled {
   readonly client: GraveyarClient;
 }
 
-/** Short, as an unreachable member is a normal case. */
+/** Short, as an unreachable member is a normal case. It limits retries, not a slow handshake. */
 const CONNECT_MILLIS = 300;
 
 /** All connections of the operator. */

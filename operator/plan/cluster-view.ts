@@ -20,6 +20,8 @@ export interface ViewedMember extends Omit<ConfiguredMember, 'healthy'> {
   readonly reportedHealthy: boolean;
   /** Why it must not serve, as it reports itself; null: it may serve, or is not present. */
   readonly quarantine: Quarantine | null;
+  /** Why it makes no progress, as it reports itself; null: it is not stuck, or not present. */
+  readonly stuck: string | null;
   /**
    * Present, not quarantined, follows this leader, caught up, and its pod is not being deleted: it
    * counts towards a majority. Unknown means false.
@@ -88,8 +90,9 @@ function viewMember(member: ConfiguredMember, leader: MemberAnswer, slots: Slots
   const answer = slot === undefined ? null : answerIn(leader.clusterId, slot);
   const present = answer?.memberId === member.id && answer.role !== 'removed';
   const quarantine = present ? answer.quarantine : null;
-  // The leader may not know of the quarantine yet.
-  const reportedHealthy = member.healthy === true && quarantine === null;
+  const stuck = present ? (answer.stuck ?? null) : null;
+  // The leader may not know of either yet, and an older leader never learns that a member is stuck.
+  const reportedHealthy = member.healthy === true && quarantine === null && stuck === null;
   const follows = present && answer.term === leader.term && answer.leaderId === leader.memberId;
   const pod = slot?.pod ?? null;
   const works = follows && reportedHealthy && pod !== null && !pod.deleting;
@@ -103,6 +106,7 @@ function viewMember(member: ConfiguredMember, leader: MemberAnswer, slots: Slots
     slot,
     present,
     quarantine,
+    stuck,
     reportedHealthy,
     works,
     volumeStays,

@@ -231,6 +231,8 @@ export interface MemberAnswer {
   readonly changing: boolean;
   /** Null: it may serve. */
   readonly quarantine: Quarantine | null;
+  /** Why it makes no progress. This is not set if it is not stuck, or too old to say so. */
+  readonly stuck?: string;
   readonly members: readonly ConfiguredMember[];
   /** This is not set if the member knows of no archive. */
   readonly archive?: ObservedArchive;

@@ -86,6 +86,19 @@ export function isFailing(slot: Slot | undefined): boolean {
   return pod === null ? (statefulSet?.podError ?? null) !== null : !pod.deleting && pod.state === 'failing';
 }
 
+const STUCK_CAUSES: ReadonlyMap<string, string> = new Map([
+  ['log', 'its disk does not store log entries'],
+  ['state', 'it does not apply its log'],
+  ['leader', 'it does not reach a leader'],
+  ['behind', 'it does not keep up with the leader'],
+]);
+
+/** Explains the cause that a stuck member reports. Later servers may know other causes. */
+export function stuckReason(cause: string): string {
+  const meaning = STUCK_CAUSES.get(cause);
+  return `it is stuck (${cause})${meaning === undefined ? '' : `: ${meaning}`}`;
+}
+
 /** Why the member does not answer or is not healthy, in one phrase. */
 export function unavailableReason(slot: Slot | undefined): string {
   if (slot === undefined) return 'Kubernetes has no object of it';
@@ -100,5 +113,6 @@ export function unavailableReason(slot: Slot | undefined): string {
   if (answer.kind === 'unreachable') return `the operator cannot reach it: ${answer.reason}`;
   if (answer.kind === 'waiting') return 'it waits to join, with an empty volume';
   if (answer.quarantine !== null) return `it is quarantined (${answer.quarantine.text})`;
+  if (answer.stuck !== undefined) return stuckReason(answer.stuck);
   return pod.state === 'ready' ? 'it lags behind the leader or follows another one' : 'it is not ready';
 }

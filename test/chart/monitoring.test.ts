@@ -39,6 +39,7 @@ const CASES: readonly (readonly [alert: string, series: string, sound: string, f
   ['NoLeader', 'store_cql_leading{', '1x90', '0x90'],
   ['MemberDown', 'member_active{member="b",', '1x90', '0x90'],
   ['MemberQuarantined', 'quarantined{kind="damaged",', '0x90', '1x90'],
+  ['MemberStuck', 'stuck{cause="log",', '0x90', '1x90'],
   ['MemberBehind', 'store_replication_lag_entries{', '1000x90', '1001x90'],
   ['DiskFull', 'disk_full{', '0x90', '1x90'],
   ['DiskFillingUp', 'disk_free_bytes{', '2000-1x90', '1000-1x90'],

@@ -117,6 +117,11 @@ describe('a status', () => {
     expect(answerOf(state, 'store-1')).toMatchObject({ quarantine: null });
   });
 
+  it('says why the member is stuck', () => {
+    expect(answerOf({ ...state, stuck: 'log' }, 'store-1')).toMatchObject({ stuck: 'log' });
+    expect(answerOf({ ...state, stuck: null }, 'store-1')).not.toHaveProperty('stuck');
+  });
+
   it('with an unknown role counts as unreachable', () => {
     expect(answerOf({ ...state, role: 'king' }, 'store-1')).toEqual({
       kind: 'unreachable',

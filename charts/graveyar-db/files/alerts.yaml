@@ -24,6 +24,14 @@ groups:
         annotations:
           summary: '{{ $labels.instance }} is quarantined ({{ $labels.kind }}).'
           runbook_url: docs/operating/monitoring.md#graveyarmemberquarantined
+      - alert: GraveyarMemberStuck
+        # A change of the cause must not restart the wait.
+        expr: max without (cause) (graveyar_stuck{job="graveyar"}) == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} is stuck, and answers only local reads.'
+          runbook_url: docs/operating/monitoring.md#graveyarmemberstuck
       - alert: GraveyarMemberBehind
         expr: graveyar_store_replication_lag_entries{job="graveyar"} > 1000
         for: 10m

@@ -77,7 +77,7 @@ const ROLES: readonly MemberAnswer['role'][] = ['leader', 'follower', 'candidate
  * now belongs to another pod.
  */
 export function answerOf(state: ClusterState, member: string): Answer {
-  const { clusterId, memberId, quarantine, quarantineKind, archive = null } = state;
+  const { clusterId, memberId, quarantine, quarantineKind, archive = null, stuck = null } = state;
   const name = state.members.find(({ id }) => id === memberId)?.name ?? member;
   if (name !== member) return { kind: 'unreachable', reason: `its address belongs to ${name}` };
   if (clusterId === null) return { kind: 'waiting', memberId };
@@ -95,6 +95,7 @@ export function answerOf(state: ClusterState, member: string): Answer {
     appliedIndex: state.appliedIndex,
     changing: state.changing,
     quarantine: quarantine === null ? null : { kind: quarantineKind ?? 'unknown', text: quarantine },
+    ...(stuck === null ? {} : { stuck }),
     members: state.members.map(configuredMember),
     ...(archive === null ? {} : { archive: observedArchive(archive, state.lineage ?? '') }),
   };

@@ -8,7 +8,7 @@ import type { Problem } from '../action.ts';
 import { majority } from '../cluster-view.ts';
 import type { Situation } from '../concern.ts';
 import type { Slot } from '../slot.ts';
-import { answerIn, isFailing, unavailableReason } from '../slot.ts';
+import { answerIn, isFailing, stuckReason, unavailableReason } from '../slot.ts';
 
 /** The way out if no volume is left. */
 export const RESTORE =
@@ -36,7 +36,8 @@ export function lacksVolumes(situation: Situation, clusterId: string): boolean {
 function describe(slot: Slot): string {
   const { answer } = slot;
   if (answer.kind !== 'member' || answer.quarantine !== null) return unavailableReason(slot);
-  return answer.leaderId === null ? `${answer.role} without a leader` : `${answer.role} of ${answer.leaderId}`;
+  const role = answer.leaderId === null ? `${answer.role} without a leader` : `${answer.role} of ${answer.leaderId}`;
+  return answer.stuck === undefined ? role : `${role}, and ${stuckReason(answer.stuck)}`;
 }
 
 function advice(situation: Situation, clusterId: string): string {

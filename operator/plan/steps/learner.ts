@@ -6,7 +6,7 @@
 import type { ViewedMember } from '../cluster-view.ts';
 import type { Concern, Intent, LedSituation } from '../concern.ts';
 import { doStep, hold, wait } from '../concern.ts';
-import { unavailableReason } from '../slot.ts';
+import { stuckReason, unavailableReason } from '../slot.ts';
 import { pendingSlots, votersWanted } from './pending-members.ts';
 
 export const finishLearner: Concern = (situation) => {
@@ -28,8 +28,10 @@ export const finishLearner: Concern = (situation) => {
       `waiting for learner ${learner.name} (${learner.id}) to catch up: ${unavailableReason(learner.slot)}`,
     );
   }
-  if (!learner.reportedHealthy && learner.quarantine === null)
-    return hold(work, `learner ${learner.name} (${learner.id}) is catching up`);
+  if (!learner.reportedHealthy && learner.quarantine === null) {
+    const obstacle = learner.stuck === null ? '' : `; ${stuckReason(learner.stuck)}`;
+    return hold(work, `learner ${learner.name} (${learner.id}) is catching up${obstacle}`);
+  }
   if (!learner.healthy)
     return wait(
       work,

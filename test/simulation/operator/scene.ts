@@ -31,6 +31,8 @@ export interface SceneMember {
   readonly answers?: Answer | 'silent' | 'waiting' | 'removed' | 'foreign' | 'alone';
   /** Why it must not serve. Default: it may. */
   readonly quarantine?: Quarantine;
+  /** Why it is stuck. The leader knows that once the pod is no longer ready. */
+  readonly stuck?: string;
   /** Number of entries that it lacks. */
   readonly behind?: number;
   /** Whether its disk is full. */
@@ -168,12 +170,18 @@ function memberAnswer(member: SceneMember, scene: Scene, how: string): MemberAns
     appliedIndex: lastIndex,
     changing: scene.joint ?? false,
     quarantine: member.quarantine ?? null,
+    ...(member.stuck === undefined ? {} : { stuck: member.stuck }),
     members: configured(scene, leads),
   };
 }
 
 function isActive({ answers }: SceneMember): boolean {
   return answers !== 'silent' && answers !== 'waiting';
+}
+
+function isHealthy(one: SceneMember): boolean {
+  if (one.stuck !== undefined && one.pod?.state === 'running') return false;
+  return isActive(one) && one.quarantine === undefined && (one.behind ?? 0) <= BEHIND_MAX;
 }
 
 function configured({ members, leader = 1 }: Scene, leads: boolean): ConfiguredMember[] {
@@ -187,6 +195,6 @@ function configured({ members, leader = 1 }: Scene, leads: boolean): ConfiguredM
       active: leads ? isActive(one) : null,
       disk: { level: one.isFull === true ? 'full' : 'ample', freeBytes: 9 * 2 ** 20, reserveBytes: 10 * 2 ** 20 },
       matchIndex: leads ? LAST_INDEX - (one.behind ?? 0) : null,
-      healthy: leads ? isActive(one) && one.quarantine === undefined && (one.behind ?? 0) <= BEHIND_MAX : null,
+      healthy: leads ? isHealthy(one) : null,
     }));
 }

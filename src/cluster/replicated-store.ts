@@ -289,7 +289,9 @@ export class ReplicatedStore extends StateReads implements Store {
       this.#deposedAt = clock.monotonicMillis();
       this.#epochEnd.abort(notLeader(leadership.hint));
     }
-    if (this.#driver.leaderId !== 0) this.#deposedAt = null;
+    // A leader that is heard only for a moment must not renew the wait.
+    const isLongAgo = clock.monotonicMillis() - (this.#deposedAt ?? 0) > 2 * this.#parts.leaderWaitMillis;
+    if (this.#driver.leading || isLongAgo) this.#deposedAt = null;
   }
 
   /** Rejects everything from now on. */

@@ -33,7 +33,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   store_event_id_filter_bytes: 'Memory of the filters that tell which event ids are new.',
   store_event_time_ahead_seconds: 'How far the time of the newest event is ahead of the system clock; otherwise 0.',
   store_lag_seconds:
-    'This member has all events that were committed this long ago. Up to a second and four round trips are normal. It counts from the start of the process at the earliest.',
+    'This member has all events that were committed this long ago. Up to a second and four round trips are normal. Until the member has caught up after its start, it is the age of its newest event.',
   store_log_bytes: 'Size of the segment files of the Raft log.',
   store_log_entries: 'Entries in the Raft log.',
   store_log_frames_total: 'Frames written to the segment files of the Raft log.',

@@ -69,6 +69,7 @@ export class Applier {
   #running: Promise<void> | null = null;
   /** When the batch began that is being applied. */
   #stepSince: number | null = null;
+  #stepBytes = 0;
   #failed = false;
   #isClosing = false;
   /** The last entry that was handed over, and the last one that must not be gathered. */
@@ -118,6 +119,11 @@ export class Applier {
   /** How long the current batch has taken so far, or 0 if there is none. */
   get stalledMillis(): number {
     return this.#stepSince === null ? 0 : this.#clock.monotonicMillis() - this.#stepSince;
+  }
+
+  /** The size of the entries in that batch. */
+  get stalledBytes(): number {
+    return this.#stepSince === null ? 0 : this.#stepBytes;
   }
 
   /** Announces a group that will come back as an entry with this very byte array. */
@@ -301,6 +307,7 @@ export class Applier {
       if (work.kind === 'entry') bytes += work.entry.data.length;
       if (count > 0 && (alone || bytes > BATCH_BYTES_MAX || count >= BATCH_ENTRIES_MAX)) break;
       count += 1;
+      this.#stepBytes = bytes;
       if (alone) break;
     }
     return this.#backlog.splice(0, count);

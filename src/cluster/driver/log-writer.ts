@@ -24,6 +24,7 @@ interface PendingTask {
   readonly onDurable: OnDurable;
   readonly since: number;
   written: boolean;
+  bytes: number;
 }
 
 /** Far more than a leader's window. Only its probes add tasks without end, while the disk hangs. */
@@ -66,6 +67,11 @@ export class LogWriter {
     return this.#pending.length >= TASKS_MAX;
   }
 
+  /** The size of the oldest task that waits for the disk. */
+  get stalledBytes(): number {
+    return this.#pending[0]?.bytes ?? 0;
+  }
+
   /** How long the oldest task has been waiting for the disk, in milliseconds; 0 when none waits. */
   get stalledMillis(): number {
     const oldest = this.#pending[0];
@@ -77,7 +83,7 @@ export class LogWriter {
    * returns.
    */
   write(task: AppendTask, onDurable: OnDurable): void {
-    const pending = { onDurable, since: this.#parts.clock.monotonicMillis(), written: !task.mustSync };
+    const pending = { onDurable, since: this.#parts.clock.monotonicMillis(), written: !task.mustSync, bytes: 0 };
     this.#pending.push(pending);
     if (task.hardState !== null) this.#unwritten = task.hardState;
     if (task.mustSync) this.#persist(task, pending);
@@ -104,6 +110,7 @@ export class LogWriter {
     let bytes = 0;
     for (const { data } of entries) bytes += data.length;
     this.#appendedBytes += bytes;
+    pending.bytes = bytes;
     const mayBlock = this.#pending.length === 1 && snapshot === null && blocking?.tryAcquire(bytes) === true;
     log.persist({ hardState, entries, snapshot, mayBlock }).then(
       () => {

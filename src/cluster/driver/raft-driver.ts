@@ -193,6 +193,11 @@ export class RaftDriver {
     return Math.max(this.#writer.stalledMillis, this.applier.stalledMillis, this.#parts.state.engineReads.oldestMillis);
   }
 
+  /** The size of the larger of the writes for which the log and the state are waiting. */
+  get storageStalledBytes(): number {
+    return Math.max(this.#writer.stalledBytes, this.applier.stalledBytes);
+  }
+
   /** A copy of the core's state. Costs more than the properties above. */
   status(): Status {
     return this.#node.status();

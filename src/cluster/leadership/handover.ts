@@ -7,6 +7,7 @@
  * handover to a voter doubles its next probation.
  */
 import { errorMessage } from '../../lib/error-message.ts';
+import { MiB } from '../../lib/sizes.ts';
 import { isBug } from '../../telemetry/keep-trying.ts';
 import type { Attester } from '../attestation/attester.ts';
 import type { DriverParts } from '../driver/ports.ts';
@@ -20,6 +21,8 @@ import { transferLeadershipTo } from './transfer.ts';
 
 /** A leader hands over when its storage has stalled for this many election timeouts. */
 const STALL_TIMEOUTS = 2;
+/** A write gets one more for so many bytes. The followers may not have begun a large one yet. */
+const BYTES_PER_TIMEOUT = 16 * MiB;
 /** How long it waits for the successor's report before that, in election timeouts. */
 const REPORT_TIMEOUTS = 3;
 /** How long a voter of higher priority must have been healthy, in election timeouts. */
@@ -85,7 +88,8 @@ export class Handover {
     const id = driver.successor();
     if (id === null) return;
     const theirs = reports.of(id)?.storageLagMillis ?? 0;
-    if (progress.stalledMillis <= Math.max(STALL_TIMEOUTS * driver.electionMillis, SLOWER_FACTOR * theirs)) return;
+    const timeouts = STALL_TIMEOUTS + driver.storageStalledBytes / BYTES_PER_TIMEOUT;
+    if (progress.stalledMillis <= Math.max(timeouts * driver.electionMillis, SLOWER_FACTOR * theirs)) return;
     await this.#handOver(id, 'the storage of this member stalls');
   }
 

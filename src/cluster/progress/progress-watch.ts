@@ -54,8 +54,8 @@ export class ProgressWatch {
   readonly #limitMillis: number;
   #stuck: StuckCause | null = null;
   #probe: Probe | null = null;
-  /** When the newest finished probe began, and how long it took. */
-  #finished: Pick<Probe, 'startedAt' | 'millis'>;
+  /** The newest finished probe. Before the first, it has no index. */
+  #finished: Probe;
   #ledTerm = 0;
   #stalledMillis = 0;
   #storageLagMillis = 0;
@@ -69,7 +69,7 @@ export class ProgressWatch {
   constructor(parts: ProgressWatchParts) {
     this.#parts = parts;
     this.#limitMillis = Math.max(STUCK_MILLIS, STUCK_TIMEOUTS * parts.driver.electionMillis);
-    this.#finished = { startedAt: this.#now, millis: 0 };
+    this.#finished = { startedAt: this.#now, index: null, millis: 0, storageMillis: 0 };
   }
 
   /** Why this member is stuck, or null if it is not. */
@@ -87,9 +87,13 @@ export class ProgressWatch {
     return Math.round(this.#storageLagMillis);
   }
 
-  /** The state has everything that was committed this long ago. It counts from the start. */
+  /** The state has everything that was committed this long ago. */
   get lagMillis(): number {
-    return this.#now - this.#finished.startedAt;
+    const { driver, clock } = this.#parts;
+    const { startedAt, index } = this.#finished;
+    // Until a probe has finished, only the newest event tells how long this member has been away.
+    const newest = index === null && !driver.leading ? driver.applier.newestEventAt : null;
+    return Math.max(this.#now - startedAt, newest === null ? 0 : (clock.nowMicros() - newest) / 1000);
   }
 
   /** To be called with each tick. */
@@ -121,7 +125,7 @@ export class ProgressWatch {
 
   #advanceProbe(): void {
     const { driver, settings } = this.#parts;
-    if (this.#probe === null && this.lagMillis < PROBE_MILLIS) return;
+    if (this.#probe === null && this.#now - this.#finished.startedAt < PROBE_MILLIS) return;
     const probe = (this.#probe ??= this.#beginProbe());
     if (driver.leading) probe.index ??= driver.commitIndex;
     // The election of a new leader was no fault of this member.
@@ -130,7 +134,7 @@ export class ProgressWatch {
       this.#recoveredAt = -Infinity;
       this.#relapses = 0;
       this.#leaderLagMillis = 0;
-      if (probe.index === null) probe.millis = 0;
+      if (probe.index === null) probe.millis = Math.min(probe.millis, this.#limitMillis / 2);
     }
     if (probe.index !== null && driver.applier.appliedIndex >= probe.index) {
       this.#finished = probe;

@@ -85,5 +85,5 @@ export async function startTimedCluster(prepare: (cluster: MemoryCluster) => voi
   await within(10_000, () => leader() !== undefined && members.every(({ readiness }) => readiness.notReady === null));
   await outcome(3000, Promise.resolve(leader()?.admin.transferLeadership(a.id, SIGNAL)));
   await within(1000, () => leader() === a);
-  return { a, b, c, members, open, network: cluster.network, pass, within, outcome, appendAt, leader };
+  return { a, b, c, members, open, clock, network: cluster.network, pass, within, outcome, appendAt, leader };
 }

@@ -6,6 +6,7 @@ import type { StuckCause } from '../../../../src/domain/member/stuck.ts';
 import { MessageType } from '../../../../src/raft/messages.ts';
 import { SIGNAL, startTimedCluster } from '../../../support/cluster/timed-cluster.ts';
 import type { TimedMember } from '../../../support/cluster/timed-cluster.ts';
+import { append } from '../../../support/events.ts';
 
 type Cluster = Awaited<ReturnType<typeof startTimedCluster>>;
 
@@ -97,6 +98,22 @@ it.each(['log', 'writes', 'reads'] as const)(
   },
 );
 
+it('a leader gets more time for a large write', async () => {
+  const { a, pass, within, leader } = await startTimedCluster();
+  const small = append(
+    'large',
+    Array.from({ length: 16 }, (_, id) => id),
+  );
+  const data = new Uint8Array(1024 * 1024);
+  const streams = small.streams.map((part) => ({ ...part, events: part.events.map((event) => ({ ...event, data })) }));
+  a.millis.writes = Infinity;
+  const appended = a.pipeline.append({ ...small, streams }, SIGNAL);
+  await pass(2900);
+  expect(leader()).toBe(a);
+  await within(1000, () => (leader() ?? a) !== a);
+  await appended;
+});
+
 it('a leader that is cut off releases all its appends after one wait for a leader', async () => {
   const { a, network, within, outcome, appendAt } = await startTimedCluster();
   network.isolate('a');
@@ -151,4 +168,18 @@ it('a member that receives its first copy shows its progress', async () => {
 it('an invitation waits for the change before it', async () => {
   const { a, outcome } = await startTimedCluster();
   expect(await outcome(1000, Promise.all([1, 2, 3].map(() => a.admin.invite(60_000, SIGNAL))))).toHaveLength(3);
+});
+
+it('a member that restarts while it is cut off still shows its lag', async () => {
+  const { a, c, clock, network, open, pass, outcome, appendAt } = await startTimedCluster();
+  void appendAt(a);
+  await pass(500);
+  network.isolate('c');
+  await outcome(1000, c.node.close());
+  clock.micros += 3600e6;
+  const { store } = (await open('c')).node;
+  expect((await store.gauges()).get('lag_seconds')).toBeGreaterThan(3599);
+  network.heal();
+  await pass(2000);
+  expect((await store.gauges()).get('lag_seconds')).toBeLessThan(1);
 });

@@ -83,7 +83,7 @@ export class ReplicatedStore extends StateReads implements Store {
   #caughtUp = false;
   /** Aborted when this member no longer decides in the last granted epoch. */
   #epochEnd = new AbortController();
-  /** When that happened, as long as no leader has been known since. */
+  /** When that happened. It is null again at a change of the leader that comes much later. */
   #deposedAt: number | null = null;
   readonly #reads: PendingWork;
   #stateGauges: ReadonlyMap<string, number> = new Map();
@@ -315,15 +315,10 @@ export class ReplicatedStore extends StateReads implements Store {
 
   /**
    * The end of the log after a group did not commit. Everything that is in the log now is applied
-   * first: a group whose outcome no caller waits for may still commit. If another leader removes
-   * entries, the rest is enough.
+   * first: a group whose outcome no caller waits for may still commit.
    */
   async #tailInDoubt(signal: AbortSignal): Promise<StoreTail> {
-    const { applier } = this.#driver;
-    const { lastIndex } = this.#driver.status();
-    while (applier.appliedIndex < Math.min(lastIndex, this.#driver.status().lastIndex)) {
-      await applier.waitForIndex(applier.appliedIndex + 1, signal);
-    }
+    await this.#driver.applier.waitForIndex(this.#driver.status().lastIndex, signal);
     return this.state.tail();
   }
 

@@ -41,6 +41,17 @@ export class NotConnected extends Error {
 /** Time limit for TCP, TLS and the first HTTP/2 frames, which take up to four round trips. */
 const HANDSHAKE_MILLIS = 2_500;
 
+/**
+ * A ping waits behind the data of its connection, so on a long or thin link a large message looks
+ * like silence, and grpc-js does not show that bytes arrive. A retry then fails on one of the first
+ * pings of its connection: those within this time. The next connection waits longer for pings.
+ */
+const FIRST_PINGS_MILLIS = 5_000;
+const PATIENCE_STEP = 4;
+const PATIENCE_MAX = 16;
+/** The default of grpc-js. */
+const PING_MILLIS = 20_000;
+
 const CLOSED = 'the client is closed';
 
 /** The connection to one address. */
@@ -54,6 +65,8 @@ export class Connection {
   #client: Client | null = null;
   #opening: Promise<Client> | null = null;
   #resolving = false;
+  /** Multiplies the time limit of pings. */
+  #patience = 1;
   #closed = false;
 
   constructor(place: HostPort, options: ConnectionOptions) {
@@ -103,15 +116,26 @@ export class Connection {
   }
 
   async #open(): Promise<Client> {
+    const patience = this.#patience;
+    // If no connection comes about, the host was really gone.
+    this.#patience = 1;
+    const pingMillis = patience * (this.#options.channel['grpc.keepalive_timeout_ms'] ?? PING_MILLIS);
     const address = await this.#reach();
     // A disconnected client would wait before it reconnects.
     this.#client?.close();
     this.#client = null;
     if (this.#closed) throw new NotConnected(CLOSED);
-    const client = this.#createClient(address);
+    const client = this.#createClient(address, pingMillis);
     this.#client = client;
-    if (await this.#settled(client)) return client;
-    throw new NotConnected(this.#sockets.signal.aborted ? CLOSED : SILENCE);
+    if (!(await this.#settled(client))) throw new NotConnected(this.#sockets.signal.aborted ? CLOSED : SILENCE);
+    const { clock } = this.#options;
+    const timesOutFrom = clock.monotonicMillis() + pingMillis;
+    this.ready?.getChannel().watchConnectivityState(connectivityState.READY, Infinity, () => {
+      const pingedAfter = clock.monotonicMillis() - timesOutFrom;
+      const isEarly = client === this.#client && pingedAfter >= 0 && pingedAfter < FIRST_PINGS_MILLIS;
+      if (isEarly) this.#patience = Math.min(PATIENCE_STEP * patience, PATIENCE_MAX);
+    });
+    return client;
   }
 
   /** Finds an address of the host, or of its proxy, that accepts connections. */
@@ -134,12 +158,13 @@ export class Connection {
     throw new NotConnected('connection reset');
   }
 
-  #createClient(address: HostPort): Client {
+  #createClient(address: HostPort, pingMillis: number): Client {
     const { tls, channel, proxy } = this.#options;
     const { credentials, options: names } = secureChannel(tls, this.#place.host);
     const { target, options } = reachedTarget(this.address, { ...address, signal: this.#sockets.signal });
     return new Client(target, credentials, {
       ...channel,
+      'grpc.keepalive_timeout_ms': pingMillis,
       ...names,
       ...options,
       // grpc-js would use a proxy for this machine's own addresses too.

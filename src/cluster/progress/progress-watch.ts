@@ -57,6 +57,7 @@ export class ProgressWatch {
   /** The newest finished probe. Before the first, it has no index. */
   #finished: Probe;
   #ledTerm = 0;
+  #tickedAt = -Infinity;
   #stalledMillis = 0;
   #storageLagMillis = 0;
   /** The highest storage lag that the leader has reported since this member began to wait. */
@@ -105,6 +106,9 @@ export class ProgressWatch {
       return;
     }
     const { tickMillis } = settings;
+    // Ticks that come together make up for a busy event loop, which is no fault of the storage.
+    if (this.#now - this.#tickedAt < tickMillis / 10) return;
+    this.#tickedAt = this.#now;
     this.#advanceProbe();
     this.#stalledMillis = Math.min(driver.storageStalledMillis, this.#stalledMillis + tickMillis);
     const storageMillis = Math.max(this.#stalledMillis, this.#probe?.storageMillis ?? 0);
@@ -128,7 +132,7 @@ export class ProgressWatch {
     if (this.#probe === null && this.#now - this.#finished.startedAt < PROBE_MILLIS) return;
     const probe = (this.#probe ??= this.#beginProbe());
     if (driver.leading) probe.index ??= driver.commitIndex;
-    // The election of a new leader was no fault of this member.
+    // An election is no fault of this member, which gets half of its time to reach the new leader.
     if (driver.leaderId !== 0 && driver.term !== this.#ledTerm) {
       this.#ledTerm = driver.term;
       this.#recoveredAt = -Infinity;

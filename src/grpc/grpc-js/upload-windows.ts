@@ -26,8 +26,8 @@ export const WIDE_CONNECTION_BYTES = (BACKLOGS_MAX + 1) * WIDE_WINDOW;
 /** A stream has a backlog beyond this. A narrow one can buffer as much. */
 export const BACKLOG_BYTES = NARROW_WINDOW;
 
-/** Clients that send smaller chunks are not limited by flow control. */
-const BULK_CHUNK_BYTES = 8 * KiB;
+/** Clients that send smaller chunks are not limited by flow control. A full packet is larger. */
+const BULK_CHUNK_BYTES = KiB;
 /** A connection is wide while it sends this much in large chunks in each period. */
 export const BULK_BYTES = 256 * KiB;
 export const PERIOD_MILLIS = 5_000;

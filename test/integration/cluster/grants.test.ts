@@ -8,19 +8,16 @@ import { Decider } from '../../support/store/decided.ts';
 let cluster: MemoryCluster;
 afterEach(() => cluster.stop());
 
-it('is granted after a lost race, although the next leader removes entries of this one', async () => {
+it('is refused as soon as the leadership ends, although entries of this leader are in doubt', async () => {
   cluster = await MemoryCluster.start(['a', 'b', 'c']);
   const { name, node } = await cluster.leader();
   const { epoch } = await node.store.grant(AbortSignal.timeout(10_000));
   cluster.network.isolate(name);
-  // Each adds an entry that is never committed; the next leader adds only one in their place.
-  const invited = Promise.allSettled([1, 2, 3, 4].map(() => node.admin.invite(60_000, AbortSignal.timeout(10_000))));
+  // This adds an entry that is never committed.
+  const invited = Promise.allSettled([node.admin.invite(60_000, AbortSignal.timeout(10_000))]);
   const event = { type: 't', data: NO_DATA, contentType: '', metadata: NO_DATA, tags: [] };
   const lost = encodeGroup([new Decider().decide({ streamId: 's', events: [event], createdAt: 1 })]);
   expect(await node.store.commit(lost, epoch - 1)).toBe('lost-race');
-  const grant = node.store.grant(AbortSignal.timeout(10_000));
+  await expect(node.store.grant(AbortSignal.timeout(10_000))).rejects.toMatchObject({ code: 'NOT_LEADER' });
   await invited;
-  await cluster.leader([name]);
-  cluster.network.heal();
-  expect(await grant).toMatchObject({ epoch, nextPosition: 0 });
 });

@@ -11,7 +11,7 @@ import { FAULTS } from './table.ts';
 const SAMPLE_SIZE = 6;
 
 /** A fault that may take minutes to catch is left to the long tier. */
-const SEEDS_MAX = { core: 1000, whole: 60 };
+const SEEDS_MAX = { core: 1000, whole: 60, liveness: 40 };
 
 const quickFaults = FAULTS.filter(
   ({ caughtBy }) => 'scenario' in caughtBy || caughtBy.seeds <= SEEDS_MAX[caughtBy.nodes ?? 'core'],

@@ -7,7 +7,7 @@ import type { Nodes } from './campaign/campaign.ts';
 
 const SEEDS = 90;
 
-const SITUATIONS: Readonly<Record<Nodes, Readonly<Record<string, RegExp>>>> = {
+const SITUATIONS: Readonly<Record<Exclude<Nodes, 'liveness'>, Readonly<Record<string, RegExp>>>> = {
   core: {
     'a crash that keeps no unsynced data': /crash none/,
     'a crash that keeps all unsynced data': /crash all/,

@@ -5,6 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { SAMPLE_SEED } from '../support/runs.ts';
 import { runCampaign } from './campaign/campaign.ts';
 import { runSeed } from './core/simulation.ts';
+import { livenessProfileOf } from './liveness/profile.ts';
 
 const CAMPAIGNS = [
   { nodes: 'core', count: 200, committedPerSeed: 10 },
@@ -21,6 +22,18 @@ describe(`simulated clusters from seed ${SAMPLE_SEED}`, () => {
     expect(report.seeds).toBe(count);
     // The clusters elect leaders and commit under faults.
     expect(report.committed).toBeGreaterThan(committedPerSeed * count);
+  });
+});
+
+// The seeds are fixed, because elections are random: any bound on pauses has rare exceptions.
+describe('a healthy majority', () => {
+  const cases = [1, 2, 3, 4, 7, 11, 18, 19].map((seed) => ({ seed, trial: livenessProfileOf(seed).trial }));
+
+  it.each(cases)('keeps serving in seed $seed, $trial', async ({ seed }) => {
+    const twice = seed === 2 ? 1 : 0;
+    const report = await runCampaign({ nodes: 'liveness', from: seed, to: seed, eventsMax: null, twice, failures: 1 });
+    expect(report.failures, `npm run simulate -- --nodes liveness --seeds ${seed}`).toEqual([]);
+    expect(report.committed).toBeGreaterThan(10);
   });
 });
 

@@ -6,15 +6,18 @@
  * Must not know where the report goes.
  */
 import { runSeed } from '../core/simulation.ts';
+import { runLivenessSeed } from '../liveness/simulation.ts';
 import type { RunOptions, RunResult } from '../virtual/simulation.ts';
 import { runWholeSeed } from '../whole/simulation.ts';
 
-/** What runs on the machines: the Raft core with its log, or whole nodes. */
-export type Nodes = 'core' | 'whole';
+const RUNS = { core: runSeed, whole: runWholeSeed, liveness: runLivenessSeed };
+
+/** What runs: the Raft core with its log, whole nodes, or whole nodes with lasting faults. */
+export type Nodes = keyof typeof RUNS;
 
 /** Runs a seed. */
 export function runSeedOf(nodes: Nodes, options: RunOptions): Promise<RunResult> {
-  return nodes === 'whole' ? runWholeSeed(options) : runSeed(options);
+  return RUNS[nodes](options);
 }
 
 export interface CampaignOptions {

@@ -41,8 +41,8 @@ export function readOptions(args: readonly string[]): SimulateOptions {
     .description('Runs one simulated cluster for each seed and checks every event.')
     .requiredOption('--seeds <A..B>', 'range of seeds to run, A and B included', seedRange)
     .addOption(
-      new Option('--nodes <kind>', 'what runs on the machines: the Raft core and its log, or whole nodes')
-        .choices(['core', 'whole'])
+      new Option('--nodes <kind>', 'the Raft core and its log, whole nodes, or whole nodes with lasting faults')
+        .choices(['core', 'whole', 'liveness'])
         .default('core'),
     )
     .option('--events <n>', 'stop each seed after this many events', count(1))

@@ -107,6 +107,11 @@ export class WholeMachine extends Machine<NodeProcess, WholeWorld> {
     super.heal();
   }
 
+  override perform(process: NodeProcess, action: () => void): void {
+    if (this.world.tcp !== null) this.world.tcp.running = this;
+    super.perform(process, action);
+  }
+
   newIdentity(): Identity {
     const id = this.#generation * 100 + this.number;
     return newMember({ memberId: id, logId: id, clusterId: this.beginning.kind === 'alone' ? 'cluster' : null });

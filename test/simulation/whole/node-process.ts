@@ -8,6 +8,8 @@
  */
 import type { Beginning } from '../../../src/cluster/member-options.ts';
 import { openMemberAt } from '../../../src/cluster/open-member-at.ts';
+import { PeerTransport } from '../../../src/cluster/peer/peer-transport.ts';
+import type { Transport } from '../../../src/cluster/transport.ts';
 import { decodeReason } from '../../../src/cluster/quarantine.ts';
 import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
 import { ConsumerGroups } from '../../../src/jobs/consumer-groups/consumer-groups.ts';
@@ -15,6 +17,8 @@ import type { Clock } from '../../../src/lib/clock.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
+import { LeaderContact } from '../../../src/server/leader-contact.ts';
+import { Readiness } from '../../../src/server/readiness.ts';
 import type { DataDirectoryPaths } from '../../../src/storage/files/directory/create-directory.ts';
 import { DataDirectory } from '../../../src/storage/files/directory/data-directory.ts';
 import type { EventState } from '../../../src/storage/state/event-state.ts';
@@ -24,11 +28,14 @@ import type { StoredAppend } from '../../../src/record/stored-append.ts';
 import { StreamRuns } from '../../../src/storage/state/stream-runs/stream-runs.ts';
 import { SILENT_CLUSTER } from '../../../src/telemetry/cluster-observer.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
+import type { Logger } from '../../../src/telemetry/logger.ts';
 import { SimulatedProcess } from '../virtual/process.ts';
 import { Violation } from '../virtual/violation.ts';
 import type { WholeMachine } from './machine.ts';
 import { SimulatedTransport } from './simulated-transport.ts';
 import { openSimulatedState } from './state-disk.ts';
+import type { StateTimes } from './state-disk.ts';
+import { hostOf } from './world.ts';
 import type { WholeWorld } from './world.ts';
 
 /** So that runs are merged, and packs are split, many times in a simulation. */
@@ -40,6 +47,8 @@ const EPOCH_MICROS = 1_700_000_000_000_000;
 export class NodeProcess extends SimulatedProcess {
   readonly transport: SimulatedTransport;
   readonly clock: Clock;
+  readonly readiness: Readiness;
+  readonly stateTimes: StateTimes;
   node: ReplicatedNode | null = null;
   pipeline: ComposedPipeline | null = null;
   /** Null: this run has none. */
@@ -48,6 +57,7 @@ export class NodeProcess extends SimulatedProcess {
   readonly featureLevel: number;
   readonly #machine: WholeMachine;
   readonly #world: WholeWorld;
+  readonly #contact: LeaderContact;
   readonly #nextTurn = (): Promise<void> =>
     new Promise((resolve) => {
       this.later(0, resolve);
@@ -76,6 +86,12 @@ export class NodeProcess extends SimulatedProcess {
         };
       },
     };
+    const { settings, applyMicros, readMicros } = machine.world.profile;
+    this.stateTimes = { applyMicros, readMicros, writeStallMicros: 0, readStallMicros: 0 };
+    this.#contact = new LeaderContact(this.clock, settings.electionTicks * settings.tickMillis);
+    this.readiness = new Readiness(this.#contact, (ready) => {
+      machine.note(ready ? 'ready' : 'not ready', this.readiness.notReady ?? '');
+    });
   }
 
   start(): void {
@@ -91,6 +107,7 @@ export class NodeProcess extends SimulatedProcess {
   async shutDown(): Promise<void> {
     const { node, pipeline } = this;
     if (node === null || pipeline === null) return;
+    this.readiness.stop('stopping');
     await this.groups?.stop();
     await node.transferLeadership(2_000);
     await pipeline.stop();
@@ -128,7 +145,7 @@ export class NodeProcess extends SimulatedProcess {
       },
       openState: async () =>
         StreamRuns.open(
-          await openSimulatedState(this.#machine.state, this, this.fileSystem, profile),
+          await openSimulatedState(this.#machine.state, this, this.fileSystem, this.stateTimes),
           'state',
           SHORT_RUNS,
         ),
@@ -137,12 +154,13 @@ export class NodeProcess extends SimulatedProcess {
       newClusterId: () => `cluster-of-${memberId}`,
       newClusterKey: () => String(memberId).padStart(43, 'k'),
     };
+    const logger = this.#world.trace.verbose ? this.#machine.logger : silentLogger;
     const node = await openMemberAt(places, {
       beginning: this.#beginning(),
       name: this.#machine.name,
       peerAddress: this.#machine.address,
       clientAddress: this.#machine.clientAddress,
-      transport: this.transport,
+      transport: this.#world.tcp === null ? this.transport : await this.#listen(logger),
       clock: this.clock,
       random: () => this.random.next() / 2 ** 32,
       nextTurn: this.#nextTurn,
@@ -150,9 +168,18 @@ export class NodeProcess extends SimulatedProcess {
       featureLevel: this.featureLevel,
       segmentBytes: profile.segmentBytes,
       observer: { ...SILENT_CLUSTER, messageRefused: (kind) => this.#refused(kind) },
-      logger: this.#world.trace.verbose ? this.#machine.logger : silentLogger,
+      logger,
     });
     this.#serve(node);
+  }
+
+  /** Opens the product's own transport. */
+  async #listen(logger: Logger): Promise<Transport> {
+    const host = hostOf(this.#machine.number);
+    const onFatal = (error: Error): void => this.#end(error);
+    const transport = new PeerTransport({ host, port: 1, tls: null, clock: this.clock, logger, onFatal });
+    await transport.listen();
+    return transport;
   }
 
   /**
@@ -196,14 +223,17 @@ export class NodeProcess extends SimulatedProcess {
     node.store.cacheStreams(new ByteBudget('hot-streams', 256 * 1024));
     this.pipeline = createPipeline(node.store, {
       clock: this.clock,
+      contact: this.#contact,
+      ...profile.pipeline,
       append: {
+        ...profile.pipeline.append,
         groupsInFlightMax: profile.groupsInFlight,
+        extraGroupsMax: profile.extraGroups,
         group: { appendsMax: 4, eventsMax: 20, bytesMax: 1024 * 1024 },
         nextTurn: this.#nextTurn,
       },
-      read: { consistencyWaitMillis: 1_000 },
-      subscribe: { settings: { queueAppendsMax: 8, attachWithin: 4, endWaitMillis: 1_000 } },
     });
+    void this.readiness.follow(node);
     if (this.#world.groupProfile !== null) {
       const { pipeline, clock } = this;
       const parts = { pipeline, store: node.store, leadership: node.admin, clock, nextTurn: this.#nextTurn };

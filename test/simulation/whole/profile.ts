@@ -6,6 +6,7 @@ import type { FaultName } from '../../support/nemesis/faults.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import type { NetworkBehaviour } from '../virtual/network.ts';
 import type { DriverSettings } from '../../../src/cluster/driver/settings.ts';
+import type { PipelineOptions } from '../../../src/pipeline/create-pipeline.ts';
 
 export const WHOLE_FAULTS = [
   'crash',
@@ -32,6 +33,7 @@ export type WholeFault = (typeof WHOLE_FAULTS)[number];
 export interface WholeProfile {
   readonly voters: number;
   readonly settings: DriverSettings;
+  readonly pipeline: Pick<PipelineOptions, 'append' | 'read' | 'subscribe'>;
   readonly segmentBytes: number;
   readonly network: NetworkBehaviour;
   readonly writeMicros: number;
@@ -57,6 +59,8 @@ export interface WholeProfile {
   readonly dataBytesMax: number;
   /** Maximum number of groups that the pipeline has in flight. */
   readonly groupsInFlight: number;
+  /** It may have this many more while commits take long. */
+  readonly extraGroups: number;
   readonly machinesMax: number;
 }
 
@@ -123,6 +127,10 @@ export function wholeProfileOf(seed: number): WholeProfile {
       // absent voters than faults last.
       absentVoterTimeouts: setBacks === 0 ? 3 : Math.ceil(FAULTS_MILLIS_MAX / (electionTicks * TICK_MILLIS)),
     },
+    pipeline: {
+      read: { consistencyWaitMillis: 1_000 },
+      subscribe: { settings: { queueAppendsMax: 8, attachWithin: 4, endWaitMillis: 1_000 } },
+    },
     segmentBytes: pick(8_192, 32_768),
     network: {
       loss: pick(0, 0, 0.02, 0.15),
@@ -149,5 +157,6 @@ export function wholeProfileOf(seed: number): WholeProfile {
     dataBytesMax: pick(8, 200, 1_500),
     groupsInFlight: pick(1, 2, 4),
     machinesMax: voters + random.between(0, 3),
+    extraGroups: pick(0, 128),
   };
 }

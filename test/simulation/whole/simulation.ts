@@ -6,9 +6,6 @@
  * which contain the logic.
  */
 import type { Beginning } from '../../../src/cluster/member-options.ts';
-import type { Store } from '../../../src/ports/store.ts';
-import { checkHistory } from '../../support/history/check-history.ts';
-import type { LogEvent } from '../../support/history/history.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import { Simulation } from '../virtual/simulation.ts';
 import type { RunOptions, RunResult, RunTotals } from '../virtual/simulation.ts';
@@ -19,7 +16,6 @@ import { groupProfileOf } from './consumer-groups/profile.ts';
 import type { GroupProfile } from './consumer-groups/profile.ts';
 import { Ledger } from './clients/ledger.ts';
 import { Life } from './life/life.ts';
-import { plainLines, plainLog } from './life/plain-history.ts';
 import { lifeProfileOf } from './life/profile.ts';
 import type { LifeProfile } from './life/profile.ts';
 import { LifeRecord } from './life/record.ts';
@@ -29,7 +25,7 @@ import { wholeProfileOf } from './profile.ts';
 import type { WholeProfile } from './profile.ts';
 import { Subscriber } from './clients/subscribers.ts';
 import { Network } from '../virtual/network.ts';
-import { addressOf } from './world.ts';
+import { addressOf, describeMachines, highestTerm } from './world.ts';
 import type { WholeWorld } from './world.ts';
 
 /**
@@ -49,6 +45,7 @@ export function runWholeSeed(options: RunOptions): Promise<RunResult> {
 
 class WholeSimulation extends Simulation<WholeProfile> implements WholeWorld {
   readonly network: Network;
+  readonly tcp = null;
   readonly lifeProfile: LifeProfile | null;
   readonly groupProfile: GroupProfile | null;
   readonly seed: number;
@@ -128,7 +125,7 @@ class WholeSimulation extends Simulation<WholeProfile> implements WholeWorld {
     for (let i = 0; i < this.profile.subscribers; i++) {
       const stream = i % 2 === 0 ? null : 'busy-0';
       const random = this.random.fork(`subscriber ${i}`);
-      const subscriber = new Subscriber(`subscriber-${i}`, stream, this, random, this.#clients.lines);
+      const subscriber = new Subscriber(`subscriber-${i}`, stream, this, random, this.#clients.recorder.lines);
       this.#subscribers.push(subscriber);
       subscriber.start();
     }
@@ -152,7 +149,7 @@ class WholeSimulation extends Simulation<WholeProfile> implements WholeWorld {
         this.violated(error);
       });
     } else if (now > this.#recoveryDeadline) {
-      this.violated(new Violation('a healthy quorum makes progress', `${waiting}; ${this.#describe()}`));
+      this.violated(new Violation('a healthy quorum makes progress', `${waiting}; ${describeMachines(this)}`));
     }
   }
 
@@ -223,29 +220,10 @@ class WholeSimulation extends Simulation<WholeProfile> implements WholeWorld {
   }
 
   async #judge(): Promise<void> {
-    const logs = new Map<string, readonly LogEvent[]>();
-    const rankOf = (position: number): number => this.ledger.rankOf(position);
     const members = this.#members();
-    for (const machine of members) {
-      const store = machine.process?.node?.store;
-      if (store !== undefined) logs.set(machine.name, plainLog(await logOf(store), rankOf));
-    }
+    await this.#clients.recorder.judge(members);
     await this.#life?.judge(members);
-    const found = checkHistory(plainLines(this.#clients.lines, rankOf), logs);
-    for (const { kind, message } of found.slice(0, 1)) this.violated(new Violation(kind, message));
     this.#done = true;
-  }
-
-  #describe(): string {
-    return [...this.machines.values()]
-      .map((machine) => {
-        const status = machine.process?.node?.admin.status();
-        if (status === undefined) return `${machine.run}: ${machine.up ? 'opening' : 'down'}`;
-        const { role, term, leaderId, lastIndex, commitIndex, appliedIndex, appliedEnd } = status;
-        const place = `last ${lastIndex} commit ${commitIndex} applied ${appliedIndex} end ${appliedEnd}`;
-        return `${machine.run} (member ${machine.memberId ?? 0}): ${role} term ${term} leader ${leaderId ?? 0} ${place}`;
-      })
-      .join('; ');
   }
 
   protected isDone(): boolean {
@@ -253,20 +231,6 @@ class WholeSimulation extends Simulation<WholeProfile> implements WholeWorld {
   }
 
   protected totals(): RunTotals {
-    const terms = [...this.machines.values()].map(({ process: one }) => one?.node?.admin.status().term ?? 0);
-    return { leaderTerms: Math.max(0, ...terms), committed: this.#clients.acknowledged, orphaned: false };
+    return { leaderTerms: highestTerm(this), committed: this.#clients.recorder.acknowledged, orphaned: false };
   }
-}
-
-async function logOf(store: Store): Promise<LogEvent[]> {
-  const log: LogEvent[] = [];
-  for await (const appends of store.readAll(0, 'forwards')) {
-    for (const append of appends) {
-      for (let ordinal = 0; ordinal < append.count; ordinal++) {
-        const { position, streamId, revision, id, createdAt, tags } = append.event(ordinal);
-        log.push({ position, stream: streamId, revision, id, createdAt, tags });
-      }
-    }
-  }
-  return log;
 }

@@ -103,6 +103,9 @@ function replay(batch: readonly Change[], target: WriteBatch): void {
 export interface StateTimes {
   readonly applyMicros: number;
   readonly readMicros: number;
+  /** What a sick disk adds to every write, and to every read. */
+  writeStallMicros: number;
+  readStallMicros: number;
 }
 
 /** Opens the state of the machine for a process. */
@@ -114,15 +117,18 @@ export async function openSimulatedState(
 ): Promise<KeyValue> {
   await fileSystem.running();
   const memory = await disk.load();
-  const takeTime = (micros: number): Promise<void> =>
+  const takeTime = (micros: number, stallMicros: number): Promise<void> =>
     new Promise((resolve) => {
-      if (process.alive()) process.later(process.random.between(0, micros), resolve);
+      if (process.alive()) process.later(stallMicros + process.random.between(0, micros), resolve);
     });
   /** Some reads are slow, so that others overtake them. The rest resolve at once. */
-  const reading = (): Promise<void> => (process.random.chance(0.3) ? takeTime(times.readMicros) : fileSystem.running());
+  const reading = (): Promise<void> =>
+    times.readStallMicros > 0 || process.random.chance(0.3)
+      ? takeTime(times.readMicros, times.readStallMicros)
+      : fileSystem.running();
   let last: Promise<void> = Promise.resolve();
   const write = async (batch: readonly Change[]): Promise<void> => {
-    await takeTime(times.applyMicros);
+    await takeTime(times.applyMicros, times.writeStallMicros);
     await memory.write((target) => replay(batch, target));
   };
   return {

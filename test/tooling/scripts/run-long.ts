@@ -36,6 +36,7 @@ const PARTS: Readonly<Record<string, Part>> = {
     steps: [
       script('simulate', '--nodes=core', '--jobs=2', seeds(2000)),
       script('simulate', '--nodes=whole', '--jobs=2', seeds(300)),
+      script('simulate', '--nodes=liveness', '--jobs=2', seeds(600)),
       script('simulate', 'cql', '--what=log', seeds(1000)),
       script('simulate', 'cql', '--what=store', seeds(300)),
       tests('test/simulation/operator/plan-properties'),

@@ -4,15 +4,16 @@
  * continue.
  */
 import { RecordingClient } from '../../../support/client/recording-client.ts';
-import type { HistoryRecorder, StoreAccess } from '../../../support/client/recording-client.ts';
+import type { StoreAccess } from '../../../support/client/recording-client.ts';
 import { Workload } from '../../../support/client/workload.ts';
 import type { AppendIntent, ReadIntent } from '../../../support/client/workload.ts';
-import type { Answer, HistoryLine } from '../../../support/history/history.ts';
+import type { Answer } from '../../../support/history/history.ts';
 import type { SeededRandom } from '../../../support/seeded-random.ts';
 import { Violation } from '../../virtual/violation.ts';
 import { callMember, machineAfter } from './client-call.ts';
 import type { WholeMachine } from '../machine.ts';
 import { appendAt, appendOf, readAt } from './pipeline-calls.ts';
+import { Recorder } from './recorder.ts';
 import type { WholeWorld } from '../world.ts';
 
 const CALL_TIMEOUT_MICROS = 600_000;
@@ -20,19 +21,18 @@ const ATTEMPTS = 4;
 /** Clients have network numbers from here on, machines lower ones. */
 const FIRST_CLIENT = 1000;
 
-export class WholeClients implements HistoryRecorder {
-  readonly lines: HistoryLine[] = [];
+export class WholeClients {
+  readonly recorder: Recorder;
   readonly #world: WholeWorld;
   readonly #random: SeededRandom;
   readonly #workload: Workload;
-  #names = 0;
   #busy = 0;
   #stopped = false;
-  #acknowledged = 0;
 
   constructor(world: WholeWorld, random: SeededRandom) {
     this.#world = world;
     this.#random = random;
+    this.recorder = new Recorder(world);
     this.#workload = new Workload(random.fork('workload'), world.profile.streams);
   }
 
@@ -41,14 +41,10 @@ export class WholeClients implements HistoryRecorder {
     return this.#busy;
   }
 
-  get acknowledged(): number {
-    return this.#acknowledged;
-  }
-
   start(): void {
     const { restMicros, clients } = this.#world.profile;
     for (let i = 0; i < clients; i++) {
-      const client = new RecordingClient(this.#access(FIRST_CLIENT + i), this.#workload, this);
+      const client = new RecordingClient(this.#access(FIRST_CLIENT + i), this.#workload, this.recorder);
       client
         .run(
           () => this.#rest(1, 2 * restMicros),
@@ -66,24 +62,8 @@ export class WholeClients implements HistoryRecorder {
 
   /** Appends an event without conditions. Resolves with whether it was acknowledged. */
   async probe(): Promise<boolean> {
-    const client = new RecordingClient(this.#access(FIRST_CLIENT - 1), this.#workload, this);
+    const client = new RecordingClient(this.#access(FIRST_CLIENT - 1), this.#workload, this.recorder);
     return (await client.perform(this.#workload.plain())).result === 'ok';
-  }
-
-  now(): number {
-    return this.#world.scheduler.now;
-  }
-
-  newClient(): number {
-    return ++this.#names;
-  }
-
-  add(line: HistoryLine): void {
-    const { trace } = this.#world;
-    this.lines.push(line);
-    if (line.op !== 'read' && line.result === 'ok') this.#acknowledged++;
-    trace.note(`${line.op} ${line.result ?? 'unknown'}`, Number(line.client), line.call, this.lines.length);
-    if (trace.verbose) trace.line(`client ${JSON.stringify(line)}`);
   }
 
   #access(client: number): StoreAccess {

@@ -16,7 +16,11 @@ import { NoAnswer } from './client-call.ts';
 import { isPlain } from '../life/record.ts';
 
 /** The append that a client wants. */
-export function appendOf({ parts, condition }: AppendIntent, dataBytesMax: number): Append {
+export function appendOf(
+  { parts, condition }: AppendIntent,
+  dataBytesMax: number,
+  metadata = new Uint8Array(0),
+): Append {
   const streams = parts.map(({ stream, ids, expected }) => ({
     streamId: stream,
     events: ids.map((id) => ({
@@ -24,7 +28,7 @@ export function appendOf({ parts, condition }: AppendIntent, dataBytesMax: numbe
       type: 'simulated',
       data: dataOf(id, dataBytesMax),
       contentType: 'application/octet-stream',
-      metadata: new Uint8Array(0),
+      metadata,
       tags: tagsOf(id),
     })),
     expectedVersion: versionOf(expected),

@@ -72,14 +72,15 @@ export class Subscriber {
       });
     });
     machine.perform(process, () => {
-      this.#consume(process, over.signal, () => !ended).then(end, (error: unknown) => {
+      this.consume(process, over.signal, () => !ended).then(end, (error: unknown) => {
         if (error instanceof StoreError) end();
         else this.#world.violated(error);
       });
     });
   }
 
-  async #consume(process: NodeProcess, signal: AbortSignal, current: () => boolean): Promise<void> {
+  /** Follows one subscription until it ends, or until `current` returns false. */
+  async consume(process: NodeProcess, signal: AbortSignal, current: () => boolean): Promise<void> {
     const { pipeline, node } = process;
     if (pipeline === null || node === null) return;
     const moment = (): Moment => ({ position: node.store.appliedEnd, now: process.clock.nowMicros() });

@@ -9,6 +9,7 @@ import { CQL_FAULTS } from './planted/cql-faults.ts';
 import type { PlantedFault } from './fault.ts';
 import { GROUP_FAULTS } from './planted/group-faults.ts';
 import { LIFE_FAULTS } from './planted/life-faults.ts';
+import { LIVENESS_FAULTS } from './planted/liveness-faults.ts';
 import { LOAD_FAULTS } from './planted/load-faults.ts';
 import { MEMBERSHIP_FAULTS } from './planted/membership-faults.ts';
 import { NODE_FAULTS } from './planted/node-faults.ts';
@@ -22,6 +23,7 @@ export const FAULTS: readonly PlantedFault[] = [
   ...STORAGE_FAULTS,
   ...NODE_FAULTS,
   ...LIFE_FAULTS,
+  ...LIVENESS_FAULTS,
   ...LOAD_FAULTS,
   ...GROUP_FAULTS,
   ...PROJECTION_FAULTS,

@@ -22,6 +22,7 @@ const CATCH_UP_MILLIS = 120_000;
 export function loseTarget(path: string): Fault {
   return {
     name: 'loseTarget',
+    sparesMajority: true,
     victim: (store) => store.leader()?.name ?? 'no leader',
     possible: () => true,
     alone: true,

@@ -1,5 +1,5 @@
 // A short form of `npm run chaos`: whatever happens to the processes, the history must pass the
-// checker.
+// checker. No fault lasts and pauses have no limit, because other tests compete for the processor.
 import { spawn } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,6 +16,7 @@ interface Report {
   readonly violations: readonly string[];
   readonly acknowledged: number;
   readonly consumed: { readonly deliveries: number };
+  readonly pauses: readonly { readonly client: string }[];
   readonly faults: readonly { readonly times: number }[];
 }
 
@@ -24,7 +25,7 @@ async function runChaos(
   ...flags: readonly string[]
 ): Promise<{ code: number | null; output: string }> {
   const script = join(ROOT, 'test', 'chaos', 'run-chaos.ts');
-  const args = [script, '--seed', String(seed), '--directory', directory, ...flags];
+  const args = [script, '--seed', String(seed), '--directory', directory, '--lasting', 'none', ...flags];
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] });
   let output = '';
   for (const stream of [child.stdout, child.stderr])
@@ -47,6 +48,7 @@ describe(`chaos, TEST_SEED=${seed}`, () => {
       expect(report.acknowledged).toBeGreaterThan(0);
       expect(report.consumed.deliveries).toBeGreaterThan(0);
       expect(report.faults.some(({ times }) => times > 0)).toBe(true);
+      expect(report.pauses.map(({ client }) => client)).toContain('subscriber to all events');
       // The saved files are enough to run the checker again, and it would have detected a lost
       // append.
       const lines = parseHistory(readFileSync(join(directory, 'history.jsonl'), 'utf8'));

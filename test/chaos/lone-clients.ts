@@ -7,6 +7,7 @@ import { onAbort } from '../../src/lib/flow/abort.ts';
 import { isUnknown } from '../support/client/sdk-clients.ts';
 import { eventually } from '../support/eventually.ts';
 import { pause } from '../support/within.ts';
+import type { Pauses } from './pauses/pauses.ts';
 
 /** The checker of histories leaves out streams that begin with `life-`. */
 export const LONE_STREAM = 'life-lone';
@@ -20,6 +21,11 @@ const PROGRESS_EVENTS = 5;
 export class LoneClients {
   /** The last revision that each client has seen. */
   readonly #seen = { session: -1, consumer: -1, subscriber: -1 };
+  readonly #pauses: Pauses;
+
+  constructor(pauses: Pauses) {
+    this.#pauses = pauses;
+  }
 
   /** Works until the signal is aborted. Rejects when a client fails or skips an event. */
   async run(address: string, signal: AbortSignal): Promise<void> {
@@ -46,6 +52,7 @@ export class LoneClients {
     while (!signal.aborted) {
       try {
         this.#seen.session = (await session.append(LONE_STREAM, [{ type: 'tested' }])).lastRevision;
+        this.#pauses.progress('lone session');
       } catch (error) {
         if (!isUnknown(error)) throw error;
       }
@@ -76,5 +83,6 @@ export class LoneClients {
     const last = this.#seen[name];
     if (revision > last + 1) throw new Error(`the ${name} with one address got revision ${revision} after ${last}`);
     this.#seen[name] = Math.max(last, revision);
+    this.#pauses.progress(`lone ${name}`);
   }
 }

@@ -2,17 +2,22 @@
  * One member of the store under test: a real server process on a host, with its data directory. It
  * can be killed, paused and started again. Unexpected exits are recorded.
  */
-import { cpSync, readdirSync, rmSync } from 'node:fs';
+import { cpSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { spawnServer } from '../support/processes/server-process.ts';
 import type { SpawnedServer } from '../support/processes/server-process.ts';
 import { clientFlags } from './cluster-commands.ts';
 import { within } from '../support/within.ts';
+import { compiled } from './native/compile.ts';
 import type { Host } from './network/network.ts';
 
 /** Log messages of both engines. */
 const LEADS = ['this member leads', 'this node leads'];
 const FOLLOWS = ['leadership changed', 'this node no longer leads'];
+
+/** What a hung disk holds up: only syncs, as with a silent device, or all writes too. */
+const HANGS = ['syncs', 'writes'] as const;
+export type Hang = (typeof HANGS)[number];
 
 export interface MemberOptions {
   readonly name: string;
@@ -22,6 +27,8 @@ export interface MemberOptions {
   readonly clientPort: number;
   readonly peerPort: number;
   readonly flags: readonly string[];
+  /** Whether {@link Member.hangDisk} has an effect. */
+  readonly diskCanHang: boolean;
   /** How it finds the other members at first. */
   readonly clusterFlags: readonly string[];
 }
@@ -85,12 +92,15 @@ export class Member {
    */
   start(): void {
     if (this.#server !== null || this.heldBack) return;
-    const { host, directory, dataDirectory, clientPort, flags, name } = this.options;
+    const { host, directory, dataDirectory, clientPort, flags, name, diskCanHang } = this.options;
+    const preload = diskCanHang
+      ? ['env', `LD_PRELOAD=${compiled('hang-disk')}`, `HANG_DIRECTORY=${realpathSync(dataDirectory)}`]
+      : [];
     const own = [...clientFlags(host, clientPort), '--metrics-host', host.listen ?? host.address];
     const server = spawnServer({
       dataDirectory,
       flags: [...own, ...flags, ...this.#clusterFlags],
-      wrapper: host.prefix,
+      wrapper: [...host.prefix, ...preload],
       logFile: join(directory, `${name}.log`),
     });
     this.#server = server;
@@ -154,6 +164,15 @@ export class Member {
       await this.kill();
       return false;
     }
+  }
+
+  /** Makes its disk hang until {@link releaseDisk}, also across restarts. */
+  hangDisk(what: Hang): void {
+    writeFileSync(`${this.options.dataDirectory}.${what}`, '');
+  }
+
+  releaseDisk(): void {
+    for (const what of HANGS) rmSync(`${this.options.dataDirectory}.${what}`, { force: true });
   }
 
   /** Pauses the process with SIGSTOP. */

@@ -13,12 +13,14 @@ import { parseArgs } from 'node:util';
 import { enterNetwork, networkWithin } from './network/enter.ts';
 import type { NetworkKind } from './network/enter.ts';
 import { FAULTS } from '../support/nemesis/faults.ts';
+import { LASTINGS } from './nemesis.ts';
+import type { Lasting } from './nemesis.ts';
 import { runChaos } from './run.ts';
 import type { RunReport } from './run.ts';
 
 const USAGE = `usage: npm run chaos -- [--minutes <number>] [--seed <number>] [--nodes 1|3|5] [--clients <count>]
                         [--directory <path>] [--network namespaces|proxy|loopback] [--only <part of a fault's name>]
-                        [--peer-tls] [--archive]`;
+                        [--peer-tls] [--archive] [--lasting none|some|all]`;
 /** Time besides the faults: start, last recovery, reading all logs, checking. */
 const EXTRA_MILLIS = 10 * 60_000;
 const NETWORKS = ['namespaces', 'proxy', 'loopback'] as const;
@@ -34,6 +36,7 @@ const { values } = parseArgs({
     only: { type: 'string', default: '' },
     'peer-tls': { type: 'boolean', default: false },
     archive: { type: 'boolean', default: false },
+    lasting: { type: 'string', default: 'some' },
     within: { type: 'string' },
   },
 });
@@ -43,13 +46,14 @@ const nodes = Number(values.nodes);
 const clients = Number(values.clients);
 const sane = minutes > 0 && Number.isSafeInteger(seed) && [1, 3, 5].includes(nodes) && clients >= 1 && clients <= 100;
 const kind = NETWORKS.find((known) => known === values.network);
-if (!sane || kind === undefined) {
+const lasting = LASTINGS.find((known) => known === values.lasting);
+if (!sane || kind === undefined || lasting === undefined) {
   console.error(USAGE);
   process.exit(2);
 }
 const directory = values.directory ?? join(tmpdir(), `graveyar-chaos-${seed}-${process.pid}`);
 
-process.exitCode = values.within === undefined ? await outside(kind) : await inside(values.within);
+process.exitCode = values.within === undefined ? await outside(kind) : await inside(values.within, lasting);
 
 /** Creates the network, and runs the program in it. */
 function outside(kind: NetworkKind): Promise<number> {
@@ -63,16 +67,16 @@ function outside(kind: NetworkKind): Promise<number> {
   command.push('--nodes', values.nodes, '--clients', values.clients, '--directory', directory, '--only', values.only);
   if (values['peer-tls']) command.push('--peer-tls');
   if (values.archive) command.push('--archive');
+  command.push('--lasting', values.lasting);
   return enterNetwork({ kind, hosts: nodes, command, millis: minutes * 60_000 + EXTRA_MILLIS });
 }
 
 /** The run itself. Prints one JSON line with everything at the end. */
-async function inside(name: string): Promise<number> {
+async function inside(name: string, lasting: Lasting): Promise<number> {
   const { network, kind: links, close } = await networkWithin(name, nodes);
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
-  const started = performance.now();
   const onEvent = (text: string): void => {
-    console.log(`${((performance.now() - started) / 1000).toFixed(1).padStart(7)} s  ${text}`);
+    console.log(`${(performance.now() / 1000).toFixed(1).padStart(7)} s  ${text}`);
   };
   try {
     const report = await runChaos({
@@ -85,6 +89,7 @@ async function inside(name: string): Promise<number> {
       only: values.only,
       peerTls: values['peer-tls'],
       archive: values.archive,
+      lasting,
       onEvent,
     });
     printTable(report);
@@ -100,10 +105,14 @@ async function inside(name: string): Promise<number> {
   }
 }
 
-function printTable({ faults, violations }: RunReport): void {
+function printTable({ faults, pauses, violations }: RunReport): void {
   console.log('\n| fault | times | longest until it served, ms |\n|---|---:|---:|');
   for (const { name, times, longestRecoveryMillis } of faults) {
     if (times > 0) console.log(`| ${FAULTS[name]} | ${times} | ${longestRecoveryMillis} |`);
+  }
+  console.log('\n| client | longest pause with a healthy majority, ms | from, s |\n|---|---:|---:|');
+  for (const { client, millis, from } of pauses) {
+    if (millis > 0) console.log(`| ${client} | ${millis} | ${(from / 1000).toFixed(1)} |`);
   }
   for (const violation of violations.slice(0, 20)) console.log(`VIOLATION ${violation}`);
 }

@@ -2,6 +2,7 @@
  * One chaos run inside its network: starts the store and the clients, injects faults, heals
  * everything, and checks the history.
  */
+import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
 import { eventually } from '../support/eventually.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
@@ -18,8 +19,12 @@ import { ConsumerCrowd } from '../support/consumer-groups/consumer-crowd.ts';
 import type { CrowdCounts } from '../support/consumer-groups/consumer-crowd.ts';
 import { CROWD_SETTINGS } from '../support/consumer-groups/group-life.ts';
 import { runNemesis } from './nemesis.ts';
-import type { FaultReport } from './nemesis.ts';
+import type { FaultReport, Lasting } from './nemesis.ts';
 import type { Network } from './network/network.ts';
+import { canCompile } from './native/compile.ts';
+import { Pauses } from './pauses/pauses.ts';
+import type { Pause } from './pauses/pauses.ts';
+import { runSteadyClients } from './pauses/steady-clients.ts';
 import { createProjections, judgeProjections, untilProjected } from './projections.ts';
 import { Recorder } from '../support/client/recorder.ts';
 import { StoreUnderTest } from './store-under-test.ts';
@@ -48,6 +53,8 @@ export interface RunOptions {
   readonly store?: StoreUnderTest;
   /** See `NemesisOptions`. */
   readonly faults?: readonly Fault[];
+  /** See `NemesisOptions`. With `none`, pauses are only reported, which suits a busy machine. */
+  readonly lasting?: Lasting;
   /** The longest pause of a client between two operations. Default: 60. */
   readonly restMillisMax?: number;
   /** May use only streams that the checker leaves out: see `isPlain`. */
@@ -65,6 +72,8 @@ export interface RunReport {
   readonly consumed: CrowdCounts;
   /** The longest time without an acknowledged append. */
   readonly longestPauseMillis: number;
+  /** The longest pause of each client while a majority was healthy, longest first. */
+  readonly pauses: readonly Pause[];
   /** Everything that must not happen. Empty: the store survived the run. */
   readonly violations: readonly string[];
 }
@@ -94,7 +103,10 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
     ...(options.peerTls === true ? await peerTlsFlags(options) : []),
     ...(target === null ? [] : ['--archive-to', target]),
   ];
-  const store = options.store ?? new StoreUnderTest({ directory, network, nodes, smallDiskBytes, flags });
+  const store =
+    options.store ??
+    new StoreUnderTest({ directory, network, nodes, smallDiskBytes, flags, diskCanHang: canCompile() });
+  const pauses = new Pauses();
   const recorder = new Recorder(join(directory, 'history.jsonl'));
   const connect = (): GraveyarClient => new GraveyarClient(store.addresses);
   const crowd = new ConsumerCrowd(GROUP, connect, new SeededRandom(seed, 'consumers'));
@@ -104,10 +116,12 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
     await createGroups(connect());
     await createProjections(store.addresses);
     if (target !== null) await untilArchived(store, 1);
-    const faults = await underLoad(options, store, recorder, random, crowd);
+    const faults = await underLoad(options, store, recorder, random, crowd, pauses);
+    pauses.addHistory(recorder.lines, options.clients);
     const logs = await readFinalLogs(store.members, directory);
     const [log = []] = logs.values();
     const violations = judgeHistory(recorder.lines, logs).map(({ kind, message }) => `${kind}: ${message}`);
+    if (options.lasting !== 'none') violations.push(...pauses.violations());
     violations.push(...(await judgeProjections(store.addresses, log)));
     const events = Map.groupBy(log, ({ stream }) => stream);
     const ends = Array.from(events, ([stream, { length }]) => ({ stream, events: length }));
@@ -130,12 +144,14 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
       events: log.length,
       consumed: crowd.counts,
       longestPauseMillis: Math.round(recorder.longestPause / 1000),
+      pauses: pauses.longest(),
       violations,
     };
   } finally {
     crowd.close();
     await Promise.all(store.members.map((member) => member.kill()));
     store.unmount();
+    await network.healAll();
     await recorder.close();
   }
 }
@@ -161,8 +177,10 @@ async function underLoad(
   recorder: Recorder,
   random: SeededRandom,
   crowd: ConsumerCrowd,
+  pauses: Pauses,
 ): Promise<FaultReport[]> {
   const ended = new AbortController();
+  setMaxListeners(0, ended.signal);
   const { addresses } = store;
   const workload = new Workload(new SeededRandom(options.seed, 'workload'), BUSY_STREAMS);
   const rest = new SeededRandom(options.seed, 'rest');
@@ -179,9 +197,11 @@ async function underLoad(
     restMillis,
     signal: ended.signal,
   });
-  const lone = new LoneClients();
+  const lone = new LoneClients(pauses);
+  const isRaftCluster = options.store === undefined && options.nodes >= 3;
   const clients = Promise.all([
     plain,
+    isRaftCluster ? runSteadyClients(addresses, pauses, ended.signal) : null,
     lone.run(nth(addresses, 0), ended.signal),
     options.sideWork?.(addresses, ended.signal),
   ]);
@@ -194,11 +214,12 @@ async function underLoad(
     const more = target === null ? [] : [loseTarget(target)];
     const nemesis = untilInUse(recorder, crowd)
       .then(() => loseFirstMember(store, lone))
-      .then(() => runNemesis({ ...options, store, random, more }));
+      .then(() => runNemesis({ ...options, store, random, more, pauses: isRaftCluster ? pauses : null }));
     const faults = await Promise.race([nemesis, clients.then(() => Promise.reject(new Error('the clients stopped')))]);
     await store.heal();
     await store.waitUntilServing(RECOVERY_MILLIS);
     await Promise.race([lone.progress(RECOVERY_MILLIS), clients]);
+    pauses.setHealthy(false);
     ended.abort();
     await within(RECOVERY_MILLIS, 'the clients to stop', Promise.all([clients, consuming]));
     await untilProjected(addresses);
@@ -219,18 +240,13 @@ async function untilInUse({ lines }: Recorder, crowd: ConsumerCrowd): Promise<vo
 /** Other faults end by themselves, so they would hide that a client waits for its one address. */
 async function loseFirstMember(store: StoreUnderTest, lone: LoneClients): Promise<void> {
   if (store.members.length === 1) return;
-  await Promise.all(store.addresses.map(untilServing));
+  await store.waitUntilAllServe(RECOVERY_MILLIS);
   await lone.progress(START_MILLIS);
   const first = nth(store.members, 0);
   await first.kill();
   await lone.progress(RECOVERY_MILLIS);
   first.start();
-  await untilServing(first.clientAddress);
-}
-
-async function untilServing(address: string): Promise<void> {
-  using client = new GraveyarClient(address, { discover: false, deadlineMillis: RECOVERY_MILLIS });
-  await client.listStreamsPage({ pageSize: 1 });
+  await store.waitUntilAllServe(RECOVERY_MILLIS);
 }
 
 async function createGroups(client: GraveyarClient): Promise<void> {

@@ -17,6 +17,8 @@ export interface StoreOptions {
   readonly nodes: number;
   /** Bytes of the small disk of the last member; 0: none. */
   readonly smallDiskBytes: number;
+  /** Whether disks can be made to hang, which needs a C compiler. Default: false. */
+  readonly diskCanHang?: boolean;
   /** Flags of every member, besides those of the cluster. */
   readonly flags: readonly string[];
   /** Whether the members share a database, and so form no Raft cluster. Default: false. */
@@ -35,7 +37,7 @@ export class StoreUnderTest {
   readonly smallDisk: { readonly member: Member; readonly path: string } | null;
 
   constructor(options: StoreOptions) {
-    const { directory, network, nodes, smallDiskBytes } = options;
+    const { directory, network, nodes, smallDiskBytes, diskCanHang = false } = options;
     this.network = network;
     const plans = network.hosts.slice(0, nodes).map((host, index) => ({
       name: `n${index + 1}`,
@@ -52,7 +54,7 @@ export class StoreUnderTest {
         options.sharesDatabase === true
           ? ['--name', plan.name]
           : clusterFlags(plan.name, plan.host, plan.peerPort, all);
-      return new Member({ ...plan, directory, dataDirectory, flags: options.flags, clusterFlags: own });
+      return new Member({ ...plan, directory, dataDirectory, diskCanHang, flags: options.flags, clusterFlags: own });
     });
     this.smallDisk = smallDiskBytes > 0 ? this.#mountSmallDisk(smallDiskBytes) : null;
   }
@@ -76,6 +78,7 @@ export class StoreUnderTest {
   async heal(): Promise<void> {
     await this.network.healAll();
     this.emptyDisk();
+    for (const member of this.members) member.releaseDisk();
     for (const member of this.members) member.resume();
     for (const member of this.members) member.start();
   }
@@ -97,6 +100,15 @@ export class StoreUnderTest {
       }
     }
     throw new Error(`the store did not serve within ${millis} ms: ${(last as Error).message}`);
+  }
+
+  /** Resolves when every member has answered a linearizable read. Rejects after `millis`. */
+  async waitUntilAllServe(millis: number): Promise<void> {
+    const ask = async (address: string): Promise<void> => {
+      using client = new GraveyarClient(address, { discover: false, deadlineMillis: millis });
+      await client.readAll({ direction: 'backwards', limit: 1, deadlineMillis: millis }).toArray();
+    };
+    await Promise.all(this.addresses.map(ask));
   }
 
   /** Returns the number of events in the store, followed by the number in each stream. */

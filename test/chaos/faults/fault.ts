@@ -15,6 +15,8 @@ export interface FaultContext {
   readonly target: Member;
   /** Waits between half of `millis` and all of it, at random. Shorter when the run ends. */
   readonly hold: (millis: number) => Promise<void>;
+  /** Like {@link hold}. But if the fault is to last, it waits longer than a client may pause. */
+  readonly last: (millis: number) => Promise<void>;
 }
 
 export interface Fault {
@@ -23,6 +25,10 @@ export interface Fault {
   possible(store: StoreUnderTest): boolean;
   /** What it disturbs, if that is not the target. For the log. */
   readonly victim?: (store: StoreUnderTest) => string;
+  /** Whether a majority of three or more members stays healthy, so that clients must go on. */
+  readonly sparesMajority?: boolean;
+  /** Whether it lasts whenever it comes alone. Others that spare a majority last sometimes. */
+  readonly lasting?: boolean;
   /** Whether a member loses its data. */
   readonly losesDisk?: boolean;
   /** Whether no other fault may happen at the same time. */

@@ -18,6 +18,7 @@ const hasPeers = ({ members }: StoreUnderTest): boolean => members.length >= 3;
 export const membershipFaults: readonly Fault[] = [
   {
     name: 'transfer',
+    sparesMajority: true,
     possible: hasPeers,
     victim: () => 'the leader',
     // Another fault at the same time may make it impossible.
@@ -27,6 +28,7 @@ export const membershipFaults: readonly Fault[] = [
   },
   {
     name: 'replaceWiped',
+    sparesMajority: true,
     possible: hasPeers,
     losesDisk: true,
     run: async ({ store, target }) => {
@@ -40,6 +42,7 @@ export const membershipFaults: readonly Fault[] = [
   },
   {
     name: 'replaceWipedAtOnce',
+    sparesMajority: true,
     possible: hasPeers,
     losesDisk: true,
     run: async ({ store, target }) => {
@@ -54,6 +57,7 @@ export const membershipFaults: readonly Fault[] = [
   },
   {
     name: 'setBack',
+    sparesMajority: true,
     possible: hasPeers,
     losesDisk: true,
     // A loss that only an absent member knows of cannot be detected.

@@ -1,5 +1,5 @@
 /**
- * Faults of links: cut in both directions or in one, slow, or lossy.
+ * Faults of links: cut in both directions or in one, slow, long, or lossy.
  */
 import { drawPartition, separate } from '../../support/nemesis/partitions.ts';
 import type { Link } from '../../support/nemesis/partitions.ts';
@@ -8,6 +8,7 @@ import type { StoreUnderTest } from '../store-under-test.ts';
 import type { Fault, FaultContext } from './fault.ts';
 
 const CLIENTS = 0;
+const ROUND_TRIP_MILLIS_MAX = 400;
 const hasLinks = (store: StoreUnderTest): boolean => store.network.hasLinks;
 const hasPeers = (store: StoreUnderTest): boolean => hasLinks(store) && store.members.length >= 3;
 
@@ -20,9 +21,14 @@ function peersOf({ store, target }: FaultContext): number[] {
   return store.members.map(hostOf).filter((host) => host !== hostOf(target));
 }
 
-async function cutFor({ store, hold }: FaultContext, links: readonly Link[], millis: number): Promise<void> {
+async function cutFor(
+  { store, last }: FaultContext,
+  links: readonly Link[],
+  millis: number,
+  wait = last,
+): Promise<void> {
   await Promise.all(links.map((link) => store.network.cut(link)));
-  await hold(millis);
+  await wait(millis);
   await Promise.all(links.map((link) => store.network.mend(link)));
 }
 
@@ -35,7 +41,33 @@ function partition(
 ): Fault {
   const run = (context: FaultContext): Promise<void> =>
     cutFor(context, separate(hostOf(context.target), others(context), how), 6_000);
-  return { name, possible, run };
+  return { name, possible, run, sparesMajority: true };
+}
+
+function bandwidth(name: Fault['name'], kilobitsPerSecond: number): Fault {
+  const run = async ({ store, target, last }: FaultContext): Promise<void> => {
+    await store.network.slow(hostOf(target), kilobitsPerSecond);
+    await last(6_000);
+    await store.network.unslow(hostOf(target));
+  };
+  return { name, possible: hasLinks, run, sparesMajority: true };
+}
+
+/** Moves members away. Up to a fifth of each round trip is jitter. */
+function distance(name: Fault['name'], whom: (context: FaultContext) => readonly Member[]): Fault {
+  const run = async (context: FaultContext): Promise<void> => {
+    const { store, random, last } = context;
+    const hosts = whom(context).map(hostOf);
+    const roundTrip = random.chance(0.5) ? ROUND_TRIP_MILLIS_MAX : random.between(100, ROUND_TRIP_MILLIS_MAX);
+    // A round trip passes the cable of each far member twice.
+    const millis = roundTrip / (hosts.length === 1 ? 2 : 4);
+    await Promise.all(
+      hosts.map((host) => store.network.delay(host, { millis: 0.8 * millis, jitterMillis: 0.2 * millis })),
+    );
+    await last(6_000);
+    await store.network.healAll();
+  };
+  return { name, possible: hasLinks, run, sparesMajority: true, lasting: true, alone: true };
 }
 
 const everything = (context: FaultContext): number[] => [...peersOf(context), CLIENTS];
@@ -50,6 +82,7 @@ export const networkFaults: readonly Fault[] = [
   partition('cutLink', 'isolate', (context) => context.random.shuffled(peersOf(context)).slice(0, 1), hasPeers),
   {
     name: 'split',
+    sparesMajority: true,
     victim: () => 'all',
     possible: hasPeers,
     run: async (context) => {
@@ -57,22 +90,18 @@ export const networkFaults: readonly Fault[] = [
       await cutFor(context, drawPartition('split', hosts, context.random), 6_000);
     },
   },
-  {
-    name: 'slowLink',
-    possible: hasLinks,
-    run: async ({ store, target, hold }) => {
-      await store.network.slow(hostOf(target), 400);
-      await hold(6_000);
-      await store.network.unslow(hostOf(target));
-    },
-  },
+  bandwidth('slowLink', 400),
+  { ...bandwidth('thinLink', 1_000), lasting: true },
+  distance('farMember', ({ target }) => [target]),
+  { ...distance('farApart', ({ store }) => store.members), victim: () => 'all', possible: hasPeers },
   {
     name: 'lossyLink',
+    sparesMajority: true,
     possible: hasLinks,
     run: async (context) => {
       const links = separate(hostOf(context.target), everything(context), 'isolate');
       for (let times = 0; times < 12; times++) {
-        await cutFor(context, links, 120);
+        await cutFor(context, links, 120, context.hold);
         await context.hold(300);
       }
     },

@@ -1,22 +1,41 @@
-/** Faults of processes: killed, paused, restarted, out of disk. */
+/** Faults of processes: killed, paused, restarted, or with a full or hung disk. */
 import { within } from '../../support/within.ts';
+import type { Hang } from '../member.ts';
 import { always } from './fault.ts';
 import type { Fault } from './fault.ts';
 
 const RESTART_MILLIS = 90_000;
 
+function hungDisk(name: Fault['name'], what: Hang): Fault {
+  return {
+    name,
+    sparesMajority: true,
+    lasting: true,
+    possible: ({ members }) => members.every(({ options }) => options.diskCanHang),
+    run: async ({ target, last }) => {
+      target.hangDisk(what);
+      await last(6_000);
+      target.releaseDisk();
+    },
+  };
+}
+
 export const processFaults: readonly Fault[] = [
+  hungDisk('hangSyncs', 'syncs'),
+  hungDisk('hangWrites', 'writes'),
   {
     name: 'crash',
+    sparesMajority: true,
     possible: always,
-    run: async ({ target, hold }) => {
+    run: async ({ target, last }) => {
       await target.kill();
-      await hold(4_000);
+      await last(4_000);
       target.start();
     },
   },
   {
     name: 'crashBriefly',
+    sparesMajority: true,
     possible: always,
     run: async ({ target }) => {
       await target.kill();
@@ -46,15 +65,17 @@ export const processFaults: readonly Fault[] = [
   },
   {
     name: 'pause',
+    sparesMajority: true,
     possible: always,
-    run: async ({ target, hold }) => {
+    run: async ({ target, last }) => {
       target.pause();
-      await hold(5_000);
+      await last(5_000);
       target.resume();
     },
   },
   {
     name: 'stutter',
+    sparesMajority: true,
     possible: always,
     run: async ({ target, hold }) => {
       for (let times = 0; times < 5; times++) {
@@ -67,6 +88,7 @@ export const processFaults: readonly Fault[] = [
   },
   {
     name: 'restart',
+    sparesMajority: true,
     possible: always,
     run: async ({ target }) => {
       if (!(await target.stop(RESTART_MILLIS))) throw new Error(`${target.name} did not stop after SIGTERM`);
@@ -87,6 +109,7 @@ export const processFaults: readonly Fault[] = [
   },
   {
     name: 'fullDisk',
+    sparesMajority: true,
     victim: ({ smallDisk }) => smallDisk?.member.name ?? '',
     possible: ({ smallDisk }) => smallDisk !== null,
     run: async ({ store, hold }) => {

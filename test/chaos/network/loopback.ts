@@ -29,6 +29,10 @@ export class LoopbackNetwork implements Network {
     return Promise.reject(new Error('loopback has no links'));
   }
 
+  delay(): Promise<void> {
+    return Promise.reject(new Error('loopback has no links'));
+  }
+
   healAll(): Promise<void> {
     return Promise.resolve();
   }

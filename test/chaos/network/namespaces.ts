@@ -6,12 +6,16 @@
  * A link is cut by a wrong hardware address for the other side in the sender's neighbour table:
  * packets leave, but no host accepts them, as on a broken wire. This works in one direction, and
  * without packet filters, which kernels may lack. Links are slowed by a token bucket on both ends.
- * Its queue overflows, so packets are both delayed and lost.
+ * Its queue overflows, so packets are both delayed and lost. For distance, a host's cable is
+ * plugged into a delay line (`../native/delay-line.c`).
  */
-import { execFile } from 'node:child_process';
+import { execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { promisify } from 'node:util';
 import type { Link } from '../../support/nemesis/partitions.ts';
-import type { Host, Network } from './network.ts';
+import { within } from '../../support/within.ts';
+import { compiled } from '../native/compile.ts';
+import type { Delay, Host, Network } from './network.ts';
 
 const run = promisify(execFile);
 const NOWHERE = '02:00:00:00:ff:ff';
@@ -29,8 +33,8 @@ export interface Namespaces {
 }
 
 /**
- * Whether this process may create namespaces, virtual links and token buckets. Prints the reason if
- * not.
+ * Whether this process may create namespaces, virtual links, token buckets and delay lines. Prints
+ * the reason if not.
  */
 export async function namespacesAllowed(): Promise<boolean> {
   const probe = { name: `gyprobe${process.pid}`, hosts: 1 };
@@ -39,6 +43,7 @@ export async function namespacesAllowed(): Promise<boolean> {
     const network = new NamespaceNetwork(probe);
     await network.cut({ from: 1, to: CLIENTS });
     await network.slow(1, 1000);
+    await network.delay(1, { millis: 1 });
     await network.healAll();
     return true;
   } catch (error) {
@@ -101,6 +106,8 @@ export class NamespaceNetwork implements Network {
   /** Links that are cut, and hosts that are slow: several faults may touch the same. */
   readonly #cuts = new Map<string, Link>();
   readonly #slow = new Set<number>();
+  /** Each function removes a delay line. */
+  readonly #delays: (() => Promise<void>)[] = [];
 
   constructor(spaces: Namespaces) {
     this.#spaces = spaces;
@@ -132,7 +139,29 @@ export class NamespaceNetwork implements Network {
     await Promise.all(this.#ends(host).map((end) => tc('qdisc', 'del', ...end, 'root')));
   }
 
+  async delay(host: number, { millis, jitterMillis = 0, sparesClients = false }: Delay): Promise<void> {
+    const hub = namespaceOf(this.#spaces, CLIENTS);
+    const link = (...args: string[]): Promise<void> => ip('-n', hub, 'link', ...args);
+    const [near, far, bridge] = [`near${host}`, `far${host}`, `br${host}`];
+    const args = [near, far, String(millis), String(jitterMillis), sparesClients ? hardwareAddress(CLIENTS) : NOWHERE];
+    const line = spawn('ip', ['netns', 'exec', hub, compiled('delay-line'), ...args], {
+      stdio: ['ignore', 'pipe', 'inherit'],
+    });
+    const ended = once(line, 'close');
+    await within(60_000, 'a delay line', Promise.race([once(line.stdout, 'data'), ended]));
+    await link('add', bridge, 'up', 'type', 'bridge');
+    await link('set', near, 'master', 'br0', 'up');
+    await link('set', far, 'master', bridge, 'up');
+    await link('set', `v${host}`, 'master', bridge);
+    this.#delays.push(async () => {
+      line.kill();
+      await link('set', `v${host}`, 'master', 'br0');
+      await Promise.all([ended, link('del', bridge)]);
+    });
+  }
+
   async healAll(): Promise<void> {
+    await Promise.all(this.#delays.splice(0).map((remove) => remove()));
     for (const link of [...this.#cuts.values()]) await this.mend(link);
     for (const host of [...this.#slow]) await this.unslow(host);
   }

@@ -15,6 +15,15 @@ export interface Host {
   readonly prefix: readonly string[];
 }
 
+/** How long data takes on a host's cable, in each direction. The delays of two hosts add up. */
+export interface Delay {
+  readonly millis: number;
+  /** Up to this much is added at random. Data keeps its order. Default: 0. */
+  readonly jitterMillis?: number;
+  /** Whether the clients reach the host without delay. Default: false. */
+  readonly sparesClients?: boolean;
+}
+
 /** All links work at first, and again after {@link healAll}. */
 export interface Network {
   readonly hosts: readonly Host[];
@@ -26,5 +35,7 @@ export interface Network {
   /** Limits the bandwidth from and to a host, so that packets queue up and are dropped. */
   slow(host: number, kilobitsPerSecond: number): Promise<void>;
   unslow(host: number): Promise<void>;
+  /** Delays the data from and to a host until {@link healAll}. The host must have no delay yet. */
+  delay(host: number, delay: Delay): Promise<void>;
   healAll(): Promise<void>;
 }

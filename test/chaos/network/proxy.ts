@@ -5,7 +5,7 @@
  *
  * A link that is cut holds data back without dropping any: it arrives when the link is restored, as
  * after a retransmission by TCP. Limits of a proxy: it accepts connections even over a link that is
- * cut (they are then silent), and it loses no packets.
+ * cut (they are then silent), it loses no packets, and TCP's handshake has no delay.
  */
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
@@ -13,7 +13,10 @@ import type { Server, Socket } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { pause } from '../../support/within.ts';
 import type { Link } from '../../support/nemesis/partitions.ts';
-import type { Host, Network } from './network.ts';
+import type { Delay, Host, Network } from './network.ts';
+
+/** A sender waits while this many bytes of its connection are on their way. */
+const WINDOW_BYTES = 4 * 1024 * 1024;
 
 /** One direction between two hosts. */
 class Wire {
@@ -52,6 +55,7 @@ export class ProxyNetwork implements Network {
   readonly hasLinks = true;
   readonly #wires = new Map<string, Wire>();
   readonly #rates = new Map<number, Rate>();
+  readonly #delays = new Map<number, Delay>();
   readonly #servers: Server[] = [];
   readonly #sockets = new Set<Socket>();
 
@@ -109,7 +113,13 @@ export class ProxyNetwork implements Network {
     return Promise.resolve();
   }
 
+  delay(host: number, delay: Delay): Promise<void> {
+    this.#delays.set(host, delay);
+    return Promise.resolve();
+  }
+
   healAll(): Promise<void> {
+    this.#delays.clear();
     for (const wire of this.#wires.values()) wire.cut = false;
     for (const rate of this.#rates.values()) rate.bytesPerSecond = Infinity;
     return Promise.resolve();
@@ -133,7 +143,13 @@ export class ProxyNetwork implements Network {
       return;
     }
     const rates = [this.#rate(from), this.#rate(host.number)];
-    await Promise.all([pump(left, right, there, rates), pump(right, left, back, rates)]);
+    const delay = (): number => this.#drawDelay(from, false) + this.#drawDelay(host.number, from === 0);
+    await Promise.all([pump(left, right, there, rates, delay), pump(right, left, back, rates, delay)]);
+  }
+
+  #drawDelay(host: number, isForClient: boolean): number {
+    const { millis = 0, jitterMillis = 0, sparesClients = false } = this.#delays.get(host) ?? {};
+    return isForClient && sparesClients ? 0 : millis + jitterMillis * Math.random();
   }
 
   #keep(socket: Socket): void {
@@ -161,18 +177,30 @@ export class ProxyNetwork implements Network {
  * Forwards all data, and then the end of the connection, as a FIN or as a reset. Both wait for the
  * wire.
  */
-async function pump(from: Socket, to: Socket, wire: Wire, rates: readonly Rate[]): Promise<void> {
+async function pump(from: Socket, to: Socket, wire: Wire, rates: readonly Rate[], delay: () => number): Promise<void> {
+  let arrived = Promise.resolve();
+  let travelling = 0;
+  const send = (bytes: number, arrive: () => unknown): void => {
+    const millis = delay();
+    travelling += bytes;
+    arrived = Promise.all([arrived, millis > 0 ? pause(millis) : null]).then(() => {
+      travelling -= bytes;
+      if (!to.destroyed) arrive();
+    });
+  };
   try {
     for await (const chunk of from.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
       for (const rate of rates) await rate.take(chunk.length);
       await wire.passable();
       if (to.destroyed) return;
-      if (!to.write(chunk)) await Promise.race([once(to, 'drain'), once(to, 'close')]);
+      send(chunk.length, () => to.write(chunk));
+      if (travelling >= WINDOW_BYTES) await arrived;
+      if (to.writableNeedDrain) await Promise.race([once(to, 'drain'), once(to, 'close')]);
     }
     await wire.passable();
-    to.end();
+    send(0, () => to.end());
   } catch {
     await wire.passable();
-    to.resetAndDestroy();
+    send(0, () => to.resetAndDestroy());
   }
 }

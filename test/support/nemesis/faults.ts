@@ -26,11 +26,16 @@ export const FAULTS = {
   cutLink: 'partition: two members cannot reach each other',
   mend: 'the end of all partitions',
   slowLink: 'slow link: 400 kbit/s, queue of 300 ms, then loss',
+  thinLink: 'thin link: 1 Mbit/s',
+  farMember: 'distance: round trips of up to 400 ms to one member, with jitter',
+  farApart: 'distance: round trips of up to 400 ms between all members, with jitter',
   lossyLink: 'lossy link: nothing passes for a third of the time',
   weather: 'loss, duplication and delay on all links',
 
   // Disks.
   stall: 'a disk that does not answer for a while',
+  hangSyncs: 'hung disk: no sync returns',
+  hangWrites: 'hung disk: no write returns',
   failDisk: 'a disk whose writes fail',
   fullDisk: 'full disk',
   flip: 'flipped bits',

@@ -1,12 +1,14 @@
 /**
- * Starts three etcd nodes with default settings, which sync every write. The programs must be on
- * the PATH (Debian: etcd-server, etcd-client).
+ * Starts three etcd nodes with default settings, which sync every write.
  */
 import { execFile } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { LoopbackNetwork } from '../../chaos/network/loopback.ts';
+import { installPackages } from '../../tooling/kubernetes/debian-packages.ts';
 import { freePorts } from '../../support/processes/free-ports.ts';
-import { listening, PeerProcess } from '../../support/processes/peer-process.ts';
+import { PeerProcess } from '../../support/processes/peer-process.ts';
 import type { RunningPeer } from '../../support/processes/peer-process.ts';
 
 const run = promisify(execFile);
@@ -20,25 +22,32 @@ interface EndpointStatus {
   };
 }
 
-const ELECTION_MILLIS = 20_000;
+const ELECTION_MILLIS = 50_000;
 
-/** Starts a cluster with its data in the directory. Rejects if etcd is not installed. */
-export async function startEtcd(directory: string): Promise<RunningPeer> {
+/** Installs Debian's etcd if it is missing. */
+export function installEtcd(): void {
+  installPackages('etcd', existsSync('/usr/bin/etcdctl') ? [] : ['etcd-server', 'etcd-client']);
+}
+
+/** Starts a cluster on three hosts, with its data in the directory. Rejects if etcd is missing. */
+export async function startEtcd(directory: string, hosts = new LoopbackNetwork(3).hosts): Promise<RunningPeer> {
   await run('etcd', ['--version']);
   const ports = await freePorts(6);
-  const nodes = [0, 1, 2].map((index) => ({
+  const nodes = hosts.map(({ address, prefix }, index) => ({
+    prefix,
     name: `e${index}`,
-    client: `http://127.0.0.1:${ports[index] ?? 0}`,
-    peer: `http://127.0.0.1:${ports[index + 3] ?? 0}`,
+    client: `http://${address}:${ports[index] ?? 0}`,
+    peer: `http://${address}:${ports[index + 3] ?? 0}`,
   }));
   const initial = nodes.map(({ name, peer }) => `${name}=${peer}`).join(',');
-  const processes = nodes.map(({ name, client, peer }) => {
+  const processes = nodes.map(({ name, client, peer, prefix }) => {
     const identity = ['--name', name, '--data-dir', join(directory, name), '--initial-cluster', initial];
     const clients = ['--listen-client-urls', client, '--advertise-client-urls', client];
     const peers = ['--listen-peer-urls', peer, '--initial-advertise-peer-urls', peer];
+    const [program, ...args] = [...prefix, 'etcd'];
     return new PeerProcess(
-      'etcd',
-      [...identity, ...clients, ...peers, '--log-level', 'error'],
+      program,
+      [...args, ...identity, ...clients, ...peers, '--log-level', 'error'],
       join(directory, `${name}.log`),
     );
   });
@@ -46,7 +55,6 @@ export async function startEtcd(directory: string): Promise<RunningPeer> {
     await Promise.all(processes.map((process) => process.end()));
   };
   try {
-    await Promise.all(ports.slice(0, 3).map(listening));
     return { ...(await leaderOf(nodes.map(({ client }) => client))), end };
   } catch (error) {
     await end();

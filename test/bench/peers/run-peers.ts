@@ -6,15 +6,15 @@
  * npm run bench -- peers [--of appends|loads|latency] [--only TEXT]… [--seconds 2] [--rounds 3]
  *   [--steady-seconds 60] [--warm-up 10] [--streams 1000000] [--json]
  */
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { defined } from '../../../src/lib/assert.ts';
 import { pause } from '../../support/within.ts';
-import { installPackages } from '../../tooling/kubernetes/debian-packages.ts';
 import { childUsage } from '../child-usage.ts';
 import { median } from '../median.ts';
+import { installEtcd } from './etcd.ts';
 import { size } from './loading/data.ts';
 import { measure, serversMillis } from './measure.ts';
 import type { Figures, Servers } from './measure.ts';
@@ -70,7 +70,7 @@ const directory = mkdtempSync(join(tmpdir(), 'graveyar-peers-'));
 // PostgreSQL runs as a user of its own.
 chmodSync(directory, 0o755);
 
-if (cases.has('etcd')) installPackages('etcd', existsSync('/usr/bin/etcdctl') ? [] : ['etcd-server', 'etcd-client']);
+if (cases.has('etcd')) installEtcd();
 try {
   for (const [system, ofSystem] of cases) await startAndWarmUp(system, ofSystem);
   for (let round = 1; round <= rounds; round++) {

@@ -10,6 +10,7 @@ type Programs = Readonly<Record<string, readonly [path: string, purpose: string]
 const SCRIPTS: Readonly<Record<string, Programs>> = {
   bench: {
     peers: ['bench/peers/run-peers.ts', 'appends and loads, compared with etcd, NATS, UmaDB and PostgreSQL'],
+    distance: ['bench/peers/run-distance.ts', 'appends on members that are 100 ms apart, compared with etcd'],
     chart: ['bench/peers/chart.ts', 'the chart of the performance page, from the output of peers --json'],
     tail: ['bench/latency/slow-appends.ts', 'what happens during the slowest appends'],
     start: ['bench/latency/command-start.ts', 'how long a command of the built package takes'],

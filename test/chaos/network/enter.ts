@@ -47,7 +47,8 @@ export async function networkWithin(
   const nothing = (): void => undefined;
   if (name === 'loopback') return { network: new LoopbackNetwork(hosts), kind: name, close: nothing };
   if (name !== 'proxy') return { network: new NamespaceNetwork({ name, hosts }), kind: 'namespaces', close: nothing };
-  const network = new ProxyNetwork(hosts, 20 + (process.pid % 200));
+  // Other tests use the nets below 127.200.
+  const network = new ProxyNetwork(hosts, 200 + (process.pid % 55));
   await network.open([CLIENT_PORT, PEER_PORT]);
   return {
     network,

@@ -10,6 +10,7 @@ import { ROOT } from '../../tooling/source-tree.ts';
 import { freePorts } from '../../support/processes/free-ports.ts';
 import { startServerProcess } from '../../support/processes/server-process.ts';
 import { importFromManual } from '../../support/read-models/manual.ts';
+import type { Example, Service } from '../../support/read-models/manual.ts';
 import { runCli } from '../../support/run-cli.ts';
 import { startPostgres } from '../../support/processes/postgres.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -249,13 +250,6 @@ describe('the manual', () => {
       pool: pg.Pool,
       signal: AbortSignal,
     ): Promise<{ running: Promise<void>; list(): Promise<unknown> }>;
-  }
-  interface Service extends AsyncDisposable {
-    handle(command: object): Promise<void>;
-    emailOf(id: string): Promise<string | undefined>;
-  }
-  interface Example {
-    startService(client: GraveyarClient, pool: pg.Pool, welcome: () => unknown): Promise<Service>;
   }
 
   it('switches to a new version while both answer completely', async () => {

@@ -3,10 +3,23 @@
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type pg from 'pg';
 import { expect, onTestFinished } from 'vitest';
+import type { GraveyarClient } from '../../../src/client/index.ts';
 import { codeBlocks } from '../../docs/markdown.ts';
 import { ROOT } from '../../tooling/source-tree.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';
+
+/** The running example application. */
+export interface Service extends AsyncDisposable {
+  handle(command: object): Promise<void>;
+  emailOf(id: string): Promise<string | undefined>;
+}
+
+/** Its file `service.ts`. */
+export interface Example {
+  startService(client: GraveyarClient, pool: pg.Pool, welcome: (email: string) => unknown): Promise<Service>;
+}
 
 /** Imports one file of the page. `changes` replace text first, as a new release would. */
 export async function importFromManual(

@@ -142,7 +142,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
   ticked(): void {
     this.#parts.progress.tick();
     this.#parts.handover.tick();
-    this.store.endHungReads();
+    this.store.releaseCallers();
   }
 
   #diskMeasured(isChanged: boolean): void {

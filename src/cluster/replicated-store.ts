@@ -9,6 +9,7 @@
  */
 import type { DecisionFacts, DecisionNeed } from '../domain/append.ts';
 import { notLeader, notServing, StoreError } from '../domain/errors.ts';
+import type { StuckCause } from '../domain/member/stuck.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import { STUCK_CAUSES } from '../domain/member/stuck.ts';
 import { assert } from '../lib/assert.ts';
@@ -36,7 +37,6 @@ import type { Quarantine } from './quarantine.ts';
 import type { RaftDriver } from './driver/raft-driver.ts';
 
 const CLOSED = 'the store is closed';
-const HUNG = `this member is stuck: ${STUCK_CAUSES.state}`;
 /** How long the metrics wait for those of the state, which need a thread that may hang. */
 const GAUGES_MILLIS = 1_000;
 
@@ -86,6 +86,8 @@ export class ReplicatedStore extends StateReads implements Store {
   /** When that happened. It is null again at a change of the leader that comes much later. */
   #deposedAt: number | null = null;
   readonly #reads: PendingWork;
+  /** The waits for entries to be applied. */
+  readonly #waits: PendingWork;
   #stateGauges: ReadonlyMap<string, number> = new Map();
   #measuring: Promise<unknown> | null = null;
 
@@ -94,6 +96,7 @@ export class ReplicatedStore extends StateReads implements Store {
     this.#parts = parts;
     this.#driver = parts.driver;
     this.#reads = new PendingWork(parts.clock);
+    this.#waits = new PendingWork(parts.clock);
     parts.leadership.onChange(() => this.#leaderChanged());
     this.failed = new Promise((_, reject) => {
       this.#rejectFailed = reject;
@@ -196,7 +199,11 @@ export class ReplicatedStore extends StateReads implements Store {
     }
   }
 
-  async awaitLinearizable(signal: AbortSignal): Promise<void> {
+  awaitLinearizable(signal: AbortSignal): Promise<void> {
+    return this.#unlessStuck(() => this.#catchUp(signal));
+  }
+
+  async #catchUp(signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     this.#assertServing();
     this.#driver.applier.announceReader();
@@ -210,7 +217,8 @@ export class ReplicatedStore extends StateReads implements Store {
   }
 
   waitForApplied(end: number, signal: AbortSignal): Promise<void> {
-    return this.#driver.applier.waitForEnd(end, signal);
+    const wait = (): Promise<void> => this.#driver.applier.waitForEnd(end, signal);
+    return this.appliedEnd >= end ? wait() : this.#unlessStuck(wait);
   }
 
   onApplied(listener: AppliedListener): () => void {
@@ -267,9 +275,11 @@ export class ReplicatedStore extends StateReads implements Store {
     ]);
   }
 
-  /** Lets the callers of reads go if the disk does not answer them. To be called with each tick. */
-  endHungReads(): void {
-    if (this.#areReadsHung) this.#reads.abandon(notServing(HUNG));
+  /** Ends the waits and the hung reads of a stuck member. To be called with each tick. */
+  releaseCallers(): void {
+    const { stuck } = this.#parts.progress;
+    if (stuck !== null) this.#waits.abandon(stuckFor(stuck));
+    if (this.#areReadsHung) this.#reads.abandon(stuckFor('state'));
   }
 
   close(): Promise<void> {
@@ -322,6 +332,11 @@ export class ReplicatedStore extends StateReads implements Store {
     return this.state.tail();
   }
 
+  #unlessStuck(wait: () => Promise<void>): Promise<void> {
+    const { stuck } = this.#parts.progress;
+    return stuck === null ? this.#waits.track(wait()) : Promise.reject(stuckFor(stuck));
+  }
+
   get #areReadsHung(): boolean {
     return this.#parts.progress.stuck !== null && this.state.engineReads.oldestMillis > this.#driver.electionMillis;
   }
@@ -353,7 +368,7 @@ export class ReplicatedStore extends StateReads implements Store {
 
   protected override assertReadable(): void {
     this.#parts.quarantine.assertServing();
-    if (this.#areReadsHung) throw notServing(HUNG);
+    if (this.#areReadsHung) throw stuckFor('state');
   }
 
   protected override awaitStep<T>(step: Promise<T>): Promise<T> {
@@ -369,4 +384,8 @@ export class ReplicatedStore extends StateReads implements Store {
     if (this.#closing !== null) throw notServing(CLOSED);
     this.#parts.quarantine.assertServing();
   }
+}
+
+function stuckFor(cause: StuckCause): StoreError {
+  return notServing(`this member is stuck: ${STUCK_CAUSES[cause]}`);
 }

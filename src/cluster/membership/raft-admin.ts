@@ -234,7 +234,10 @@ export class RaftAdmin implements ClusterAdmin {
     this.#leadership.assertLeading();
     const { applier, commitIndex } = this.#driver;
     // An append is answered when it is committed, which may be before it is applied.
-    await applier.waitForIndex(commitIndex, signal);
+    await this.#leadership.until(() => {
+      this.#leadership.assertLeading();
+      return applier.appliedIndex >= commitIndex || null;
+    }, signal);
     const { appliedEnd } = applier;
     if (position >= appliedEnd) throw beyondEnd(null, position, appliedEnd);
     const before = erasureStatus(this.#parts, position);

@@ -37,6 +37,11 @@ describe('a follower', () => {
     harm(cluster);
     await outcome(100, appendAt(a));
     const waiting = read(c, 'linearizable');
+    // Jobs and the management of users wait on the store itself.
+    const { store } = c.node;
+    const waits = [store.awaitLinearizable(SIGNAL), store.waitForApplied(9, SIGNAL)].map((wait) =>
+      wait.catch((error: unknown) => error),
+    );
     await pass(STUCK_MILLIS - 300);
     expect(c.readiness.notReady).toBeNull();
     await pass(1000);
@@ -45,7 +50,7 @@ describe('a follower', () => {
     expect(a.admin.status().members[2]?.healthy).toBe(false);
     expect(b.admin.status().members[2]?.stuck).toBe(cause);
     expect((await c.node.store.gauges()).get('lag_seconds')).toBeGreaterThan(4);
-    for (const call of [subscription, waiting, read(c, 'linearizable')]) {
+    for (const call of [subscription, waiting, ...waits, read(c, 'linearizable')]) {
       expect(await outcome(100, call)).toMatchObject({ code: 'NOT_SERVING' });
       expect(String(await call)).toContain(STUCK_CAUSES[cause]);
     }

@@ -162,11 +162,13 @@ export class Readiness {
   #judge(): void {
     if (this.#stop.signal.aborted || this.#member === null) return;
     const { stuck } = this.#contact;
+    const cause = stuck === null ? null : `stuck: ${describeStuck(stuck)}`;
     if (this.#quarantine !== null) this.#set(`quarantined: ${this.#quarantine}`);
-    else if (this.#copying !== null && (stuck !== null || !this.#caughtUp)) this.#set(this.#copying);
+    else if (this.#copying !== null && (stuck !== null || !this.#caughtUp))
+      this.#set(stuck === 'log' || stuck === 'state' ? `${this.#copying}; ${String(cause)}` : this.#copying);
     else if (this.#role === 'waiting') this.#set('waiting to be a member of a cluster');
     else if (this.#role === 'removed') this.#set('removed from the cluster');
-    else if (stuck !== null) this.#set(`stuck: ${describeStuck(stuck)}`);
+    else if (stuck !== null) this.#set(cause);
     else if (this.#contact.state === 'lost' || !(this.#leaderKnown || this.#caughtUp)) this.#set(NO_LEADER);
     else if (!this.#caughtUp) this.#set('catching up with the cluster');
     else this.#set(this.#rights?.problem ?? null);

@@ -30,6 +30,10 @@ interface PendingTask {
 /** Far more than a leader's window. Only its probes add tasks without end, while the disk hangs. */
 const TASKS_MAX = 4096;
 
+/** Other members may need this many times as long to store a vote, up to a limit. */
+const VOTE_FACTOR = 4;
+const VOTE_MILLIS_MAX = 20_000;
+
 export interface LogWriterParts {
   readonly log: RaftLogStore;
   readonly clock: Clock;
@@ -45,6 +49,7 @@ export class LogWriter {
   #unwritten: HardState | null = null;
   #completing = false;
   #appendedBytes = 0;
+  #votesDueAt = -Infinity;
   /**
    * Number of writes handed to the log: in total, at the last tick, and when the end of the log was
    * last confirmed.
@@ -60,6 +65,11 @@ export class LogWriter {
   /** Bytes of entries written since the start. */
   get appendedBytes(): number {
     return this.#appendedBytes;
+  }
+
+  /** Whether other members may still be storing their votes, to judge by this member's disk. */
+  get awaitsVotes(): boolean {
+    return this.#parts.clock.monotonicMillis() < this.#votesDueAt;
   }
 
   /** Whether so many tasks wait that the member must take no more appends. */
@@ -117,6 +127,9 @@ export class LogWriter {
         pending.written = true;
         const millis = clock.monotonicMillis() - pending.since;
         blocking?.recordWrite(millis);
+        if (entries.length === 0 && snapshot === null) {
+          this.#votesDueAt = pending.since + Math.min(VOTE_FACTOR * millis, VOTE_MILLIS_MAX);
+        }
         observer.logSynced(millis, entries.length);
         this.#complete();
       },

@@ -349,6 +349,8 @@ export class RaftDriver {
         return;
       }
     }
+    // If all disks are slow, each election would otherwise time out before its votes are durable.
+    if (this.leaderId === 0 && this.#writer.awaitsVotes) return;
     if (this.leading && this.#parts.quarantine.reason !== null) this.transferLeadershipAway();
     this.#loop.input((node) => {
       this.#writer.tick();

@@ -19,7 +19,7 @@ export const STUCK_MILLIS = 4_000;
 export const SLOWER_FACTOR = 4;
 /** One operation that takes this long hangs, however slow the other members are. */
 export const HUNG_MILLIS = 60_000;
-/** A wait that is over counts for at most this long. */
+/** A wait that is over counts as at most this long. */
 const REMEMBERED_MILLIS = HUNG_MILLIS / SLOWER_FACTOR;
 const PROBE_MILLIS = 500;
 /** After each relapse, a member must keep up for this much longer before it serves again. */
@@ -83,7 +83,7 @@ export class ProgressWatch {
     return this.#stalledMillis;
   }
 
-  /** How long the storage has lately kept this member waiting. It falls as fast as time passes. */
+  /** How long the storage has lately kept this member waiting. It fades after each wait. */
   get storageLagMillis(): number {
     return Math.round(this.#storageLagMillis);
   }
@@ -112,7 +112,7 @@ export class ProgressWatch {
     this.#advanceProbe();
     this.#stalledMillis = Math.min(driver.storageStalledMillis, this.#stalledMillis + tickMillis);
     const storageMillis = Math.max(this.#stalledMillis, this.#probe?.storageMillis ?? 0);
-    const remembered = Math.min(this.#storageLagMillis - tickMillis, REMEMBERED_MILLIS);
+    const remembered = Math.min(this.#storageLagMillis - tickMillis / SLOWER_FACTOR, REMEMBERED_MILLIS);
     this.#storageLagMillis = Math.max(storageMillis, remembered);
     const waitMillis = Math.max(storageMillis, this.#probe?.millis ?? 0);
     const isSuspect = storageMillis > driver.electionMillis / 2 || waitMillis > this.#limitMillis / 3;
@@ -196,6 +196,7 @@ export class ProgressWatch {
 
   get #cause(): StuckCause {
     const { driver, disk } = this.#parts;
+    if (driver.leaderId === 0 && this.#storageLagMillis <= this.#limitMillis) return 'leader';
     if (driver.diskStalled) return 'log';
     if (this.#stalledMillis > driver.electionMillis) return 'state';
     if (driver.leaderId === 0 || this.#probe?.index === null) return 'leader';

@@ -143,6 +143,19 @@ describe('slow disks on all members', () => {
     expect(c.node.store.appliedEnd).toBeGreaterThan(10);
   });
 
+  it.each([
+    [1500, 1500],
+    [1500, 3500],
+    [6000, 3000],
+  ])('still allow an election: %d and %d ms', async (atB, atC) => {
+    const { a, b, c, network, pass, within, appendAt, leader } = await startTimedCluster();
+    [a.millis.log, b.millis.log, c.millis.log] = [atB, atB, atC];
+    void appendAt(a);
+    await pass(7000);
+    network.isolate('a');
+    await within(8 * Math.max(atB, atC), () => (leader() ?? a) !== a);
+  });
+
   it('are reported once they hang for a minute', async () => {
     const { a, members, pass, appendAt } = await startTimedCluster();
     for (const { millis } of members) millis.log = Infinity;
@@ -161,11 +174,13 @@ it('a member that receives its first copy shows its progress', async () => {
   );
   for (let n = 0; n < 20; n += 1) await outcome(100, appendAt(a));
   const d = await open('d');
-  d.millis.writes = 1500;
+  d.millis.writes = 1000;
   await outcome(1000, a.admin.addLearner('d', SIGNAL));
   await within(10_000, () => d.readiness.notReady === 'receiving a snapshot: 2 of 20 events');
   await within(20_000, () => d.readiness.notReady === 'receiving a snapshot: 10 of 20 events');
   expect(a.admin.status().members[3]?.snapshot).toMatchObject({ total: 20 });
+  d.millis.writes = Infinity;
+  await within(6000, () => d.readiness.notReady?.endsWith(`events; stuck: ${STUCK_CAUSES.state}`) === true);
   d.millis.writes = 0;
   await within(3000, () => d.readiness.notReady === null);
 });

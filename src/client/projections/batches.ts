@@ -9,10 +9,12 @@
  * it is unreadable, or has failed twice with no outage in between, the second time alone.
  */
 import { isNotice } from '../../domain/removal/removal-notice.ts';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { GraveyarError } from '../errors.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
+import { skipsOf, storeText } from './checkpoint.ts';
 import { LOST, Outage } from './claim.ts';
 import type { Claim } from './claim.ts';
 import type { Definition } from './definition.ts';
@@ -57,7 +59,7 @@ export class Batches {
   }
 
   /** Rejects with PROJECTION_FAILED, and as `Claim.commit` does. `store` is for the checkpoint. */
-  async apply(events: readonly RecordedEvent[], store: string | null, signal: AbortSignal): Promise<void> {
+  async apply(events: readonly RecordedEvent[], store: StoreIdentity | null, signal: AbortSignal): Promise<void> {
     const { batchSize, skip, database } = this.#definition;
     let size = batchSize;
     for (let first = 0; first < events.length;) {
@@ -92,7 +94,7 @@ export class Batches {
    * Commits the events before the one that stops the projection. Rejects if one of them is the real
    * cause, or if the database is unreachable.
    */
-  async #keepGood(events: readonly RecordedEvent[], store: string | null, signal: AbortSignal): Promise<void> {
+  async #keepGood(events: readonly RecordedEvent[], store: StoreIdentity | null, signal: AbortSignal): Promise<void> {
     try {
       await (events.length > 0 ? this.apply(events, store, signal) : this.#claim.commit(() => ({}), signal));
     } catch (error) {
@@ -102,36 +104,44 @@ export class Batches {
 
   async #commit(
     batch: readonly RecordedEvent[],
-    store: string | null,
+    store: StoreIdentity | null,
     attempt: Attempt,
     signal: AbortSignal,
   ): Promise<void> {
     const { clock, warn } = this.#parts;
-    await this.#claim.commit(async (tx) => {
+    await this.#claim.commit(async (tx, saved) => {
       // An application's adapter may run this again after a conflict.
       Object.assign(attempt, { count: 0, isCommitting: false, skipped: [] });
       const end = clock.monotonicMillis() + BATCH_MILLIS_MAX;
+      const before = skipsOf(saved);
+      let { inARow } = before;
       for (const event of batch) {
         const isAlone = this.#suspects.get(keyOf(event))?.isBad === false;
         if (isAlone && attempt.count > 0) break;
         attempt.count += 1;
-        await this.#applyOne(event, tx, attempt.skipped);
+        await this.#applyOne(event, tx, attempt.skipped, inARow);
+        if (!isNotice(event)) inARow = attempt.skipped.at(-1)?.event === event ? inARow + 1 : 0;
         this.#definition.database.checkTransaction?.(tx);
         if (isAlone || clock.monotonicMillis() >= end) break;
       }
       attempt.isCommitting = true;
-      return { position: batch[attempt.count - 1]?.position ?? null, store };
+      const skips = { total: before.total + attempt.skipped.length, inARow };
+      return { position: batch[attempt.count - 1]?.position ?? null, store: storeText(store, this.#definition, skips) };
     }, signal);
     for (const failure of attempt.skipped) warn(this.#describe('skipped', failure));
     if (this.#cannotRollBack || this.#suspects.size === 0) return;
     for (const event of batch.slice(0, attempt.count)) this.#suspects.delete(keyOf(event));
   }
 
-  #applyOne(event: RecordedEvent, tx: unknown, skipped: Failure[]): unknown {
-    const { name, prepare, skip } = this.#definition;
+  #applyOne(event: RecordedEvent, tx: unknown, skipped: Failure[], skipsInARow: number): unknown {
+    const { name, prepare, skip, skipsInARowMax } = this.#definition;
     const skipFor = (error: unknown): unknown => {
       if (skip === undefined) throw error;
       skipped.push({ event, error });
+      if (skipsInARow >= skipsInARowMax) {
+        const limit = `too many events in a row have failed (skipsInARowMax is ${skipsInARowMax})`;
+        throw new Error(`${errorMessage(error)}; ${limit}`, { cause: error });
+      }
       return skip(
         { event, error: error instanceof Error ? error : new Error(errorMessage(error), { cause: error }) },
         tx,

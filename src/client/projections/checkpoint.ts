@@ -4,7 +4,7 @@
  *
  * - `claim` is `v2:UUID` while an instance of version 2 is active, and `v2:` while none is. Without
  *   a version, it is `UUID` or null.
- * - `store` is the store's identity as JSON, with the fingerprint as a further member.
+ * - `store` is the store's identity as JSON, with the fingerprint and the skips as further members.
  *
  * Invariant: release 0.2.0 cannot write a read model without replacing the claim. That removes the
  * version, so a projection with a version never trusts what such an instance has written.
@@ -15,7 +15,13 @@ import { GraveyarError } from '../errors.ts';
 import type { Checkpoint } from './database.ts';
 import type { Definition, Fingerprint } from './definition.ts';
 
-type StoreText = StoreIdentity & { readonly by?: Fingerprint };
+/** The events that a read model has skipped since it was built, and since its last good event. */
+export interface Skips {
+  readonly total: number;
+  readonly inARow: number;
+}
+
+type StoreText = StoreIdentity & { readonly by?: Fingerprint; readonly skips?: Skips };
 
 /** Returns the checkpoint of an empty read model, with no active instance. */
 export function beginning(version: number): Checkpoint {
@@ -38,8 +44,13 @@ export function versionOf(saved: Checkpoint | null): number {
 }
 
 /** Returns the field `store` for positions that this projection has reached in this store. */
-export function storeText(store: StoreIdentity | null, { fingerprint }: Definition): string | null {
-  return store && JSON.stringify({ ...store, by: fingerprint } satisfies StoreText);
+export function storeText(store: StoreIdentity | null, { fingerprint }: Definition, skips: Skips): string | null {
+  return store && JSON.stringify({ ...store, by: fingerprint, ...(skips.total > 0 && { skips }) } satisfies StoreText);
+}
+
+/** Returns the skips that a checkpoint has counted. */
+export function skipsOf({ store }: Checkpoint): Skips {
+  return (JSON.parse(store ?? '{}') as Partial<StoreText>).skips ?? { total: 0, inARow: 0 };
 }
 
 /** Returns the store that the position belongs to; null if that is unknown. */

@@ -89,14 +89,14 @@ export class Claim {
    * {@link LOST}, an {@link Outage}, or the error of `work` or the database.
    */
   commit(
-    work: (tx: unknown) => Partial<Checkpoint> | Promise<Partial<Checkpoint>>,
+    work: (tx: unknown, saved: Checkpoint) => Partial<Checkpoint> | Promise<Partial<Checkpoint>>,
     signal: AbortSignal,
   ): Promise<void> {
     return this.#inTurn(async () => {
       const own = this.#own;
       const next = await this.#transaction(async (saved, tx) => {
         if (own === null || saved?.claim !== own.claim) return null;
-        return { ...own, claim: newClaim(this.#definition.version), ...(await work(tx)) };
+        return { ...own, claim: newClaim(this.#definition.version), ...(await work(tx, own)) };
       }, signal);
       if (next === null) throw LOST;
     });

@@ -6,7 +6,7 @@ import type { Filter } from '../../domain/query/filter.ts';
 import { canonicalQuery } from '../../domain/query/query.ts';
 import { isNotice } from '../../domain/removal/removal-notice.ts';
 import type { NoticeData } from '../../domain/removal/removal-notice.ts';
-import { checkFunction, checkKeys, checkObject, checkText, checkWhole } from '../arguments.ts';
+import { checkFunction, checkKeys, checkObject, checkText, checkWhole, invalid } from '../arguments.ts';
 import { filterMessage } from '../read/read-requests.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { DomainEvent, TypedEvent } from '../typed/typed-event.ts';
@@ -16,7 +16,7 @@ import type { ReadModelDatabase } from './database.ts';
 export interface Removal extends Pick<NoticeData, 'kind' | 'streamId'> {
   readonly fromRevision: number;
   readonly toRevision: number;
-  /** The place of the removal itself among the events of the store. */
+  /** The place of the removal itself in the store. For an expiry, it is the checkpoint. */
   readonly position: number;
 }
 
@@ -45,11 +45,18 @@ export interface ProjectionOptions<E extends DomainEvent, Tx> {
    */
   readonly handleRemoval?: (removal: Removal, tx: NoInfer<Tx>) => unknown;
   /**
+   * The pause between two checks for events that have expired by a maximum age or count. Each check
+   * reads one event of each stream, and calls `handleRemoval`. By default, there are no checks.
+   */
+  readonly expiryCheckMillis?: number;
+  /**
    * Skips events that are unreadable, or at which `handle` fails twice. It runs in their place to
    * record them, and may throw to stop instead. Without this function, the projection stops at such
    * an event.
    */
   readonly skip?: (failure: { readonly event: RecordedEvent; readonly error: Error }, tx: NoInfer<Tx>) => unknown;
+  /** After this many skips in a row, the next bad event stops the projection. Default: no limit. */
+  readonly skipsInARowMax?: number;
   /** The most events in a transaction. Default: 500. */
   readonly batchSize?: number;
   /** Another instance takes over within this time of the active one's death. Default: 5,000. */
@@ -77,6 +84,9 @@ export interface Definition {
   /** Decodes an event or notice, and returns what applies it. Throws UnreadableEventError. */
   readonly prepare: (event: RecordedEvent) => (tx: unknown) => unknown;
   readonly skip: ProjectionOptions<DomainEvent, unknown>['skip'];
+  readonly skipsInARowMax: number;
+  readonly remove: (removal: Removal, tx: unknown) => Promise<void>;
+  readonly expiryCheckMillis: number | null;
   readonly batchSize: number;
   readonly takeOverMillis: number;
 }
@@ -89,7 +99,9 @@ const KEYS = [
   'reset',
   'handle',
   'handleRemoval',
+  'expiryCheckMillis',
   'skip',
+  'skipsInARowMax',
   'batchSize',
   'takeOverMillis',
 ];
@@ -101,18 +113,21 @@ export function defineProjection<E extends DomainEvent, Tx>(
 ): Definition {
   checkKeys(options, KEYS, 'options');
   const { name, version, database, filter, reset, handle, handleRemoval, skip } = options;
-  const { batchSize = 500, takeOverMillis = 5_000 } = options;
+  const { batchSize = 500, takeOverMillis = 5_000, skipsInARowMax } = options;
   checkObject(database, 'options.database');
   checkFunction(Reflect.get(database, 'checkpoint'), 'options.database.checkpoint');
   checkFunction(reset, 'options.reset');
   checkFunction(handle, 'options.handle');
   if (handleRemoval !== undefined) checkFunction(handleRemoval, 'options.handleRemoval');
   if (skip !== undefined) checkFunction(skip, 'options.skip');
-  const remove = async (notice: RecordedEvent, tx: Tx): Promise<void> => {
+  const remove = async (removal: Removal, tx: unknown): Promise<void> => {
+    await handleRemoval?.(removal, tx as Tx);
+    database.checkTransaction?.(tx as Tx);
+  };
+  const applyNotice = async (notice: RecordedEvent, tx: unknown): Promise<void> => {
     const { kind, streamId, ranges } = notice.json() as NoticeData;
     for (const [fromRevision, toRevision] of ranges) {
-      await handleRemoval?.({ kind, streamId, fromRevision, toRevision, position: notice.position }, tx);
-      database.checkTransaction?.(tx);
+      await remove({ kind, streamId, fromRevision, toRevision, position: notice.position }, tx);
     }
   };
   return {
@@ -127,14 +142,27 @@ export function defineProjection<E extends DomainEvent, Tx>(
     database,
     reset: (tx) => reset(tx as Tx),
     prepare(event) {
-      if (isNotice(event)) return (tx) => remove(event, tx as Tx);
+      if (isNotice(event)) return (tx) => applyNotice(event, tx);
       const decoded = decode(event);
       return (tx) => handle(decoded, tx as Tx);
     },
     skip: skip && ((failure, tx) => skip(failure, tx as Tx)),
+    skipsInARowMax: skipsInARowMax === undefined ? Infinity : checkWhole(skipsInARowMax, 'options.skipsInARowMax'),
+    remove,
+    expiryCheckMillis: checkExpiry(options),
     batchSize: checkWhole(batchSize, 'options.batchSize', 1),
     takeOverMillis: checkWhole(takeOverMillis, 'options.takeOverMillis', 1),
   };
+}
+
+function checkExpiry<E extends DomainEvent, Tx>(options: ProjectionOptions<E, Tx>): number | null {
+  const { expiryCheckMillis, handleRemoval, filter } = options;
+  const field = 'options.expiryCheckMillis';
+  if (expiryCheckMillis === undefined) return null;
+  checkFunction(handleRemoval, 'options.handleRemoval');
+  // Only the server can test a pattern, and it lists streams by prefix.
+  if (filter?.kind === 'stream-regex') throw invalid(field, 'cannot follow a stream-regex', 'any other filter');
+  return checkWhole(expiryCheckMillis, field, 1);
 }
 
 /** Checkpoints keep the hash of this text, so it must be the same in every release. */

@@ -13,7 +13,7 @@ import { waitFor } from '../connection/pause.ts';
 import { DeadlineExceededError } from '../errors.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
-import { beginning, checkFingerprint, conflict, outdated, storeOf, versionOf } from './checkpoint.ts';
+import { beginning, checkFingerprint, conflict, outdated, skipsOf, storeOf, versionOf } from './checkpoint.ts';
 import type { ProjectionParts } from './claim.ts';
 import { describeOutage, isTransient } from './database.ts';
 import type { Checkpoint } from './database.ts';
@@ -21,7 +21,7 @@ import type { Definition } from './definition.ts';
 import { Projector } from './projector.ts';
 import { Waiters } from './waiters.ts';
 
-/** How far a read model is behind the store. Both numbers are 0 when it has all its events. */
+/** How far a read model is behind the store. All numbers are 0 when it has all its events. */
 export interface ProjectionLag {
   /**
    * The number of positions from the first event that the read model lacks to the store's last
@@ -30,6 +30,8 @@ export interface ProjectionLag {
   readonly positions: number;
   /** The age of the first event that the read model lacks, by this machine's clock. */
   readonly millis: number;
+  /** The number of events that the read model has skipped since it was last built. */
+  readonly skipped: number;
 }
 
 /** Options of {@link Projection.run}. */
@@ -126,12 +128,13 @@ export class Projection {
   lag(options: CallOptions = {}): Promise<ProjectionLag> {
     const { name, version, database } = this.#definition;
     return this.#within(options, 'measuring the lag of', async (signal) => {
-      const saved = this.#trusted(await database.checkpoint(name));
-      const first = await this.#firstAfter(saved ?? beginning(version), signal);
-      if (first === undefined) return { positions: 0, millis: 0 };
+      const saved = this.#trusted(await database.checkpoint(name)) ?? beginning(version);
+      const skipped = skipsOf(saved).total;
+      const first = await this.#firstAfter(saved, signal);
+      if (first === undefined) return { positions: 0, millis: 0, skipped };
       const last = (await this.#last(signal)) ?? first;
       const millis = Math.max(0, Math.round((this.#parts.clock.nowMicros() - first.createdAt) / 1000));
-      return { positions: Math.max(0, last.position - first.position) + 1, millis };
+      return { positions: Math.max(0, last.position - first.position) + 1, millis, skipped };
     });
   }
 

@@ -7,11 +7,12 @@ import { Backoff } from '../../lib/flow/backoff.ts';
 import { withAnySignal } from '../../lib/flow/deadline.ts';
 import { pause } from '../connection/pause.ts';
 import { Batches } from './batches.ts';
-import { storeOf, storeText } from './checkpoint.ts';
+import { skipsOf, storeOf, storeText } from './checkpoint.ts';
 import { Claim, LOST, Outage } from './claim.ts';
 import type { ProjectionParts } from './claim.ts';
 import type { Checkpoint } from './database.ts';
 import type { Definition } from './definition.ts';
+import { Expiry } from './expiry.ts';
 
 const RETRY_MILLIS = { first: 100, longest: 5_000 };
 
@@ -62,8 +63,13 @@ export class Projector {
       errors.push(error);
       failed.abort(error);
     };
+    const expiry = new Expiry(this.#parts, this.#definition, this.#claim);
     await withAnySignal([stop, failed.signal], (signal) =>
-      Promise.all([this.#follow(start, signal).catch(fail), this.#claim.keep(signal).catch(fail)]),
+      Promise.all([
+        this.#follow(start, signal).catch(fail),
+        this.#claim.keep(signal).catch(fail),
+        expiry.follow(storeOf(start), signal).catch(fail),
+      ]),
     );
     // In memory, a handler's failure also loses the claim, and the renewal may notice that first.
     for (const error of errors) if (error !== LOST) throw error;
@@ -82,13 +88,16 @@ export class Projector {
         if (!source.includeRemovals || message.includesRemovals === true) continue;
         throw new Outage('the server does not report removals: handleRemoval needs release 0.3.0 on all members');
       }
-      const store = storeText(subscription.store, this.#definition);
+      const { store } = subscription;
       if (message.kind === 'events') {
         await this.#batches.apply(message.events, store, signal);
         reached = message.events.at(-1)?.position ?? reached;
       } else if (message.position !== null && message.position > reached) {
         reached = message.position;
-        await this.#claim.commit(() => ({ position: message.position, store }), signal);
+        await this.#claim.commit(
+          (_, saved) => ({ position: message.position, store: storeText(store, this.#definition, skipsOf(saved)) }),
+          signal,
+        );
       }
       this.#backoff.reset();
     }

@@ -2,6 +2,7 @@
  * What typed views and command handlers need of `GraveyarClient`, which imports them.
  */
 import type { AppendResult } from '../../domain/append.ts';
+import type { StreamInfo } from '../../wire/gen/graveyar/v1/event_store.ts';
 import type { AppendOptions } from '../append/append-options.ts';
 import type { TransactionOptions, TransactionPart } from '../append/transaction.ts';
 import type { CallOptions, ClientSettings } from '../client-options.ts';
@@ -20,6 +21,9 @@ export interface UntypedClient {
   transaction(parts: readonly TransactionPart[], options: TransactionOptions): Promise<readonly AppendResult[]>;
   readStream(streamId: string, options: ReadStreamOptions): EventStream;
   readAll(options: ReadAllOptions): EventStream;
+  listStreamsPage(
+    options: CallOptions & { readonly prefix: string; readonly pageSize: number; readonly pageToken: string },
+  ): Promise<{ readonly streams: readonly StreamInfo[]; readonly nextPageToken: string }>;
   subscribe(target: SubscriptionTarget, options: SubscribeOptions): Subscription;
   consume(group: string, handler: Handler, options: ConsumeOptions): Worker;
   streamMetadata(streamId: string, options: CallOptions): Promise<StreamMetadataState>;

@@ -81,7 +81,7 @@ export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): vo
     expect([await db.list(), await define().lag()]).toMatchObject([upTo(30), { positions: 3 }]);
     start({ takeOverMillis: 3_600_000 });
     await define().until(last);
-    expect([await db.list(), await define().lag()]).toEqual([upTo(33), { positions: 0, millis: 0 }]);
+    expect([await db.list(), await define().lag()]).toEqual([upTo(33), { positions: 0, millis: 0, skipped: 0 }]);
   });
 
   it('does not wait for events that are not its own', async () => {
@@ -90,7 +90,7 @@ export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): vo
     await define().until(1);
     await stop();
     await define().until(await append(1, 'other'));
-    expect(await define().lag()).toEqual({ positions: 0, millis: 0 });
+    expect(await define().lag()).toEqual({ positions: 0, millis: 0, skipped: 0 });
   });
 
   it('does not wait for a command without a position', async () => {
@@ -215,6 +215,46 @@ export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): vo
       skip: ({ event, error }, tx) => db.add(tx, event.position + (error.message === 'no good' ? 100 : 200)),
     }).run(ONCE);
     expect(await db.list()).toEqual([100, 1, 2, 3, 104, 105, 6, 7, 8, 9, 10, 11, 212, 13, 114]);
+    await append(1, 'other');
+    await append(1);
+    await define().run(ONCE);
+    expect(await define().lag()).toEqual({ positions: 0, millis: 0, skipped: 5 });
+    await define().rebuild();
+    expect(await define().lag()).toMatchObject({ skipped: 0 });
+  });
+
+  it('stops after too many skips in a row, also after a restart', async () => {
+    const { db, define } = await scene(8);
+    const options: Partial<ProjectionOptions<Counted, Tx>> = {
+      handle: ({ position }, tx) =>
+        [2, 6].includes(position) ? db.add(tx, position) : Promise.reject(new Error('no')),
+      skip: () => 0,
+    };
+    for (let run = 0; run < 2; run++) {
+      await expect(define({ ...options, skipsInARowMax: 2 }).run(ONCE)).rejects.toThrow(
+        /event 5 .*skipsInARowMax is 2/,
+      );
+    }
+    await define({ ...options, skipsInARowMax: 3 }).run(ONCE);
+    expect([await db.list(), await define().lag()]).toMatchObject([[2, 6], { skipped: 6 }]);
+  });
+
+  it('learns of the expired events of its streams', async () => {
+    const { client, db, append, define, start } = await scene(1);
+    for (const stream of ['a', 'in-count']) await client.setStreamMetadata(stream, { maxCount: 2 });
+    await client.setStreamMetadata('in-age', { maxAgeSeconds: 1 });
+    const removals = new Set<string>();
+    start({
+      expiryCheckMillis: 100,
+      handleRemoval({ kind, streamId, fromRevision, toRevision }, tx) {
+        removals.add(`${kind} ${streamId} ${fromRevision} ${toRevision}`);
+        return db.add(tx, toRevision + 100);
+      },
+    });
+    await define().until(0);
+    for (const stream of ['a', 'in-count', 'in-age']) await append(5, stream);
+    await eventually('the removal of the old events', async () => (await db.list()).includes(104));
+    expect([...removals].sort()).toEqual(['truncated in-age 0 4', 'truncated in-count 0 2']);
   });
 
   it('stops if the policy throws, and never skips a removal', async () => {

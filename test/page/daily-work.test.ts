@@ -238,7 +238,7 @@ it('warns of work without a consumer, charts the lag, and replays an event from 
   await expect.poll(fates).toMatch(/invoices parked 1 attempt.*no <address>/s);
   await visitor.inspect();
   await visitor.press('Replay');
-  await expect.poll(fates).toContain('invoices handled');
+  await expect.poll(fates).toContain('invoices settled');
   expect(deliveries).toBe(2);
 });
 

@@ -24,7 +24,7 @@ const STATES = {
   waiting: ['waiting', 'warning', 'it waits for its turn'],
   'in-flight': ['in flight', 'warning', 'a consumer is working on it'],
   unknown: ['unknown', 'plain', ''],
-  handled: ['handled', 'good', 'acknowledged, skipped or discarded: the store does not record which'],
+  handled: ['settled', 'plain', 'acknowledged, skipped or discarded: the store does not record which'],
   'before-start': ['not delivered', 'plain', 'the consumer group starts after this event'],
   'not-selected': ['not delivered', 'plain', 'the consumer group reads other events'],
 } as const;

@@ -1,13 +1,14 @@
 /**
- * The one way in which background tasks retry. No caller sees their errors, so every failure is
- * counted, a lasting one stays in the log, and a bug ends the task. Must not know the tasks.
+ * The one way in which background tasks report failures, and the usual way to retry. No caller sees
+ * their errors, so every failure is counted, and a lasting one stays in the log. Must not know the
+ * tasks.
  */
 import { isCatchingUp } from '../domain/errors.ts';
 import { InvariantViolation } from '../lib/assert.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import { errorMessage } from '../lib/error-message.ts';
-import type { Logger } from './logger.ts';
+import type { LogFields, Logger } from './logger.ts';
 
 /** A failure that lasts is logged again after this time. */
 export const REMINDER_MILLIS = 60_000;
@@ -47,42 +48,78 @@ export function isBug(error: unknown): boolean {
 }
 
 /**
+ * Counts failures that the task logs itself. Count 0 when the task begins: Prometheus sees the
+ * first increase only of a counter that it has seen at 0.
+ */
+export function countFailures(task: string, failures: number): void {
+  failuresByTask.set(task, (failuresByTask.get(task) ?? 0) + failures);
+}
+
+/** Counts and logs the failures of a task that retries by itself. It never ends the server. */
+export class FailureLog {
+  readonly #task: string;
+  readonly #parts: Pick<BackgroundTask, 'clock' | 'logger'>;
+  readonly #fields: LogFields;
+  readonly #logged = new Set<string>();
+  #remindAt = -Infinity;
+  #failures = 0;
+
+  /** See {@link BackgroundTask.task}. Names that users have chosen belong in `fields`. */
+  constructor(task: string, parts: Pick<BackgroundTask, 'clock' | 'logger'>, fields: LogFields = {}) {
+    this.#task = task;
+    this.#parts = parts;
+    this.#fields = fields;
+    countFailures(task, 0);
+  }
+
+  /** Records a failed attempt. A bug is logged with its stack. */
+  failed(error: unknown, level: 'warn' | 'error' = isBug(error) ? 'error' : 'warn'): void {
+    const { clock, logger } = this.#parts;
+    this.#failures += 1;
+    countFailures(this.#task, 1);
+    if (clock.monotonicMillis() >= this.#remindAt) {
+      this.#remindAt = clock.monotonicMillis() + REMINDER_MILLIS;
+      this.#logged.clear();
+    }
+    const reason = errorMessage(error);
+    if (this.#logged.has(reason) || this.#logged.size >= REASONS_MAX) return;
+    this.#logged.add(reason);
+    const fields = { ...this.#fields, reason, failures: this.#failures, ...(isBug(error) && { error }) };
+    logger[level](`cannot ${this.#task}; retrying`, fields);
+  }
+
+  /** Records a successful attempt, which is logged only after a failure. */
+  succeeded(): void {
+    if (this.#failures === 0) return;
+    const fields = { ...this.#fields, task: this.#task, failures: this.#failures };
+    this.#parts.logger.info('a background task has recovered', fields);
+    this.#failures = 0;
+    this.#remindAt = -Infinity;
+  }
+}
+
+/**
  * Calls `attempt` until it succeeds or the signal is aborted. Rejects with the first error that is
  * not expected. A server logs an unhandled rejection and exits, so callers need not handle it.
  */
 export async function keepTrying(background: BackgroundTask, attempt: () => Promise<unknown>): Promise<void> {
-  const { task, clock, logger, signal, pauseMillis, isExpected = (error) => !isBug(error) } = background;
+  const { task, signal, pauseMillis, isExpected = (error) => !isBug(error) } = background;
   const isOver = (): boolean => signal.aborted;
-  const logged = new Set<string>();
-  let remindAt = -Infinity;
-  // Prometheus sees the first increase only of a counter that it has seen at 0.
-  count(task, 0);
-  for (let failures = 0; !isOver();) {
+  const failures = new FailureLog(task, background);
+  while (!isOver()) {
     try {
       await attempt();
-      if (failures > 0) logger.info('a background task has recovered', { task, failures });
+      failures.succeeded();
       return;
     } catch (error) {
       if (isOver()) return;
-      const millis = typeof pauseMillis === 'number' ? pauseMillis : pauseMillis(error);
+      if (!isExpected(error)) {
+        countFailures(task, 1);
+        throw error;
+      }
       // Waiting for a snapshot is no failure, and the member reports that itself.
-      if (isCatchingUp(error) && isExpected(error)) {
-        await pause(background, millis);
-        continue;
-      }
-      failures += 1;
-      count(task, 1);
-      if (!isExpected(error)) throw error;
-      if (clock.monotonicMillis() >= remindAt) {
-        remindAt = clock.monotonicMillis() + REMINDER_MILLIS;
-        logged.clear();
-      }
-      const reason = errorMessage(error);
-      if (!logged.has(reason) && logged.size < REASONS_MAX) {
-        logged.add(reason);
-        logger.warn(`cannot ${task}; retrying`, { reason, failures });
-      }
-      await pause(background, millis);
+      if (!isCatchingUp(error)) failures.failed(error, 'warn');
+      await pause(background, typeof pauseMillis === 'number' ? pauseMillis : pauseMillis(error));
     }
   }
 }
@@ -96,10 +133,6 @@ export async function keepRepeating(
     await keepTrying(background, attempt);
     await pause(background, background.pauseMillis);
   }
-}
-
-function count(task: string, failures: number): void {
-  failuresByTask.set(task, (failuresByTask.get(task) ?? 0) + failures);
 }
 
 /** Resolves early when the signal is aborted. */

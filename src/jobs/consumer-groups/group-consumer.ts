@@ -130,8 +130,12 @@ export class GroupConsumer {
     this.#host.changed();
   }
 
-  /** Takes this many more events, in place of those that it has asked for before. */
-  requestOnly(credits: number): void {
+  /**
+   * Takes this many more events, in place of those that it has asked for before. At most `slowMax`
+   * events that it has refused with `yield` are under way at once.
+   */
+  requestOnly(credits: number, slowMax: number): void {
+    this.#host.dispatcher.slowLane.width = slowMax;
     this.request(credits - this.#host.dispatcher.loadOf(this.id).credits);
   }
 

@@ -33,16 +33,34 @@ export interface Network {
   readonly clock: Clock;
 }
 
+/** A proxy refuses the tunnel to an `http` receiver, but may forward plain requests to it. */
+export class MustForward extends Error {
+  /** The names and values of the headers that the proxy needs. */
+  readonly headers: readonly string[];
+
+  constructor(message: string, proxy: URL) {
+    super(message);
+    const basic = basicOf(proxy);
+    this.headers = basic === null ? [] : ['proxy-authorization', basic];
+  }
+}
+
+class TunnelRefused extends Error {}
+
 const DIAL_MILLIS = 10_000;
 /** All webhooks share this context, because parsing the usual authorities takes long. */
 let usualTrust: SecureContext | undefined;
 
-/** Connects to the host of the URL. Without `trust`, TLS trusts the usual authorities. */
+/**
+ * Connects to the host of the URL. Without `trust`, TLS trusts the usual authorities. After a
+ * rejection with {@link MustForward}, `isForwarded` connects to the proxy itself.
+ */
 export async function connect(
   url: URL,
   trust: SecureContext | null,
   network: Network,
   signal: AbortSignal,
+  isForwarded: boolean,
 ): Promise<Socket> {
   const { allowed, environment, clock } = network;
   const place = placeOf(url);
@@ -52,6 +70,7 @@ export async function connect(
   if (proxy === null) {
     return secured(await dialAddresses(hosts, place.port, { clock, signal, attemptMillis: DIAL_MILLIS }), url, trust);
   }
+  if (isForwarded) return dialProxy(proxy, network, signal);
   const failures: unknown[] = [];
   for (const host of hosts) {
     try {
@@ -60,7 +79,12 @@ export async function connect(
       failures.push(error);
     }
   }
-  throw new Error(`the proxy ${proxy.host} failed: ${dialFailure(failures[0])}`, { cause: failures[0] });
+  const [cause] = failures;
+  const message = `the proxy ${proxy.host} failed: ${dialFailure(cause)}`;
+  if (url.protocol !== 'http:' || !(cause instanceof TunnelRefused)) throw new Error(message, { cause });
+  // A proxy takes the header Host from the URL, so a checked address cannot stand in for the name.
+  if (hosts.includes(place.host)) throw new MustForward(message, proxy);
+  throw new Error(`${message}; to send without a tunnel, add ${place.host} to --webhook-allow`, { cause });
 }
 
 /** Returns the credentials of a URL as the value of a header, or null if it has none. */
@@ -77,17 +101,22 @@ async function allowedAddresses(place: HostPort, { allowed, names }: Network, si
   throw new Error(`--webhook-allow does not allow ${printHostPort(place)}${where}`);
 }
 
-async function tunnel(proxy: URL, target: string, { names, clock }: Network, signal: AbortSignal): Promise<Socket> {
+async function dialProxy(proxy: URL, { names, clock }: Network, signal: AbortSignal): Promise<Socket> {
   const { host, port } = placeOf(proxy);
   const options = { clock, signal, attemptMillis: DIAL_MILLIS };
-  const socket = secured(await dialAddresses(await lookUp(host, names, signal), port, options), proxy, null);
+  return secured(await dialAddresses(await lookUp(host, names, signal), port, options), proxy, null);
+}
+
+async function tunnel(proxy: URL, target: string, network: Network, signal: AbortSignal): Promise<Socket> {
+  const socket = await dialProxy(proxy, network, signal);
   const basic = basicOf(proxy);
   const headers = { host: target, connection: 'keep-alive', ...(basic !== null && { 'proxy-authorization': basic }) };
   const asked = request({ method: 'CONNECT', path: target, headers, signal, createConnection: () => socket }).end();
   const [{ statusCode = 0 }] = (await once(asked, 'connect')) as [IncomingMessage];
   if (statusCode >= 200 && statusCode < 300) return socket;
   socket.destroy();
-  throw new Error(`it answered HTTP ${statusCode} to CONNECT ${target}`);
+  const message = `it answered HTTP ${statusCode} to CONNECT ${target}`;
+  throw [403, 405, 501].includes(statusCode) ? new TunnelRefused(message) : new Error(message);
 }
 
 function secured(socket: Socket, url: URL, trust: SecureContext | null): Socket {

@@ -10,6 +10,7 @@ import type { RecordedEvent } from '../../domain/event.ts';
 import type { CancelTimer } from '../../lib/clock.ts';
 import { KiB, MiB } from '../../lib/sizes.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
+import { countFailures } from '../../telemetry/keep-trying.ts';
 import type { Dispatched } from '../consumer-groups/dispatch/delivery.ts';
 import { messageEvent } from '../consumer-groups/feed/wire-events.ts';
 import type { GroupConsumer } from '../consumer-groups/group-consumer.ts';
@@ -48,6 +49,7 @@ const HELD_BYTES_MAX = 8 * MiB;
 /** The estimated memory of a request besides its events. */
 const REQUEST_BYTES = 16 * KiB;
 const HIDDEN_RETRY_MILLIS = 1_000;
+const TASK = 'push to a receiver';
 
 export class Pusher {
   readonly #parts: PusherParts;
@@ -57,7 +59,7 @@ export class Pusher {
   readonly #ended = new AbortController();
   #requests = 0;
   #heldBytes = 0;
-  /** This many events of refused batches come back, and each needs a request of its own. */
+  /** This many events of failed batches come back, and each needs a request of its own. */
   #splitting = 0;
   #hiddenStream: string | null = null;
   #cancelResume: CancelTimer | null = null;
@@ -67,7 +69,8 @@ export class Pusher {
     const { consumer, webhook, secrets, network } = parts;
     this.#parts = parts;
     this.#receiver = new Receiver(webhook.authority, secrets, consumer.acknowledgeMillis, network);
-    this.#health = new ReceiverHealth(settingsInEffect(consumer.definition));
+    this.#health = new ReceiverHealth(settingsInEffect(consumer.definition), webhook.requestsMax);
+    countFailures(TASK, 0);
     this.#signing = secrets.signing.map((key) => createSecretKey(key, 'base64'));
   }
 
@@ -107,9 +110,10 @@ export class Pusher {
     const now = clock.monotonicMillis();
     // A receiver that seems down may only be too slow for a whole batch.
     const size = this.#splitting > 0 || this.#health.isDown ? 1 : webhook.batchMax;
-    consumer.requestOnly(this.#freeRequests(now) * size);
+    consumer.requestOnly(this.#freeRequests(now) * size, this.#health.slowMax(now));
     this.#cancelResume?.();
-    const wait = this.#health.resumeAt - now;
+    const { resumeAt, slowResumeAt } = this.#health;
+    const wait = (resumeAt > now ? resumeAt : slowResumeAt) - now;
     this.#cancelResume = wait > 0 ? clock.setTimer(wait, () => this.#ask()) : null;
   }
 
@@ -127,10 +131,15 @@ export class Pusher {
         this.#defer(dispatched, HIDDEN_RETRY_MILLIS);
       } else {
         if (event.streamId === this.#hiddenStream) consumer.mayRead();
-        const isSuspect = this.#health.isSuspect(event.position);
-        if (isSuspect || room === 0) {
+        if (this.#health.isSlow(event.position)) {
+          // It has waited for its turn, and full batches would crowd it out again and again.
+          batches.unshift([{ dispatched, event }]);
+          continue;
+        }
+        const isAlone = this.#health.isAlone(event.position);
+        if (isAlone || room === 0) {
           batches.push([]);
-          room = isSuspect ? 1 : webhook.batchMax;
+          room = isAlone ? 1 : webhook.batchMax;
         }
         batches.at(-1)?.push({ dispatched, event });
         room -= 1;
@@ -171,23 +180,29 @@ export class Pusher {
     const { webhook, clock, stalls, observe } = this.#parts;
     const keys = clock.nowMicros() < webhook.overlapUntil ? this.#signing : this.#signing.slice(0, 1);
     const { body, headers } = signedRequest(events, webhook.batchMax > 1, keys, clock.nowMicros());
-    const startedAt = clock.monotonicMillis();
-    const request = this.#health.begin(startedAt);
+    const position = events[0]?.position ?? 0;
+    const request = this.#health.begin(position, clock.monotonicMillis());
     const answer = await this.#receiver.post(body, headers);
     this.#ended.signal.throwIfAborted();
     const now = clock.monotonicMillis();
     const outcome = outcomeOf(answer.status, webhook.refusals);
-    observe(outcome, now - startedAt);
+    observe(outcome, now - request.startedAt);
     if (answer.isStale === true) return { answer, outcome };
     const askedMillis = outcome === 'accepted' ? 0 : retryAfterMillis(answer, clock.nowMicros() / 1000);
-    this.#health.ended(request, outcome, askedMillis, now);
-    if (askedMillis > 0 || (outcome === 'unavailable' && this.#health.isDown)) {
-      const pause = describeDuration(Math.max(0, Math.round(this.#health.resumeAt - now)));
-      stalls.set('receiver', `cannot push to ${webhook.url}: ${answer.summary}; retrying after a pause of ${pause}`);
+    this.#health.ended(request, answer.status, outcome, askedMillis, now);
+    if (askedMillis > 0 || outcome === 'unavailable') {
+      const pause = Math.round(this.#health.resumeAt - now);
+      const how = pause > 0 ? `after a pause of ${describeDuration(pause)}` : `the event at position ${position}`;
+      this.#stall(`cannot push to ${webhook.url}: ${answer.summary}; retrying ${how}`);
     } else if (outcome !== 'failed' && !this.#health.isDown && now >= this.#health.resumeAt) {
       stalls.set('receiver', null);
     }
     return { answer, outcome };
+  }
+
+  #stall(message: string): void {
+    countFailures(TASK, 1);
+    this.#parts.stalls.set('receiver', message);
   }
 
   #accepted(batch: readonly Taken[]): void {
@@ -196,17 +211,17 @@ export class Pusher {
   }
 
   #notAccepted(batch: readonly Taken[], answer: Answer, outcome: Outcome): void {
-    const { consumer, webhook, stalls, secrets, keys } = this.#parts;
+    const { consumer, webhook, secrets, keys } = this.#parts;
     const wasAlone = batch.length === 1;
-    if (!wasAlone && outcome !== 'unavailable') this.#splitting += batch.length;
+    const how = { wasAlone, isStale: answer.isStale === true };
     for (const { dispatched, event } of batch) {
-      const { refusal, isInDoubt } = this.#health.judge(event.position, dispatched.attempt, outcome, wasAlone);
+      const { refusal, isInDoubt } = this.#health.judge(event.position, dispatched.attempt, outcome, how);
+      if (!wasAlone && this.#health.isAlone(event.position)) this.#splitting += 1;
       const text = refusal.kind === 'park' ? Buffer.concat(answer.body ?? []).toString() : '';
       const reason = text === '' ? answer.summary : `${answer.summary}: ${sealAnswer(text, event, secrets, keys)}`;
       consumer.refuse(dispatched.delivery, refusal, reason);
       if (!isInDoubt) continue;
-      stalls.set(
-        'receiver',
+      this.#stall(
         `${webhook.url} answers ${answer.summary}, last to the event at position ${event.position}, and has accepted nothing meanwhile; ` +
           `retrying; to park such events anyway, add ${answer.status} to the webhook's refusals`,
       );

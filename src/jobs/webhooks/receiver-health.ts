@@ -2,8 +2,11 @@
  * Decides whether a failure is the fault of the receiver or of an event, and when to send again.
  * Pure: the time is passed in.
  *
- * Invariant: an event is parked only for a status that the webhook lists as a refusal, or if the
- * receiver has accepted a request between the last two failures of that event.
+ * Invariants:
+ * - An event is parked only for a status that the webhook lists as a refusal, or if the receiver
+ *   has accepted a request between the last two failures of that event.
+ * - An event that has found the receiver unavailable is retried in the slow lane. Such a retry
+ *   pauses other events only if the receiver asks for that.
  */
 import { retryDelay } from '../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../domain/consumer-group.ts';
@@ -18,13 +21,27 @@ interface Failures {
   readonly count: number;
   /** The number of requests that had begun when the event last failed. */
   readonly begun: number;
-  /** The event is sent alone, because the receiver may object to it. */
+  /** The receiver may object to the event. */
   readonly isSuspect: boolean;
+  /** The event is sent without others. */
+  readonly isAlone: boolean;
+  /** The event comes back through the slow lane. */
+  readonly isSlow: boolean;
+}
+
+/** A request that has begun. */
+export interface Request {
+  /** Requests are numbered from 1, in the order in which they begin. */
+  readonly number: number;
+  readonly startedAt: number;
+  readonly isSlow: boolean;
 }
 
 const UNAVAILABLE = new Set([408, 429, 502, 503, 504]);
 /** If more events than this fail and none is accepted, the receiver counts as broken. */
 const FAILED_IN_A_ROW_MAX = 10;
+/** The slow lane may use this share of the requests. */
+const SLOW_SHARE = 1 / 4;
 const PAUSE_MILLIS_MIN = 100;
 const RETRY_AFTER_MILLIS_MAX = 3_600_000;
 /** This is twice the largest buffer. An event that is forgotten only takes one more attempt. */
@@ -50,7 +67,7 @@ export class ReceiverHealth {
   readonly #settings: GroupSettings;
   /** The key is the position of an event. */
   readonly #failures = new Map<number, Failures>();
-  /** Requests are numbered from 1, in the order in which they begin. */
+  readonly #slowRequests: number;
   #begun = 0;
   #lastAccepted = 0;
   /** The requests up to this number began before the last pause, so they bring no news. */
@@ -59,12 +76,18 @@ export class ReceiverHealth {
   #pausedUntil = 0;
   #nextTrialAt = 0;
   #failedInARow = 0;
+  #unavailableInARow = 0;
+  /** The failures in the slow lane during this outage. */
+  #slowFailures = 0;
+  #lastSlowFailure = 0;
+  #slowResumeAt = 0;
 
-  constructor(settings: GroupSettings) {
+  constructor(settings: GroupSettings, requestsMax: number) {
     this.#settings = settings;
+    this.#slowRequests = SLOW_SHARE * Math.min(requestsMax, settings.inFlightMax);
   }
 
-  /** During an outage, one request is tried after each pause. */
+  /** During an outage, one new event and one event of the slow lane are tried after each pause. */
   get isDown(): boolean {
     return this.#pauses > 0;
   }
@@ -79,25 +102,73 @@ export class ReceiverHealth {
     return Math.max(this.#pausedUntil, this.isDown ? this.#nextTrialAt : 0);
   }
 
-  isSuspect(position: number): boolean {
-    return this.#failures.get(position)?.isSuspect === true;
+  /** The slow lane is closed until this time. */
+  get slowResumeAt(): number {
+    return this.#slowResumeAt;
   }
 
-  /** Returns the number of a request that begins now. */
-  begin(now: number): number {
-    if (this.isDown) this.#nextTrialAt = now + this.#delay(this.#pauses);
-    return ++this.#begun;
+  /** Returns how many events of the slow lane may be under way now. */
+  slowMax(now: number): number {
+    if (now < this.#slowResumeAt) return 0;
+    return this.isDown ? 1 : Math.max(1, Math.floor(this.#slowRequests));
+  }
+
+  isAlone(position: number): boolean {
+    return this.#failures.get(position)?.isAlone === true;
+  }
+
+  isSlow(position: number): boolean {
+    return this.#failures.get(position)?.isSlow === true;
+  }
+
+  /** Records that a request begins now, with the event at this position. */
+  begin(position: number, now: number): Request {
+    const isSlow = this.isSlow(position);
+    if (this.isDown && !isSlow) this.#nextTrialAt = now + this.#delay(this.#pauses);
+    return { number: ++this.#begun, startedAt: now, isSlow };
   }
 
   /** Records how a request has ended. `askedMillis` is the wait that the receiver asks for. */
-  ended(request: number, outcome: Outcome, askedMillis: number, now: number): void {
-    if (outcome === 'accepted') this.#lastAccepted = Math.max(this.#lastAccepted, request);
+  ended(request: Request, status: number, outcome: Outcome, askedMillis: number, now: number): void {
+    const { number, isSlow } = request;
+    if (outcome === 'accepted') this.#lastAccepted = Math.max(this.#lastAccepted, number);
     else this.#pausedUntil = Math.max(this.#pausedUntil, now + askedMillis);
-    if (request <= this.#beforePause) return;
-    this.#pauses = outcome === 'unavailable' ? this.#pauses + 1 : 0;
-    if (!this.isDown) return;
+    if (outcome === 'unavailable' && isSlow && status !== 429) {
+      this.#restSlowLane(request, now);
+    } else if (number > this.#beforePause) {
+      if (outcome === 'unavailable') this.#unavailable(number, status, now);
+      else this.#available();
+    }
+  }
+
+  #available(): void {
+    if (this.isDown) this.#slowResumeAt = 0;
+    this.#pauses = 0;
+    this.#unavailableInARow = 0;
+    this.#slowFailures = 0;
+  }
+
+  #unavailable(request: number, status: number, now: number): void {
+    if (request > this.#lastAccepted) this.#unavailableInARow += 1;
+    // With `single`, going on with other events would change their order in every outage.
+    const mustPause = this.isDown || status === 429 || status === 503 || this.#settings.strategy === 'single';
+    if (!mustPause && this.#unavailableInARow <= FAILED_IN_A_ROW_MAX) return;
+    this.#pauses += 1;
     this.#beforePause = this.#begun;
     this.#nextTrialAt = now + this.#delay(this.#pauses);
+  }
+
+  #restSlowLane({ number, startedAt }: Request, now: number): void {
+    if (this.isDown) {
+      if (number > this.#beforePause) this.#slowFailures += 1;
+      this.#slowResumeAt = now + this.#delay(Math.max(this.#pauses, this.#slowFailures + 1));
+    } else if (this.#slowRequests < 1) {
+      // The lane has more than its share of the requests, so it gets only a share of the time.
+      const hasOtherWork = this.#lastAccepted > this.#lastSlowFailure;
+      const owed = hasOtherWork ? (now - startedAt) * (1 / this.#slowRequests - 1) : 0;
+      this.#slowResumeAt = now + Math.max(PAUSE_MILLIS_MIN, owed);
+    }
+    this.#lastSlowFailure = number;
   }
 
   /** Records that the receiver has accepted a new event. */
@@ -114,21 +185,26 @@ export class ReceiverHealth {
     position: number,
     attempt: number,
     outcome: Outcome,
-    wasAlone: boolean,
+    { wasAlone, isStale }: { readonly wasAlone: boolean; readonly isStale: boolean },
   ): { readonly refusal: Refusal; readonly isInDoubt: boolean } {
     const before = this.#failures.get(position);
     const isSingledOut = before !== undefined && this.#lastAccepted > before.begun;
     const wasSuspect = before?.isSuspect === true;
     const count = (before?.count ?? 0) + 1;
     const isSuspect = wasSuspect || isSingledOut || outcome !== 'unavailable';
-    this.#failures.set(position, { count, begun: this.#begun, isSuspect });
+    const mayHang = outcome === 'unavailable' && this.#settings.strategy !== 'single' && !(isStale && count === 1);
+    const isSlow = mayHang && wasAlone;
+    const isAlone = isSuspect || isSlow || (mayHang && !this.isDown);
+    this.#failures.set(position, { count, begun: this.#begun, isSuspect, isAlone, isSlow });
     dropOldest(this.#failures, REMEMBERED_MAX);
     if (outcome === 'failed' && !wasSuspect) this.#failedInARow += 1;
     const later = { kind: 'defer', delayMillis: this.#delay(count) } as const;
+    // During an outage, the lane's pause is enough, and it ends with the outage.
+    if (isSlow)
+      return { refusal: { kind: 'yield', delayMillis: this.isDown ? 0 : later.delayMillis }, isInDoubt: false };
     if (outcome === 'unavailable' || !wasAlone) {
-      // An event that hangs the receiver must let others pass. Round robin would retry it first.
-      const yields = outcome === 'unavailable' && (isSingledOut || this.#settings.strategy === 'round-robin');
-      return { refusal: { ...later, delayMillis: yields ? 2 * later.delayMillis : 0 }, isInDoubt: false };
+      const letsOthersPass = outcome === 'unavailable' && isSingledOut && !mayHang;
+      return { refusal: { ...later, delayMillis: letsOthersPass ? 2 * later.delayMillis : 0 }, isInDoubt: false };
     }
     const isAtFault = outcome === 'refused' || (isSingledOut && wasSuspect && !this.#isBroken);
     const isLast = attempt > this.#settings.retriesMax;

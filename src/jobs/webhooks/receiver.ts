@@ -5,7 +5,7 @@
  */
 import { setMaxListeners } from 'node:events';
 import { Agent, request } from 'node:http';
-import type { IncomingHttpHeaders, RequestOptions } from 'node:http';
+import type { IncomingHttpHeaders } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { createSecureContext, TLSSocket } from 'node:tls';
 import type { Clock } from '../../lib/clock.ts';
@@ -13,9 +13,10 @@ import { withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import { dialFailure } from '../../net/dial-failure.ts';
 import { trustAnchors } from '../../net/tls/trust-anchors.ts';
-import { basicOf, connect } from './connect.ts';
+import { basicOf, connect, MustForward } from './connect.ts';
 import type { Network } from './connect.ts';
 import type { Secrets } from './secrets.ts';
+import { PART_BYTES, sendBody } from './send-body.ts';
 
 export interface Answer {
   /** The status is 408 if the receiver was too slow, and 0 if the connection failed. */
@@ -28,6 +29,12 @@ export interface Answer {
   readonly isStale?: boolean;
 }
 
+/** A way to the receiver. Its connections are never used for another route. */
+interface Route {
+  readonly agent: Agent;
+  readonly path: string;
+}
+
 /** The status alone decides, so the body gets little room and time. */
 const BODY_BYTES = 16 * 1024;
 const BODY_MILLIS = 1_000;
@@ -35,12 +42,17 @@ const BODY_MILLIS = 1_000;
 const IDLE_MILLIS = 30_000;
 
 export class Receiver {
-  readonly #agent: Agent;
-  readonly #options: RequestOptions;
+  /** This route has no proxy, or a tunnel. */
+  readonly #direct: Route;
+  readonly #forwarded: Route;
   readonly #headers: readonly string[];
   readonly #clock: Clock;
   readonly #timeoutMillis: number;
   readonly #closed = new AbortController();
+  /** The headers for a proxy that forwards the requests, or null while the route is direct. */
+  #proxyHeaders: readonly string[] | null = null;
+  /** A connection broke with a body of this size, and no such body was accepted since. */
+  #brokenBytes = Infinity;
 
   constructor(authority: string, secrets: Secrets, timeoutMillis: number, network: Network) {
     const url = new URL(secrets.url);
@@ -50,22 +62,37 @@ export class Receiver {
     this.#headers = [...new Map([...Object.entries(own), ...secrets.headers])].flat();
     this.#clock = network.clock;
     this.#timeoutMillis = timeoutMillis;
-    this.#agent = new Agent({ keepAlive: true, timeout: IDLE_MILLIS });
-    this.#options = { agent: this.#agent, method: 'POST', path: url.pathname + url.search };
     setMaxListeners(0, this.#closed.signal);
     const late = (): Error => new Error('the connection attempt timed out');
-    this.#agent.createConnection = (_, callback): undefined => {
-      const done = callback as (error: unknown, socket?: Duplex) => void;
-      const open = (signal: AbortSignal): Promise<Duplex> => connect(url, trust, network, signal);
-      withDeadline(this.#clock, timeoutMillis, this.#closed.signal, late, open).then((made) => done(null, made), done);
+    const route = (isForwarded: boolean): Route => {
+      const agent = new Agent({ keepAlive: true, timeout: IDLE_MILLIS });
+      agent.createConnection = (_, callback): undefined => {
+        const done = callback as (error: unknown, socket?: Duplex) => void;
+        const open = (signal: AbortSignal): Promise<Duplex> => connect(url, trust, network, signal, isForwarded);
+        withDeadline(this.#clock, timeoutMillis, this.#closed.signal, late, open).then(
+          (made) => done(null, made),
+          done,
+        );
+      };
+      return { agent, path: (isForwarded ? url.origin : '') + url.pathname + url.search };
     };
+    this.#direct = route(false);
+    this.#forwarded = route(true);
   }
 
   /** Posts a body. `headers` has names and values in turn. A failure is an answer too. */
-  post(body: Buffer, headers: readonly string[]): Promise<Answer> {
+  async post(body: Buffer, headers: readonly string[]): Promise<Answer> {
+    if (this.#proxyHeaders === null) return this.#post(this.#direct, body, headers);
+    const answer = await this.#post(this.#forwarded, body, [...this.#proxyHeaders, ...headers]);
+    // The proxy may refuse both routes, until its operator allows one of them.
+    if (answer.status === 403) this.#proxyHeaders = null;
+    return { ...answer, summary: `${answer.summary} through the proxy` };
+  }
+
+  #post(route: Route, body: Buffer, headers: readonly string[]): Promise<Answer> {
     return new Promise((resolve) => {
       const all = [...this.#headers, ...headers, 'content-length', String(body.length)];
-      const sent = request({ ...this.#options, headers: all });
+      const sent = request({ ...route, method: 'POST', headers: all });
       let answer: Answer | null = null;
       let cancel = this.#clock.setTimer(this.#timeoutMillis, () => {
         // Without a socket, the attempt to connect reports its own timeout.
@@ -73,7 +100,7 @@ export class Receiver {
         // Before the end of the handshake, the receiver has seen no event that could be at fault.
         const isUnsent = sent.socket instanceof TLSSocket && !sent.socket.authorized;
         const summary = `no ${isUnsent ? 'TLS handshake' : 'answer'} within ${describeDuration(this.#timeoutMillis)}`;
-        answer = { status: isUnsent ? 0 : 408, summary };
+        answer ??= { status: isUnsent ? 0 : 408, summary };
         sent.destroy();
       });
       sent.on('response', (response) => {
@@ -82,8 +109,14 @@ export class Receiver {
         let bytes = 0;
         const summary = `HTTP ${status}${status >= 300 && status < 400 ? ', and redirects are not followed' : ''}`;
         answer = { status, summary, headers: response.headers, body: chunks };
-        cancel();
-        cancel = this.#clock.setTimer(BODY_MILLIS, () => sent.destroy());
+        if (status < 300 && body.length >= this.#brokenBytes) this.#brokenBytes = Infinity;
+        const endSoon = (): void => {
+          cancel();
+          cancel = this.#clock.setTimer(BODY_MILLIS, () => sent.destroy());
+        };
+        // An event that is accepted early has the whole time limit to arrive.
+        if (status < 300 && !sent.writableFinished) sent.on('finish', endSoon);
+        else endSoon();
         response.on('data', (chunk: Buffer) => {
           chunks.push(chunk);
           bytes += chunk.length;
@@ -91,19 +124,26 @@ export class Receiver {
         });
       });
       sent.on('error', (error) => {
+        if (error instanceof MustForward) {
+          this.#proxyHeaders = error.headers;
+          resolve(this.post(body, headers));
+        } else if (answer === null && sent.socket !== null && body.length > PART_BYTES) {
+          this.#brokenBytes = Math.min(this.#brokenBytes, body.length);
+        }
         answer ??= { status: 0, summary: dialFailure(error), isStale: sent.reusedSocket };
       });
       sent.on('close', () => {
         cancel();
         resolve(answer ?? { status: 0, summary: 'the connection was closed' });
       });
-      sent.end(body);
+      sendBody(sent, body, body.length >= this.#brokenBytes, this.#clock);
     });
   }
 
   /** Ends all requests and connections. */
   close(): void {
     this.#closed.abort(new Error('the webhook has stopped'));
-    this.#agent.destroy();
+    this.#direct.agent.destroy();
+    this.#forwarded.agent.destroy();
   }
 }

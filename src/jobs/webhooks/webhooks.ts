@@ -10,7 +10,7 @@ import { errorMessage } from '../../lib/error-message.ts';
 import type { AccessControl } from '../../security/access-control.ts';
 import type { Caller } from '../../security/caller.ts';
 import { readOwner } from '../../security/owner.ts';
-import { isBug } from '../../telemetry/keep-trying.ts';
+import { FailureLog, isBug } from '../../telemetry/keep-trying.ts';
 import type { WebhookObserver } from '../../telemetry/metrics/consumer-group-metrics.ts';
 import { messageEvent } from '../consumer-groups/feed/wire-events.ts';
 import type { GroupParts } from '../consumer-groups/group-runner.ts';
@@ -84,9 +84,10 @@ export class Webhooks implements GroupWebhooks {
 
   async push(group: ServedGroup, webhook: StoredWebhook, parts: GroupParts, signal: AbortSignal): Promise<void> {
     const isOver = (): boolean => signal.aborted;
+    const failures = new FailureLog('run a webhook', parts, { group: group.definition.name });
     while (!isOver()) {
-      const error = await this.#run(group, webhook, parts, signal).catch((failure: unknown) => failure);
-      if (isBug(error)) parts.logger.error('a webhook has failed', { group: group.definition.name, error });
+      const error = await this.#run(group, webhook, parts, failures, signal).catch((failure: unknown) => failure);
+      if (isBug(error) || !(isOver() || group.isChanging)) failures.failed(error);
       if (isOver()) break;
       const code = isStoreError(error) ? error.code : null;
       if (code === 'PERMISSION_DENIED') {
@@ -101,7 +102,13 @@ export class Webhooks implements GroupWebhooks {
   }
 
   /** Pushes for as long as it can, and rejects with the reason why it cannot. */
-  async #run(group: ServedGroup, webhook: StoredWebhook, parts: GroupParts, signal: AbortSignal): Promise<never> {
+  async #run(
+    group: ServedGroup,
+    webhook: StoredWebhook,
+    parts: GroupParts,
+    failures: FailureLog,
+    signal: AbortSignal,
+  ): Promise<never> {
     const { network, keyFile, access, store, connectionsMax, observer } = this.#options;
     const { name, source } = group.definition;
     if (webhook.lineage !== store.identity?.lineage) {
@@ -130,6 +137,7 @@ export class Webhooks implements GroupWebhooks {
       signal.throwIfAborted();
       const { stalls } = group;
       stalls.set('webhook', null);
+      failures.succeeded();
       const observe = observer.of(name);
       return await new Pusher({ ...parts, consumer, stalls, webhook, secrets, keys, network, hidden, observe }).run();
     } finally {

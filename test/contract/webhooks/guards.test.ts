@@ -86,6 +86,24 @@ describe('the destination of a webhook', () => {
     expect(types()).toEqual(['t']);
   });
 
+  it('gets plain HTTP through a proxy that refuses the tunnel, if the proxy may get its name', async () => {
+    const proxy = await startReceiver();
+    proxy.server.on('connect', (_, socket) => socket.end('HTTP/1.1 403 No\r\n\r\n'));
+    const url = `http://user:secret@127.0.0.1:${proxy.port}`;
+    const environment = { NODE_USE_ENV_PROXY: '1', HTTP_PROXY: url, HTTPS_PROXY: url };
+    const { client, create, append, stalled, settled } = await webhookScene('127.0.0.1,far.test', environment);
+    await create({ url: 'https://far.test:8443' });
+    await append('s', 'a', 'b');
+    await stalled('HTTP 403 to CONNECT far.test:8443');
+    await client.groups.setWebhook('hook', { url: 'http://receiver.test:8080' });
+    await stalled('add receiver.test to --webhook-allow');
+    await client.groups.setWebhook('hook', { url: 'http://far.test:8080/events?a=1' });
+    await settled();
+    const headers = { host: 'far.test:8080', 'proxy-authorization': `Basic ${btoa('user:secret')}` };
+    const request = { url: 'http://far.test:8080/events?a=1', headers };
+    expect(proxy.requests).toMatchObject([request, request]);
+  });
+
   it('is down while its TLS handshake hangs, even if timeouts park events', async () => {
     // The listener takes the handshake for a bad request, and does not answer it.
     const port = await listen(createServer().on('clientError', () => undefined));

@@ -1,6 +1,7 @@
-// The rules of webhooks that need no connection: the list of destinations, and Retry-After.
+// The rules of webhooks that need no connection: the list of destinations, and the pauses.
 import { expect, it } from 'vitest';
-import { retryAfterMillis } from '../../../src/jobs/webhooks/receiver-health.ts';
+import { DEFAULT_GROUP_SETTINGS } from '../../../src/domain/consumer-group.ts';
+import { ReceiverHealth, retryAfterMillis } from '../../../src/jobs/webhooks/receiver-health.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import { allows, namesExactly, parseDestination } from '../../../src/net/destinations.ts';
 
@@ -43,4 +44,12 @@ it.each([
 
 it('does not take a wildcard for an exact name', () => {
   expect(namesExactly([{ hosts: '*.a.test', port: null }], { host: '*.a.test', port: 443 })).toBe(false);
+});
+
+it('gives the retries of a hanging event a quarter of the time, with one request at once', () => {
+  const health = new ReceiverHealth(DEFAULT_GROUP_SETTINGS, 1);
+  health.judge(7, 1, 'unavailable', { wasAlone: true, isStale: false });
+  health.ended(health.begin(8, 0), 200, 'accepted', 0, 0);
+  health.ended(health.begin(7, 0), 408, 'unavailable', 0, 30_000);
+  expect([health.resumeAt, health.slowMax(119_999), health.slowMax(120_000)]).toEqual([30_000, 0, 1]);
 });

@@ -21,6 +21,8 @@ export type Refusal =
   | { readonly kind: 'retry'; readonly delayMillis: number | null }
   /** Like a retry, but the delivery does not count as an attempt. */
   | { readonly kind: 'defer'; readonly delayMillis: number }
+  /** Like `defer`, but after its delay the event also waits for its turn in the `SlowLane`. */
+  | { readonly kind: 'yield'; readonly delayMillis: number }
   | { readonly kind: 'park' }
   | { readonly kind: 'skip' };
 

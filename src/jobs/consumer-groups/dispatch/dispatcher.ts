@@ -24,6 +24,7 @@ import { PostponedKeys } from './postponed-keys.ts';
 import type { Postponed } from './postponed-keys.ts';
 import type { RemovedStreams } from './removed-streams.ts';
 import { SharedQueue } from './shared-queue.ts';
+import { SlowLane } from './slow-lane.ts';
 
 /** An event that finds no room among the parked ones waits at least this long for its retry. */
 const OVERFLOW_RETRY_MILLIS = 10_000;
@@ -33,6 +34,7 @@ const LOADING_MAX = 1_000;
 export class Dispatcher {
   readonly parked: ParkingLot;
   readonly postponed: PostponedKeys;
+  readonly slowLane = new SlowLane();
   readonly #settings: GroupSettings;
   readonly #queue: EventQueue;
   readonly #holders: Holders;
@@ -82,7 +84,7 @@ export class Dispatcher {
     return {
       open: this.#open.size,
       inFlight: this.#holders.count,
-      delayed: this.#delayed.size,
+      delayed: this.#delayed.size + this.slowLane.size,
       parking: this.parked.pending.length,
       parked: this.parked.durable,
       redeliveries: this.#redeliveries,
@@ -128,7 +130,7 @@ export class Dispatcher {
 
   /** When {@link tick} or {@link dispatch} has something to do next; Infinity: never. */
   get dueAt(): number {
-    let dueAt = Math.min(this.#holders.dueAt, this.#nextStuckAt);
+    let dueAt = Math.min(this.#holders.dueAt, this.#nextStuckAt, this.slowLane.dueAt);
     for (const entry of this.#delayed) dueAt = Math.min(dueAt, entry.dueAt);
     return dueAt;
   }
@@ -244,6 +246,7 @@ export class Dispatcher {
     if (refusal.kind === 'skip') this.#settle(entry);
     else if (refusal.kind === 'park') this.#park(entry, reason, now);
     else if (refusal.kind === 'defer') this.#defer(entry, refusal.delayMillis, now);
+    else if (refusal.kind === 'yield') this.#yield(entry, now + refusal.delayMillis);
     else this.#failed(entry, reason, refusal.delayMillis ?? retryDelay(this.#settings, entry.attempts), now);
   }
 
@@ -285,6 +288,7 @@ export class Dispatcher {
     const overdue = this.#holders.takeOverdue(now);
     for (const { entry } of overdue) this.#failed(entry, 'the consumer did not settle it in time', 0, now);
     for (const entry of this.#delayed) if (entry.dueAt <= now) this.#putBack(entry);
+    for (const entry of this.slowLane.admit(now, (one) => this.#open.get(one.place) === one)) this.#putBack(entry);
     return overdue;
   }
 
@@ -438,6 +442,11 @@ export class Dispatcher {
     else this.#delay(entry, now + delayMillis);
   }
 
+  #yield(entry: Entry, dueAt: number): void {
+    entry.attempts -= 1;
+    this.#delay(entry, dueAt, this.slowLane);
+  }
+
   /** The event no longer blocks its key. It is parked durably with the next {@link progress}. */
   #park(entry: Entry, reason: string, now: number): void {
     if (this.parked.isFull) {
@@ -450,10 +459,10 @@ export class Dispatcher {
     this.#unblock(entry);
   }
 
-  #delay(entry: Entry, dueAt: number): void {
+  #delay(entry: Entry, dueAt: number, among: Set<Entry> | SlowLane = this.#delayed): void {
     entry.state = 'delayed';
     entry.dueAt = dueAt;
-    this.#delayed.add(entry);
+    among.add(entry);
   }
 
   #putBack(entry: Entry): void {

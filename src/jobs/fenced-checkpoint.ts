@@ -14,6 +14,8 @@ import { Backoff } from '../lib/flow/backoff.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
+import { FailureLog } from '../telemetry/keep-trying.ts';
+import type { Logger } from '../telemetry/logger.ts';
 
 const BACKOFF = { first: 50, longest: 5_000 };
 /** Errors after which the same append may succeed on this member. */
@@ -29,6 +31,7 @@ const TEMPORARY: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 export interface CheckpointParts {
   readonly pipeline: EventPipeline;
   readonly clock: Clock;
+  readonly logger: Logger;
   /** Returns a random number in [0, 1). */
   readonly random: () => number;
 }
@@ -69,14 +72,18 @@ export class FencedCheckpoint {
     const append: Append = { streams: [this.part(checkpoint), ...others], condition: null };
     const { pipeline, clock, random } = this.#parts;
     const backoff = new Backoff(BACKOFF, random);
+    const failures = new FailureLog('write a checkpoint', this.#parts, { stream: this.#streamId });
     for (;;) {
       try {
         const [result] = await pipeline.append(append, signal);
         this.#revision = defined(result, 'a result for the checkpoint').lastRevision;
+        failures.succeeded();
         return;
       } catch (error) {
         signal.throwIfAborted();
-        if (!isStoreError(error) || error.is('NOT_LEADER')) throw error;
+        if (isStoreError(error) && error.is('NOT_LEADER')) throw error;
+        failures.failed(error);
+        if (!isStoreError(error)) throw error;
         if (!TEMPORARY.has(error.code)) throw notServing(`the checkpoint was refused: connect again; ${error.message}`);
       }
       await delay(clock, backoff.next(), signal);

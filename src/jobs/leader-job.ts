@@ -2,11 +2,13 @@
  * Work that only the leader does. It runs while this member leads, and ends when it no longer does.
  *
  * Invariant: at most one instance is current, and its signal is aborted before the next one starts.
- * A deposed leader may not know it yet, so an instance must write through a `FencedCheckpoint`.
+ * A deposed leader may not know it yet, so an instance must fence each of its writes.
  */
-import { notLeader, notServing } from '../domain/errors.ts';
+import { isStoreError, notLeader, notServing } from '../domain/errors.ts';
 import { delay } from '../lib/clock.ts';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
+import { FailureLog } from '../telemetry/keep-trying.ts';
+import type { Logger } from '../telemetry/logger.ts';
 
 /** Who leads the cluster. `ClusterAdmin` implements it. */
 export interface Leadership {
@@ -26,6 +28,8 @@ export interface JobInstance {
 
 /** A job, and what it runs on. */
 export interface LeaderJobOptions<Instance extends JobInstance> {
+  /** Completes "cannot start ..." in the log. */
+  readonly name: string;
   /** Reads the job's state from the store. `signal` is aborted when the instance must end. */
   readonly start: (signal: AbortSignal) => Promise<Instance>;
   /**
@@ -35,6 +39,7 @@ export interface LeaderJobOptions<Instance extends JobInstance> {
   readonly starts: 'on-demand' | 'at-once';
   readonly leadership: Leadership;
   readonly clock: Clock;
+  readonly logger: Logger;
 }
 
 interface Started<Instance> {
@@ -52,11 +57,13 @@ const RESTART_MILLIS = 1_000;
 export class LeaderJob<Instance extends JobInstance> {
   readonly #options: LeaderJobOptions<Instance>;
   readonly #stopped = new AbortController();
+  readonly #failures: FailureLog;
   #current: Started<Instance> | null = null;
   #cancelRestart: CancelTimer | null = null;
 
   constructor(options: LeaderJobOptions<Instance>) {
     this.#options = options;
+    this.#failures = new FailureLog(`start ${options.name}`, options);
     void this.#watch();
   }
 
@@ -108,7 +115,15 @@ export class LeaderJob<Instance extends JobInstance> {
 
   #start(): Started<Instance> {
     const over = new AbortController();
-    return { over, instance: this.#options.start(over.signal) };
+    const instance = this.#options.start(over.signal);
+    instance.then(
+      () => this.#failures.succeeded(),
+      (error: unknown) => {
+        const isDeposed = isStoreError(error) && error.is('NOT_LEADER');
+        if (!isDeposed && !over.signal.aborted && !this.stopped.aborted) this.#failures.failed(error);
+      },
+    );
+    return { over, instance };
   }
 
   async #watch(): Promise<void> {
@@ -127,7 +142,7 @@ export class LeaderJob<Instance extends JobInstance> {
   }
 
   readonly #startIfDue = (): void => {
-    // `start` reports its own failures.
+    // `#start` reports the failure.
     if (this.#options.starts === 'at-once') this.current().catch(() => undefined);
   };
 

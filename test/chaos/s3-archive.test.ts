@@ -49,7 +49,7 @@ it.for([
   const { server, client, archive } = await serve(`s3://${bucket}/shop?endpoint=${s3.endpoint}`, variables);
   await client.append('s', EVENTS);
   await expect.poll(async () => (await archive())?.error ?? '').toMatch(text);
-  expect(server.log.some(({ level, message }) => level === 'error' && text.test(message))).toBe(true);
+  expect(server.log.some(({ level, reason }) => level === 'error' && text.test(String(reason)))).toBe(true);
 });
 
 it('archives a stream that is deleted during an outage', async () => {

@@ -179,7 +179,7 @@ export class ArchiveWatch {
 
   async #switchOff(checkpoint: ArchiveCheckpoint, revision: number | null): Promise<void> {
     const { pipeline, clock, logger } = this.#parts;
-    const fence = new FencedCheckpoint({ pipeline, clock, random: randomFraction }, ARCHIVE_STREAM, revision);
+    const fence = new FencedCheckpoint({ pipeline, clock, logger, random: randomFraction }, ARCHIVE_STREAM, revision);
     const off = jsonEvent(ARCHIVE_EVENT_TYPE, { ...checkpoint, isOn: false, error: null });
     await fence.write(off, [], this.#stopped.signal);
     const { target, archived } = checkpoint;

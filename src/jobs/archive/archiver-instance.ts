@@ -16,6 +16,7 @@ import { randomFraction } from '../../lib/random.ts';
 import type { StoredCheckpoint } from '../../storage/reclaim/read-archive-checkpoint.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import { ArchiveDamage, isBackupError } from '../../transfer/backup/backup-error.ts';
+import type { FailureLog } from '../../telemetry/keep-trying.ts';
 import { FencedCheckpoint } from '../fenced-checkpoint.ts';
 import { jsonEvent, keepNewest } from '../job-events.ts';
 import type { JobInstance } from '../leader-job.ts';
@@ -29,6 +30,8 @@ import { Trouble } from './trouble.ts';
 
 export interface InstanceParts extends FeedParts, UpkeepParts {
   readonly own: ArchiveSettings;
+  /** A failed checkpoint ends the instance, so the next instance reports the recovery. */
+  readonly recordFailures: FailureLog;
   /** Opens the store's archive. Its target works until `signal` is aborted, and then closes. */
   readonly open: (mayCreate: boolean, signal: AbortSignal) => Promise<Archive>;
 }
@@ -78,9 +81,9 @@ export class ArchiverInstance implements JobInstance {
     this.#stored = stored;
     this.#checkpoint = first;
     this.#fence = new FencedCheckpoint({ ...parts, random: randomFraction }, ARCHIVE_STREAM, stored.revision);
-    this.#appends = new Trouble('cannot archive', parts, first.error);
-    this.#upkeep = new Trouble('cannot erase, merge or prune in the archive', parts, null);
-    this.#moments = new Trouble('cannot find the restorable moments', parts, null);
+    this.#appends = new Trouble('archive', parts, first.error);
+    this.#upkeep = new Trouble('erase, merge or prune in the archive', parts, null);
+    this.#moments = new Trouble('find the restorable moments', parts, null);
     this.#scrub = new ArchiveScrub(parts.clock);
     this.#feeding = this.#keepFeeding();
     this.recording = this.#keepRecording();
@@ -177,8 +180,10 @@ export class ArchiverInstance implements JobInstance {
 
   async #keepRecording(): Promise<void> {
     // The first checkpoint makes all members wait, even if the target never answers.
-    do await this.#record();
-    while (await this.#pause(STEP_MILLIS));
+    do {
+      await this.#record();
+      this.#parts.recordFailures.succeeded();
+    } while (await this.#pause(STEP_MILLIS));
     await this.#feeding;
     await this.#record();
   }

@@ -6,6 +6,7 @@ import { isStoreError, notServing } from '../../domain/errors.ts';
 import { ancestorsOf } from '../../domain/store-identity.ts';
 import { defined } from '../../lib/assert.ts';
 import { errorMessage } from '../../lib/error-message.ts';
+import { FailureLog } from '../../telemetry/keep-trying.ts';
 import { onAbort } from '../../lib/flow/abort.ts';
 import { readArchiveCheckpoint } from '../../storage/reclaim/read-archive-checkpoint.ts';
 import { FILE_BYTES } from '../../transfer/backup/append-records.ts';
@@ -19,7 +20,7 @@ import type { Leadership } from '../leader-job.ts';
 import { ArchiverInstance } from './archiver-instance.ts';
 import type { InstanceParts } from './archiver-instance.ts';
 
-export interface ArchiverParts extends Omit<InstanceParts, 'open' | 'fileBytes'> {
+export interface ArchiverParts extends Omit<InstanceParts, 'open' | 'recordFailures' | 'fileBytes'> {
   readonly leadership: Leadership;
   /** Both functions are called for each attempt, so that a repaired key file needs no restart. */
   readonly openTarget: (signal: AbortSignal) => Promise<BackupTarget>;
@@ -33,8 +34,13 @@ const FILES_IN_MEMORY = 8;
 export function startArchiver(parts: ArchiverParts): Pick<LeaderJob<ArchiverInstance>, 'stop'> {
   const { store, leadership, clock, logger, own, memoryBytes } = parts;
   const fileBytes = Math.min(FILE_BYTES, Math.floor(memoryBytes / FILES_IN_MEMORY));
-  const instanceParts: InstanceParts = { ...parts, fileBytes, open: (...how) => openArchiveOf(parts, ...how) };
-  let lastRefusal = '';
+  const recordFailures = new FailureLog('record the progress of the archive', parts);
+  const instanceParts: InstanceParts = {
+    ...parts,
+    fileBytes,
+    recordFailures,
+    open: (...how) => openArchiveOf(parts, ...how),
+  };
   const start = async (signal: AbortSignal): Promise<ArchiverInstance> => {
     await store.awaitLinearizable(signal);
     const { lineage } = defined(store.identity, 'the identity of a leader');
@@ -52,15 +58,20 @@ export function startArchiver(parts: ArchiverParts): Pick<LeaderJob<ArchiverInst
       signal,
     );
     instance.recording.catch((error: unknown) => {
-      const reason = errorMessage(error);
       const isExpected = signal.aborted || (isStoreError(error) && error.is('NOT_LEADER'));
-      if (!isExpected && reason !== lastRefusal) logger.warn('the archiver starts again', { reason });
-      lastRefusal = reason;
-      job.discard(signal, notServing(reason));
+      if (!isExpected) recordFailures.failed(error);
+      job.discard(signal, notServing(errorMessage(error)));
     });
     return instance;
   };
-  const job: LeaderJob<ArchiverInstance> = new LeaderJob({ start, starts: 'at-once', leadership, clock });
+  const job: LeaderJob<ArchiverInstance> = new LeaderJob({
+    name: 'the archiver',
+    start,
+    starts: 'at-once',
+    leadership,
+    clock,
+    logger,
+  });
   return job;
 }
 

@@ -16,6 +16,7 @@ import { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { delay, systemClock, yieldToEventLoop } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { randomFraction } from '../../lib/random.ts';
+import { FailureLog } from '../../telemetry/keep-trying.ts';
 import { silentLogger } from '../../telemetry/logger.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { fateIn, readTraced } from './event-fate.ts';
@@ -128,7 +129,9 @@ export class ConsumerGroups {
   readonly #leadership: Leadership;
   readonly #parts: DirectoryParts;
   readonly #job: LeaderJob<GroupDirectory>;
+  readonly #measureFailures: FailureLog;
   #measured: readonly GroupStatus[] = [];
+  #hasUnmeasured = false;
   #measuring: Promise<void> | null = null;
 
   constructor(options: ConsumerGroupsOptions) {
@@ -143,18 +146,18 @@ export class ConsumerGroups {
     const openReason = webhooks?.openReason.bind(webhooks) ?? ((reason: string): string => reason);
     this.#parts = { pipeline, clock, logger, memory, nextTurn, random, parkedList, removals, webhooks, openReason };
     const start = (signal: AbortSignal): Promise<GroupDirectory> =>
-      GroupDirectory.open(this.#parts, options.groupsMax ?? GROUPS_MAX, signal).catch((error: unknown) => {
-        if (webhooks !== null && !signal.aborted) logger.warn('cannot start the webhooks; retrying', { error });
-        throw error;
-      });
-    this.#job = new LeaderJob({ start, starts: webhooks === null ? 'on-demand' : 'at-once', leadership, clock });
+      GroupDirectory.open(this.#parts, options.groupsMax ?? GROUPS_MAX, signal);
+    const starts = webhooks === null ? 'on-demand' : 'at-once';
+    this.#job = new LeaderJob({ name: 'the consumer groups', start, starts, leadership, clock, logger });
+    this.#measureFailures = new FailureLog('measure the consumer groups', this.#parts);
   }
 
   /** Rejects with GROUP_EXISTS, and as a subscription to the same events does. */
   async create({ start, store, ...definition }: NewGroup, signal: AbortSignal): Promise<void> {
     const directory = await this.#job.current();
     const after = await startPlace(this.#parts.pipeline, definition, start, store, signal);
-    await this.#changing(directory, directory.create(definition, after));
+    const time = start.kind === 'time' ? { startsAt: start.micros } : {};
+    await this.#changing(directory, directory.create({ ...definition, ...time }, after));
   }
 
   /** Changes the definition. Rejects with GROUP_NOT_FOUND, or with what `redefine` throws. */
@@ -239,12 +242,18 @@ export class ConsumerGroups {
   async measure(): Promise<readonly GroupStatus[]> {
     if (!this.#leadership.leader().self) return [];
     this.#measuring ??= this.list(null, MEASURED_MAX, this.#job.stopped)
-      .then(({ groups }) => {
+      .then(({ groups, more }) => {
+        if (more && !this.#hasUnmeasured) {
+          const message = 'there are too many consumer groups: the last ones by name have no metrics and no alerts';
+          this.#parts.logger.warn(message, { limit: MEASURED_MAX });
+        }
+        this.#hasUnmeasured = more;
         this.#measured = groups;
+        this.#measureFailures.succeeded();
       })
       .catch((error: unknown) => {
         if (this.#job.stopped.aborted || !this.#leadership.leader().self) return;
-        this.#parts.logger.warn('cannot measure the consumer groups: their metrics are outdated', { error });
+        this.#measureFailures.failed(error);
       })
       .finally(() => {
         this.#measuring = null;

@@ -75,11 +75,11 @@ export async function fateIn(
   event: TracedEvent,
   signal: AbortSignal,
 ): Promise<Fate> {
-  const { source, settings, startsAfter, aclNames } = group.definition;
+  const { source, settings, startsAfter, startsAt = 0, aclNames } = group.definition;
   const isSelected = selects(source, event);
   if (!isSelected && !(event.erased && testsTags(source))) return { state: 'not-selected' };
   const place = source.kind === 'stream' ? event.revision : event.position;
-  if (place <= (startsAfter ?? -1)) return { state: 'before-start' };
+  if (place <= (startsAfter ?? -1) || event.createdAt < startsAt) return { state: 'before-start' };
 
   const { runner } = group;
   const { after, open, postponed } = runner?.dispatcher.unsettled(runner.now()) ?? (await group.atRest());

@@ -193,7 +193,8 @@ export class GroupDirectory implements JobInstance {
     if (start === undefined) return { update, others: [] };
     assert(!hasBegun, 'the start of a consumer group changes only before it has begun');
     const startsAfter = await startPlace(this.#parts.pipeline, definition, start, undefined, this.signal);
-    return { update: { ...update, startsAfter }, others: [checkpoints.restartAfter(startsAfter)] };
+    const startsAt = start.kind === 'time' ? start.micros : 0;
+    return { update: { ...update, startsAfter, startsAt }, others: [checkpoints.restartAfter(startsAfter)] };
   }
 
   /** Throws OVERLOADED when a large definition does not fit. All definitions stay in memory. */

@@ -109,6 +109,8 @@ export class GroupRunner implements ConsumerHost {
       this.changed();
     };
     const feed = new GroupFeed({
+      group: definition.name,
+      logger: parts.logger,
       source,
       dispatcher,
       stalls,

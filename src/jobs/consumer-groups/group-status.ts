@@ -62,10 +62,13 @@ export async function groupStatuses(
   const found = await inTurns(groups, async (group) => {
     signal.throwIfAborted();
     const progress = await progressOf(group);
-    const { source } = group.definition;
+    const { source, startsAt = 0 } = group.definition;
     const { after, isCaughtUp } = progress.unsettled;
     const isKnown = source.kind === 'all' || isCaughtUp;
-    return { ...progress, lag: isKnown ? NO_EVENTS : await unreadOfStream(parts, source.streamId, after, signal) };
+    return {
+      ...progress,
+      lag: isKnown ? NO_EVENTS : await unreadOfStream(parts, source.streamId, after, startsAt, signal),
+    };
   });
   const end = parts.end();
   const late = parts.clock.monotonicMillis() + COUNT_MILLIS[groups.length === 1 ? 'one' : 'several'];

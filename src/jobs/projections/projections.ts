@@ -4,7 +4,6 @@
  */
 import { randomUUID } from 'node:crypto';
 import { beyondEnd } from '../../domain/beyond-end.ts';
-import { isStoreError } from '../../domain/errors.ts';
 import { projectionError, validateProjectionName } from '../../domain/server-projection.ts';
 import type { ServerProjection } from '../../domain/server-projection.ts';
 import { invalidArgument, validateEventId } from '../../domain/validate/validate-text.ts';
@@ -19,6 +18,7 @@ import type { AccessControl, ProjectionGuard } from '../../security/access-contr
 import { NO_OWNER } from '../../security/owner.ts';
 import type { ProjectionAction } from '../../security/role.ts';
 import type { Logger } from '../../telemetry/logger.ts';
+import { FailureLog } from '../../telemetry/keep-trying.ts';
 import { LeaderJob } from '../leader-job.ts';
 import type { Leadership } from '../leader-job.ts';
 import { Directory, RESET } from './directory.ts';
@@ -83,16 +83,19 @@ const STATE_READS_MAX = 16;
 export class Projections {
   readonly #options: ProjectionsOptions;
   readonly #sandbox: Sandbox;
+  readonly #measureFailures: FailureLog;
   readonly #job: LeaderJob<Directory>;
   readonly #stateReads = new ConcurrencyLimit(STATE_READS_MAX);
   /** The newest instance that has started. */
   #started: Directory | null = null;
 
   constructor(options: ProjectionsOptions) {
-    const { leadership, clock } = options;
+    const { leadership, clock, logger } = options;
     this.#options = options;
     this.#sandbox = new Sandbox({ budget: options.budget, callerBytes: options.memory });
-    this.#job = new LeaderJob({ leadership, clock, starts: 'at-once', start: (signal) => this.#open(signal) });
+    this.#measureFailures = new FailureLog('measure the server projections', options);
+    const start = (signal: AbortSignal): Promise<Directory> => this.#open(signal);
+    this.#job = new LeaderJob({ name: 'the server projections', leadership, clock, logger, starts: 'at-once', start });
   }
 
   /** Rejects with PROJECTION_EXISTS, and with INVALID_ARGUMENT for a script that cannot run. */
@@ -165,15 +168,17 @@ export class Projections {
 
   /** Like {@link list}, for metrics: it waits for no other member. Only the leader has any. */
   async measure(): Promise<ServerProjection[]> {
-    const { clock, logger } = this.#options;
+    const { clock } = this.#options;
     if (this.#started?.parts.signal.aborted !== false) return [];
     const { runners, parts } = this.#started;
     const late = (): Error => new Error('the storage is too slow');
     try {
-      return await withDeadline(clock, MEASURE_MILLIS, parts.signal, late, () => this.#summaries(runners));
+      const measured = await withDeadline(clock, MEASURE_MILLIS, parts.signal, late, () => this.#summaries(runners));
+      this.#measureFailures.succeeded();
+      return measured;
     } catch (error) {
       // The other metrics are needed most when the storage fails.
-      logger.warn('cannot measure the server projections', { error });
+      if (!parts.signal.aborted) this.#measureFailures.failed(error);
       return [];
     }
   }
@@ -228,25 +233,20 @@ export class Projections {
   }
 
   async #open(signal: AbortSignal): Promise<Directory> {
-    const { store, logger, memory = 64 * MiB } = this.#options;
-    try {
-      const directory = await Directory.open({
-        ...this.#options,
-        signal,
-        sandbox: this.#sandbox,
-        cache: new StateCache((3 * memory) / 8),
-        recent: new RecentAppends(store, memory / 8),
-        turns: new ConcurrencyLimit(Math.max(2, Math.floor(memory / 2 / STEP_BYTES))),
-        refuseEvents: () => store.refuseAppend(0, 'events'),
-        refuseClearing: () => store.refuseErasure(CLEARING_SHARE),
-        discard: (reason) => this.#job.discard(signal, reason),
-      });
-      if (!signal.aborted) this.#started = directory;
-      return directory;
-    } catch (error) {
-      if (!isStoreError(error) || !error.retryable) logger.warn('cannot read the server projections', { error });
-      throw error;
-    }
+    const { store, memory = 64 * MiB } = this.#options;
+    const directory = await Directory.open({
+      ...this.#options,
+      signal,
+      sandbox: this.#sandbox,
+      cache: new StateCache((3 * memory) / 8),
+      recent: new RecentAppends(store, memory / 8),
+      turns: new ConcurrencyLimit(Math.max(2, Math.floor(memory / 2 / STEP_BYTES))),
+      refuseEvents: () => store.refuseAppend(0, 'events'),
+      refuseClearing: () => store.refuseErasure(CLEARING_SHARE),
+      discard: (reason) => this.#job.discard(signal, reason),
+    });
+    if (!signal.aborted) this.#started = directory;
+    return directory;
   }
 
   /** Returns the instance, after making sure that this member still leads. */

@@ -15,6 +15,7 @@ import { allEnded } from '../../lib/flow/all-ended.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { ConditionWaiters } from '../../lib/flow/condition-waiters.ts';
 import type { AccessControl } from '../../security/access-control.ts';
+import { countFailures, FailureLog } from '../../telemetry/keep-trying.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { clear } from './erasing/clearing.ts';
 import type { Removals } from './erasing/clearing.ts';
@@ -73,6 +74,7 @@ const PACE_MILLIS = 15;
 const RETRY_MILLIS = 200;
 /** A failure that usually passes counts as a problem after so many steps in a row. */
 const FAILURES_MAX = 5;
+const TASK = 'run a server projection';
 
 /** Projections leave memory for this many more scripts, because an update loads a second one. */
 export const SPARE_SCRIPTS = 1;
@@ -93,6 +95,7 @@ export class Runner {
   readonly #parts: RunnerParts;
   readonly #progress: Progress;
   readonly #alone = new ConcurrencyLimit(1);
+  readonly #failureLog: FailureLog;
   #removals: Removals | null = null;
   #tombstoned: string | null = null;
   #failures = 0;
@@ -101,6 +104,7 @@ export class Runner {
     this.#parts = parts;
     this.#progress = new Progress(parts, stored);
     this.definition = stored.definition;
+    this.#failureLog = new FailureLog(TASK, parts, { projection: stored.definition.name });
     this.states = new States(stored.definition.id, parts.store, parts.cache);
     this.feed = script && new Feed(stored.definition.name, script, parts);
   }
@@ -149,6 +153,7 @@ export class Runner {
         await turns.run(() => this.#alone.run(() => this.#step()));
         this.problem = null;
         this.#failures = 0;
+        this.#failureLog.succeeded();
         pauseMillis = began + PACE_MILLIS - clock.monotonicMillis();
       } catch (error) {
         this.#failed(error);
@@ -258,6 +263,7 @@ export class Runner {
     this.problem = null;
     this.changes.changed();
     if (fault === null) return;
+    countFailures(TASK, 1);
     const fields = { projection: this.definition.name, position: fault.position, line: fault.line };
     this.#parts.logger.warn('a server projection cannot handle an event; see "graveyar projections show"', fields);
   }
@@ -341,22 +347,19 @@ export class Runner {
   }
 
   #failed(error: unknown): void {
-    const { logger, signal } = this.#parts;
+    const { signal } = this.#parts;
     this.#failures = Math.min(this.#failures + 1, FAILURES_MAX);
     if (error === signal.reason) return;
     if (isStoreError(error)) {
       if (error.is('STREAM_TOMBSTONED')) this.#tombstoned = error.details.streamId;
-      if ((error.retryable || PASSING.has(error.code)) && this.#failures < FAILURES_MAX) return;
+      // A runner that has ended cannot count its failures in a row, so it reports the first one.
+      const mayPass = (error.retryable || PASSING.has(error.code)) && this.#failures < FAILURES_MAX;
+      if (mayPass && (!signal.aborted || error.is('NOT_LEADER'))) return;
     }
     // Errors of the storage name files of the server, which only its log may do.
     const isShown = error instanceof ErasedState || (isStoreError(error) && !error.code.startsWith('STORAGE_'));
-    const problem = isShown ? errorMessage(error) : "internal error; see the server's log";
-    if (this.problem === null) {
-      const projection = this.definition.name;
-      if (isShown) logger.warn('a server projection is blocked, and keeps trying', { projection, problem });
-      else logger.error('a server projection has failed, and keeps trying', { projection, error });
-    }
-    this.problem = problem;
+    this.problem = isShown ? errorMessage(error) : "internal error; see the server's log";
+    this.#failureLog.failed(error, isShown ? 'warn' : 'error');
   }
 }
 

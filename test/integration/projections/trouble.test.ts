@@ -12,6 +12,7 @@ import { encodeGroup } from '../../../src/record/group.ts';
 import { recordsIn } from '../../../src/record/removed-records.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
+import { taskFailures } from '../../../src/telemetry/keep-trying.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { Renumbering } from '../../../src/transfer/restore/renumbering.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
@@ -53,8 +54,10 @@ it('waits for old members and for room on the disk, and shows its lag while it i
   await add(client, 'in', 1);
   const full = diskFull({ member: 'm', path: '/data', freeBytes: 0, neededBytes: 1 });
   const disk = vi.spyOn(scene.store, 'refuseAppend').mockImplementation((_, kind) => (kind === 'events' ? full : null));
+  const failures = taskFailures().get('run a server projection') ?? 0;
   await client.serverProjections.start('p');
   expect(await inStatus(client, 'p', 'blocked')).toMatchObject({ error: full.message, handledEvents: 0 });
+  expect(taskFailures().get('run a server projection')).toBeGreaterThan(failures);
   disk.mockRestore();
   await inStatus(client, 'p', 'running');
 

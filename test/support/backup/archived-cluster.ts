@@ -60,7 +60,7 @@ export class ArchivedCluster {
   readonly logger: Logger = {
     ...silentLogger,
     warn: (message) => void this.complaints.push(message),
-    error: (message) => void this.complaints.push(message),
+    error: (message, fields) => void this.complaints.push(`${message} ${JSON.stringify(fields)}`),
   };
   readonly cluster = new MemoryCluster(
     {

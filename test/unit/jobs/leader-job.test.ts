@@ -5,6 +5,7 @@ import { FencedCheckpoint } from '../../../src/jobs/fenced-checkpoint.ts';
 import { LeaderJob } from '../../../src/jobs/leader-job.ts';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
+import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { proposed } from '../../support/events.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
@@ -15,6 +16,8 @@ function scene(starts: 'on-demand' | 'at-once') {
   const state = { self: false, fails: false };
   const calls: string[] = [];
   const job = new LeaderJob({
+    name: 'the job',
+    logger: silentLogger,
     starts,
     clock,
     leadership: {
@@ -88,7 +91,7 @@ it('refuses the checkpoint of a leader that has not read the last one', async ()
     await store.close();
   });
   const after = (revision: number | null): FencedCheckpoint =>
-    new FencedCheckpoint({ pipeline, clock, random: () => 0 }, '$job', revision);
+    new FencedCheckpoint({ pipeline, clock, logger: silentLogger, random: () => 0 }, '$job', revision);
   const deposed = after(null);
   for (const id of [0, 1]) await deposed.write(proposed(id), [], signal);
   await after(1).write(proposed(2), [], signal);

@@ -83,6 +83,7 @@ export class EventSource {
   readonly #pipeline: EventPipeline;
   readonly #source: GroupSource;
   readonly #settings: GroupSettings;
+  readonly #startsAt: number;
   /** Null: no stream is left out. */
   readonly #visibility: Visibility | null;
   readonly #catchUpEvents: number | undefined;
@@ -90,7 +91,8 @@ export class EventSource {
 
   /** `batchEvents` limits the stored events in one step of {@link follow}. 0 means no limit. */
   constructor(parts: SourceParts, definition: GroupDefinition, batchEvents = 0) {
-    const { source, settings } = definition;
+    const { source, settings, startsAt = 0 } = definition;
+    this.#startsAt = startsAt;
     this.#catchUpEvents = batchEvents || undefined;
     this.#visibility = visibilityOf(parts, definition);
     this.#pipeline = parts.pipeline;
@@ -251,7 +253,9 @@ export class EventSource {
     const isStream = this.#source.kind === 'stream';
     // A consumer group that got its own checkpoints would write another one for each.
     const isWanted = (event: EventSummary): boolean =>
-      (isStream || !event.streamId.startsWith(GROUP_STREAMS)) && (filter === null || matchesFilter(filter, event));
+      event.createdAt >= this.#startsAt &&
+      (isStream || !event.streamId.startsWith(GROUP_STREAMS)) &&
+      (filter === null || matchesFilter(filter, event));
     const events = readSummaries(wire).filter(isWanted);
     return events.map((event) => ({
       place: isStream ? event.revision : event.position,

@@ -7,6 +7,8 @@ import { Backoff } from '../../../lib/flow/backoff.ts';
 import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { forEachArriving } from '../../../lib/flow/for-each-arriving.ts';
+import { countFailures, FailureLog } from '../../../telemetry/keep-trying.ts';
+import type { Logger } from '../../../telemetry/logger.ts';
 import type { Checkpoint } from '../dispatch/checkpoint.ts';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';
 import { RemovedStreams } from '../dispatch/removed-streams.ts';
@@ -16,6 +18,8 @@ import type { Stalls } from '../stalls.ts';
 
 /** What a feed works with. */
 export interface FeedParts {
+  readonly group: string;
+  readonly logger: Logger;
   readonly source: EventSource;
   readonly dispatcher: Dispatcher;
   readonly stalls: Stalls;
@@ -35,6 +39,7 @@ export interface FeedParts {
   readonly failed: (error: Error) => void;
 }
 
+const TASK = 'read the events of a consumer group';
 const BACKOFF = { first: 50, longest: 2_000 };
 /** Reads that fail this often in a row count as a stall. */
 const FAILURES_TO_STALL = 5;
@@ -46,6 +51,7 @@ export class GroupFeed {
   readonly #stopped = new AbortController();
   /** Since the source was last asked for new events, and for missing ones. */
   readonly #removed = { next: new RemovedStreams(), missing: new RemovedStreams() };
+  readonly #failures: FailureLog;
   #missing: number[] = [];
   #loading = false;
   #wake: (() => void) | null = null;
@@ -53,6 +59,7 @@ export class GroupFeed {
 
   constructor(parts: FeedParts) {
     this.#parts = parts;
+    this.#failures = new FailureLog(TASK, parts, { group: parts.group });
   }
 
   /** Whether new events arrive as they are appended. */
@@ -128,6 +135,7 @@ export class GroupFeed {
       if (examined !== null) dispatcher.examine(examined);
       this.#isLive = isLive ?? this.#isLive;
       stalls.set('source', null);
+      this.#failures.succeeded();
       changed();
       return this.#untilRoom();
     });
@@ -195,7 +203,9 @@ export class GroupFeed {
       signal.throwIfAborted();
       try {
         await work();
-        if (failures > 0) stalls.set('source', null);
+        if (failures === 0) return;
+        stalls.set('source', null);
+        this.#failures.succeeded();
         return;
       } catch (error) {
         signal.throwIfAborted();
@@ -204,7 +214,11 @@ export class GroupFeed {
         const cause = isStoreError(error) ? error.message : 'see the log of the leader';
         if (!isTemporary || failures + 1 >= FAILURES_TO_STALL)
           stalls.set('source', `its events cannot be read: ${cause}`);
-        if (!isTemporary) throw error;
+        if (!isTemporary) {
+          countFailures(TASK, 1);
+          throw error;
+        }
+        this.#failures.failed(error);
       }
       await delay(this.#parts.clock, backoff.next(), signal);
     }

@@ -75,7 +75,8 @@ async function positionAtTime(
   return null;
 }
 
-async function placeInStream(
+/** Returns the last revision that the stream has before this start, or null if it has none. */
+export async function placeInStream(
   pipeline: EventPipeline,
   streamId: string,
   start: Extract<GroupStart, { readonly kind: 'end' | 'time' }>,

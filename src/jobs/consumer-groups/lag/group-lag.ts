@@ -8,6 +8,7 @@ import type { Checkpoint } from '../dispatch/checkpoint.ts';
 import { EventSource, LOAD_PLACES_MAX } from '../feed/event-source.ts';
 import type { SourceParts } from '../feed/event-source.ts';
 import type { Removals } from '../feed/removals.ts';
+import { placeInStream } from '../feed/start-place.ts';
 import type { GroupDefinition } from '../state/records.ts';
 import { eventFrom, lastEvent, LOCAL } from '../state/stream-reads.ts';
 import { NO_EVENTS, sum, tallyOf } from './tally.ts';
@@ -30,19 +31,25 @@ export interface Unsettled extends Omit<Checkpoint, 'parked'> {
 }
 
 /**
- * Counts the events of a stream above a revision. Two reads suffice, because a stream loses only
- * its oldest events.
+ * Counts the events of a stream above a revision, from the time `startsAt` on. Two reads usually
+ * suffice, because a stream loses only its oldest events.
  */
 export async function unreadOfStream(
-  { pipeline }: LagParts,
+  parts: LagParts,
   streamId: string,
   after: number | null,
+  startsAt: number,
   signal: AbortSignal,
 ): Promise<Tally> {
+  const { pipeline } = parts;
   const from = (after ?? -1) + 1;
   const last = (await lastEvent(pipeline, streamId, signal, LOCAL))?.revision ?? -1;
   const first = last < from ? null : await eventFrom(pipeline, streamId, from, signal, LOCAL);
   if (first === null || first.revision > last) return NO_EVENTS;
+  if (first.createdAt < startsAt) {
+    const early = await placeInStream(pipeline, streamId, { kind: 'time', micros: startsAt }, signal);
+    return unreadOfStream(parts, streamId, early, 0, signal);
+  }
   return { count: last + 1 - first.revision, first: first.revision, last, oldest: first.createdAt, isExact: true };
 }
 

@@ -31,6 +31,11 @@ export interface GroupDefinition {
    */
   readonly startsAfter?: number | null;
   /**
+   * Events that were created before this time, in microseconds, are not delivered. A place cannot
+   * express that while the time lies in the future.
+   */
+  readonly startsAt?: number;
+  /**
    * Text that the creator stores with the consumer group. The group reads only its tuning there.
    */
   readonly annotation?: string;
@@ -41,7 +46,10 @@ export interface GroupDefinition {
 }
 
 /** What an update replaces. The consumer group keeps what is absent. */
-export type UpdatedGroup = Pick<GroupDefinition, 'name' | 'settings' | 'annotation' | 'startsAfter' | 'webhook'>;
+export type UpdatedGroup = Pick<
+  GroupDefinition,
+  'name' | 'settings' | 'annotation' | 'startsAfter' | 'startsAt' | 'webhook'
+>;
 
 /** A change in the stream `$groups`. */
 export type GroupChange =
@@ -63,8 +71,8 @@ export function changeEvent(change: GroupChange): ProposedEvent {
       return jsonEvent(CREATED, rest, id);
     }
     case 'updated': {
-      const { name, settings, annotation, startsAfter, webhook } = change;
-      return jsonEvent(UPDATED, { name, settings, annotation, startsAfter, webhook });
+      const { name, settings, annotation, startsAfter, startsAt, webhook } = change;
+      return jsonEvent(UPDATED, { name, settings, annotation, startsAfter, startsAt, webhook });
     }
     case 'deleted':
       return jsonEvent(DELETED, { name: change.name });
@@ -79,13 +87,14 @@ export function readChange({ id, type, data }: Pick<ProposedEvent, 'id' | 'type'
   const { name, source, settings, ...others } = parseObject(new TextDecoder().decode(data)) ?? {};
   if (typeof name !== 'string') return null;
   if (type === DELETED) return { kind: 'deleted', name };
-  const { annotation, startsAfter } = others;
+  const { annotation, startsAfter, startsAt } = others;
   const webhook = STORED_WEBHOOK.nullish().safeParse(others['webhook']);
   if (!webhook.success) return null;
   const optional = {
     ...(webhook.data === undefined ? {} : { webhook: webhook.data }),
     ...(typeof annotation === 'string' ? { annotation } : {}),
     ...(startsAfter === null || isCount(startsAfter) ? { startsAfter } : {}),
+    ...(typeof startsAt === 'number' ? { startsAt } : {}),
   };
   try {
     const complete = { ...DEFAULT_GROUP_SETTINGS, ...(settings as Partial<GroupSettings>) };

@@ -1,5 +1,7 @@
 // The fate of an event is true in every state of a consumer group, with and without consumers.
 import { expect, it, onTestFinished } from 'vitest';
+import { ConsumerGroups } from '../../../../src/jobs/consumer-groups/consumer-groups.ts';
+import type { SourcePipeline } from '../../../../src/jobs/consumer-groups/feed/event-source.ts';
 import type { Fate } from '../../../../src/jobs/consumer-groups/event-fate.ts';
 import { startEvent } from '../../../../src/jobs/consumer-groups/state/checkpoint-event.ts';
 import { changeEvent, GROUPS_STREAM } from '../../../../src/jobs/consumer-groups/state/records.ts';
@@ -102,4 +104,24 @@ it('does not guess for a consumer group whose start was not recorded', async () 
   await subject.appendOrder();
   (await take(subject, 1)).acknowledge([1]);
   expect(await fate(subject, 0)).toMatchObject({ state: 'unknown' });
+});
+
+it.each([ALL, { kind: 'stream', streamId: 'orders' } as const])('begins at a future time (%j)', async (source) => {
+  const clock = new ManualClock();
+  const subject = await openGroups(undefined, clock);
+  const start = { kind: 'time', micros: clock.micros + 1_000_000 } as const;
+  await subject.groups.create({ name: 'g', source, start, settings: DEFAULT_GROUP_SETTINGS, id: eventId(99) }, signal);
+  await subject.groups.redefine('g', ({ settings }) => ({ settings: { ...settings, retriesMax: 5 } }));
+  // The next leader knows only what is stored.
+  const groups = new ConsumerGroups({ pipeline: subject.pipeline as SourcePipeline, store: subject.store });
+  onTestFinished(() => groups.stop());
+  const next = { ...subject, groups };
+  clock.advance(999);
+  await subject.appendOrder();
+  expect(await groups.status('g', signal)).toMatchObject({ lagEvents: 0 });
+  clock.advance(1);
+  await subject.appendOrder();
+  expect(await groups.status('g', signal)).toMatchObject({ lagEvents: 1 });
+  await take(next, 1);
+  expect([await fate(next, 0), await fate(next, 1)]).toMatchObject([{ state: 'before-start' }, { state: 'in-flight' }]);
 });

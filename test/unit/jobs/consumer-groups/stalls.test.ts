@@ -1,5 +1,5 @@
 // A consumer group that cannot go on says why, in its status and in the log.
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { DEFAULT_GROUP_SETTINGS } from '../../../../src/domain/consumer-group.ts';
 import { checkpointAt } from '../../../../src/jobs/consumer-groups/dispatch/checkpoint.ts';
 import { PARKED_MAX } from '../../../../src/jobs/consumer-groups/dispatch/parking-lot.ts';
@@ -79,4 +79,14 @@ it('says that too many streams are stuck', async () => {
     return (await subject.groups.status('g', signal)).stall?.reason;
   };
   await expect.poll(reason, { interval: 1, timeout: 20_000 }).toBe('postponed-limit');
+});
+
+it('says once that some consumer groups have no metrics', async () => {
+  const subject = await openGroups();
+  const list = vi.spyOn(subject.groups, 'list');
+  for (const more of [false, true, true]) {
+    list.mockResolvedValue({ groups: [], more });
+    await subject.groups.measure();
+    expect(subject.logged).toEqual(more ? [{ level: 'warn', limit: 1_000 }] : []);
+  }
 });

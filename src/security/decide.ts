@@ -34,7 +34,7 @@ export const NEEDS = {
 } as const satisfies Readonly<Record<string, StreamNeed>>;
 
 /** In ACLs, stands for every user, as in other event stores. */
-const EVERYBODY = '$all';
+export const EVERYBODY = '$all';
 /** Likewise for the role `operator`. */
 const OPERATORS = '$ops';
 
@@ -110,7 +110,7 @@ function mayBackUp({ grants }: Rights, streamId: string): boolean {
 }
 
 /** Who is named for it; null: the user's grants decide. */
-function namesIn(acl: StreamAcl, list: keyof StreamAcl): readonly string[] | null {
+export function namesIn(acl: StreamAcl, list: keyof StreamAcl): readonly string[] | null {
   // Otherwise the metadata would reveal a stream that its ACL hides.
   return list === 'metadataRead' ? (acl.metadataRead ?? acl.read) : acl[list];
 }

@@ -42,6 +42,9 @@ async function retire(flags: RetireFlags, terminal: Terminal): Promise<void> {
     return retireLineage(archive, lineage);
   });
   warn(terminal, report.warnings);
+  terminal.stderr.write(
+    `note: erasures do not reach the events that only lineage ${lineage} has; remove its folder to get rid of them\n`,
+  );
   const rewritten = `rewrote ${counted(report.rewritten, 'file')} without erased content`;
   if (flags.json === true) await writeJson(terminal.stdout, report);
   else await write(terminal.stdout, `retired lineage ${lineage}; ${rewritten}\n`);

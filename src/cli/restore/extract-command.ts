@@ -4,9 +4,11 @@
 import { randomUUID } from 'node:crypto';
 import type { Command } from 'commander';
 import { isStoreError } from '../../domain/errors.ts';
+import { withAcl } from '../../domain/removal/metadata-document.ts';
 import { validateUserStreamId } from '../../domain/validate/validate-text.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import type { ExtractedStream } from '../../transfer/restore/extract-stream.ts';
 import { addArchiveFlags, withArchive } from '../backup/archive-flags.ts';
@@ -39,6 +41,7 @@ interface ExtractFlags extends ArchiveFlags {
   readonly at?: string;
   readonly atPosition?: number;
   readonly as?: string;
+  readonly oldAcls?: boolean;
 }
 
 /** Adds the command to `graveyar backup`. */
@@ -48,6 +51,7 @@ export function addExtractCommand(backup: Command, terminal: Terminal): void {
   );
   addMomentFlags(command, '--at', '--at-position')
     .option('--as <stream>', 'give the stream this name in the output')
+    .option('--old-acls', 'write the ACL as it was, even if the stream was closed later')
     .addHelpText('after', HELP)
     .action((streamId: string, flags: ExtractFlags) => extract(streamId, flags, terminal));
 }
@@ -57,14 +61,17 @@ async function extract(streamId: string, flags: ExtractFlags, terminal: Terminal
   const stream = flags.as ?? streamId;
   checkStream('stream', streamId);
   checkStream('--as', stream);
-  const { extractStream, retentionOf } = await import('../../transfer/restore/extract-stream.ts');
+  const { extractStream, restrictedAcl, retentionOf } = await import('../../transfer/restore/extract-stream.ts');
   await withArchive(flags, terminal, async (archive) => {
     const wanted = momentOf('--at', flags.at, flags.atPosition, terminal.clock, archive);
     const found = await extractStream(archive, streamId, wanted);
     const then = retentionOf(found.metadata.then);
     const now = retentionOf(found.metadata.now);
     if (!found.exists) throw notFound(streamId, found, then.state !== 'open');
-    let text = metadataLine(found, stream, stream === streamId);
+    const restricted = flags.oldAcls === true ? null : await restrictedAcl(archive, streamId, found);
+    const document = found.metadata.then?.data ?? null;
+    const wantedDocument = restricted === null ? document : withAcl(document, restricted.acl);
+    let text = metadataLine(found, wantedDocument, stream, stream === streamId);
     let count = 0;
     for await (const events of found.events()) {
       terminal.interrupted.throwIfAborted();
@@ -76,6 +83,11 @@ async function extract(streamId: string, flags: ExtractFlags, terminal: Terminal
     }
     await write(terminal.stdout, text);
     const notes = [`extracted ${counted(count, 'event')}, as of position ${found.moment.position}`];
+    if (restricted !== null) {
+      notes.push(
+        printable(`note: the stream stays restricted by its ACL: ${restricted.lists.join(', ')}; see --old-acls`),
+      );
+    }
     if (stream !== streamId) {
       notes.push(
         `note: the archive keeps these events in ${JSON.stringify(streamId)} too: to erase them later, erase both streams`,
@@ -100,8 +112,13 @@ async function extract(streamId: string, flags: ExtractFlags, terminal: Terminal
  * Returns the line that sets the metadata as it was at the moment, if that is needed. It has a new
  * id, because the store would take the old one for a repetition.
  */
-function metadataLine({ metadata: { then, now } }: ExtractedStream, stream: string, isSameStream: boolean): string {
-  const streamMetadata = then === null ? {} : portableMetadata(then.data);
+function metadataLine(
+  { metadata: { now } }: ExtractedStream,
+  document: Uint8Array | null,
+  stream: string,
+  isSameStream: boolean,
+): string {
+  const streamMetadata = document === null ? {} : portableMetadata(document);
   const replaced = isSameStream && now !== null ? portableMetadata(now.data) : {};
   if (Object.keys({ ...streamMetadata, ...replaced }).length === 0) return '';
   return `${JSON.stringify({ stream, id: randomUUID(), streamMetadata })}\n`;

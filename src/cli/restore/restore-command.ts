@@ -26,9 +26,9 @@ it until it is complete. Run the command again after an interruption.
 
 ${MOMENT_HELP}
 
-Events that were erased later stay erased. Tokens, roles, grants and passwords that were revoked later stay revoked. The
-store keeps the cluster id and gets a new lineage. Subscribers resume if the store has their last event, and are refused
-otherwise.
+Events that were erased later stay erased. Tokens, roles, grants and passwords that were revoked later stay revoked, and
+streams that an ACL closed later stay closed. The store keeps the cluster id and gets a new lineage. Subscribers resume if
+the store has their last event, and are refused otherwise.
 
 Examples:
   graveyar backup restore --from /mnt/backups --into ./restored
@@ -40,6 +40,7 @@ const LENGTHS_MAX = { '--name': 63, '--owner': 256, '--cluster-id': 128 };
 interface RestoreFlags extends ArchiveFlags {
   readonly into: string;
   readonly salvage?: boolean;
+  readonly oldAcls?: boolean;
   readonly toTime?: string;
   readonly toPosition?: number;
   readonly name: string;
@@ -61,6 +62,7 @@ export function addRestoreCommand(backup: Command, terminal: Terminal): void {
         'also restore the events that follow lost or damaged files, and report the gaps',
       ).conflicts(['toTime', 'toPosition']),
     )
+    .option('--old-acls', 'restore the ACLs as they were, even if that reopens streams that were closed later')
     .option(
       '--name <name>',
       'name of the only member of the new cluster; start the server with the same --name',
@@ -99,7 +101,7 @@ async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
       throw new CommandFailure(`${found}: restore into a new directory or keyspace`, EXIT.conflict);
     return unchanged(`${found} and was not changed`);
   }
-  const options = { clusterId, member: { name, owner }, salvage: flags.salvage === true };
+  const options = { clusterId, member: { name, owner }, salvage: flags.salvage === true, oldAcls: flags.oldAcls };
   const report = await fillPlace(into, async () => {
     const lineages =
       flags.ifArchiveExists === true

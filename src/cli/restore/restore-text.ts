@@ -19,6 +19,7 @@ const RESTRICTIONS: Readonly<Record<Restriction['kind'], (name: string, details:
   'roles-taken': (name, roles) => `user ${name} stays without: ${roles}`,
   'role-removed': (name) => `role ${name} stays removed`,
   'grants-taken': (name, grants) => `role ${name} stays without all or part of: ${grants}`,
+  'acl-restricted': (name, lists) => `stream ${name} stays restricted by its ACL: ${lists}`,
 };
 
 /** Returns the whole report as text, with newlines. */
@@ -34,6 +35,7 @@ export function restoreText(report: RestoreReport, into: StorePlace, member: Mem
     '',
     'Next (settings and certificates are not in the archive):',
     ...nextSteps(report, into, member),
+    '  Start subscribers before applications append: one that has saved only a revision or position could skip events.',
     '  Nothing archives the new store until you give every server --archive-to, and --archive-key-file to encrypt.',
   ];
   return `${lines.map((line) => printable(line)).join('\n')}\n`;

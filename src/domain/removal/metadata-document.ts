@@ -5,7 +5,7 @@
  */
 import { parseObject, rawMembers } from '../../lib/text/raw-members.ts';
 import { limits } from '../limits.ts';
-import { readMetadataRules } from './stream-metadata.ts';
+import { readMetadataRules, withMember } from './stream-metadata.ts';
 import { invalidArgument, validateCount, validateInteger, validateText } from '../validate/validate-text.ts';
 
 /** Users and roles that may access a stream. Null leaves the decision to the users' roles. */
@@ -54,6 +54,12 @@ export function writeDocument(metadata: StreamMetadata): Uint8Array {
   const document = new TextEncoder().encode(`{${text}}`);
   validateMetadataSize(document);
   return document;
+}
+
+/** The document with another ACL, which is not validated. Keeps all other members unchanged. */
+export function withAcl(document: Uint8Array | null, acl: StreamAcl | null): Uint8Array {
+  const lists = ACL_LISTS.map((list) => [ACL_MEMBERS[list], acl?.[list] ?? undefined]);
+  return withMember(document, '$acl', acl === null ? null : JSON.stringify(Object.fromEntries(lists)));
 }
 
 /** Throws INVALID_ARGUMENT when the document is too large. */

@@ -69,11 +69,17 @@ export function withDeletion(document: Uint8Array | null): Uint8Array {
 
 /** The document with these digits as its `$tb`. Keeps all other members unchanged. */
 export function withTruncation(document: Uint8Array | null, digits: string): Uint8Array {
+  return withMember(document, '$tb', digits);
+}
+
+/** The document with this JSON as a member; null removes the member. Keeps all others unchanged. */
+export function withMember(document: Uint8Array | null, key: string, json: string | null): Uint8Array {
   const members = new Map<string, string>();
   if (document !== null && parseDocument(document) !== null) {
     for (const [name, value] of rawMembers(new TextDecoder().decode(document))) members.set(name, value);
   }
-  members.set('$tb', digits);
+  if (json === null) members.delete(key);
+  else members.set(key, json);
   const text = [...members].map(([name, value]) => `${JSON.stringify(name)}:${value}`).join(',');
   return new TextEncoder().encode(`{${text}}`);
 }

@@ -2,7 +2,10 @@
  * Reads one stream out of an archive as its readers saw it at a moment. Events that were erased
  * later stay erased. The memory that this needs does not depend on the length of the stream.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { RecordedEvent } from '../../domain/event.ts';
+import { readDocument } from '../../domain/removal/metadata-document.ts';
+import type { StreamAcl } from '../../domain/removal/metadata-document.ts';
 import { decodeRetention, KEEP_ALL, streamExists, visibleFrom } from '../../domain/removal/retention.ts';
 import type { Retention } from '../../domain/removal/retention.ts';
 import { metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
@@ -12,6 +15,9 @@ import { resolveMoment } from '../backup/moments.ts';
 import type { Moment } from '../backup/moments.ts';
 import { assertOneHistory } from '../backup/overlaps.ts';
 import { recordsOfStreams } from '../backup/read-archive.ts';
+import { changedLists, commonAcl } from './acl-intersection.ts';
+import { directoriesIn } from './later-changes.ts';
+import { ownRecords } from './restore-store.ts';
 import type { WantedMoment } from './restore-store.ts';
 
 /** A stream at a moment. */
@@ -59,6 +65,19 @@ export async function extractStream(
     await resolveMoment(archive, { position: moment.position });
   }
   return { moment, exists: lastRevision >= 0 && streamExists(retention, lastRevision), metadata, events };
+}
+
+/** Returns the ACL of the moment without the access that was taken later, or null if none was. */
+export async function restrictedAcl(
+  archive: Archive,
+  streamId: string,
+  { metadata }: ExtractedStream,
+): Promise<{ readonly acl: StreamAcl | null; readonly lists: readonly string[] } | null> {
+  const then = metadata.then && readDocument(metadata.then.data).acl;
+  const now = metadata.now && readDocument(metadata.now.data).acl;
+  if (isDeepStrictEqual(then, now)) return null;
+  const acl = commonAcl(streamId, then, now, (await directoriesIn(ownRecords(archive, 0), 0)).now);
+  return acl === then ? null : { acl, lists: changedLists(then, acl) };
 }
 
 /** Returns what a metadata event removes. */

@@ -54,15 +54,12 @@ export async function keepRestrictions(
   all: ReadOwn,
   position: number,
   store: OpenStore,
-): Promise<{ readonly restrictions: readonly Restriction[]; readonly administrators: readonly string[] | null }> {
-  const then = new Directory();
-  const now = new Directory();
-  for await (const event of eventsIn(all(ACCESS_STREAMS))) {
-    const change = decodeChange(event);
-    if (change === null) continue;
-    now.fold(change);
-    if (event.position < position) then.fold(change);
-  }
+): Promise<{
+  readonly restrictions: readonly Restriction[];
+  readonly administrators: readonly string[] | null;
+  readonly directory: Directory;
+}> {
+  const { earlier: then, now } = await directoriesIn(all, position);
   const hadUsers = then.users.length > 0;
   const found = restrictionsBetween(then, now);
   const changes: readonly AccessChange[] = found.map(({ change }) => change);
@@ -71,7 +68,24 @@ export async function keepRestrictions(
     then.fold(change);
   }
   const administrators = then.users.filter(({ roles }) => roles.includes(ADMINISTRATOR)).map(({ name }) => name);
-  return { restrictions: found.flatMap(({ listed }) => listed), administrators: hadUsers ? administrators : null };
+  return {
+    restrictions: found.flatMap(({ listed }) => listed),
+    administrators: hadUsers ? administrators : null,
+    directory: then,
+  };
+}
+
+/** Returns the users, roles and tokens at `position`, and at the end of `all` records. */
+export async function directoriesIn(all: ReadOwn, position: number): Promise<Record<'earlier' | 'now', Directory>> {
+  const earlier = new Directory();
+  const now = new Directory();
+  for await (const event of eventsIn(all(ACCESS_STREAMS))) {
+    const change = decodeChange(event);
+    if (change === null) continue;
+    now.fold(change);
+    if (event.position < position) earlier.fold(change);
+  }
+  return { earlier, now };
 }
 
 async function* eventsIn(chunks: AsyncIterable<readonly StoredAppend[]>): AsyncGenerator<RecordedEvent> {

@@ -1,6 +1,7 @@
 /**
  * Gives the records behind a lost file new positions and revisions, because a store can have no
- * hole in either. Deletions and erasures are translated, so that they cover the same events. Pure.
+ * hole in either. Deletions, erasures and links are translated, so that they mean the same events.
+ * Pure.
  *
  * Invariant: equal input gives equal records, so an interrupted salvage can go on. It keeps about
  * 200 bytes for each stream.
@@ -8,6 +9,7 @@
 import type { DecidedAppend } from '../../domain/append.ts';
 import { GROUP_STREAMS } from '../../domain/consumer-group.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
+import { NO_REVISION, relinked, targetOf } from '../../domain/query/relink.ts';
 import { decodeErasure, encodeErasure, ERASURES_STREAM, mergeRanges } from '../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
 import { decodeRetention, encodeRetention } from '../../domain/removal/retention.ts';
@@ -84,7 +86,7 @@ export class Renumbering {
       firstRevision: this.#revisionOf(streamId, firstRevision),
       firstPosition: this.end,
       createdAt,
-      events: isSystem ? events.map((event) => this.#translated(event)) : events,
+      events: events.map((event) => (isSystem ? this.#translated(event) : this.#relinked(event))),
     });
     this.end += count;
   }
@@ -105,6 +107,14 @@ export class Renumbering {
     const { next = 0, skipped = [] } = this.#streams.get(streamId) ?? {};
     const below = Math.min(archived, next);
     return skipped.reduce((revision, [from, to]) => revision - Math.max(0, Math.min(to + 1, below) - from), below);
+  }
+
+  #relinked(event: RecordedEvent): RecordedEvent {
+    const target = targetOf(event);
+    if (target === null) return event;
+    const revision = this.#revisionOf(target.streamId, target.revision);
+    const isKept = this.#revisionOf(target.streamId, target.revision + 1) > revision;
+    return relinked(event, target, isKept ? revision : NO_REVISION);
   }
 
   #translated(event: RecordedEvent): RecordedEvent {

@@ -20,6 +20,7 @@ import type { AddOptions } from '../copy/add-missing.ts';
 import { CopyRefused } from '../copy/ports.ts';
 import type { CopyPurpose, CopyTarget } from '../copy/ports.ts';
 import { appendFork, forkedAt } from '../own-events.ts';
+import { keepAcls } from './later-acls.ts';
 import { keepErasures, keepRestrictions } from './later-changes.ts';
 import type { Restriction } from './restrictions.ts';
 
@@ -33,6 +34,8 @@ export interface RestoreOptions extends AddOptions, Pick<CopyPurpose, 'member'> 
   readonly moment: WantedMoment;
   /** The default is the archive's cluster id. The lineage is new in any case. */
   readonly clusterId?: string | undefined;
+  /** Whether streams get the ACLs of the moment, even if later ACLs have closed them. */
+  readonly oldAcls?: boolean | undefined;
 }
 
 /** The result of a restore. `--json` prints these names. */
@@ -79,7 +82,7 @@ export async function restoreStore(
   options: RestoreOptions,
 ): Promise<RestoreReport> {
   const parent = { clusterId: archive.manifest.clusterId, lineage: archive.manifest.lineage };
-  const { signal, member, clusterId = parent.clusterId } = options;
+  const { signal, member, clusterId = parent.clusterId, oldAcls = false } = options;
   let moment = await resolveMoment(archive, options.moment);
   await archive.retrying(() => assertOneHistory(archive, moment.position));
   const replica = `the backup of lineage ${parent.lineage}, as cluster ${clusterId}`;
@@ -100,12 +103,15 @@ export async function restoreStore(
       await appendFork(target, parent, position, await forksBehind(archive, position));
     }
     const erasures = await keepErasures(ownRecords(archive, position), target, signal);
-    const access = await keepRestrictions(ownRecords(archive, 0), position, target);
+    const { directory, ...access } = await keepRestrictions(ownRecords(archive, 0), position, target);
+    const acls = await keepAcls(archive, target, { position, directory, oldAcls, signal });
     await target.flush();
     signal.throwIfAborted();
     await target.complete();
     const counts = { restored: position - resumedAt, leftOut: archive.end - position, erasures };
-    return { ...target.identity, parent, ...moment, ...counts, ...access, warnings: warningsOf(archive) };
+    const restrictions = [...access.restrictions, ...acls.restrictions];
+    const warnings = [...warningsOf(archive), ...acls.warnings];
+    return { ...target.identity, parent, ...moment, ...counts, ...access, restrictions, warnings };
   } finally {
     await target.close();
   }

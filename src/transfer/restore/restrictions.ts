@@ -17,10 +17,11 @@ export interface Restriction {
     | 'password-changed'
     | 'roles-taken'
     | 'role-removed'
-    | 'grants-taken';
-  /** The name of the user or role, or the id of the token. */
+    | 'grants-taken'
+    | 'acl-restricted';
+  /** The name of the user, role or stream, or the id of the token. */
   readonly name: string;
-  /** The user of the token, or the roles or grants that were taken. */
+  /** The user of the token, the roles or grants that were taken, or the new lists of the ACL. */
   readonly details: readonly string[];
 }
 

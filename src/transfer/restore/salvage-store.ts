@@ -52,7 +52,7 @@ export async function salvageStore(
     const renumbering = new Renumbering(position);
     await addMissing(renumbered(archive, renumbering), target, options);
     if ((await forkedAt(target.state, parent)) === null) await appendFork(target, parent, position);
-    const access = await keepRestrictions(ownRecords(archive, 0), Infinity, target);
+    const { restrictions, administrators } = await keepRestrictions(ownRecords(archive, 0), Infinity, target);
     const time = target.tail().lastCreatedAt;
     await target.flush();
     signal.throwIfAborted();
@@ -65,7 +65,8 @@ export async function salvageStore(
       position,
       time,
       ...counts,
-      ...access,
+      restrictions,
+      administrators,
       salvage,
       warnings: warningsOf(salvage, position),
     };

@@ -291,3 +291,17 @@ describe('backup drill', () => {
     );
   });
 });
+
+it('reopens a stream in a restore or an extract only with --old-acls', async () => {
+  const from = ['--from', at('with-acls')];
+  const { lastPosition } = await client.append('salaries', [{ type: 'raised' }]);
+  await graveyar('backup', 'create', '--to', at('with-acls'));
+  await client.setStreamMetadata('salaries', { acl: { read: [] } });
+  await graveyar('backup', 'create', '--to', at('with-acls'));
+  const restore = ['backup', 'restore', ...from, '--to-position', `${lastPosition + 1}`, '--into'];
+  expect(await graveyar(...restore, at('closed'))).toContain('stream salaries stays restricted by its ACL: read []');
+  expect(await graveyar(...restore, at('reopened'), '--old-acls')).toMatch(/warning: .*"salaries"/);
+  const extract = ['backup', 'extract', 'salaries', ...from, '--at-position', `${lastPosition + 1}`];
+  expect(await graveyar(...extract)).toContain('"streamMetadata":{"acl":{"read":[]}}');
+  expect(await graveyar(...extract, '--old-acls')).toContain('"streamMetadata":{}');
+});

@@ -72,6 +72,10 @@ export class ArchivedStore {
     );
   }
 
+  link(streamId: string, target: string): Promise<void> {
+    return this.#append([{ streamId, events: [ownEvent('$>', Buffer.from(target))], expectedVersion: ANY }]);
+  }
+
   setMetadata(streamId: string, document: object): Promise<void> {
     const events = [ownEvent('$metadata', Buffer.from(JSON.stringify(document)))];
     return this.#append([{ streamId: `$$${streamId}`, events, expectedVersion: ANY, change: 'set' }]);

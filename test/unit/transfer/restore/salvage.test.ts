@@ -54,6 +54,18 @@ it('leaves out the later state of consumer groups, which would skip renumbered e
   expect(report.salvage).toMatchObject({ events: 1, incompleteStreams: ['work'] });
 });
 
+it('lets a link lead to the same event, or to none if that is lost', async () => {
+  const store = await ArchivedStore.open();
+  for (let count = 0; count < 3; count++) await store.append(['s', 1]);
+  for (const target of ['0@s', '1@s', '2@s']) await store.link('list', target);
+  await store.backUp(1);
+  await store.stop();
+  store.archive.setAside(store.archive.links[1]?.file.name ?? '');
+  const { state } = await restoreInMemory(store.archive, null, salvageStore);
+  const links = (await eventsOf(state, 'list')).map(({ data }) => Buffer.from(data).toString());
+  expect(links).toEqual(['0@s', '999999999999999@s', '1@s']);
+});
+
 it('keeps every visible event outside the lost files, in any history', async () => {
   const steps = fc.array(anyTwinStep, { maxLength: 30, size: 'max' });
   const property = fc.asyncProperty(

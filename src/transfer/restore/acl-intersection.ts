@@ -1,0 +1,55 @@
+/**
+ * Finds the access to a stream that two of its ACLs have in common. Pure.
+ *
+ * Invariant: the result admits no user of the directory whom either ACL refuses. A list can also
+ * open a stream to users without a grant, so the later ACL alone would not do.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import { ACL_LISTS } from '../../domain/removal/metadata-document.ts';
+import type { StreamAcl } from '../../domain/removal/metadata-document.ts';
+import { aclNamesOf, EVERYBODY, mayTouch, namesIn, NEEDS } from '../../security/decide.ts';
+import type { Directory } from '../../security/directory.ts';
+
+const NO_LISTS: StreamAcl = { read: null, write: null, delete: null, metadataRead: null, metadataWrite: null };
+
+/** Returns `then` without what `now` refuses. Returns the same object if that takes nothing. */
+export function commonAcl(
+  streamId: string,
+  then: StreamAcl | null,
+  now: StreamAcl | null,
+  directory: Directory,
+): StreamAcl | null {
+  let common = then;
+  // `read` comes before `metadataRead`, which falls back to it.
+  for (const need of [NEEDS.read, NEEDS.append, NEEDS.delete, NEEDS.readMetadata, NEEDS.changeMetadata]) {
+    const listOf = (acl: StreamAcl | null): readonly string[] | null => acl && namesIn(acl, need.list);
+    const admits = (acl: StreamAcl | null, name: string): boolean => {
+      if (listOf(acl)?.includes(name) === true) return true;
+      // Other names of a list can cover a user, but not the future holders of a role.
+      if (listOf(acl) !== null && directory.user(name) === null) return false;
+      const everyone = directory.users.map((user) => directory.rightsWith(user));
+      return everyone.every((rights) => !aclNamesOf(rights).includes(name) || mayTouch(rights, need, streamId, acl));
+    };
+    const commonList = (): readonly string[] | null => {
+      const earlier = listOf(then);
+      const later = listOf(now);
+      if (later?.includes(EVERYBODY) === true) return earlier;
+      if (earlier?.includes(EVERYBODY) === true || (earlier ?? later) === null) return later;
+      const kept = earlier?.filter((name) => admits(now, name)) ?? [];
+      if (kept.length === earlier?.length) return earlier;
+      return [...new Set([...kept, ...(later ?? []).filter((name) => admits(then, name))])];
+    };
+    const names = commonList();
+    if (!isDeepStrictEqual(names, listOf(common))) common = { ...NO_LISTS, ...common, [need.list]: names };
+  }
+  return common;
+}
+
+/** Describes each list of `acl` that differs from the list of `then`, such as `read ["ann"]`. */
+export function changedLists(then: StreamAcl | null, acl: StreamAcl | null): string[] {
+  return ACL_LISTS.flatMap((list) => {
+    const names = acl?.[list] ?? null;
+    if (isDeepStrictEqual(names, then?.[list] ?? null)) return [];
+    return [`${list} ${names === null ? 'by grants' : JSON.stringify(names)}`];
+  });
+}

@@ -17,7 +17,7 @@ import { EXIT } from '../../../exit/exit-code.ts';
 import { CommandFailure } from '../../../exit/failure.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import { lockFile } from '../../../storage/files/directory/file-lock.ts';
-import { nodeFileSystem } from '../../../storage/files/node-file-system.ts';
+import { syncDirectory } from '../../../transfer/backup/target/sync-directory.ts';
 import { writeParquet } from './parquet-file.ts';
 import type { Batches } from './parquet-file.ts';
 
@@ -125,7 +125,7 @@ export class ExportFolder {
     const draft = join(this.#path, '.manifest.tmp');
     await writeFile(draft, JSON.stringify(this.manifest), { flush: true });
     await rename(draft, join(this.#path, MANIFEST_NAME));
-    await nodeFileSystem.syncDirectory(this.#path);
+    await syncDirectory(this.#path);
   }
 
   /** Creates or replaces a file. After the last batch, `next` says how far the export has got. */
@@ -145,6 +145,6 @@ export class ExportFolder {
       await file.close();
     }
     await rename(draft, this.pathOf(from));
-    await nodeFileSystem.syncDirectory(this.#path);
+    await syncDirectory(this.#path);
   }
 }

@@ -7,6 +7,7 @@
 import { randomUUID } from 'node:crypto';
 import fs from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { syncDirectory } from './sync-directory.ts';
 import type { Listing } from './target.ts';
 
 const TEMPORARY = '.writing-';
@@ -113,11 +114,6 @@ async function remove(path: string): Promise<void> {
 async function sweep(directory: string): Promise<void> {
   const names = (await fs.readdir(directory).catch(unless('ENOENT'))) ?? [];
   for (const name of names) if (name.startsWith(TEMPORARY)) await remove(join(directory, name));
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await fs.open(path);
-  await directory.sync().finally(() => directory.close());
 }
 
 /** Turns the system's error with this code into null. */

@@ -77,9 +77,9 @@ export async function untilErased(
   position: number | null,
   clock: Clock,
   all: UntilErasedOptions,
-): Promise<void> {
+): Promise<ErasureProgress | undefined> {
   const left = timeLeft(clock, all, 'the erasure');
-  if (position === null) return;
+  if (position === null) return undefined;
   const { onProgress, ...options } = all;
   let progress = await cluster.erasure(position, options);
   onProgress?.(progress);
@@ -88,6 +88,22 @@ export async function untilErased(
     progress = await cluster.erasure(position, { ...options, ...left() });
     onProgress?.(progress);
   }
+  return progress;
+}
+
+/** Names each place that may keep content or derived data although the erasure is done. */
+export function leftBy({
+  projectionsToReset = [],
+  deletedProjections = [],
+  archive,
+  caveat,
+}: ErasureProgress): string[] {
+  return [
+    ...projectionsToReset.map((name) => `server projection "${name}" may hold derived data until you reset it`),
+    ...deletedProjections.map((name) => `the output of deleted server projection "${name}" may hold derived data`),
+    ...(archive?.caveat == null ? [] : [`the archive ${archive.target} may keep the content: ${archive.caveat}`]),
+    ...(caveat === undefined ? [] : [caveat]),
+  ];
 }
 
 function commonFields(

@@ -25,9 +25,10 @@ import { asNumber, checkBoolean, checkKeys, checkObject, checkMillis, checkText,
 import { Authorization } from './connection/authorization.ts';
 import { Caller } from './connection/caller.ts';
 import { ClusterClient } from './cluster-client.ts';
+import type { ErasureProgress } from './cluster-client.ts';
 import type { CallOptions, ClientOptions, ConnectionDirectory } from './client-options.ts';
 import { Endpoints } from './connection/endpoints.ts';
-import { encodeEraseEvents, encodeEraseStream, untilErased } from './erasure.ts';
+import { encodeEraseEvents, encodeEraseStream, leftBy, untilErased } from './erasure.ts';
 import type { EraseOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
 import { StreamNotFoundError } from './errors.ts';
 import { openTls } from './connection/open-tls.ts';
@@ -330,10 +331,14 @@ export class GraveyarClient {
   /**
    * Resolves when the content of an erasure is in no file of any member's data directory. Waits for
    * members that are down. `position` is what {@link eraseEvents} returned. With null, it resolves
-   * at once.
+   * at once. If a projection, an archive or a database may keep data, the result and a warning
+   * name it.
    */
-  untilErased(position: number | null, options: UntilErasedOptions = {}): Promise<void> {
-    return untilErased(this.cluster, position, this.#caller.settings.clock, options);
+  async untilErased(position: number | null, options: UntilErasedOptions = {}): Promise<ErasureProgress | undefined> {
+    const progress = await untilErased(this.cluster, position, this.#caller.settings.clock, options);
+    const left = progress === undefined ? [] : leftBy(progress);
+    if (left.length > 0) this.#warn(`the erasure at position ${position} is done, but ${left.join('; ')}`);
+    return progress;
   }
 
   /** Closes the connections. Open calls fail. */

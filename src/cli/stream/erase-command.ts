@@ -5,6 +5,7 @@
 import { userInfo } from 'node:os';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
+import { untilErased } from '../../client/erasure.ts';
 import type { ErasureProgress, GraveyarClient } from '../../client/index.ts';
 import { StreamTombstonedError } from '../../client/index.ts';
 import { mergeRanges } from '../../domain/removal/erasure.ts';
@@ -121,7 +122,8 @@ async function wait(client: GraveyarClient, position: number, terminal: Terminal
       const fraction = members.filter(({ done }) => done).length / Math.max(1, members.length);
       line = `${progressBar(fraction)} ${describeProgress(progress)}`;
     };
-    await client.untilErased(position, { onProgress, signal: terminal.interrupted });
+    // The client's method would repeat in a warning what the result says.
+    await untilErased(client.cluster, position, terminal.clock, { onProgress, signal: terminal.interrupted });
   } finally {
     status.finish();
   }

@@ -144,9 +144,9 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
   }
 
   /**
-   * Drops a stream's state from this handler's cache, and erases its snapshots. Call it after you
-   * have erased or deleted events. Resolves with the position for `untilErased`, or with null if
-   * nothing was erased.
+   * Drops a stream's state from this handler's cache, and erases its snapshots. An erasure of
+   * events erases the snapshots by itself, but a deletion does not. Resolves with the position for
+   * `untilErased`, or with null if nothing was erased.
    */
   async forget(streamId: string, options: CallOptions = {}): Promise<number | null> {
     const nextCall = this.#begin(options, 'the erasure');

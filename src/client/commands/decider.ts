@@ -42,19 +42,25 @@ export interface Decider<State, Command, E extends DomainEvent, Input extends Do
 export class Rules<State, Command, E extends DomainEvent> {
   readonly #codec: EventCodec<E>;
   readonly #decider: Decider<State, Command, E, DomainEvent>;
+  readonly #warn: ((message: string) => void) | undefined;
   #knownInitial: InitialState<State> | null = null;
 
   /** Throws InvalidArgumentError. */
-  constructor(decider: Decider<State, Command, E, DomainEvent>, codec: EventCodec<E>) {
+  constructor(
+    decider: Decider<State, Command, E, DomainEvent>,
+    codec: EventCodec<E>,
+    warn?: (message: string) => void,
+  ) {
     checkObject(decider, 'decider');
     for (const name of ['initialState', 'evolve', 'decide'] as const) checkFunction(decider[name], `decider.${name}`);
     if (decider.evolveErased !== undefined) checkFunction(decider.evolveErased, 'decider.evolveErased');
     this.#decider = decider;
     this.#codec = codec;
+    this.#warn = warn;
   }
 
   get #initial(): InitialState<State> {
-    return (this.#knownInitial ??= new InitialState(() => this.#decider.initialState()));
+    return (this.#knownInitial ??= new InitialState(() => this.#decider.initialState(), this.#warn));
   }
 
   /** The objects that the decider puts into several states. */

@@ -4,9 +4,10 @@
  * A snapshot only saves work: when one cannot be read or written, the command goes on without.
  *
  * Invariant: a snapshot is appended at the revision that its stream had before the load began. So a
- * load that began before `forget` cannot write what it has read afterwards.
+ * load that began before an erasure or `forget` cannot write what it has read afterwards.
  */
 import { isDeepStrictEqual } from 'node:util';
+import { NO_SNAPSHOT_TYPE, SNAPSHOT_TYPE, snapshotStreamOf } from '../../domain/removal/command-snapshot.ts';
 import { defined } from '../../lib/assert.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { checkKeys, checkText, checkWhole, invalid } from '../arguments.ts';
@@ -47,7 +48,7 @@ interface Found<State> extends Snapshot<State> {
 interface Next<State> extends Snapshot<State> {
   /**
    * Returns an equal state that shares only constants with `held`. Returns null if events were
-   * removed since.
+   * removed or erased since.
    */
   readonly foldAgain: () => Promise<Held<State> | null>;
 }
@@ -57,8 +58,6 @@ interface Stored<State> extends StateJson<State>, Omit<Snapshot<State>, 'held'> 
   /** Snapshots of 0.2.0 lack this field. */
   readonly constants?: Places;
 }
-
-const TYPE = '$snapshot';
 
 /** The snapshots of one command handler. */
 export class Snapshots<State> {
@@ -92,7 +91,7 @@ export class Snapshots<State> {
     const call = nextCall();
     try {
       const event = await firstOf(this.#parts.client, this.#streamOf(streamId), { ...call, direction: 'backwards' });
-      const stored = (event?.type === TYPE ? event.json() : null) as Stored<State> | null;
+      const stored = (event?.type === SNAPSHOT_TYPE ? event.json() : null) as Stored<State> | null;
       const expected = event?.revision ?? 'no-stream';
       if (stored?.version !== this.#version) return { snapshot: null, expected };
       const held = this.#stateOf(stored);
@@ -114,7 +113,7 @@ export class Snapshots<State> {
   async write(
     streamId: string,
     { held, first, last, foldAgain }: Next<State>,
-    expectedVersion: Expected,
+    expected: Expected,
     nextCall: NextCall,
   ): Promise<void> {
     const { client } = this.#parts;
@@ -125,17 +124,23 @@ export class Snapshots<State> {
       const { constants } = this.#rules;
       constants.check(held);
       const json = stateToJson(held.take());
-      const again = await foldAgain();
-      if (again?.isReusable !== true) return;
-      constants.learn(held, again);
-      constants.check(held);
-      const data: Stored<State> = { version: this.#version, ...json, constants: constants.placesIn(held), first, last };
       const [source, current] = await Promise.all([streamId, own].map((id) => client.streamMetadata(id, nextCall())));
       // Whoever may not read the events may not read their state.
       const acl = source?.metadata.acl;
       const wanted = { maxCount: 1, ...(acl === undefined ? {} : { acl }) };
       if (!isDeepStrictEqual(current?.metadata, wanted)) await client.setStreamMetadata(own, wanted, nextCall());
-      await client.append(own, [{ type: TYPE, data }], { ...nextCall(), expectedVersion });
+      let expectedVersion = expected;
+      if (expected === 'no-stream') {
+        // An erasure after the second fold must find the stream, to make the snapshot conflict.
+        const created = await client.append(own, [{ type: NO_SNAPSHOT_TYPE }], { ...nextCall(), expectedVersion });
+        expectedVersion = created.lastRevision;
+      }
+      const again = await foldAgain();
+      if (again?.isReusable !== true) return;
+      constants.learn(held, again);
+      constants.check(held);
+      const data: Stored<State> = { version: this.#version, ...json, constants: constants.placesIn(held), first, last };
+      await client.append(own, [{ type: SNAPSHOT_TYPE, data }], { ...nextCall(), expectedVersion });
       this.#hasWarned = false;
     } catch (error) {
       call.signal?.throwIfAborted();
@@ -147,7 +152,7 @@ export class Snapshots<State> {
   async forget(streamId: string, nextCall: NextCall): Promise<number | null> {
     const { client } = this.#parts;
     const own = this.#streamOf(streamId);
-    const { lastRevision } = await client.append(own, [{ type: '$snapshot-forgotten' }], nextCall());
+    const { lastRevision } = await client.append(own, [{ type: NO_SNAPSHOT_TYPE }], nextCall());
     try {
       return await client.eraseEvents(own, [[0, lastRevision]], { ...nextCall(), reason: 'snapshots forgotten' });
     } catch (error) {
@@ -162,7 +167,7 @@ export class Snapshots<State> {
   }
 
   #streamOf(streamId: string): string {
-    return `snapshot:${this.#name}:${streamId}`;
+    return snapshotStreamOf(this.#name, streamId);
   }
 
   #warn(streamId: string, verb: string, error: unknown): void {

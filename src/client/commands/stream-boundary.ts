@@ -36,6 +36,8 @@ export interface StreamParts<State, E extends DomainEvent> {
 /** The result of a read, with the first event that it added. */
 interface Read<State> extends Folded<State> {
   readonly first: EventRef | null;
+  /** How many of the added events are erased. */
+  readonly erased: number;
 }
 
 /** The boundary of one command on one stream. */
@@ -132,7 +134,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     const base = read === null ? null : snapshot;
     while (read === null) read = await this.#read(rules.initial(), null);
     if (snapshots === null || stored === null || read.first === null || read.last === null) return read;
-    const { held, first, last } = read;
+    const { held, first, last, erased } = read;
     const count = last.revision - first.revision + 1;
     if (count < snapshots.every) return read;
     const foldAgain = async (): Promise<Held<State> | null> => {
@@ -140,7 +142,9 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
         ? this.#read(rules.initial(), null, { limit: count })
         : this.#read(base.parseAgain(), base.last, { limit: count + 1 }));
       const isSame =
-        again !== null && matchesRef(again.first ?? undefined, first) && matchesRef(again.last ?? undefined, last);
+        again?.erased === erased &&
+        matchesRef(again.first ?? undefined, first) &&
+        matchesRef(again.last ?? undefined, last);
       return isSame ? again.held : null;
     };
     const next = { held, first: base?.first ?? first, last, foldAgain };
@@ -163,6 +167,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     let first: EventRef | null = null;
     let last = after;
     let awaited = after;
+    let erased = 0;
     try {
       for await (const batch of batchesOf(read)) {
         if (awaited !== null && !matchesRef(batch[0], awaited)) return null;
@@ -173,6 +178,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
         if (oldest === undefined || newest === undefined) continue;
         if (newest.revision !== (last?.revision ?? oldest.revision - 1) + events.length) return null;
         held = rules.afterStored(held, events);
+        for (const event of events) if (event.erased) erased += 1;
         first ??= refOf(oldest);
         last = refOf(newest);
       }
@@ -182,6 +188,6 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     }
     if (awaited !== null) return null;
     if (last !== null) this.#parts.lastStore = read.store;
-    return { held, first, last, store: this.#parts.lastStore };
+    return { held, first, last, erased, store: this.#parts.lastStore };
   }
 }

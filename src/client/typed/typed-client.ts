@@ -96,7 +96,7 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
     decider: Decider<State, Command, E, Input>,
     options: CommandHandlerOptions = {},
   ): CommandHandler<State, Command, E> {
-    return new CommandHandler(this.#parts, new Rules(decider, this.#codec), options);
+    return new CommandHandler(this.#parts, new Rules(decider, this.#codec, this.#parts.warn), options);
   }
 
   /** Keeps a read model up to date. Throws InvalidArgumentError for invalid options. */

@@ -8,6 +8,8 @@ import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { limits } from '../../domain/limits.ts';
 import type { CallerPipeline, EventPipeline } from '../../pipeline/event-pipeline.ts';
 import { appendErasure } from '../../pipeline/system/append-erasure.ts';
+import { closeSnapshots } from '../../pipeline/system/close-snapshots.ts';
+import { eraseSnapshots } from '../../pipeline/system/erase-snapshots.ts';
 import type { AccessControl } from '../../security/access-control.ts';
 import { accessMethods } from './access-methods.ts';
 import { METHOD_RULES } from '../access/method-rules.ts';
@@ -142,6 +144,17 @@ function metadataMethods(pipeline: EventPipeline, pipelineOf: PipelineOf, forwar
   const run = (append: Append, signal: AbortSignal, call: ServedCall): Promise<readonly AppendResult[]> =>
     pipelineOf(call).append(append, signal);
   const erase: typeof run = (append, signal, call) => appendErasure(append, pipelineOf(call), pipeline, signal);
+  const withSnapshots =
+    (first: typeof run): typeof run =>
+    async (append, signal, call) => {
+      const erased = defined((await first(append, signal, call)).at(-1), 'the result of an erasure');
+      return [await eraseSnapshots(subjectOfPart(defined(append.streams[0], 'a part')), erased, pipeline, signal)];
+    };
+  const set: typeof run = async (append, signal, call) => {
+    const results = await run(append, signal, call);
+    await closeSnapshots(defined(append.streams[0], 'a part'), pipeline, signal);
+    return results;
+  };
   const target = ({ streams }: Append): string => streams.map(subjectOfPart).join(' ');
   const change = (definition: UnaryMethod<Append, readonly AppendResult[]>, path: string): CallFactory =>
     leaderCalls(definition, path, forwarder, true);
@@ -153,12 +166,18 @@ function metadataMethods(pipeline: EventPipeline, pipelineOf: PipelineOf, forwar
       encode: encodeGetMetadata,
     }),
     setStreamMetadata: change(
-      { read: readSetMetadata, run, encode: encodeSetMetadata, target },
+      { read: readSetMetadata, run: set, encode: encodeSetMetadata, target },
       setStreamMetadata.path,
     ),
     deleteStream: change({ read: readDeleteStream, run, encode: encodeDeleteStream, target }, deleteStream.path),
-    eraseEvents: change({ read: readEraseEvents, run: erase, encode: encodeErased, target }, eraseEvents.path),
-    eraseStream: change({ read: readEraseStream, run, encode: encodeErased, target }, eraseStream.path),
+    eraseEvents: change(
+      { read: readEraseEvents, run: withSnapshots(erase), encode: encodeErased, target },
+      eraseEvents.path,
+    ),
+    eraseStream: change(
+      { read: readEraseStream, run: withSnapshots(run), encode: encodeErased, target },
+      eraseStream.path,
+    ),
   };
 }
 

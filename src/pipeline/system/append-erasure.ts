@@ -7,12 +7,14 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { Append, AppendResult } from '../../domain/append.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
 import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { Erasure, ErasureRequest } from '../../domain/removal/erasure.ts';
 import { defined } from '../../lib/assert.ts';
+import { FieldCursor } from '../../lib/field-cursor.ts';
 import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
-import { messageStart, readEvent } from '../../record/read-event.ts';
-import type { EventPipeline, StreamRead } from '../event-pipeline.ts';
+import { readEvent } from '../../record/read-event.ts';
+import type { EventBatch, EventPipeline, StreamRead } from '../event-pipeline.ts';
 
 /**
  * Runs an append whose only part is an erasure. `caller` has the rights of the caller. `system`
@@ -29,7 +31,8 @@ export async function appendErasure(
   if (!duplicate) return results;
   const part = defined(append.streams[0], 'the part of an erasure');
   const request = defined(part.erasure, 'the request of an erasure');
-  if (repeats(request, await erasureAt(lastRevision, system, signal))) return results;
+  const earlier = await erasureAt(lastRevision, system, signal);
+  if (repeats(request, earlier && decodeErasure(earlier.data))) return results;
   const events = part.events.map((event) => ({
     ...event,
     id: uuidOfName(JSON.stringify([event.id, request.streamId, request.ranges])),
@@ -43,11 +46,12 @@ function repeats({ streamId, ranges }: ErasureRequest, stored: Erasure | null): 
   return isDeepStrictEqual(stored.ranges, ranges ?? [[0, stored.ranges[0]?.[1]]]);
 }
 
-async function erasureAt(
+/** Reads the event at this revision of the stream of all erasures. */
+export async function erasureAt(
   fromRevision: number,
   system: Pick<EventPipeline, 'readStream'>,
   signal: AbortSignal,
-): Promise<Erasure | null> {
+): Promise<RecordedEvent | null> {
   const read: StreamRead = {
     streamId: ERASURES_STREAM,
     direction: 'forwards',
@@ -55,8 +59,14 @@ async function erasureAt(
     limit: 1,
     consistency: { kind: 'linearizable' },
   };
-  for await (const { wire, count } of system.readStream(read, signal)) {
-    if (count > 0) return decodeErasure(readEvent(wire, messageStart(wire, 0, wire.length), wire.length).data);
-  }
+  for await (const event of eventsIn(system.readStream(read, signal))) return event;
   return null;
+}
+
+/** Yields the events of a read of one stream. */
+export async function* eventsIn(batches: AsyncIterable<EventBatch>): AsyncGenerator<RecordedEvent> {
+  for await (const { wire } of batches) {
+    for (const field = new FieldCursor(wire, 0, wire.length); field.step();)
+      yield readEvent(wire, field.start, field.end);
+  }
 }

@@ -12,6 +12,7 @@ import { changedIn, objectsIn, StateImage, undoChanges } from './state-image.ts'
 
 /** Constants with more members are copied for each load, instead of checked after each event. */
 const CHECKED_MEMBERS_MAX = 256;
+const COPIED = `the constants of an initial state have more than ${CHECKED_MEMBERS_MAX} properties and elements, so the decider gets copies, for which === is false; freeze all their objects, or return new objects`;
 
 /** The initial state of one decider. */
 export class InitialState<State> {
@@ -22,7 +23,7 @@ export class InitialState<State> {
   /** Instances within the constants, with the objects in them. No copy can replace them. */
   readonly #uncopyable: readonly object[];
 
-  constructor(make: () => State) {
+  constructor(make: () => State, warn?: (message: string) => void) {
     const first = new StateImage(make());
     const second = new StateImage(make());
     const shared = [...first.objects].filter(([object]) => second.objects.has(object));
@@ -31,6 +32,7 @@ export class InitialState<State> {
     const members = mutable.reduce((sum, [, { items, properties }]) => sum + items.length + properties.length / 2, 0);
     const constants = mutable.map(([object]) => object);
     const isCopied = first.isComplete && members > CHECKED_MEMBERS_MAX;
+    if (isCopied) warn?.(COPIED);
     this.constants = new Constants(shared.map(([object]) => object));
     this.#make = make;
     this.#uncopyable = instances.flatMap((instance) => [...new StateImage(instance).objects.keys()]);

@@ -9,6 +9,7 @@ import { account, moved, Overdrawn, sum, WatchedClient } from '../../../support/
 import type { Amounts, Moved } from '../../../support/client/accounts.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { runs } from '../../../support/runs.ts';
+import { startSecured } from '../../../support/security/secured-service.ts';
 import { forkedService } from '../../../support/store/forked-service.ts';
 
 let store: TestStore;
@@ -153,6 +154,15 @@ describe('snapshots', () => {
     expect((await other.streamMetadata(SNAPSHOTS)).metadata).toEqual({ maxCount: 1, acl: { read: ['ann'] } });
   });
 
+  it('are closed when their stream is, but no stream with a similar name', async () => {
+    await load();
+    await other.append('snapshot:camera:a', [moved(1)]);
+    await other.setStreamMetadata('snapshot:camera:a', { maxCount: 1 });
+    await other.setStreamMetadata('a', { acl: { read: ['ann'] } });
+    expect((await other.streamMetadata(SNAPSHOTS)).metadata).toEqual({ maxCount: 1, acl: { read: ['ann'] } });
+    expect((await other.streamMetadata('snapshot:camera:a')).metadata).toEqual({ maxCount: 1 });
+  });
+
   it.each<[string, () => Promise<unknown>, number[]]>([
     ['a deletion', () => other.deleteStream('a'), [9]],
     ['a truncation', () => other.setStreamMetadata('a', { truncateBefore: 1 }), [2, 3, 9]],
@@ -164,13 +174,64 @@ describe('snapshots', () => {
     expect(await load()).toEqual(state);
   });
 
-  it('keep an erased event until forget erases them', async () => {
+  it('are erased with an event of their stream, once for each erasure id', async () => {
     await load();
-    await other.eraseEvents('a', [1], { reason: 'r' });
-    expect(await load()).toEqual([1, 2, 3]);
+    const erase = (): Promise<number> => other.eraseEvents('a', [1], { reason: 'r', erasureId: 'one' });
+    const position = await erase();
+    expect(await kept()).toEqual([undefined]);
+    const erasures = await other.readStream('$erasures').toArray();
+    expect(erasures.map((event) => event.json())).toMatchObject([
+      { streamId: 'a' },
+      { streamId: SNAPSHOTS, ranges: [[0, 1]] },
+      { streamId: 'a', ranges: [[1, 1]] },
+    ]);
+    expect(erasures.at(-1)?.position).toBe(position);
+    expect(await load()).toEqual([1, 0, 3]);
+    await handler({ snapshots: { ...snapshots, name: 'later' } }).load('a');
+    expect(await erase()).toBe(position);
+    expect(await kept()).toMatchObject([{ state: [1, 0, 3] }]);
     await other.untilErased(await handler({ snapshots }).forget('a'));
     expect(await kept()).toEqual([undefined]);
+  });
+
+  it('of all handlers are erased, among many streams, but no event with a similar name', async () => {
+    for (const name of ['m', 'n', 'n-2', 'o']) await handler({ snapshots: { ...snapshots, name } }).load('a');
+    const [snapshot] = (await kept()) as [{ version: number }];
+    const others = [...Array.from({ length: 450 }, (_, n) => `snapshot:n:${n}`), 'snapshot:n:x:a', 'snapshot:n:ab'];
+    await Promise.all(others.map((streamId) => other.append(streamId, [{ type: '$snapshot', data: snapshot }])));
+    await other.append('snapshot:camera:a', [moved(1), { type: '$snapshot', data: { photo: 1 } }]);
+    await other.append('snapshot:mixed:a', [moved(1), { type: '$snapshot', data: snapshot }, moved(2)]);
+    await other.eraseStream('a', { reason: 'r' });
+    const erased = await Array.fromAsync(other.readStream('$erasures'), (event) => event.json());
+    expect(erased.slice(1, -1)).toMatchObject([
+      { streamId: 'snapshot:m:a' },
+      { streamId: 'snapshot:mixed:a', ranges: [[1, 1]] },
+      ...['n-2', 'n', 'o'].map((name) => ({ streamId: `snapshot:${name}:a` })),
+    ]);
+    expect(await other.readStream('snapshot:mixed:a').toArray()).toHaveLength(3);
+  });
+
+  it.each([0, 1])('are not stored if an erasure comes before append %d of their first load', async (appends) => {
+    if (appends === 1) client.nextAppends.push((send) => send());
+    client.beforeAppend(() => other.eraseEvents('a', [1], { reason: 'r' }));
+    await load();
+    expect([(await kept()).filter(Boolean), warnings]).toEqual([[], []]);
     expect(await load()).toEqual([1, 0, 3]);
+  });
+
+  it('are erased for a user who may erase only their stream', async () => {
+    const service = await startSecured();
+    const admin = service.as();
+    await admin.append('a', [1, 2, 3].map(moved));
+    await admin.typed<Moved>().commandHandler(account, { snapshots }).load('a');
+    const eraseWith = async (streams: string): Promise<boolean> => {
+      await admin.access.setRole('eraser', [{ actions: ['erase'], streams }]);
+      await admin.access.setUser('ann', { password: 'password1', roles: ['eraser'] });
+      const ann = service.as({ username: 'ann', password: 'password1' });
+      await Promise.allSettled([ann.eraseEvents('a', [1], { reason: 'r' })]);
+      return (await admin.readStream(SNAPSHOTS).toArray()).every(({ data }) => data.length === 0);
+    };
+    expect([await eraseWith('b'), await eraseWith('a')]).toEqual([false, true]);
   });
 
   it('leave no erasure to wait for if they are off', async () => {
@@ -214,7 +275,7 @@ describe('snapshots', () => {
       );
       await shut.load('a');
       expect(await client.callsOf(() => shut.load('a'))).toEqual([`read ${SNAPSHOTS} -`, 'read a -']);
-      expect([await kept(), warnings]).toEqual([[], [expect.stringContaining('state: has a constant')]]);
+      expect([await kept(), warnings]).toEqual([[undefined], [expect.stringContaining('state: has a constant')]]);
     });
 
     it('are used until the constant of the initial state is another', async () => {
@@ -281,4 +342,28 @@ it('give the results of a plain list, among other writers, deletions, restarts a
   });
   await fc.assert(property, { numRuns: runs(25), endOnFailure: true });
   expect(warnings).toEqual([]);
+});
+
+it('untilErased names what keeps derived data, in its result and in a warning', async () => {
+  await other.append('a', [moved(1)]);
+  expect(await client.untilErased(await other.eraseStream('a', { reason: 'r' }))).toMatchObject({ done: true });
+  expect(warnings).toEqual([]);
+  const left = { done: true, members: [], projectionsToReset: ['sums'], deletedProjections: ['old'] };
+  client.cluster.erasure = () => Promise.resolve(left);
+  expect(await client.untilErased(0)).toEqual(left);
+  expect(warnings).toEqual([expect.stringMatching(/"sums".*"old"/)]);
+});
+
+it.each([256, 257])('warns once if a decider gets copies of a constant with %d members', async (length) => {
+  const constant = Object.fromEntries(Array.from({ length }, (_, n) => [`key${n}`, n]));
+  let isCopy = false;
+  const decide = (_: null, state: object): [] => {
+    isCopy = state !== constant;
+    return [];
+  };
+  const large = client
+    .typed<Moved>()
+    .commandHandler({ initialState: () => constant, evolve: (state) => state, decide });
+  for (const streamId of ['a', 'b']) await large.handle(streamId, null);
+  expect([isCopy, warnings]).toEqual(length > 256 ? [true, [expect.stringContaining('freeze')]] : [false, []]);
 });

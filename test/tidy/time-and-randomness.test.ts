@@ -56,6 +56,7 @@ const WALL_CLOCK_READERS = new Set([
   'src/security/accounts/accounts.ts',
   'src/security/accounts/admin-reset.ts',
   'src/cli/access/reset-admin.ts',
+  'src/cli/events/follow-until.ts',
   'src/security/authentication/authenticator.ts',
   'src/jobs/projections/status.ts',
   'src/security/open-operations.ts',

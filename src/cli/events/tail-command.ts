@@ -4,13 +4,14 @@
 import type { Command } from 'commander';
 import type { ReadFilter, SubscriptionTarget } from '../../client/index.ts';
 import { createEventPrinter } from './event-printer.ts';
+import { eventTimeOf } from './event-time.ts';
+import { followUntil } from './follow-until.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { addSearchFlags, searchOf } from './search-flags.ts';
 import type { SearchFlags } from './search-flags.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
-import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 
 interface TailFlags extends ServerFlags, SearchFlags {
@@ -22,7 +23,7 @@ interface TailFlags extends ServerFlags, SearchFlags {
 
 const HELP = `
 Without a stream, it follows the whole store. It reconnects after an outage and continues where it was. Ctrl-C ends it.
-With --since, it starts at that time.
+With --since, it starts at that time. With --before, it ends when this machine's clock has passed that time.
 
 Examples:
   graveyar tail
@@ -54,16 +55,18 @@ export function addTailCommand(program: Command, terminal: Terminal): void {
 async function tail(stream: string | undefined, flags: TailFlags, terminal: Terminal): Promise<void> {
   const { filter, matches } = await searchOf(flags, stream, terminal);
   const target = targetOf(stream, filter, flags);
-  if (flags.before !== undefined) {
-    warningsTo(terminal)('tail does not end at --before; for a span in the past, use `graveyar read`');
-  }
+  const before = flags.before === undefined ? null : eventTimeOf('--before', flags.before);
   const printer = createEventPrinter(terminal, flags.json === true);
   const { interrupted } = terminal;
   let left = flags.limit ?? Infinity;
   if (left === 0) return;
   await withClient(flags, terminal, async (client) => {
+    const events =
+      before === null
+        ? client.subscribe(target, { signal: interrupted })
+        : followUntil(client, target, before, terminal);
     try {
-      for await (const event of client.subscribe(target, { signal: interrupted })) {
+      for await (const event of events) {
         if (matches?.(event) === false) continue;
         await printer.print(event);
         if (--left === 0) return;

@@ -52,13 +52,32 @@ it('combines all flags', async () => {
   expect((await run(address, 'read --all --metadata a')).errors).toContain('--metadata: "a" is not like');
 });
 
-it('says when a span of time is reversed, or leaves nothing to wait for', async () => {
+it('says when a span of time is reversed', async () => {
   const { address } = await serviceOfTest();
   const errors = async (line: string): Promise<string> => (await run(address, line)).errors;
   expect(await errors('read --since 2020-01-02 --before 2020-01-01')).toContain('--since is later than --before');
   expect(await errors('read --since 2020-01-01 --before 2020-01-01')).toBe('');
-  expect(await errors('tail --limit 0 --before 2020-01-01')).toContain('does not end at --before');
-  expect(await errors('tail --limit 0 --since 2020-01-01')).toBe('');
+});
+
+it('ends tail at --before, with all events until then', async () => {
+  const { address, client } = await serviceOfTest();
+  const session = client().session();
+  for (const year of [2020, 2021, 2023])
+    await session.append('s', [{ type: 't' }], { createdAt: Date.UTC(year, 5) * 1000 });
+  await session.close();
+  for (const [line, positions] of [
+    ['tail --since 2021-01-01', [1]],
+    ['tail s --from-start', [0, 1]],
+    ['tail s --after 0', [1]],
+    ['tail --from-start --limit 1', [0]],
+    ['tail', []],
+    ['tail s', []],
+    ['tail missing', []],
+  ] as const) {
+    expect(await run(address, `${line} --json --before 2022-01-01`), line).toEqual({ positions, errors: '' });
+  }
+  const soon = new Date(Date.now() + 200).toISOString();
+  expect(await run(address, `tail --from-start --json --before ${soon}`)).toEqual({ positions: [0, 1, 2], errors: '' });
 });
 
 it('filters the stream that is the argument, and still counts in its revisions', async () => {

@@ -8,7 +8,8 @@
  * `dataBase64` any bytes. `metadata`, `metadataText` and `metadataBase64` work the same way. The
  * store assigns `revision`, `position` and `createdAt`; `import` ignores them, except for
  * `createdAt` with `--keep-times`. `erased` marks an event whose content was erased; it is imported
- * without content, and flagged as erased again.
+ * without content, and flagged as erased again. `linkTarget` names the event to which a link leads,
+ * or is null if that event is gone.
  */
 import type { ProposedEvent, RecordedEvent } from '../../domain/event.ts';
 import { isStoreError } from '../../domain/errors.ts';
@@ -16,12 +17,22 @@ import { validateStreamAppend } from '../../domain/validate/validate-append.ts';
 import { rawMembers } from '../../lib/text/raw-members.ts';
 import { formatEventTime } from './event-time.ts';
 
+/** The event to which a link leads, in a form that means the same in another store. */
+export interface LinkedEvent {
+  readonly id: string;
+  /** If the event is newer than its link: its place among the readable events of its stream. */
+  readonly index?: number | undefined;
+}
+
 /** The event of a line, and its stream. */
 export interface EventLine {
   readonly stream: string;
   readonly event: ProposedEvent & { readonly erased?: true };
   /** The text as written in the line; not checked. */
   readonly createdAt?: string | undefined;
+  /** The event's revision in the store that wrote the line. */
+  readonly revision?: number | undefined;
+  readonly linkTarget?: LinkedEvent | null | undefined;
 }
 
 /**
@@ -32,7 +43,7 @@ export class EventLineError extends Error {
 }
 
 const KEYS = new Set(
-  'stream id type contentType tags data dataText dataBase64 metadata metadataText metadataBase64 revision position createdAt erased'.split(
+  'stream id type contentType tags data dataText dataBase64 metadata metadataText metadataBase64 revision position createdAt erased linkTarget'.split(
     ' ',
   ),
 );
@@ -57,6 +68,8 @@ export function parseEventLine(line: string, idOfLine: IdOfLine, stream?: string
   const streamId = members['stream'] === undefined && stream !== undefined ? stream : text(members, 'stream');
   return checked({
     ...(typeof members['createdAt'] === 'string' ? { createdAt: members['createdAt'] } : {}),
+    revision: typeof members['revision'] === 'number' ? members['revision'] : undefined,
+    linkTarget: linkedEvent(members['linkTarget']),
     stream: streamId,
     event: {
       id: members['id'] === undefined ? idOfLine(streamId, line) : text(members, 'id'),
@@ -94,7 +107,7 @@ function memberOf(field: string): string {
 }
 
 /** Formats an event as a line, without a newline. */
-export function formatEventLine(event: RecordedEvent): string {
+export function formatEventLine(event: RecordedEvent, linkTarget?: LinkedEvent | null): string {
   const { streamId, id, type, contentType } = event;
   const head = JSON.stringify({
     stream: streamId,
@@ -106,6 +119,7 @@ export function formatEventLine(event: RecordedEvent): string {
     contentType,
     ...(event.tags.length > 0 ? { tags: event.tags } : {}),
     ...(event.erased === true ? { erased: true } : {}),
+    linkTarget,
   }).slice(0, -1);
   return `${head}${payloadMember('data', event.data)}${payloadMember('metadata', event.metadata)}}`;
 }
@@ -139,6 +153,13 @@ function tags(members: Record<string, unknown>): readonly string[] {
   throw new EventLineError('"tags" must be an array of strings');
 }
 
+function linkedEvent(value: unknown): LinkedEvent | null | undefined {
+  if (value === undefined || value === null) return value;
+  const { id, index = 0 } = value as Record<string, unknown>;
+  if (typeof id === 'string' && Number.isSafeInteger(index) && Number(index) >= 0) return value as LinkedEvent;
+  throw new EventLineError('"linkTarget" must be null, or have an "id" and optionally an "index" from 0');
+}
+
 interface Payload {
   readonly bytes: Uint8Array;
   /** The default content type of this form of the payload. */
@@ -157,8 +178,10 @@ function payload(line: string, members: Record<string, unknown>, key: 'data' | '
   }
   const value = text(members, form);
   if (form === `${key}Text`) return { bytes: Buffer.from(value), contentType: 'text/plain' };
-  const bytes = Buffer.from(value, 'base64');
-  if (bytes.toString('base64') !== value) throw new EventLineError(`"${form}" is not base64 with padding`);
+  // PostgreSQL, MIME and the program base64 break their output into lines.
+  const unbroken = value.replaceAll(/[\r\n]/g, '');
+  const bytes = Buffer.from(unbroken, 'base64');
+  if (bytes.toString('base64') !== unbroken) throw new EventLineError(`"${form}" is not base64 with padding`);
   return { bytes, contentType: 'application/octet-stream' };
 }
 

@@ -2,7 +2,7 @@
  * Checks that an export will be complete. The server silently leaves out what a user may not read,
  * so the file would lack streams, and all ACLs and retention.
  */
-import { PermissionDeniedError, StreamNotFoundError } from '../../client/index.ts';
+import { PermissionDeniedError, StreamNotFoundError, StreamTombstonedError } from '../../client/index.ts';
 import type { GraveyarClient, ReadLimits } from '../../client/index.ts';
 import { metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
 import { EXIT } from '../../exit/exit-code.ts';
@@ -29,7 +29,7 @@ export async function mayRead(client: GraveyarClient, stream: string, limits: Re
     await client.readStream(stream, { limit: 1, ...limits }).toArray();
   } catch (error) {
     if (error instanceof PermissionDeniedError) return false;
-    if (!(error instanceof StreamNotFoundError)) throw error;
+    if (!(error instanceof StreamNotFoundError || error instanceof StreamTombstonedError)) throw error;
   }
   return true;
 }

@@ -9,13 +9,13 @@ import type { Writable } from 'node:stream';
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import type { GraveyarClient, ReadFilter, ReadLimits } from '../../client/index.ts';
-import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
 import type { Selection } from '../events/combine-filters.ts';
 import { formatEventLine } from '../events/event-line.ts';
+import type { LinkedEvent } from '../events/event-line.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { addSearchFlags, searchOf } from '../events/search-flags.ts';
@@ -24,38 +24,36 @@ import { addServerFlags, countArgument, serverFlagNames, withClient } from '../s
 import { warningsTo, write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { warnIfUnused } from '../unused-flags.ts';
-import { checkBackupRight, mayRead } from './backup-right.ts';
+import { checkBackupRight } from './backup-right.ts';
 import { ExportNotes } from './export-notes.ts';
-import { lastCompleteLine } from './last-line.ts';
-import type { LastLine } from './last-line.ts';
 import { isLateLine, lastPosition, lateMetadata } from './late-metadata.ts';
-import { changesSince, correctFile } from './later-changes.ts';
+import { findTargets } from './links/find-targets.ts';
 import { formatMetadataLine } from './metadata-line.ts';
 import type { ParquetFlags } from './parquet/export-parquet.ts';
+import { correctExport } from './resume/correct-export.ts';
+import { lastCompleteLine } from './resume/last-line.ts';
+import type { LastLine } from './resume/last-line.ts';
+import { changesSince } from './resume/later-changes.ts';
+import { digestOf, saveSelection } from './resume/selection.ts';
 
 interface ExportFlags extends ParquetFlags {
   readonly format: 'json' | 'parquet';
   readonly resume?: boolean;
+  readonly keepDeleted?: boolean;
 }
 
 /** Every exported line begins with this. */
 const LINE_START = '{"stream":';
-
-const UNSEEN_ERASURES =
-  'the file still has content that was erased after it was written: only administrators can see erasures';
-
-const FILTERED_RESUME =
-  'the filter applies only after the last line of the file, and the file keeps events that were deleted since';
 
 const NO_SYSTEM_EVENTS =
   '--system has no effect on export, because system events cannot be imported; use `graveyar read --all --system --json`';
 
 const HELP = `
 Writes one JSON object per line, in the format of \`graveyar import\` and in the order of positions. --resume continues an
-interrupted export after the last complete line of the file; it rejects a file that is not an export of this store. Without
-a filter, the retention, access control, custom metadata and tombstones of streams are exported too, and --resume first
-corrects the lines that were removed, erased or replaced since. That needs the action backup on all streams. With a filter
-or --partial, the file has only what the user may read. With a filter, --resume corrects only erased lines.
+interrupted export after the last complete line of the file; it rejects a file that is not an export of this store. It first
+corrects the lines that were deleted, erased or replaced since, and warns if the filter has changed. Without a filter, the
+retention, access control, custom metadata and tombstones of streams are exported too. That needs the action backup on all
+streams. With a filter or --partial, the file has only what the user may read.
 
 An import assigns new positions, and a stream whose first events were removed begins at revision 0. Users, roles, tokens,
 consumer groups and audit records are never exported; \`graveyar copy\` keeps all of this. Notes on standard error say what
@@ -86,6 +84,7 @@ export function addExportCommand(program: Command, terminal: Terminal): void {
     .option('--key-file <path>', 'file with the key of an encrypted archive')
     .option('--from <position>', 'first position to export', countArgument)
     .option('--resume', 'continue after the last complete line of the file')
+    .option('--keep-deleted', 'with --resume and JSON: keep the lines of deleted events; erasures still apply')
     .option('--partial', 'export only what the user may read; the user then does not need the action "backup"')
     .addHelpText('after', HELP);
   warnIfUnused(command, ['--lineage', '--key-file'], 'without --archive', terminal);
@@ -93,6 +92,7 @@ export function addExportCommand(program: Command, terminal: Terminal): void {
   addServerFlags(addSearchFlags(command)).action(async (file: string, flags: ExportFlags) => {
     if (flags.system === true) warningsTo(terminal)(NO_SYSTEM_EVENTS);
     if (flags.format === 'json') return runExport(file, flags, terminal);
+    if (flags.keepDeleted === true) throw new CommandFailure('--keep-deleted needs --format json', EXIT.usage);
     const { exportParquet } = await import('./parquet/export-parquet.ts');
     return exportParquet(file, flags, limitsOf(flags, terminal), terminal);
   });
@@ -115,18 +115,14 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
       // The file is not created before a server has answered.
       const last = await lastPosition(client, limits);
       if (filter === null && flags.partial !== true) await checkBackupRight(client, limits);
+      const { keepDeleted = false } = flags;
+      const digest = digestOf(flags);
+      const warn = warningsTo(terminal);
+      const correction = { client, file, hasFilter: filter !== null, digest, keepDeleted, limits, notes, warn };
       const resumption: Resumption = {
+        begin: () => saveSelection(file, { digest, keepsDeleted: false }, warn),
         check: (end) => assertSameStore(client, end, filter, limits),
-        correct: async (from) => {
-          const changes = await changesSince(client, from, limits);
-          if (filter !== null) {
-            // Earlier releases kept deleted events in such a file, so it may be their only copy.
-            for (const change of changes.values()) change.retention = null;
-            notes.say(FILTERED_RESUME);
-          }
-          await correctFile(file, changes, terminal.interrupted);
-          if (!(await mayRead(client, ERASURES_STREAM, limits))) notes.say(UNSEEN_ERASURES);
-        },
+        correct: (from) => correctExport(correction, from),
       };
       const { output, from } = await openOutput(file, flags, terminal, resumption);
       const options = { output, from, last, filter, matches, progress, limits, notes };
@@ -191,7 +187,8 @@ async function copy(client: GraveyarClient, options: CopyOptions): Promise<numbe
     const events = filter === null ? batch.filter(({ position }) => position < end) : batch;
     if (events.length === 0) break;
     const wanted = matches === undefined ? events : events.filter(matches);
-    await write(output, wanted.map(lineOf).join(''));
+    const targets = await findTargets(client, wanted, limits);
+    await write(output, wanted.map((event) => lineOf(event, targets.get(event))).join(''));
     for (const event of wanted) {
       notes.take(event);
       if (!isSystemEvent(event)) count += 1;
@@ -210,8 +207,8 @@ async function copy(client: GraveyarClient, options: CopyOptions): Promise<numbe
 }
 
 /** The line of an event or of a stream's metadata; empty for other events of system streams. */
-function lineOf(event: RecordedEvent): string {
-  const line = isSystemEvent(event) ? formatMetadataLine(event) : formatEventLine(event);
+function lineOf(event: RecordedEvent, target: LinkedEvent | null | undefined): string {
+  const line = isSystemEvent(event) ? formatMetadataLine(event) : formatEventLine(event, target);
   return line === null ? '' : `${line}\n`;
 }
 
@@ -241,6 +238,8 @@ async function assertSameStore(
 
 /** What `--resume` asks of the store. */
 interface Resumption {
+  /** Prepares a new file for a later `--resume`. */
+  readonly begin: () => Promise<void>;
   /** Gets the last line of the file that is continued, before the file is changed. */
   readonly check: (end: ExportedLine) => Promise<void>;
   /** Applies the changes from this position on to the complete lines of the file. */
@@ -251,7 +250,7 @@ async function openOutput(
   file: string,
   flags: ExportFlags,
   terminal: Terminal,
-  { check, correct }: Resumption,
+  { begin, check, correct }: Resumption,
 ): Promise<{ output: Writable; from: number | null }> {
   const from = flags.from ?? null;
   if (file === '-') {
@@ -264,6 +263,7 @@ async function openOutput(
   const end = flags.resume === true ? await lastCompleteLine(file, isLateLine).catch(unwritable) : null;
   if (end === null) {
     const handle = await open(file, flags.resume === true ? 'w' : 'wx').catch(unwritable);
+    await begin();
     return { output: handle.createWriteStream(), from };
   }
   const exported = lastExported(end);

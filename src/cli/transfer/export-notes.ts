@@ -3,7 +3,6 @@
  * get no placeholders to keep the revisions, because subscribers would see them.
  */
 import type { RecordedEvent } from '../../domain/event.ts';
-import { LINK_TYPE } from '../../domain/query/derived-stream.ts';
 import { decodeRetention } from '../../domain/removal/retention.ts';
 import { isSystemStream, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
@@ -15,11 +14,9 @@ const NOTES = {
   renumbered: 'streams with removed events begin at revision 0 after an import, and do not exist while they are empty',
   aging: 'the maximum age of events counts from the import, unless it uses --keep-times',
   changed: 'streams changed during the export, and the file may lack the change; export again, or use --resume',
+  hidden: 'the file misses the erasures and deletions of streams that this user may no longer read',
   reserved: 'streams of release 5c81a1b have names that are now reserved; rename them in the file before an import',
 } as const;
-
-const LINKS =
-  'the file has links, which name revisions: after an import, a link to a stream that lacks events in the file leads to another event, or to none; `graveyar copy` keeps the revisions';
 
 /** The notes of one export. */
 export class ExportNotes {
@@ -28,7 +25,6 @@ export class ExportNotes {
 
   /** Takes each exported event, and those of system streams. */
   take(event: RecordedEvent): void {
-    if (event.type === LINK_TYPE) this.say(LINKS);
     if (!isSystemStream(event.streamId)) return;
     if (!isSystemEvent(event) && event.revision === 0) this.add('reserved', event.streamId);
     const stream = isSystemEvent(event) ? subjectOf(event.streamId) : null;

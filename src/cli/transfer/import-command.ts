@@ -15,6 +15,7 @@ import type { Terminal } from '../terminal.ts';
 import { describeChanges } from './event-times.ts';
 import type { StoreImportFlags } from './from-store/run-store-import.ts';
 import type { ImportResult } from './import-events.ts';
+import { describeDoubtful } from './links/source-links.ts';
 import type { FileImportFlags } from './run-file-import.ts';
 
 interface ImportFlags extends StoreImportFlags, FileImportFlags {
@@ -33,6 +34,7 @@ The file has one JSON object per line, or is a JSON array of them. It may be com
 for any other bytes. "metadata" has the same three forms. "contentType" defaults to the type of the form. "revision",
 "position" and "createdAt", which export writes, are ignored: the store assigns its own. A line with "streamMetadata" sets
 the retention, access control and custom metadata of its stream; with "tombstone":true, it closes the stream for good.
+An exported link gets the revision that its event has in this store.
 
 The file may also be a table: CSV with a header, or the output of PostgreSQL's row_to_json or json_agg. --column says which
 column holds a field. "dataHex" and "metadataHex" take a bytea column. Ids that are numbers or text become stable UUIDs.
@@ -97,14 +99,19 @@ async function importFromStore(from: string, flags: ImportFlags, terminal: Termi
   // Loads the code of the other protocol, which no other client command needs.
   const { runStoreImport } = await import('./from-store/run-store-import.ts');
   const result = await runStoreImport(from, flags, terminal);
-  const { renumbered, leftOut, projections } = result;
+  const { renumbered, doubtfulLinks, leftOut, projections } = result;
   const lines = flags.dryRun === true ? [] : ['verified: the events match the source'];
   if (renumbered.length > 0) {
     lines.push(
       `${counted(renumbered.length, 'stream has', 'streams have')} lower revisions here, because the source lacks the first events; --json lists them`,
     );
   }
+  if (doubtfulLinks > 0) {
+    lines.push(`${describeDoubtful(doubtfulLinks)}: the link is older than its target, or an earlier import wrote it`);
+  }
   if (leftOut.length > 0) lines.push(`left out ${counted(leftOut.length, 'stream')} ${LEFT_OUT}`);
+  if (leftOut.includes('$settings'))
+    lines.push('the default ACLs of the source were not copied; replace them with roles');
   for (const { name, emit, refusal } of projections) {
     const stopped = `is stopped${emit ? '; starting it emits the events again that it has emitted in the source' : ''}`;
     const outcome = refusal === null ? stopped : `was left out (--json has its script): ${refusal}`;

@@ -21,6 +21,7 @@ import { DOUBLED_BACKSLASHES } from './input/copy-text.ts';
 import type { LineParser, ParsedEvent } from './input/line-parser.ts';
 import type { LineBatch } from './input/line-source.ts';
 import { formerId } from './line-ids.ts';
+import { FileLinks } from './links/file-links.ts';
 import type { MetadataLine } from './metadata-line.ts';
 import { isTemporary, OrderedWriter, STORE_REPLACED } from './ordered-writer.ts';
 import type { ImportedEvent } from './ordered-writer.ts';
@@ -49,7 +50,7 @@ export interface ImportResult extends TimeChanges {
   readonly notes: readonly string[];
 }
 
-interface Line extends ImportedEvent {
+interface Line extends ImportedEvent, Pick<ParsedEvent, 'revision' | 'linkTarget'> {
   readonly number: number;
   /** The text of a line without an id, while the import looks for ids of the first release. */
   readonly text: string | null;
@@ -86,6 +87,7 @@ class Import {
   readonly #options: ImportOptions;
   readonly #writer: OrderedWriter<Line>;
   readonly #times: EventTimes;
+  readonly #links: FileLinks;
   readonly #erased = new ErasedFlags();
   readonly #notes = new Set<string>();
   readonly #done = { events: 0, duplicates: 0, refused: 0, refusals: [] as string[] };
@@ -105,11 +107,14 @@ class Import {
     this.#client = client;
     this.#options = options;
     this.#times = new EventTimes(options.clock);
+    this.#links = new FileLinks(client);
     this.#writer = new OrderedWriter<Line>(client, {
       interrupted: options.interrupted,
       select: (lines) => this.#select(lines),
-      stored: ({ stream, event }, { revision, duplicate }) => {
-        if ('erased' in event) this.#erased.note(stream, revision);
+      divide: (lines) => this.#links.translate(lines),
+      stored: (line, { revision, duplicate }) => {
+        if ('erased' in line.event) this.#erased.note(line.stream, revision);
+        this.#links.stored(line, revision);
         this.#count(duplicate);
       },
       refused: ({ number }, cause) => this.#failureAt(number, cause),
@@ -127,7 +132,7 @@ class Import {
     } catch (error) {
       throw dryRun ? error : this.#explained(error);
     }
-    return { ...this.#done, ...this.#times.changes, notes: [...this.#notes, ...parser.notes] };
+    return { ...this.#done, ...this.#times.changes, notes: [...this.#notes, ...parser.notes, ...this.#links.notes] };
   }
 
   async #read(source: AsyncIterable<LineBatch>): Promise<void> {
@@ -191,7 +196,9 @@ class Import {
       if (originalTimes) event = withOriginalTime(event, time);
       if (keepTimes) createdAt = this.#times.next(time, parser.place(number));
     } else if (parsed.createdAt !== undefined) this.#notes.add(TIMES_IGNORED);
-    return { stream, event, createdAt, number, text: parsed.isDerived && this.#hasFormerIds !== false ? text : null };
+    const { revision, linkTarget } = parsed;
+    const needsText = parsed.isDerived && this.#hasFormerIds !== false;
+    return { stream, event, createdAt, revision, linkTarget, number, text: needsText ? text : null };
   }
 
   /** Throws if an earlier line has the id for another event, which the store would skip. */
@@ -309,7 +316,9 @@ class Import {
     if (events === 0 || message.includes(NEEDS_NEW_STORE)) advice = '';
     const stored = `${counted(events, 'event is', 'events are')} in the store${advice}`;
     const changes = events === 0 ? [] : describeChanges(this.#times.changes, false);
-    return new CommandFailure([message, stored, ...changes].join('\n'), exitCode, { cause: error });
+    const isOpen = events > 0 && [...this.#metadata.values()].some(({ line }) => line.metadata.acl !== undefined);
+    const open = isOpen ? ['the imported streams may lack their ACLs until the import is complete'] : [];
+    return new CommandFailure([message, stored, ...open, ...changes].join('\n'), exitCode, { cause: error });
   }
 }
 

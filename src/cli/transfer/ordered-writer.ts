@@ -36,6 +36,8 @@ export interface WriterHooks<T> {
   readonly interrupted: AbortSignal;
   /** Returns those events of a batch that must be appended. */
   select(batch: readonly T[]): Promise<readonly T[]>;
+  /** Divides the selected events into parts. Each part is stored before the next is made. */
+  divide?(items: readonly T[]): AsyncIterable<readonly T[]>;
   stored(item: T, place: Stored): void;
   /** Returns the error for an event that the server has refused. */
   refused(item: T, cause: unknown): Error;
@@ -104,12 +106,16 @@ export class OrderedWriter<T extends ImportedEvent> {
     this.discard();
   }
 
+  async #send(batch: readonly T[]): Promise<void> {
+    const selected = await this.#hooks.select(batch);
+    for await (const items of this.#hooks.divide?.(selected) ?? [selected]) await this.#store(items);
+  }
+
   /**
    * After a refusal, it tries half as many events. That finds the refused event, separates existing
    * events from new ones, and arrives at the smaller transactions of servers before 0.3.0.
    */
-  async #send(batch: readonly T[]): Promise<void> {
-    const items = await this.#hooks.select(batch);
+  async #store(items: readonly T[]): Promise<void> {
     let size = items.length;
     for (let at = 0; at < items.length;) {
       stopIfInterrupted(this.#hooks.interrupted);

@@ -19,6 +19,8 @@ interface Sought {
 export interface Probed {
   /** Whether the stream has any of the ids. */
   readonly exists: boolean;
+  /** The revision of the first id, if the stream has all of them in this order. */
+  readonly revision?: number;
   /** Why the stream takes no events from this user. */
   readonly refusal?: unknown;
   /** The last revision of the stream, if it has events, but none of the ids. */
@@ -29,7 +31,8 @@ export interface Probed {
 export async function probe(client: GraveyarClient, stream: string, ids: readonly string[]): Promise<Probed> {
   const events = ids.map((id) => ({ id, type: 'probe' }));
   try {
-    return { exists: (await client.append(stream, events, { expectedVersion: Number.MAX_SAFE_INTEGER })).duplicate };
+    const found = await client.append(stream, events, { expectedVersion: Number.MAX_SAFE_INTEGER });
+    return { exists: found.duplicate, revision: found.firstRevision };
   } catch (error) {
     if (isTemporary(error)) throw error;
     if (error instanceof WrongExpectedVersionError) return { exists: false, lastRevision: error.actualRevision };
@@ -38,7 +41,7 @@ export async function probe(client: GraveyarClient, stream: string, ids: readonl
   }
 }
 
-/** Probes for each event, in order. The answers need not have `lastRevision`. */
+/** Probes for each event, in order. The answers need not have revisions. */
 export async function probeEach(client: GraveyarClient, events: readonly Sought[]): Promise<readonly Probed[]> {
   const answers: Probed[] = [];
   while (answers.length < events.length) {

@@ -1,11 +1,12 @@
-// An export of a store whose metadata changes meanwhile, or whose revisions an import would change.
-import { readFileSync } from 'node:fs';
+// An export of a store that changes meanwhile, or before the export is resumed.
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
+import { startSecured } from '../../support/security/secured-service.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
@@ -50,27 +51,75 @@ it.each([
   expect(readFileSync(file, 'utf8')).toBe(readFileSync(whole, 'utf8'));
 });
 
-it('applies erasures when it resumes with a filter, and says that deleted events stay', async () => {
-  const source = await serviceOfTest();
+/** A store with secrets in four streams, and the export of a user with this role. */
+async function exporter(role: string) {
+  const source = await startSecured();
   const { path, remove } = await temporaryDirectory();
   onTestFinished(remove);
-  const [client, file] = [source.client(), join(path, 'file')];
-  for (const name of ['kept', 'deleted', 'erased']) await client.append(name, [{ type: 't', data: `secret-${name}` }]);
-  const resume = (): Promise<string> => graveyar(source, 'export', file, '--text', 'secret', '--resume');
-  await resume();
-  await client.deleteStream('deleted');
-  await client.eraseStream('erased', { reason: 'asked' });
-  const notes = await resume();
-  expect(readFileSync(file, 'utf8').match(/secret-\w+/g)).toEqual(['secret-kept', 'secret-deleted']);
-  expect(notes).toContain('events that were deleted since');
+  const [admin, file] = [source.as(), join(path, 'file')];
+  await admin.access.setRole('nightly', [{ actions: ['backup'], streams: '*' }]);
+  await admin.access.setUser('ann', { password: 'password1', roles: [role] });
+  for (const name of ['kept', 'deleted', 'tombstoned', 'erased']) {
+    await admin.append(name, [{ type: 't', data: `secret-${name}` }]);
+  }
+  const resume = async (...flags: string[]): Promise<string> => {
+    const args = ['export', file, '--resume', '--address', source.address, '--username', 'ann', ...flags];
+    const { code, stderr } = await runInProcess(args, [], { GRAVEYAR_PASSWORD: 'password1' });
+    expect(code, stderr).toBe(0);
+    return stderr;
+  };
+  const removeAll = async (): Promise<void> => {
+    await admin.deleteStream('deleted');
+    await admin.deleteStream('tombstoned', { tombstone: true });
+    await admin.eraseEvents('erased', 'all', { reason: 'asked' });
+  };
+  return { admin, path, resume, removeAll, secrets: () => readFileSync(file, 'utf8').match(/(?<=secret-)\w+/g) };
+}
+
+it.each([
+  ['admin', ['--text', 'secret']],
+  ['nightly', []],
+  ['reader', ['--partial']],
+  ['reader', ['--type', 't']],
+])('applies erasures and deletions when a user with the role %s resumes with %j', async (role, flags) => {
+  const { resume, removeAll, secrets } = await exporter(role);
+  await resume(...flags);
+  await removeAll();
+  expect(await resume(...flags)).not.toContain('warning');
+  expect(secrets()).toEqual(['kept']);
 });
 
-it('says that an import may misdirect links, if the file has any', async () => {
-  const source = await serviceOfTest();
-  const client = source.client();
-  await client.append('s', [{ type: 't' }, { type: 't' }]);
-  await client.setStreamMetadata('s', { truncateBefore: 1 });
-  expect(await graveyar(source, 'export', '-')).not.toContain('links');
-  await client.append('list', [{ type: '$>', data: Buffer.from('1@s') }]);
-  expect(await graveyar(source, 'export', '-')).toContain('leads to another event');
+it.each([true, false])('keeps deleted events on request (%s), or in the file of an earlier release', async (asks) => {
+  const { resume, removeAll, secrets, path } = await exporter('reader');
+  await resume('--type', 't');
+  if (!asks) rmSync(join(path, '.file.export'), { force: true });
+  await removeAll();
+  for (let run = 0; run < 2; run++) {
+    const said = await resume('--type', 't', ...(asks ? ['--keep-deleted'] : []));
+    expect(said.includes('keeps 2 deleted events')).toBe(!asks);
+    expect(secrets()).toEqual(['kept', 'deleted', 'tombstoned']);
+  }
+});
+
+it('names a stream that the user may no longer read, and applies its erasure when the right is back', async () => {
+  const { admin, resume, removeAll, secrets } = await exporter('reader');
+  await resume('--partial');
+  await admin.setStreamMetadata('erased', { acl: { read: [] } });
+  await removeAll();
+  await admin.append('kept', [{ type: 't' }]);
+  expect(await resume('--partial')).toMatch(/may no longer read.*"erased"/);
+  await admin.setStreamMetadata('erased', {});
+  await resume('--partial');
+  expect(secrets()).toEqual(['kept']);
+});
+
+it.each([
+  ['--type t --type u', '--type u --type t', false],
+  ['--type t', '--type u', true],
+  ['--type t', '--from 0', true],
+  ['--from 0', '--type t', true],
+])('notices whether %s and %s are different filters', async (first, second, differ) => {
+  const { resume } = await exporter('admin');
+  await resume(...first.split(' '));
+  expect((await resume(...second.split(' '))).includes('other filters')).toBe(differ);
 });

@@ -313,3 +313,14 @@ describe('a table', () => {
     ]);
   });
 });
+
+it('says when a failed import has not set the ACLs of its streams', async () => {
+  const lines = [
+    { stream: 's', streamMetadata: { acl: { read: [] } } },
+    { stream: 's', type: 't', createdAt: '2020-01-01T00:00:00Z' },
+    {},
+  ];
+  const input = lines.map((line) => JSON.stringify(line)).join('\n');
+  expect((await importInto(await serviceOfTest(), input, '--keep-times')).stderr).toContain('may lack their ACLs');
+  expect((await importInto(await serviceOfTest(), input)).stderr).not.toContain('ACLs');
+});

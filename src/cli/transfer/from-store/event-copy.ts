@@ -7,6 +7,7 @@ import { createHash } from 'node:crypto';
 import { StreamTombstonedError } from '../../../client/index.ts';
 import type { GraveyarClient } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
+import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
 import { isSystemStream, subjectOf } from '../../../domain/removal/stream-metadata.ts';
 import { CommandFailure, describeFailure } from '../../../exit/failure.ts';
 import { tooOld } from '../event-times.ts';
@@ -40,6 +41,8 @@ export class EventCopy {
   #firstPosition: number | undefined;
   /** Events that were in the store already. */
   existing = 0;
+  /** Existing links with another text, such as those that a release up to 0.3.0 has imported. */
+  otherLinks = 0;
 
   constructor(client: GraveyarClient, isDryRun: boolean, interrupted: AbortSignal) {
     this.#client = client;
@@ -75,7 +78,10 @@ export class EventCopy {
       );
     }
     if (fingerprint(stored).equals(fingerprint(event))) this.#next = undefined;
-    else if (!hasGap || !(await this.#mayLack(event))) throw foreign(stored);
+    else if (event.type === LINK_TYPE && fingerprint(stored).equals(fingerprint({ ...event, data: stored.data }))) {
+      this.#next = undefined;
+      this.otherLinks += 1;
+    } else if (!hasGap || !(await this.#mayLack(event))) throw foreign(stored);
     this.existing += 1;
   }
 

@@ -11,6 +11,7 @@ import { EventLineError } from '../../events/event-line.ts';
 import { EventTimes, withOriginalTime } from '../event-times.ts';
 import { REFUSALS_MAX } from '../import-events.ts';
 import type { ImportResult } from '../import-events.ts';
+import { SourceLinks } from '../links/source-links.ts';
 import { EventCopy, EXCLUDE, placeOf } from './event-copy.ts';
 import { SourceProjections } from './source-projections.ts';
 import type { ImportedProjection } from './source-projections.ts';
@@ -30,6 +31,8 @@ export interface StoreImportOptions {
 export interface StoreImportResult extends Omit<ImportResult, 'notes'> {
   /** Streams whose revisions are lower here, because the source has dropped their first events. */
   readonly renumbered: readonly string[];
+  /** The number of links that may lead to another event than in the source. */
+  readonly doubtfulLinks: number;
   /** Streams that were not copied, because their names begin with `$`. */
   readonly leftOut: readonly string[];
   /** They come last, like the metadata. */
@@ -48,6 +51,7 @@ export async function importStore(
 ): Promise<StoreImportResult> {
   const end = await source.end();
   const ledger = new StreamLedger(exclude);
+  const links = new SourceLinks(source, ledger);
   const projections = new SourceProjections();
   const copy = new EventCopy(client, dryRun, interrupted);
   const times = new EventTimes(null);
@@ -63,7 +67,11 @@ export async function importStore(
     if (!exclude.includes(event.streamId)) projections.add(event);
     const revision = ledger.add(event);
     if (revision === null) continue;
-    let copied = { ...event, revision, createdAt: times.next(event.createdAt, placeOf(event)) };
+    let copied = {
+      ...(await links.translate(event)),
+      revision,
+      createdAt: times.next(event.createdAt, placeOf(event)),
+    };
     try {
       if (originalTimes) copied = withOriginalTime(copied, event.createdAt);
       validateStreamAppend({ streamId: event.streamId, events: [copied], expectedVersion: { kind: 'any' } });
@@ -100,6 +108,7 @@ export async function importStore(
     refused,
     refusals,
     renumbered,
+    doubtfulLinks: links.doubtful + copy.otherLinks,
     leftOut: [...ledger.leftOut],
     projections: eventsOnly || dryRun ? [] : await projections.createIn(client),
   };

@@ -5,7 +5,10 @@
  */
 import type { GraveyarClient } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
+import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
 import { TOMBSTONE_TYPE } from '../../../domain/query/filter.ts';
+import { NO_REVISION } from '../../../domain/query/relink.ts';
+import type { Target } from '../../../domain/query/relink.ts';
 import {
   isSystemStream,
   readMetadataRules,
@@ -22,14 +25,13 @@ export interface LedgerEntry {
   count: number;
   /** By how much its revisions are lower here, because the other store has dropped events. */
   shift: number;
+  /** The revisions that it has dropped, from <= revision < to, each with the shift before them. */
+  gaps?: { readonly from: number; readonly to: number; readonly shift: number }[];
   /** `count` when its newest metadata deleted it; 0 if that is not a deletion. */
   deletedBelow: number;
   tombstoned: boolean;
   document: Pick<RecordedEvent, 'id' | 'data'> | null;
 }
-
-/** The type of the links that projections write, to a stream for each category and event type. */
-const LINK_TYPE = '$>';
 
 export class StreamLedger {
   /** Streams that begin with `$`, and may be an application's if the source is a graveyar_db. */
@@ -44,6 +46,21 @@ export class StreamLedger {
 
   get entries(): readonly LedgerEntry[] {
     return [...this.#streams.values()];
+  }
+
+  /**
+   * Returns the revision here of an event of the other store. It is not final if the event is still
+   * to come. Returns null if the stream has had no event yet.
+   */
+  placeOf({ streamId, revision }: Target): { readonly revision: number; readonly isFinal: boolean } | null {
+    const gone = { revision: NO_REVISION, isFinal: true };
+    if (this.#excluded.has(streamId) || streamId.startsWith(SYSTEM_PREFIX)) return gone;
+    const entry = this.#streams.get(streamId);
+    if (entry === undefined || entry.count === 0) return null;
+    const gap = entry.gaps?.find(({ to }) => revision < to);
+    if (gap !== undefined && revision >= gap.from) return gone;
+    const here = revision - (gap ?? entry).shift;
+    return { revision: here, isFinal: here < entry.count };
   }
 
   /** Takes the next event. Returns its revision here, or null if it is not to be appended. */
@@ -72,6 +89,8 @@ export class StreamLedger {
     } else if (type === TOMBSTONE_TYPE && revision >= TOMBSTONE_REVISION) {
       entry.tombstoned = true;
     } else {
+      const { count, shift } = entry;
+      if (revision > count + shift) (entry.gaps ??= []).push({ from: count + shift, to: revision, shift });
       entry.shift = revision - entry.count;
       return entry.count++;
     }

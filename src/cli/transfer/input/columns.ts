@@ -6,7 +6,7 @@
  */
 import { EXIT } from '../../../exit/exit-code.ts';
 import { CommandFailure } from '../../../exit/failure.ts';
-import { rawChildren } from '../../../lib/text/raw-members.ts';
+import { parseObject, rawChildren } from '../../../lib/text/raw-members.ts';
 import { EventLineError, parseLineObject } from '../../events/event-line.ts';
 import { derivedId } from '../line-ids.ts';
 import { DOUBLED_BACKSLASHES, unescapeCopy } from './copy-text.ts';
@@ -19,8 +19,8 @@ export interface InputOptions {
 
 const PAYLOADS = ['data', 'metadata'].flatMap((name) => [name, `${name}Text`, `${name}Base64`, `${name}Hex`]);
 const FIELDS = ['stream', 'type', 'id', 'createdAt', ...PAYLOADS, 'contentType', 'tags', 'erased'];
-/** The store assigns these itself. */
-const IGNORED = ['revision', 'position'];
+/** An export writes these, and the store assigns its own. */
+const IGNORED = ['revision', 'position', 'linkTarget'];
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const BYTEA = /^\\x[\da-f]*$/i;
 
@@ -33,6 +33,8 @@ export class Columns {
   readonly isGiven: boolean;
   /** The columns that were left out, as text for a message. */
   ignored = '';
+  /** Whether a payload was a JSON string that itself holds a JSON object. */
+  hasJsonInText = false;
   /** By field: the name of its column. */
   readonly #mapped = new Map<string, string>();
   readonly #ignoresOthers: boolean;
@@ -106,6 +108,7 @@ export class Columns {
       else if (!PAYLOADS.includes(field)) members.set(field, quoted(text));
       else {
         const [form, value] = payloadOf(field, text, isText ? text : raw);
+        this.hasJsonInText ||= !isText && field === partOf(field) && text !== raw && parseObject(text) !== null;
         if (members.has(form)) throw new EventLineError(`two columns have a value for "${partOf(field)}"`);
         members.set(form, quoted(value));
         if (field === 'data') members.set('contentType', '"application/json"');

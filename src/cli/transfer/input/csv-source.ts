@@ -19,6 +19,7 @@ const NO_HEADER = 'the first row must name the columns: delete any title above i
 const QUOTES = 'a value with a quote must be enclosed in quotes, and its own quotes must be doubled';
 const MAY_BE_CUT =
   'the last row has no line end; if the input was cut off, its last value is incomplete, and a second import does not correct it';
+const QUOTE = 0x22;
 const END_OF_COPY = '\\.';
 
 /** `head` is the beginning of the source. Throws where the rows can no longer be told apart. */
@@ -32,6 +33,7 @@ export async function* readTable(
   const mayBeCopy = delimiter === '\t' && options.format === undefined;
   const table = new Table(options, mayBeCopy);
   const rows: Row[] = [];
+  let hasQuotes = false;
   const parser = parse({
     delimiter,
     encoding: 'latin1',
@@ -58,10 +60,19 @@ export async function* readTable(
   for await (const chunk of source) {
     const hasMark = bytesRead === 0 && Buffer.from('\ufeff').equals(chunk.subarray(0, 3));
     bytesRead += chunk.length;
+    hasQuotes ||= chunk.includes(QUOTE);
     if (chunk.length > 0) endsWithinRow = !Buffer.from('\r\n').includes(chunk.at(-1) ?? 0);
     yield* taken(await new Promise((resolve) => void parser.write(chunk.subarray(hasMark ? 3 : 0), resolve)));
   }
   yield* taken(await new Promise((resolve) => void parser.end((error?: unknown) => resolve(error))));
+  // CSV with other delimiters than tabs is common and may have backslashes, so it is not refused.
+  if (options.format === undefined && !hasQuotes && typeof table.escapedAt === 'number') {
+    yield {
+      lines: [],
+      bytesRead,
+      note: `escapes are stored as they are written, as in line ${table.escapedAt}: ${DOUBLED_BACKSLASHES}`,
+    };
+  }
   // PostgreSQL ends every row, but valid CSV need not, so this is no reason to refuse the row.
   if (endsWithinRow) yield { lines: [], bytesRead, note: MAY_BE_CUT };
 }
@@ -72,6 +83,8 @@ class Table {
   #header: readonly string[] | null = null;
   /** The line on which the next row begins. */
   line = 1;
+  /** The first line with an escape of COPY. False after a backslash that COPY would not write. */
+  escapedAt: number | null | false = null;
 
   constructor(options: InputOptions, mayBeCopy: boolean) {
     this.#options = options;
@@ -84,6 +97,10 @@ class Table {
     const lines = rows.map((row, at) => {
       numbers.push(this.line);
       const all = row.join(' ');
+      if (all.includes('\\') && all !== END_OF_COPY) {
+        const isEscaped = !all.replaceAll(/\\[bfnrtvN\\]/g, '').includes('\\');
+        this.escapedAt = isEscaped && (this.escapedAt ?? this.line);
+      }
       this.line += all.split('\n').length;
       try {
         return /^[ \t]*$/.test(all) || all === END_OF_COPY ? '' : this.#convert(row.map(this.#decode));

@@ -23,6 +23,8 @@ export interface ParsedEvent extends EventLine {
 
 /** Concurrent writers leave times that go back by this much without a change of the clocks. */
 const JITTER_MICROS = 60_000_000;
+const JSON_IN_TEXT =
+  'a text that holds a JSON object is stored as one JSON string; to store the object, cast its column with ::json';
 const FOR_TABLES = 'for the rows of a table, use --column or --ignore-other-columns';
 
 export class LineParser {
@@ -50,6 +52,7 @@ export class LineParser {
   get notes(): readonly string[] {
     const { ignored } = this.#columns;
     const notes = ignored === '' ? [] : [`these columns are ignored: ${ignored}`];
+    if (this.#columns.hasJsonInText) notes.push(JSON_IN_TEXT);
     if (typeof this.#doubledAt === 'number') {
       notes.push(`all backslashes come in pairs, as in ${this.place(this.#doubledAt)}: ${DOUBLED_BACKSLASHES}`);
     }
@@ -79,8 +82,8 @@ export class LineParser {
       const metadata = parseMetadataLine(text, this.#idOfLine);
       if (metadata !== null) return metadata;
       const line = cells === undefined ? text : this.#columns.toLine(text, cells === 'text');
-      const { stream, event, createdAt } = parseEventLine(line, this.#idOfLine);
-      return { stream, event, createdAt, isDerived: this.#isDerived };
+      const { stream, event, createdAt, revision, linkTarget } = parseEventLine(line, this.#idOfLine);
+      return { stream, event, createdAt, revision, linkTarget, isDerived: this.#isDerived };
     } catch (error) {
       if (!(error instanceof EventLineError)) throw error;
       if (

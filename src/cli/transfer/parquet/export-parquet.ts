@@ -4,16 +4,13 @@
  * Invariant: a folder has one selection of one history. Its source never goes back, because an
  * older source could bring back erased content.
  */
-import { hash } from 'node:crypto';
-import { Command } from 'commander';
 import type { ReadLimits } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { EXIT } from '../../../exit/exit-code.ts';
 import { CommandFailure } from '../../../exit/failure.ts';
 import { counted } from '../../../lib/text/quantities.ts';
-import { eventTimeOf } from '../../events/event-time.ts';
 import { localFilter } from '../../events/local-filter.ts';
-import { addSearchFlags, searchOf } from '../../events/search-flags.ts';
+import { searchOf } from '../../events/search-flags.ts';
 import type { SearchFlags } from '../../events/search-flags.ts';
 import { Progress } from '../../progress.ts';
 import { withClient } from '../../server-address.ts';
@@ -21,6 +18,7 @@ import type { ServerFlags } from '../../server-address.ts';
 import { warningsTo } from '../../terminal.ts';
 import type { Terminal } from '../../terminal.ts';
 import { checkBackupRight } from '../backup-right.ts';
+import { digestOf } from '../resume/selection.ts';
 import { ExportFolder, START_OVER, withFolder } from './export-folder.ts';
 import type { Manifest } from './export-folder.ts';
 import type { ExportSource } from './export-source.ts';
@@ -92,7 +90,7 @@ async function manifestFor(
   flags: ParquetFlags,
 ): Promise<Manifest> {
   const { store, edition, end } = source;
-  const selection = digestOf(flags);
+  const selection = digestOf(flags, flags.from);
   const conflict = found && (await conflictOf(found, source, selection));
   if (conflict !== null) throw new CommandFailure(`cannot continue ${path}: ${conflict} ${START_OVER}`, EXIT.conflict);
   const empty = { selection, isPartial: source.mayRead !== null, removalsEnd: 0, next: flags.from ?? 0 };
@@ -121,16 +119,4 @@ async function conflictOf(found: Manifest, source: ExportSource, selection: stri
   const fits =
     now.position === newest.position ? now.createdAt === newest.createdAt : now.createdAt <= newest.createdAt;
   return fits ? null : `the store was set back, and has another event at position ${now.position};`;
-}
-
-/** The digest depends neither on the order of the flags, nor on flags that later releases add. */
-function digestOf(flags: ParquetFlags): string {
-  const names = addSearchFlags(new Command()).options.map((option) => option.attributeName() as keyof SearchFlags);
-  // The same text may mean another time in another time zone.
-  const resolved = (name: string, value: unknown): unknown =>
-    name === 'since' || name === 'before' ? eventTimeOf(name, String(value)) : value;
-  const given = names
-    .filter((name) => name !== 'system')
-    .flatMap((name) => [flags[name] ?? []].flat().map((value) => JSON.stringify([name, resolved(name, value)])));
-  return hash('sha256', JSON.stringify([flags.from ?? 0, ...new Set(given.sort())]));
 }

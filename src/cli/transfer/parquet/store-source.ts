@@ -1,5 +1,5 @@
 /**
- * A running store as the source of a Parquet export. It learns of erasures from removal notices,
+ * A running store as the source of an export. It learns of erasures from removal notices,
  * which need no right to system streams.
  */
 import { StoreChangedError } from '../../../client/index.ts';

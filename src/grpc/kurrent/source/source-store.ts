@@ -97,8 +97,13 @@ export class SourceStore {
    */
   async firstRevision(streamId: string): Promise<number | null> {
     const stream = { streamIdentifier: writeStreamName(streamId), revisionOption: START };
-    for await (const { revision } of this.#events(() => request({ $case: 'stream', stream }, 'oldest')))
-      return revision;
+    try {
+      for await (const { revision } of this.#events(() => request({ $case: 'stream', stream }, 'oldest')))
+        return revision;
+    } catch (error) {
+      const cause = (error as Error).cause as Partial<ServiceError> | undefined;
+      if (cause?.metadata?.get('exception')[0] !== 'stream-deleted') throw error;
+    }
     return null;
   }
 

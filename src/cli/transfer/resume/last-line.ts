@@ -3,7 +3,7 @@
  * after it. Does not change the file: the caller must first check that it is an export.
  */
 import { open } from 'node:fs/promises';
-import { LINE_BYTES_MAX } from './input/line-source.ts';
+import { LINE_BYTES_MAX } from '../input/line-source.ts';
 
 const NEWLINE = 0x0a;
 

@@ -3,7 +3,7 @@
  * before and after compiling, because a short pattern with nested repeats can compile to a million
  * instructions. Pure.
  */
-import { RE2JS, RE2JSException } from 're2js';
+import { RE2JS, RE2JSException, RE2Set } from 're2js';
 import { StoreError } from '../errors.ts';
 import { limits } from '../limits.ts';
 
@@ -31,14 +31,14 @@ export function compilePattern(text: string, field: string): Pattern {
   const parts = splitLookAhead(text);
   const compiled = compile(parts === null ? text : `^(?:${parts.rest})`, field);
   const rejected = parts === null ? null : compile(`^(?:${parts.rejected})`, field);
-  const cost = compiled.programSize() + (rejected?.programSize() ?? 0);
+  const cost = compiled.cost + (rejected?.cost ?? 0);
   if (cost > limits.regexInstructions) {
     throw invalid(
       field,
       `is too large: it compiles to ${cost} instructions, at most ${limits.regexInstructions} are allowed`,
     );
   }
-  if (rejected === null) return { cost, test: (input) => compiled.test(input) };
+  if (rejected === null) return compiled;
   return { cost, test: (input) => compiled.test(input) && !rejected.test(input) };
 }
 
@@ -70,9 +70,19 @@ function splitLookAhead(pattern: string): { readonly rejected: string; readonly 
  */
 const ESTIMATE_SLACK = 4;
 
-function compile(text: string, field: string): RE2JS {
+/**
+ * The cache of a pattern's states may take this much for each instruction, so that a budget of
+ * instructions also bounds memory. Usual patterns have about one state for each instruction.
+ */
+const CACHE_BYTES = 4096;
+
+function compile(text: string, field: string): Pattern {
   try {
-    return RE2JS.compile(text);
+    const cost = RE2JS.compile(text).programSize();
+    // Only a set takes a limit for its cache. A single pattern may keep 8 MiB.
+    const set = new RE2Set(RE2Set.UNANCHORED, 0, cost * CACHE_BYTES);
+    set.add(text);
+    return { cost, test: (input) => set.match(input).length > 0 };
   } catch (error) {
     if (error instanceof RE2JSException) throw invalid(field, `is not valid RE2 syntax: ${error.message}`, error);
     throw error;

@@ -1,18 +1,21 @@
 /**
- * The reserve file: a file without content that occupies space in the data directory. Deleting it
+ * The reserve file: a file that only occupies space in the data directory. Deleting it
  * gives a member room to work on a disk that something else has filled.
  *
  * Invariants: one call at a time. A reserve that cannot be written is no failure. Must not know
  * when the reserve is needed.
  *
- * It holds zeros, so it reserves nothing on a file system that compresses them.
+ * It holds random bytes, which a file system can neither compress nor deduplicate.
  */
+import { randomFillSync } from 'node:crypto';
 import type { FileSystem } from '../file-system.ts';
 import { isOutOfSpace } from '../out-of-space.ts';
 
 const NAME = 'reserve';
 /** Written at once. */
 const PIECE_BYTES = 1024 * 1024;
+/** Enough to tell random bytes from zeros. */
+const SAMPLE_BYTES = 16;
 
 export class ReserveFile {
   readonly #fileSystem: FileSystem;
@@ -25,16 +28,23 @@ export class ReserveFile {
     this.#bytes = bytes;
   }
 
-  /** The reserve file of an existing data directory. It may be missing. */
+  /**
+   * The reserve file of an existing data directory. It may be missing. A file of zeros, as earlier
+   * releases wrote it, is deleted, so that {@link extend} replaces it.
+   */
   static async open(fileSystem: FileSystem, directory: string): Promise<ReserveFile> {
     const path = `${directory}/${NAME}`;
     if (!(await fileSystem.exists(path))) return new ReserveFile(fileSystem, path, 0);
     const file = await fileSystem.open(path, 'read');
     try {
-      return new ReserveFile(fileSystem, path, await file.size());
+      const sample = new Uint8Array(SAMPLE_BYTES);
+      await file.read(sample, 0);
+      if (sample.some((byte) => byte !== 0)) return new ReserveFile(fileSystem, path, await file.size());
     } finally {
       await file.close();
     }
+    await fileSystem.unlink(path);
+    return new ReserveFile(fileSystem, path, 0);
   }
 
   /** Current size; 0 when there is no file. */
@@ -70,7 +80,7 @@ export class ReserveFile {
       const piece = new Uint8Array(PIECE_BYTES);
       while (this.#bytes < end) {
         const count = Math.min(piece.length, end - this.#bytes);
-        await file.write([piece.subarray(0, count)], this.#bytes);
+        await file.write([randomFillSync(piece.subarray(0, count))], this.#bytes);
         this.#bytes += count;
       }
     } finally {

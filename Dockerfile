@@ -68,8 +68,9 @@ VOLUME /data
 EXPOSE 4000 4001 4002
 # A numeric id, so that Kubernetes can verify runAsNonRoot. The root file system can be read-only.
 USER 65532:65532
+# The request has an agent of its own, because the default agent may send it to a proxy.
 HEALTHCHECK --interval=10s --timeout=3s --start-period=60s \
-  CMD ["node", "-e", "fetch('http://127.0.0.1:4001/readyz').then((r) => process.exit(r.ok ? 0 : 1), () => process.exit(1))"]
+  CMD ["node", "-e", "http.get('http://127.0.0.1:4001/readyz', { agent: new http.Agent() }, (r) => process.exit(r.statusCode === 200 ? 0 : 1))"]
 # Node is process 1 and handles SIGTERM itself: it finishes accepted requests.
 ENTRYPOINT ["node", "/app/dist/src/main.js"]
 CMD ["serve"]

@@ -14,6 +14,8 @@ import { versionedFiles } from './versioned-files.ts';
 
 const STEP_MILLIS = 30 * 60_000;
 const PROBE_MILLIS = 30_000;
+/** Docker's classic image store cannot load an OCI archive. */
+const IMAGE_FORMATS = ['oci', 'docker'];
 
 const command: Command = new Command('npm run release --')
   .description('Build the packages, the charts, the image, a bill of materials and their checksums.')
@@ -44,13 +46,21 @@ function checkPreconditions(folder: string): void {
   }
 }
 
-function buildImage(archive: string): void {
+/** Writes the image in each of the formats, to files whose paths begin with `stem`. */
+function buildImage(stem: string): void {
   const name = `graveyar_db:${BUILD.version}`;
   const flags = ['--build-arg', `COMMIT=${BUILD.commit === UNKNOWN ? '' : BUILD.commit}`, ...command.args];
   if (works('docker', 'info')) {
-    run('docker', 'buildx', 'build', '--tag', name, '--output', `type=oci,dest=${archive}`, ...flags, '.');
+    // The second build comes from the cache.
+    for (const format of IMAGE_FORMATS) {
+      const output = `type=${format},dest=${stem}.${format}.tar`;
+      run('docker', 'buildx', 'build', '--tag', name, '--output', output, ...flags, '.');
+    }
   } else if (works('buildah', '--version')) {
-    run('buildah', 'build', '--tag', `oci-archive:${archive}:docker.io/library/${name}`, ...flags, '.');
+    for (const format of IMAGE_FORMATS) {
+      const output = `${format}-archive:${stem}.${format}.tar:docker.io/library/${name}`;
+      run('buildah', 'build', '--format', format, '--tag', output, ...flags, '.');
+    }
   } else {
     console.log('\nThe release has no image, because neither a running Docker nor Buildah is present.');
   }
@@ -64,7 +74,7 @@ mkdirSync(folder, { recursive: true });
 for (const source of ['.', './dist/client'])
   run('npm', 'pack', source, '--loglevel=warn', '--ignore-scripts=false', '--pack-destination', folder);
 run('helm', 'package', 'charts/graveyar-db', 'charts/graveyar-db-operator', '--destination', folder);
-if (image) buildImage(join(folder, `graveyar_db-${BUILD.version}.oci.tar`));
+if (image) buildImage(join(folder, `graveyar_db-${BUILD.version}`));
 writeFileSync(join(folder, `graveyar_db-${BUILD.version}.cdx.json`), billOfMaterials());
 const checksums = readdirSync(folder)
   .sort()

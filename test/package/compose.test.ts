@@ -1,7 +1,10 @@
 // The services of the manual's Compose files, as processes. Each gets its own loopback address in
 // place of its name in the Compose network.
 import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
+import { get } from 'node:http';
+import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
@@ -36,6 +39,12 @@ it.each([
     onTestFinished(async () => {
       await server.stop();
     });
+    if (members === 1) {
+      // Members of a cluster know their names from the list, in which this test has replaced them.
+      const request = get(new URL('/api/v1/streams', server.metricsUrl), { headers: { host: 'store:4001' } });
+      const [response] = (await once(request, 'response')) as [IncomingMessage];
+      expect(response.resume().statusCode).toBe(200);
+    }
     return server.address;
   };
   for (const [revision, address] of (await Promise.all(Object.values(services).map(start))).entries()) {

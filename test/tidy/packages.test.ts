@@ -83,3 +83,7 @@ describe('imports of', () => {
     expect(users.filter((path) => !/^src\/(wire|grpc|web\/api|client|cli\/bench)\//.test(path))).toEqual([]);
   });
 });
+
+it('the package of the server is not private, because npm would refuse to publish it', () => {
+  expect(manifest).not.toHaveProperty('private');
+});

@@ -1,0 +1,42 @@
+// The image's health check, and the builders' command lines. No container runs here.
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { expect, it, onTestFinished } from 'vitest';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { ROOT } from '../tooling/source-tree.ts';
+
+const node = (args: string[], env: Record<string, string>) =>
+  promisify(execFile)(process.execPath, args, { env, cwd: ROOT });
+
+it('the health check follows /readyz, and uses no proxy', async () => {
+  let status = 200;
+  // The server is also the proxy, and as such refuses everything.
+  await using server = createServer(({ url }, response) => response.writeHead(url === '/readyz' ? status : 502).end());
+  server.on('connect', (_, socket) => socket.end('HTTP/1.1 502 Bad Gateway\r\n\r\n'));
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const port = String((server.address() as AddressInfo).port);
+  const [, command = ''] = /^ +CMD (.*)$/m.exec(readFileSync(join(ROOT, 'Dockerfile'), 'utf8')) ?? [];
+  const args = (JSON.parse(command.replace('4001', port)) as string[]).slice(1);
+  const check = () => node(args, { NODE_USE_ENV_PROXY: '1', HTTP_PROXY: `http://127.0.0.1:${port}` });
+  await check();
+  status = 503;
+  await expect(check()).rejects.toMatchObject({ code: 1 });
+});
+
+it.each([
+  ['docker', /type=oci,dest=\S+\.oci\.tar.*type=docker,dest=\S+\.docker\.tar/s],
+  ['buildah', /oci-archive:\S+\.oci\.tar.*docker-archive:\S+\.docker\.tar/s],
+])('a release asks %s for an OCI archive, and for one that any Docker loads', async (builder, outputs) => {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  const bill = JSON.stringify({ metadata: { component: {} }, components: [], dependencies: [] });
+  for (const name of [builder, 'helm', 'npm'])
+    writeFileSync(join(path, name), `#!/bin/sh\necho '${bill}'\n`, { mode: 0o755 });
+  const { stdout } = await node(['src/build/release.ts', '--to', join(path, 'release')], { PATH: path });
+  expect(stdout).toMatch(outputs);
+});

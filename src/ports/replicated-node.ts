@@ -6,9 +6,18 @@ import type { Overrun } from './backups.ts';
 import type { ClusterAdmin } from './cluster-admin.ts';
 import type { Store } from './store.ts';
 
+/** A short text with the last time that was trusted. It outlives the process, and is no event. */
+export interface ClockNote {
+  /** Resolves with null if nothing was written yet. */
+  read(): Promise<string | null>;
+  write(text: string): Promise<void>;
+}
+
 export interface ReplicatedNode {
   readonly store: Store;
   readonly admin: ClusterAdmin;
+  /** Set by an engine without a data directory, which would otherwise hold the note. */
+  readonly clockNote?: ClockNote;
   /** The size up to which the store commits groups efficiently. Default: that of the pipeline. */
   readonly groupBytesMax?: number;
   /**

@@ -32,6 +32,7 @@ import { createProjectionMetrics } from '../telemetry/metrics/projection-metrics
 import { createSubscriptionMetrics } from '../telemetry/metrics/subscription-metrics.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure, listenFailure } from '../exit/failure.ts';
+import { keepIdleTime } from './resources/idle-time.ts';
 import { LeaderLabel } from './kubernetes/leader-label.ts';
 import { PodApi } from './kubernetes/pod-api.ts';
 import { apiServerAddress } from './kubernetes/service-account.ts';
@@ -121,6 +122,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
 
     const pipeline = openPipeline(settings, context, { node, contact, registry, memory, accounts });
     started.pipeline = pipeline;
+    started.stopNoting = await keepIdleTime(settings, { node, eventClock: pipeline.appends.eventClock, clock, logger });
     reportMemory(registry, memory, accounts, { pipeline, store: node.store });
     started.stopMarking = appendTimeEvents({
       pipeline,

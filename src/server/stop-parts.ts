@@ -21,6 +21,7 @@ export interface StartedParts {
   stopWatching?: () => void;
   stopMarking?: () => void;
   stopComparing?: () => void;
+  stopNoting?: () => Promise<void>;
   tls?: ServerTls;
   http?: MonitoringServer;
   node?: ReplicatedNode;
@@ -65,6 +66,7 @@ export async function stopParts(
     () => access?.trail.flush(),
     () => access?.stop(),
     () => pipeline?.stop(),
+    () => parts.stopNoting?.(),
     () => node?.close(),
     () => http?.stop(),
     () => tls?.close(),

@@ -97,6 +97,11 @@ export class AppendPipeline {
     this.#finished = this.#run();
   }
 
+  /** Lets a server carry its trust in the clock over a restart. */
+  get eventClock(): Pick<EventClock, 'trusted' | 'recall'> {
+    return this.#eventClock;
+  }
+
   /** Memory of the queued appends, in bytes. */
   get queuedBytes(): number {
     return this.#admission.bytes;

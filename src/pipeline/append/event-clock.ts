@@ -7,9 +7,12 @@
  * a while. Until then, event time advances with the monotonic clock. The idea comes from the
  * stepout threshold of NTP (RFC 5905, section 11).
  *
- * The limit is large, because a store that was idle for weeks sees the same jump. A start does not
- * trust the clock, because clocks are most often wrong then. Times from the future cannot be
+ * The limit is large, because a store that was stopped for weeks sees the same jump. A start does
+ * not trust the clock, because clocks are most often wrong then. Times from the future cannot be
  * corrected in place: members have reclaimed different events by them, and retentions record them.
+ *
+ * A time that was trusted earlier, even before a restart, vouches for a clock that is near it. Such
+ * a time never becomes the time of an event, so a wrong one does no lasting harm.
  */
 import type { Clock } from '../../lib/clock.ts';
 
@@ -52,6 +55,8 @@ export class EventClock {
   #steadySince: Reading;
   /** The event time at the last call of {@link next}; null before the first call. */
   #given: Reading | null = null;
+  /** The last time that {@link trusted} has returned, or that was recalled. */
+  #trusted: Reading | null = null;
   #held = false;
   #ahead = false;
 
@@ -68,15 +73,44 @@ export class EventClock {
   next(last: number): number {
     const now = this.#read();
     this.#reportLead(last - now.micros);
-    const stepMax = this.#options.stepMillisMax * 1000;
-    if (Math.abs(now.micros - after(this.#steadySince, now)) > stepMax) this.#steadySince = now;
-    const steady = now.monotonicMillis - this.#steadySince.monotonicMillis >= STEADY_MILLIS;
-    const expected = Math.max(last, this.#given === null ? 0 : after(this.#given, now));
-    const follows = now.micros <= LATEST_MICROS && (expected === 0 || steady || now.micros <= expected + stepMax);
+    if (!this.#isNear(this.#steadySince, now)) this.#steadySince = now;
+    const expected = this.#expected(last, now);
+    const follows = this.#trusts(now, expected === 0 ? now.micros : expected);
     this.#report(follows ? null : (now.micros - expected) / 1000);
     const micros = follows ? Math.max(now.micros, last) : Math.min(expected, Math.max(last, LATEST_MICROS));
     this.#given = { micros: follows ? now.micros : micros, monotonicMillis: now.monotonicMillis };
     return micros;
+  }
+
+  /**
+   * Returns the time of the clock if an event after `last` would follow it now, and otherwise null.
+   * This does not begin the wait after a jump, because nobody has been warned yet.
+   */
+  trusted(last: number): number | null {
+    const now = this.#read();
+    if (!this.#trusts(now, this.#expected(last, now))) return null;
+    this.#trusted = now;
+    return now.micros;
+  }
+
+  /** Takes a result of {@link trusted} from before this process started. */
+  recall(micros: number): void {
+    this.#trusted = { ...this.#read(), micros };
+  }
+
+  #expected(last: number, now: Reading): number {
+    return Math.max(last, this.#given === null ? 0 : after(this.#given, now));
+  }
+
+  #trusts(now: Reading, expected: number): boolean {
+    if (now.micros > LATEST_MICROS) return false;
+    if (now.micros <= expected + this.#options.stepMillisMax * 1000 || this.#isNear(this.#trusted, now)) return true;
+    const since = this.#steadySince;
+    return this.#isNear(since, now) && now.monotonicMillis - since.monotonicMillis >= STEADY_MILLIS;
+  }
+
+  #isNear(earlier: Reading | null, now: Reading): boolean {
+    return earlier !== null && Math.abs(now.micros - after(earlier, now)) <= this.#options.stepMillisMax * 1000;
   }
 
   /** Whether the last result of {@link next} was behind the clock, which had jumped ahead. */

@@ -9,6 +9,7 @@ import { createAuthority, issueCertificate } from '../../../src/certificates/iss
 import type { Issued, Purpose } from '../../../src/certificates/issue-certificate.ts';
 import { loadSettings } from '../../../src/config/load-settings.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
+import type { Clock } from '../../../src/lib/clock.ts';
 import type { Stoppable } from '../../../src/server/lifecycle.ts';
 import { startServer } from '../../../src/server/start-server.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
@@ -67,14 +68,14 @@ export class LocalServer {
   }
 
   /** Starts or restarts the server. */
-  async start(more: Flags = {}): Promise<void> {
+  async start(more: Flags = {}, clock: Clock = systemClock): Promise<void> {
     await this.stop();
     const settings = loadSettings({ flags: { ...this.flags, ...more }, environment: {}, file: null });
     const onFatal = (error: unknown): never => {
       throw error;
     };
     const logger = loggerInto(this.#lines);
-    this.#running = await startServer(settings, { logger, clock: systemClock, environment: {}, onFatal });
+    this.#running = await startServer(settings, { logger, clock, environment: {}, onFatal });
   }
 
   async reload(): Promise<void> {

@@ -7,6 +7,7 @@ import type { CqlTables } from '../control-table.ts';
 import { failWithDatabaseAdvice } from '../database-damage.ts';
 import { INLINE_BYTES_MAX } from '../log/group-rows.ts';
 import type { ReplicatedNode } from '../../../ports/replicated-node.ts';
+import { clockNoteIn } from './clock-note.ts';
 import { CqlAdmin } from './cql-admin.ts';
 import { openCqlStore } from './open-cql-store.ts';
 import type { CqlStoreOptions } from './open-cql-store.ts';
@@ -31,6 +32,7 @@ export async function openCqlNode(tables: CqlTables, options: CqlNodeOptions): P
   return {
     store,
     admin: new CqlAdmin({ store, election, clock, id }),
+    clockNote: clockNoteIn(tables.state),
     // Beyond this size, each further page of a group costs a conditional write of its own.
     groupBytesMax: INLINE_BYTES_MAX,
     // A node has no data that it could discard, and belongs to no configuration.

@@ -57,6 +57,14 @@ describe('the time of events', () => {
     expect(told).toEqual([]);
   });
 
+  it('does not come to trust a jump while no event needs a time', () => {
+    const time = eventClock();
+    wall += 11 * DAY;
+    expect(time.trusted(START)).toBeNull();
+    elapsed += DAY;
+    expect([time.trusted(START), time.next(START)]).toEqual([null, START]);
+  });
+
   it('reports once when the newest event is ahead of the clock, and when the clock has caught up', () => {
     const time = eventClock();
     time.next(START + MINUTE);

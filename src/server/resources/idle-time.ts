@@ -1,0 +1,59 @@
+/**
+ * Notes the time while a store gets no events, so that the next start can tell a long idle period
+ * from a clock that has jumped. Every member does so, because any of them may lead after a restart.
+ *
+ * Invariants: only a time that events would get is noted, so restarts do not make a wrong clock
+ * trusted. A note that is lost or unusable only brings back the wait of `event-clock.ts`.
+ */
+import type { Settings } from '../../config/settings.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { errorMessage } from '../../lib/error-message.ts';
+import type { EventClock } from '../../pipeline/append/event-clock.ts';
+import type { ReplicatedNode } from '../../ports/replicated-node.ts';
+import { textFile } from '../../storage/files/directory/text-file.ts';
+import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
+import { keepRepeating } from '../../telemetry/keep-trying.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+
+const FILE = 'clock';
+const PAUSE_MILLIS_MAX = 10 * 60_000;
+
+export interface IdleTimeParts {
+  readonly node: Pick<ReplicatedNode, 'admin' | 'clockNote' | 'writable'>;
+  readonly eventClock: Pick<EventClock, 'trusted' | 'recall'>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+}
+
+/**
+ * Recalls the note, and keeps it current. Await it before anything appends. Resolves with a
+ * function that stops this, and waits for the write in progress.
+ */
+export async function keepIdleTime(
+  { dataDirectory, maxClockStep }: Pick<Settings, 'dataDirectory' | 'maxClockStep'>,
+  { node, eventClock, clock, logger }: IdleTimeParts,
+): Promise<() => Promise<void>> {
+  const note = node.clockNote ?? textFile(nodeFileSystem, dataDirectory, FILE);
+  try {
+    const text = await note.read();
+    if (text !== null && !/^\d{1,16}$/.test(text.trim())) throw new Error('it is no number of microseconds');
+    if (text !== null) eventClock.recall(Number(text));
+  } catch (error) {
+    logger.warn('cannot read the time at which the store last ran', { reason: errorMessage(error) });
+  }
+  const stopped = new AbortController();
+  // Most of the allowed step must be left for the restart.
+  const pauseMillis = Math.min(PAUSE_MILLIS_MAX, maxClockStep / 8);
+  const task = { task: 'note the time of an idle store', clock, logger, signal: stopped.signal, pauseMillis };
+  const running = keepRepeating(task, async () => {
+    const last = node.admin.status().newestEventAt;
+    const isReadOnly = node.writable !== undefined;
+    if (last === null || isReadOnly) return;
+    const now = eventClock.trusted(last);
+    if (now !== null && now - last > pauseMillis * 1000) await note.write(String(now));
+  });
+  return () => {
+    stopped.abort();
+    return running;
+  };
+}

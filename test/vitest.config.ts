@@ -42,7 +42,7 @@ const WAITING = [
   'test/contract/security/jwt',
   'test/docs/examples',
   'test/integration/grpc/{idle-subscribers,upload-windows,workers}',
-  'test/integration/server/{collect-buffers,leader-label,outdated-rights,start-settings,tune-v8}',
+  'test/integration/server/{collect-buffers,idle-time,leader-label,outdated-rights,proxies,start-settings,tune-v8}',
 ];
 /** These set globals: the clock, the proxy, the tracer, or the messages of KurrentDB's clients. */
 const ISOLATED = [

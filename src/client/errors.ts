@@ -105,15 +105,22 @@ export class EventIdConflictError extends GraveyarError {
 /** An event matches the transaction's condition. Nothing was appended. */
 export class AppendConditionFailedError extends GraveyarError {
   override readonly name = 'AppendConditionFailedError';
-  /** The position of an event that matches. */
+  /** The position of an event that matches, or 0 if that event is {@link hidden}. */
   readonly position: number;
+  /** Whether you may not read the event. It counts because of your right `match-hidden`. */
+  readonly hidden: boolean;
   /** The `afterPosition` of the condition. */
   readonly afterPosition: number | null;
 
-  constructor(message: string, details: { position: number; afterPosition: number | null }, options?: ErrorOptions) {
+  constructor(
+    message: string,
+    details: { position: number; afterPosition: number | null; hidden?: boolean },
+    options?: ErrorOptions,
+  ) {
     super('APPEND_CONDITION_FAILED', message, false, options);
     this.position = details.position;
     this.afterPosition = details.afterPosition;
+    this.hidden = details.hidden ?? false;
   }
 }
 

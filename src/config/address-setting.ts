@@ -2,7 +2,7 @@
  * Settings that hold member addresses, alone or in lists.
  */
 import { z } from 'zod';
-import { parseDestination } from '../net/destinations.ts';
+import { parseDestination, parseSubnet } from '../net/destinations.ts';
 import { parseHostPort } from '../net/host-port.ts';
 import { joinLists } from './setting.ts';
 import type { Setting } from './setting.ts';
@@ -48,22 +48,31 @@ export function addressListSetting(description: string, port: number): Setting<r
 /** An optional comma-separated list of host names. */
 export function hostListSetting(description: string): Setting<readonly string[] | null> {
   const rule = 'must be host names without scheme and port, like "store.example.com,store"';
-  const schema = z
-    .string({ error: rule })
-    .transform((text) => text.split(',').map((part) => part.trim()))
-    .refine((names) => names.every((name) => /^[\w.-]+$/.test(name)), rule)
-    .nullable();
-  return { description, placeholder: '<list>', fallback: null, schema, print: printList, addUp: joinLists };
+  return listSetting(description, rule, (name) => /^[\w.-]+$/.test(name));
 }
 
 /** An optional comma-separated list of what {@link parseDestination} accepts. */
 export function destinationListSetting(description: string): Setting<readonly string[] | null> {
   const rule =
     'must be hosts or subnets without scheme and path, like "hooks.example.com:443,*.example.org,10.1.0.0/16"';
+  return listSetting(description, rule, (entry) => parseDestination(entry) !== null);
+}
+
+/** An optional comma-separated list of IP addresses and subnets. */
+export function subnetListSetting(description: string): Setting<readonly string[] | null> {
+  const rule = 'must be IP addresses or subnets without ports, like "127.0.0.1,10.1.0.0/16,fd00::/64"';
+  return listSetting(description, rule, (entry) => parseSubnet(entry) !== null);
+}
+
+function listSetting(
+  description: string,
+  rule: string,
+  isValid: (entry: string) => boolean,
+): Setting<readonly string[] | null> {
   const schema = z
     .string({ error: rule })
     .transform((text) => text.split(',').map((part) => part.trim()))
-    .refine((entries) => entries.every((entry) => parseDestination(entry) !== null), rule)
+    .refine((entries) => entries.every(isValid), rule)
     .nullable();
   return { description, placeholder: '<list>', fallback: null, schema, print: printList, addUp: joinLists };
 }

@@ -8,6 +8,7 @@ import {
   hostListSetting,
   memberListSetting,
   optionalAddressSetting,
+  subnetListSetting,
 } from './address-setting.ts';
 import { roleMapSetting } from './role-map-setting.ts';
 import {
@@ -164,6 +165,9 @@ export const settings = {
   ),
   webHosts: hostListSetting(
     'more host names under which browsers may open the web page, as name,name,…; needed behind a proxy or without authentication; repeatable',
+  ),
+  trustedProxies: subnetListSetting(
+    "addresses or subnets of the proxies whose header X-Forwarded-For names the client, over HTTP and gRPC; the audit and the delay after wrong passwords then use the client's address; repeatable",
   ),
   storeName: optionalTextSetting(
     'name that the web page shows for this store, also before the sign-in, for example "shop production"; without it, the page shows --owner, or else its own address',

@@ -59,7 +59,8 @@ export interface AppendCondition {
   readonly afterPosition: number | null;
   /**
    * Whether a stream is hidden from the caller. The condition ignores the events of such streams.
-   * May reject, which fails the append. Default: all streams count.
+   * It is asked for the stream of each match in turn, until one counts. It may reject, which fails
+   * the append. Default: all streams count.
    */
   readonly hides?: (streamId: string) => Promise<boolean>;
 }

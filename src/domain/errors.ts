@@ -26,7 +26,8 @@ export interface ErrorDetails {
    */
   EVENT_ID_CONFLICT: { streamId: string; eventId: string; revision: number; reason: string };
   /** An event after the condition's position matches its query. */
-  APPEND_CONDITION_FAILED: { position: number; afterPosition: number | null };
+  /** With `hidden`, the caller may not read the matching event, and `position` is 0. */
+  APPEND_CONDITION_FAILED: { position: number; afterPosition: number | null; hidden?: true };
   STREAM_NOT_FOUND: { streamId: string };
   /**
    * The request starts at `requested`, which does not exist yet: the next one is `end`. Both are

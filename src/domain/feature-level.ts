@@ -8,6 +8,7 @@
  *   events, so their subscriptions and consumer groups would skip them.
  * - 4: also the definitions that release 0.3.0 adds, such as webhooks. A leader of a lower level
  *   would ignore or misread them. Such an append names its level itself.
+ * - 5: also roles with the action `match-hidden`, which a leader of a lower level would ignore.
  */
 import type { Append } from './append.ts';
 import { StoreError } from './errors.ts';
@@ -17,10 +18,13 @@ import { isSystemStream, SYSTEM_PREFIX } from './removal/stream-metadata.ts';
 export const FIRST_LEVEL = 1;
 
 /** The level of this version. */
-export const FEATURE_LEVEL = 4;
+export const FEATURE_LEVEL = 5;
 
 /** The level for {@link Append.level} of what only release 0.3.0 and later understand. */
 export const LEVEL_0_3 = 4;
+
+/** The level for {@link Append.level} of a role with the action `match-hidden`. */
+export const LEVEL_MATCH_HIDDEN = 5;
 
 /** What people call the features of each level. */
 const FEATURES = [
@@ -28,6 +32,7 @@ const FEATURES = [
   [3, 'streams that begin with $'],
   [LEVEL_0_3, 'webhooks'],
   [LEVEL_0_3, 'server projections'],
+  [LEVEL_MATCH_HIDDEN, 'the action match-hidden'],
 ] as const;
 
 export type Feature = (typeof FEATURES)[number][1];

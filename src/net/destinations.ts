@@ -29,10 +29,16 @@ export function parseDestination(text: string): Destination | null {
   if (port !== null && (port < 1 || port > 65_535)) return null;
   if (host === 'localhost') return { hosts: LOOPBACK, port };
   if (/^(?:\*|(?:\*\.)?(?:[\w-]+\.)*[a-z][\w-]*)$/.test(host)) return { hosts: host, port };
-  const [, address = '', prefix] = /^([\da-f.:]+)(?:\/(\d+))?$/.exec(host) ?? [];
+  const hosts = parseSubnet(host);
+  return hosts === null ? null : { hosts, port };
+}
+
+/** Parses an address, or a subnet such as `10.0.0.0/8`. Returns null if the text is neither. */
+export function parseSubnet(text: string): BlockList | null {
+  const [, address = '', prefix] = /^([\da-f.:]+)(?:\/(\d+))?$/i.exec(text) ?? [];
   const bits = isIP(address) === 4 ? 32 : 128;
   if (isIP(address) === 0 || Number(prefix ?? bits) > bits) return null;
-  return { hosts: subnets(`${address}/${prefix ?? bits}`), port };
+  return subnets(`${address}/${prefix ?? bits}`);
 }
 
 /**
@@ -65,6 +71,7 @@ function subnets(text: string): BlockList {
   return list;
 }
 
-function familyOf(address: string): 'ipv4' | 'ipv6' {
+/** Returns the family of an address, as a BlockList names it. */
+export function familyOf(address: string): 'ipv4' | 'ipv6' {
   return isIP(address) === 4 ? 'ipv4' : 'ipv6';
 }

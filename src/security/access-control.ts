@@ -10,6 +10,7 @@ import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
 import type { CallerPipeline } from '../pipeline/event-pipeline.ts';
 import type { SystemStream } from '../pipeline/system/system-stream.ts';
 import type { Logger } from '../telemetry/logger.ts';
+import { RepeatedWarnings } from '../telemetry/repeated-warnings.ts';
 import { ACCESS_STREAMS, decodeChange } from './access-events.ts';
 import type { AccessStream } from './access-events.ts';
 import { Accounts } from './accounts/accounts.ts';
@@ -20,14 +21,15 @@ import { AuditTrail } from './audit/audit-trail.ts';
 import type { AuditStreamOptions } from './audit/audit-trail.ts';
 import type { Polling } from './audit/polled-reads.ts';
 import { Authenticator } from './authentication/authenticator.ts';
+import { TrustedProxies } from './authentication/trusted-proxies.ts';
 import type { Caller, Credentials } from './caller.ts';
 import { mayManage, mayUseProjection } from './decide.ts';
 import type { Rights } from './decide.ts';
-import { Directory } from './directory.ts';
+import { Directory, isBuiltIn } from './directory.ts';
 import { FirstAdministrator } from './accounts/first-administrator.ts';
 import { ConsumerGroupGuard } from './consumer-group-guard.ts';
 import { GuardedPipeline } from './guarded-pipeline.ts';
-import type { GuardedCaller } from './guarded-pipeline.ts';
+import type { GuardedCaller, GuardParts } from './guarded-pipeline.ts';
 import { IssuerKeys } from './authentication/jwt/issuer-keys.ts';
 import { JwtVerifier } from './authentication/jwt/jwt-verifier.ts';
 import type { JwtIdentity, JwtRules } from './authentication/jwt/jwt-verifier.ts';
@@ -38,7 +40,7 @@ import type { OperatorToken } from './authentication/operator-token.ts';
 import { PasswordHasher } from './authentication/password-hasher.ts';
 import { NO_OWNER, ownerOf, rightsOfOwner } from './owner.ts';
 import type { Owner } from './owner.ts';
-import { targetOf } from './role.ts';
+import { matchesHidden, targetOf } from './role.ts';
 import type { Action, MethodAction, ProjectionAction } from './role.ts';
 import { NO_USER_LIMITS, UserLimits } from './user-limits.ts';
 import type { ClientConnection } from './user-limits.ts';
@@ -77,6 +79,10 @@ export interface AccessControlOptions {
   readonly jwt?: { readonly rules: JwtRules; readonly keys: KeySource } | null;
   /** By default, the access control creates its own. */
   readonly hasher?: PasswordHasher;
+  /** The addresses and subnets whose header `X-Forwarded-For` counts. Default: none. */
+  readonly trustedProxies?: readonly string[];
+  /** Called for each append whose condition ignores a match that an ACL hides. */
+  readonly countIgnoredMatch?: () => void;
 }
 
 /** A call, for the audit. */
@@ -115,12 +121,15 @@ export interface ProjectionGuard {
 
 /** How long a call waits until this member has read the users, or has learned the newest ones. */
 const CATCH_UP_MILLIS = 5_000;
+const UNUSED_USERS = 'users and roles have no effect without --authentication: every client has full access';
 
 export class AccessControl {
   readonly required: boolean;
   readonly accounts: Accounts;
   readonly audit: Audit;
   readonly trail: AuditTrail;
+  readonly proxies: TrustedProxies;
+  readonly #ignoredMatch: GuardParts['ignoredMatch'];
   readonly #pipeline: ComposedPipeline;
   readonly #directory = new Directory();
   readonly #streams: Readonly<Record<AccessStream, SystemStream>>;
@@ -157,11 +166,19 @@ export class AccessControl {
     this.#isCopying = options.isCopying ?? (() => false);
     this.#pipeline = pipeline;
     this.#clock = clock;
+    const warnings = new RepeatedWarnings(logger, clock);
+    this.proxies = new TrustedProxies(options.trustedProxies ?? [], warnings);
+    this.#ignoredMatch = (user, stream) => {
+      options.countIgnoredMatch?.();
+      const advice = 'grant the user the action match-hidden, or a unique value may be stored twice';
+      warnings.warn('hidden match', 'a condition ignored an event that an ACL hides', { user, stream, advice });
+    };
     this.trail = new AuditTrail({ pipeline, clock, logger: auditLogger, stream: options.auditStream ?? null });
     this.audit = new Audit(auditLogger, clock, options.auditScope ?? 'administration', this.trail);
     const fold = (event: RecordedEvent): void => {
       this.#first.stepDown();
       const change = decodeChange(event);
+      if (!required && change?.kind === 'user') warnings.warn('users', UNUSED_USERS, {});
       if (change !== null) directory.fold(change, event.createdAt, event.id);
     };
     const follow = (name: AccessStream): SystemStream =>
@@ -196,6 +213,11 @@ export class AccessControl {
    */
   get problem(): string | null {
     return this.#problems.size === 0 ? null : (this.#problems.values().next().value ?? null);
+  }
+
+  /** Whether a role relies on `match-hidden`. Administrators see all streams in every release. */
+  get grantsMatchHidden(): boolean {
+    return this.#directory.roles.some((role) => !isBuiltIn(role.name) && matchesHidden(role));
   }
 
   /** Sets what is called when {@link problem} has changed. */
@@ -387,7 +409,7 @@ export class AccessControl {
     const pipeline = this.#pipeline;
     const operations = this.#operations;
     const caughtUp = this.#catchUp;
-    const parts = { pipeline, acls: pipeline.acls, operations, caughtUp };
+    const parts = { pipeline, acls: pipeline.acls, operations, caughtUp, ignoredMatch: this.#ignoredMatch };
     return new GuardedPipeline(parts, caller);
   }
 

@@ -9,6 +9,8 @@ export interface Credentials {
   readonly authorization: string | null;
   /** The names in the client's certificate, which the server has verified. */
   readonly certificateNames: () => readonly string[];
+  /** Why other names in that certificate do not count, for the message of a refusal. */
+  readonly ignoredNames?: () => readonly string[];
   /** The client's address, without its port. */
   readonly address: string;
   /** The same object for all calls of a connection. Default: the call has one of its own. */

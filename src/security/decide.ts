@@ -29,6 +29,7 @@ export const NEEDS = {
   append: { action: 'append', list: 'write' },
   delete: { action: 'delete', list: 'delete' },
   erase: { action: 'erase', list: null },
+  matchHidden: { action: 'match-hidden', list: null },
   readMetadata: { action: 'read', list: 'metadataRead' },
   changeMetadata: { action: 'metadata', list: 'metadataWrite' },
 } as const satisfies Readonly<Record<string, StreamNeed>>;

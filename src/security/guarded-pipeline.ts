@@ -5,9 +5,9 @@
  * A caller without the right to a stream gets the same answer whether or not the stream exists. A
  * session must use one guarded pipeline for all its appends, which then keep their order.
  */
-import type { Append, AppendResult, StreamAppend } from '../domain/append.ts';
+import type { Append, AppendCondition, AppendResult, StreamAppend } from '../domain/append.ts';
 import { subjectOfPart } from '../domain/removal/decide-metadata.ts';
-import { StoreError } from '../domain/errors.ts';
+import { isStoreError, StoreError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import { wholeStreams } from '../domain/whole-streams.ts';
@@ -28,7 +28,7 @@ import type {
 } from '../pipeline/event-pipeline.ts';
 import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
 import { LOAD_BYTES_MAX } from '../pipeline/event-pipeline.ts';
-import { subjectOf } from '../domain/removal/stream-metadata.ts';
+import { isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts';
 import { isAdministrator, mayTouch, mayTouchAll, mayTouchSome, NEEDS } from './decide.ts';
 import type { Rights, StreamNeed } from './decide.ts';
 import type { CatchUp, OpenOperations } from './open-operations.ts';
@@ -41,6 +41,8 @@ export interface GuardParts {
   readonly operations: OpenOperations;
   /** Every check waits for it. */
   readonly caughtUp: CatchUp;
+  /** Called once for an append whose condition ignores a match that an ACL hides. */
+  readonly ignoredMatch: (user: string, streamId: string) => void;
 }
 
 /** The caller that a pipeline is guarded for. */
@@ -73,9 +75,29 @@ export class GuardedPipeline implements CallerPipeline {
   }
 
   append(asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
+    return asked.condition === null ? this.#append(asked, signal) : this.#appendIf(asked.condition, asked, signal);
+  }
+
+  #appendIf(condition: AppendCondition, asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
+    // A search stops at the first match that counts, so a failure is about the latest stream.
+    let isHidden = false;
+    let isReported = false;
+    const hides = async (streamId: string): Promise<boolean> => {
+      isHidden = await this.#hides(streamId);
+      if (!isHidden || isSystemStream(streamId)) return isHidden;
+      const rights = this.#caller.rights();
+      if (mayTouch(rights, NEEDS.matchHidden, streamId, null)) return false;
+      if (!isReported) this.#parts.ignoredMatch(rights.user, streamId);
+      isReported = true;
+      return true;
+    };
+    return this.#append({ ...asked, condition: { ...condition, hides } }, signal).catch((error: unknown) => {
+      throw isHidden && isStoreError(error) && error.is('APPEND_CONDITION_FAILED') ? hiddenMatch(condition) : error;
+    });
+  }
+
+  #append(request: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
     const { pipeline } = this.#parts;
-    const { condition } = asked;
-    const request = condition === null ? asked : { ...asked, condition: { ...condition, hides: this.#hides } };
     let allowed: Promise<unknown> | null;
     try {
       const caughtUp = pipeline.identity === null ? null : this.#parts.caughtUp(signal);
@@ -255,6 +277,11 @@ export class GuardedPipeline implements CallerPipeline {
     const message = `the ACL of ${target} does not give user "${rights.user}" the action "${need.action}"`;
     return new StoreError(denied.code, `${message}; nothing was done`, denied.details);
   }
+}
+
+function hiddenMatch({ afterPosition }: AppendCondition): StoreError {
+  const message = 'the condition failed: an event that you may not read matches its query';
+  return new StoreError('APPEND_CONDITION_FAILED', message, { position: 0, afterPosition, hidden: true });
 }
 
 function needOf({ erasure, change }: StreamAppend): StreamNeed {

@@ -2,8 +2,8 @@
  * Roles: what users may do. A role has grants, and each grant allows actions on streams. Pure.
  */
 
-/** Actions on streams. */
-const STREAM_ACTIONS = ['read', 'append', 'delete', 'erase', 'metadata', 'backup'] as const;
+/** Actions on streams. With `match-hidden`, conditions also count events that an ACL hides. */
+const STREAM_ACTIONS = ['read', 'append', 'delete', 'erase', 'metadata', 'backup', 'match-hidden'] as const;
 /**
  * Actions on consumer groups, and so on the streams whose events they deliver. `group-admin`
  * includes `group-consume`, but not `group-push`, which lets the server send events to a URL.
@@ -69,6 +69,11 @@ export const BUILT_IN_ROLES: readonly Role[] = [
   { name: 'writer', grants: [{ actions: ['read', 'append'], streams: ALL_STREAMS }] },
   { name: 'monitor', grants: [{ actions: ['cluster-read'], streams: ALL_STREAMS }] },
 ];
+
+/** Returns whether the role has `match-hidden`, which a leader of an older release would ignore. */
+export function matchesHidden({ grants }: Role): boolean {
+  return grants.some(({ actions }) => actions.includes('match-hidden'));
+}
 
 /** Whether the pattern of a grant matches the stream id. */
 export function matches(pattern: string, streamId: string): boolean {

@@ -1,6 +1,6 @@
 /**
  * Keeps a member of an older release from silently stopping features. It logs what such a member
- * cannot run, and takes over from it if it leads while the store has jobs that it would not run.
+ * cannot run, and takes over from it if it leads while the store uses such a feature.
  *
  * Invariant: while all members have all features, it reads nothing from the store.
  */
@@ -10,6 +10,7 @@ import { readProjections } from '../jobs/projections/records.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
+import type { AccessControl } from '../security/access-control.ts';
 import { keepRepeating } from '../telemetry/keep-trying.ts';
 import type { Logger } from '../telemetry/logger.ts';
 
@@ -19,6 +20,7 @@ const LOOK_MILLIS = 5_000;
 export interface OlderMembersParts {
   readonly node: Pick<ReplicatedNode, 'admin' | 'store'>;
   readonly pipeline: EventPipeline;
+  readonly access: Pick<AccessControl, 'grantsMatchHidden'>;
   readonly isReady: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -39,7 +41,7 @@ export function watchOlderMembers(parts: OlderMembersParts): () => void {
     logged = new Set(older.map(({ id }) => id));
     const leader = older.find((member) => member.role === 'leader');
     if (leader === undefined || role !== 'follower' || !parts.isReady()) return;
-    const cannotRun = (await jobsInUse(parts, signal)).filter((job) => leader.cannotRun?.includes(job));
+    const cannotRun = (await featuresInUse(parts, signal)).filter((used) => leader.cannotRun?.includes(used));
     if (cannotRun.length === 0 || node.admin.status().term !== term) return;
     logger.warn('taking over from a leader of an older version', { leader: leader.name, cannotRun });
     node.admin.requestLeadership();
@@ -47,9 +49,10 @@ export function watchOlderMembers(parts: OlderMembersParts): () => void {
   return () => stopped.abort();
 }
 
-async function jobsInUse({ node, pipeline }: OlderMembersParts, signal: AbortSignal): Promise<Feature[]> {
-  const jobs: Feature[] = [];
-  if (await hasWebhooks(pipeline, signal)) jobs.push('webhooks');
-  if ((await readProjections(node.store)).length > 0) jobs.push('server projections');
-  return jobs;
+async function featuresInUse({ node, pipeline, access }: OlderMembersParts, signal: AbortSignal): Promise<Feature[]> {
+  const features: Feature[] = [];
+  if (await hasWebhooks(pipeline, signal)) features.push('webhooks');
+  if ((await readProjections(node.store)).length > 0) features.push('server projections');
+  if (access.grantsMatchHidden) features.push('the action match-hidden');
+  return features;
 }

@@ -156,7 +156,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     logger.info('serving', { ...BUILD, ...bound, ...describeServing(settings, web, node, memory), startMillis });
     started.stopWatching = watchStalls(registry, context);
     const isReady = (): boolean => readiness.notReady === null;
-    started.stopComparing = watchOlderMembers({ node, pipeline, isReady, clock, logger });
+    started.stopComparing = watchOlderMembers({ node, pipeline, access, isReady, clock, logger });
     void reportInherited(node.store, logger);
     label?.follow(node.admin);
     started.label = label;

@@ -103,11 +103,15 @@ const TABLE: { readonly [C in ErrorCode]: Mapping<C> } = {
   APPEND_CONDITION_FAILED: typed(
     Code.FAILED_PRECONDITION,
     'appendConditionFailed',
-    ({ position, afterPosition }) => ({
+    ({ position, afterPosition, hidden }) => ({
       $case: 'appendConditionFailed',
-      appendConditionFailed: { position, afterPosition: afterPosition ?? undefined },
+      appendConditionFailed: { position, afterPosition: afterPosition ?? undefined, hidden },
     }),
-    ({ appendConditionFailed: { position, afterPosition = null } }) => ({ position, afterPosition }),
+    ({ appendConditionFailed: { position, afterPosition = null, hidden } }) => ({
+      position,
+      afterPosition,
+      ...(hidden === true && { hidden }),
+    }),
   ),
   STREAM_NOT_FOUND: typed(
     Code.NOT_FOUND,

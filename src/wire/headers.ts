@@ -12,6 +12,9 @@ export const FORWARDED = 'graveyar-forwarded';
 /** The address of the client whose call a member has forwarded, for the audit. */
 export const CLIENT = 'graveyar-client';
 
+/** The addresses from which proxies got the call, separated by commas. The nearest is last. */
+export const FORWARDED_FOR = 'x-forwarded-for';
+
 /** `Basic` with a user and a password, or `Bearer` with a token, as in HTTP. */
 export const AUTHORIZATION = 'authorization';
 

@@ -8,7 +8,10 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { webhookFlags } from '../support/webhooks/webhook-life.ts';
 import { ROOT } from '../tooling/source-tree.ts';
 
-it.each(['webhooks', 'server projections'])('the status names it, and leadership moves for %s', async (job) => {
+const FEATURES = ['webhooks', 'server projections', 'the action match-hidden'];
+const GRANTS = [{ actions: ['match-hidden'], streams: '*' }];
+
+it.each(FEATURES)('the status names it, and leadership moves for %s', async (job) => {
   const directory = await temporaryDirectory();
   const flags = webhookFlags(directory.path);
   let isRolledBack = false;
@@ -24,6 +27,7 @@ it.each(['webhooks', 'server projections'])('the status names it, and leadership
     await client.groups.create('crm', {
       webhook: { url: `http://${old.address}/`, secret: `whsec_${'A'.repeat(32)}` },
     });
+  else if (job === 'the action match-hidden') await client.access.setRole('unique', GRANTS);
   else await client.serverProjections.create('count', 'fromAll().when({ $init: () => 0, $any: (n) => n + 1 })');
 
   await old.stop();
@@ -31,7 +35,7 @@ it.each(['webhooks', 'server projections'])('the status names it, and leadership
   old.main = checkOutRelease('8288002e').main;
   await old.start();
   const status = async () => (await runCli(ROOT, ['cluster', 'status', '--address', nth(newer, 0).address])).stdout;
-  await expect.poll(status).toContain(`outdated ${old.name} cannot run webhooks, server projections; upgrade it`);
+  await expect.poll(status).toContain(`outdated ${old.name} cannot run ${FEATURES.join(', ')}; upgrade it`);
   // A default read shows that the new process takes part.
   await cluster.client({ discover: false }, [old]).readAll().toArray();
   await client.cluster.transferLeadership(nth(await client.cluster.members(), 2).id);
@@ -42,4 +46,5 @@ it.each(['webhooks', 'server projections'])('the status names it, and leadership
       .find(({ message }) => message === 'taking over from a leader of an older version');
   await expect.poll(takeover).toMatchObject({ leader: old.name, cannotRun: [job] });
   await expect.poll(async () => (await cluster.leader()).name).not.toBe(old.name);
+  await expect(client.access.setRole('another', GRANTS)).rejects.toMatchObject({ code: 'MEMBER_OUTDATED' });
 });

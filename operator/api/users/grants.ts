@@ -14,6 +14,7 @@ export const GRANTABLE_ACTIONS = [
   'erase',
   'metadata',
   'backup',
+  'match-hidden',
   'group-consume',
   'group-admin',
   'group-push',

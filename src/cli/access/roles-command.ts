@@ -11,10 +11,11 @@ import { runsAccess, tableOf } from './access-command.ts';
 
 const HELP = `
 A grant is a list of actions. For actions on streams, add "on" and a stream id, or a prefix of ids that ends with "*".
-Actions on streams: read, append, delete, erase, metadata, backup.
+Actions on streams: read, append, delete, erase, metadata, backup, match-hidden.
 Actions on the cluster: cluster-read, cluster-admin, users, full-backup.
 Actions on consumer groups: group-consume, group-admin, group-push (for webhooks). All need read too, for all streams that the consumer group delivers.
 The action backup reads streams and their metadata whatever their ACLs say. A complete export needs it on *.
+The action match-hidden lets the condition of a transaction fail on events that an ACL hides, without showing them.
 The action full-backup, for "graveyar backup create", reads everything, including the hashes of passwords and tokens.
 The action users is as powerful as the role admin, because its holders can give themselves any role.
 So is cluster-admin, which the role operator has: its holders can add a member that requires no authentication.

@@ -30,6 +30,7 @@ export function unusedSettingWarnings(settings: Settings): readonly string[] {
     unused('without --peer-port, --initial-members, --join or --wait-for-cluster', ['peerHost', 'advertisePeer']);
   }
   if (settings.jwtIssuer === null) unused('without --jwt-issuer', ['jwtUserClaim', 'jwtRolesClaim']);
+  if (!settings.authentication) unused('without --authentication', ['trustedProxies']);
   if (settings.web === 'off') unused('with --web off', ['webPort', 'webHosts', 'storeName']);
   if (settings.kubernetesPod === null) unused('without --kubernetes-pod', ['kubernetesCredentials']);
   return warnings;

@@ -14,7 +14,7 @@ import type { ClientConnection } from '../../security/user-limits.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
 import { callerOf } from '../calls/call.ts';
 import type { CallConnection } from '../calls/call-stream.ts';
-import { certificateNames } from './certificate-names.ts';
+import { certificateNames, whyNamesAreIgnored } from './certificate-names.ts';
 import type { MethodRule } from './method-rules.ts';
 import type { Call } from '../calls/call.ts';
 
@@ -103,6 +103,12 @@ export class AdmittedCall {
   }
 }
 
+interface NewCall extends CallFacts {
+  readonly rule: MethodRule | null;
+  /** The header `X-Forwarded-For`, which anybody may have sent. */
+  readonly forwardedFor: string | null;
+}
+
 export class CallGate {
   readonly #access: AccessControl;
   readonly #authenticated: (session: CallConnection) => void;
@@ -120,20 +126,22 @@ export class CallGate {
    * UNAUTHENTICATED, PERMISSION_DENIED or OVERLOADED.
    */
   admit(
-    { rule, authorization, forwarded, client }: CallFacts & { readonly rule: MethodRule | null },
+    { rule, authorization, forwarded, forwardedFor, client }: NewCall,
     method: string,
     base: Call,
   ): AdmittedCall | Promise<AdmittedCall> {
     const call = { method, forwarded, client, audited: rule?.audited ?? false, polls: base.polls, isLogged: false };
     if (rule === null) throw permissionDenied('', method, 'the server');
     if (rule.needs === 'nothing') return new AdmittedCall(this.#access, null, rule, call);
-    const address = this.#addressOf(base);
+    const peer = this.#addressOf(base);
+    const address = this.#access.proxies.clientOf(peer, forwardedFor);
     const refuse = (error: unknown): never => {
       // A member without a leader reports a refusal as temporary, but it still reveals a bad guess.
       const errors = [error, error instanceof Error ? error.cause : null];
       if (errors.some((one) => isStoreError(one) && one.is('UNAUTHENTICATED'))) {
         const target = this.#access.targetOfLogin(authorization);
         this.#access.audit.refused({ method, forwarded, client, caller: null, address, target });
+        this.#access.proxies.noteFailure(peer, forwardedFor);
       } else if (isStoreError(error) && error.is('OVERLOADED')) {
         this.#access.audit.limited(null, address);
       }
@@ -150,8 +158,10 @@ export class CallGate {
       // The certificate of a forwarded call is that of the member.
       const names = (): readonly string[] => (forwarded ? [] : certificateNames(base));
       const managesCluster = rule.needs === 'cluster-read' || rule.needs === 'cluster-admin';
-      const connection = callerOf(base);
-      const credentials = { authorization, address, connection, certificateNames: names, managesCluster };
+      // A proxy's connection has many clients, so an earlier login on it vouches for nobody.
+      const connection = address === peer ? callerOf(base) : base;
+      const ignoredNames = (): readonly string[] => whyNamesAreIgnored(base);
+      const credentials = { authorization, address, connection, certificateNames: names, ignoredNames, managesCluster };
       const caller = this.#access.authenticate(credentials);
       return caller instanceof Promise ? caller.catch(refuse).then(admit) : admit(caller);
     } catch (error) {

@@ -17,3 +17,12 @@ export function certificateNames({ certificate }: Call): readonly string[] {
   const common = typeof subject?.CN === 'string' ? subject.CN : '';
   return [...alternativeNames(subjectaltname, ['DNS', 'email']), common];
 }
+
+/** Explains each part of the certificate's subject that looks like a user's name, but is none. */
+export function whyNamesAreIgnored({ certificate }: Call): readonly string[] {
+  const { CN: common, emailAddress } = (certificate?.subject ?? {}) as Readonly<Record<string, unknown>>;
+  const causes: string[] = [];
+  if (Array.isArray(common)) causes.push(`its subject has ${common.length} common names, so none of them counts`);
+  if (emailAddress !== undefined) causes.push('the e-mail address in its subject does not count');
+  return causes;
+}

@@ -5,7 +5,7 @@
 import type { Metadata } from '@grpc/grpc-js';
 import { isSet, textOf } from '../../wire/call-facts.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
-import { AUTHORIZATION, CLIENT, FORWARDED, REQUIRE_LEADER } from '../../wire/headers.ts';
+import { AUTHORIZATION, CLIENT, FORWARDED, FORWARDED_FOR, REQUIRE_LEADER } from '../../wire/headers.ts';
 import { callStatus } from '../../wire/status.ts';
 import type { CallStatus, EncodedFailure } from '../../wire/status.ts';
 import type { AdmittedCall, CallGate } from '../access/call-gate.ts';
@@ -59,6 +59,10 @@ export abstract class IdentifiedCall implements ServedCall {
 
   get authorization(): string | null {
     return this.header(AUTHORIZATION);
+  }
+
+  get forwardedFor(): string | null {
+    return this.header(FORWARDED_FOR);
   }
 
   get isBoundToConnection(): boolean {

@@ -7,6 +7,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { isStoreError } from '../../domain/errors.ts';
+import { LEVEL_MATCH_HIDDEN } from '../../domain/feature-level.ts';
 import { limits } from '../../domain/limits.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { invalidArgument, validateCount, validateText } from '../../domain/validate/validate-text.ts';
@@ -22,7 +23,7 @@ import type { Directory } from '../directory.ts';
 import { refuseLockout } from './lockout.ts';
 import { parentOf, SIGN_IN_MILLIS, SIGN_INS_MAX } from './sign-in.ts';
 import type { PasswordHasher } from '../authentication/password-hasher.ts';
-import { ACTIONS, ADMINISTRATOR } from '../role.ts';
+import { ACTIONS, ADMINISTRATOR, matchesHidden } from '../role.ts';
 import type { Action, Role } from '../role.ts';
 
 export interface AccountParts {
@@ -235,8 +236,10 @@ export class Accounts {
         const expectedVersion = next === 0 ? NO_STREAM : ({ kind: 'revision', revision: next - 1 } as const);
         return { streamId, events, expectedVersion };
       });
+      const needsLevel = decided.some(({ kind, value }) => kind === 'role' && matchesHidden(value));
+      const append = { streams: parts, condition: null, ...(needsLevel && { level: LEVEL_MATCH_HIDDEN }) };
       try {
-        const results = await pipeline.append({ streams: parts, condition: null }, signal);
+        const results = await pipeline.append(append, signal);
         await Promise.all(
           parts.map(({ streamId }, i) => streams[streamId].folded(results[i]?.lastRevision ?? 0, signal)),
         );

@@ -75,14 +75,17 @@ export class Authenticator {
     return by === 'certificate' || this.#isValidToken(proof);
   }
 
-  #byCertificate({ certificateNames, address }: Credentials): Caller {
+  #byCertificate({ certificateNames, ignoredNames, address }: Credentials): Caller {
     const names = certificateNames();
     const user = names.find((name) => this.#directory.user(name) !== null);
     if (user !== undefined) return { user, by: 'certificate', proof: '', expiresAt: Infinity, address };
     if (names.length === 0) throw unauthenticated('the call has no credentials: a user and password, or a token');
-    throw unauthenticated(
-      'no name in the client certificate is a user, and the call has no other credentials; the names that count are DNS names, e-mail addresses, and the common name if there is only one',
-    );
+    const reasons = [
+      'no name in the client certificate is a user, and the call has no other credentials',
+      ...(ignoredNames?.() ?? []),
+      'the names that count are DNS names and e-mail addresses among the subject alternative names, and the common name if there is only one',
+    ];
+    throw unauthenticated(reasons.join('; '));
   }
 
   /** Our own tokens have no dots; JWTs always do. */

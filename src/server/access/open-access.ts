@@ -7,6 +7,8 @@ import { REJOIN_FILE } from '../../cluster/self-repair.ts';
 import type { ReplicatedNode } from '../../ports/replicated-node.ts';
 import type { Settings } from '../../config/settings.ts';
 import { notLeader } from '../../domain/errors.ts';
+import { readDocument } from '../../domain/removal/metadata-document.ts';
+import { subjectOf } from '../../domain/removal/stream-metadata.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { secretText } from '../../lib/text/secret-text.ts';
 import type { ComposedPipeline } from '../../pipeline/create-pipeline.ts';
@@ -19,6 +21,7 @@ import { PasswordHasher } from '../../security/authentication/password-hasher.ts
 import { UserLimits } from '../../security/user-limits.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { MetricsRegistry } from '../../telemetry/metrics/metrics-registry.ts';
+import { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
 import { keptPasswordFile } from './admin-password.ts';
 import { jwtOptions } from './jwt-options.ts';
 import type { MemberAudit } from './member-audit.ts';
@@ -43,6 +46,8 @@ export function openAccess(settings: Settings, parts: AccessParts): AccessContro
   const auditStream = retentionMillis === 0 ? null : { retentionMillis, ...wayToLeader(node.admin, audit) };
   const limits = openLimits(settings, registry, clock);
   const hasher = new PasswordHasher();
+  const help = 'Appends whose condition ignored a matching event, because an ACL hides that event from the caller.';
+  const ignored = registry.fastNumber('counter', 'hidden_matches_ignored_total', help).add({});
   const access = new AccessControl({
     pipeline,
     clock,
@@ -60,7 +65,12 @@ export function openAccess(settings: Settings, parts: AccessParts): AccessContro
     auditStream,
     limits,
     jwt: jwtOptions(settings),
+    trustedProxies: settings.trustedProxies ?? [],
+    countIgnoredMatch: () => {
+      ignored.value += 1;
+    },
   });
+  if (!required) access.stopped.addEventListener('abort', warnOfAcls(parts));
   audit.access = access;
   const leader = (): 'self' | 'other' | 'none' => {
     const { self, leaderId } = node.admin.leader();
@@ -75,6 +85,18 @@ export function openAccess(settings: Settings, parts: AccessParts): AccessContro
     void keepAdminPassword({ access, hasher, read, leads: () => leader() === 'self', clock, logger });
   }
   return access;
+}
+
+/** Warns that new ACLs are not enforced, until the returned function is called. */
+function warnOfAcls({ node, logger, clock }: AccessParts): () => void {
+  const warnings = new RepeatedWarnings(logger, clock);
+  return node.store.onApplied((appends) => {
+    for (const append of appends) {
+      const stream = append.isSystem ? subjectOf(append.streamId) : null;
+      if (stream === null || readDocument(append.event(append.count - 1).data).acl === null) continue;
+      warnings.warn('acl', 'ACLs have no effect without --authentication', { stream });
+    }
+  });
 }
 
 /** A member gets its vote only after it has caught up, so this also holds across its restarts. */

@@ -165,10 +165,12 @@ describe('unusual subjects and names', () => {
   });
 
   it.each([
-    ['/', 'URI:spiffe://shop/DNS:admin'],
-    ['/CN=admin/CN=ann', 'IP:::1'],
-  ])('sign nobody in, and the error says why: %s with %s', async (subject, names) => {
-    await expect(signIn(subject, names)).rejects.toThrow('no name in the client certificate is a user');
+    ['/', 'URI:spiffe://shop/DNS:admin', 'the names that count are'],
+    ['/CN=admin/CN=ann', 'IP:::1', 'its subject has 2 common names'],
+    ['/CN=Ann/emailAddress=admin', 'IP:::1', 'the e-mail address in its subject does not count'],
+  ])('sign nobody in, and the error says why: %s with %s', async (subject, names, cause) => {
+    const message = new RegExp(`no name in the client certificate is a user.*${cause}`);
+    await expect(signIn(subject, names)).rejects.toThrow(message);
   });
 
   it('work between members', async () => {

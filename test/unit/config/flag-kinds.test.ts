@@ -14,7 +14,7 @@ const LISTS = names(`
   refusals webhook-allow
   acl-delete acl-metadata-read acl-metadata-write acl-read acl-write client column cql-contact-points exclude grant id
   initial-members join jwt-roles lineage member namespaces prefix revisions roles stream-prefix stream-regex tag trust
-  type type-prefix type-regex web-hosts workload
+  trusted-proxies type type-prefix type-regex web-hosts workload
   export:metadata query:metadata read:metadata tail:metadata text
 `);
 const ONE_VALUE = names(`

@@ -3,6 +3,7 @@
  * value, which may be a secret, and makes a buffer for each comma of a binary header. With header
  * compression, a few bytes on the wire stand for thousands of those.
  */
+import { FORWARDED_FOR } from '../../../wire/headers.ts';
 import type { Headers } from '../long-timeouts.ts';
 
 /** Names and values of one call, in bytes: the longest `authorization`, and 4 KiB. */
@@ -23,6 +24,8 @@ export function cleanHeaders(headers: Headers): boolean {
     bytes += name.length + value.length;
     if (bytes > HEADER_BYTES_MAX) return false;
     if (name.endsWith('-bin') || !NAME.test(name)) Reflect.deleteProperty(headers, name);
+    // A client must not be able to remove the address that a proxy has appended to its text.
+    else if (name === FORWARDED_FOR) headers[name] = value.replace(/[^ -~]+/g, '?');
     else if (!VALUE.test(value)) headers[name] = '';
   }
   return true;

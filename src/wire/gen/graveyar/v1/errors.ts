@@ -116,10 +116,14 @@ export interface EventIdConflict {
 
 /** An event matches the condition. */
 export interface AppendConditionFailed {
-  /** The position of an event that matches. */
+  /** The position of an event that matches, or 0 if that event is hidden. */
   position: number;
   /** The after_position of the condition. */
-  afterPosition?: number | undefined;
+  afterPosition?:
+    | number
+    | undefined;
+  /** True if the caller may not read the event. It counts because of the action match-hidden. */
+  hidden?: boolean | undefined;
 }
 
 /** The stream has no events. */
@@ -684,7 +688,7 @@ export const EventIdConflict: MessageFns<EventIdConflict> = {
 };
 
 function createBaseAppendConditionFailed(): AppendConditionFailed {
-  return { position: 0, afterPosition: undefined };
+  return { position: 0, afterPosition: undefined, hidden: undefined };
 }
 
 export const AppendConditionFailed: MessageFns<AppendConditionFailed> = {
@@ -694,6 +698,9 @@ export const AppendConditionFailed: MessageFns<AppendConditionFailed> = {
     }
     if (message.afterPosition !== undefined) {
       writer.uint32(16).uint64(message.afterPosition);
+    }
+    if (message.hidden !== undefined) {
+      writer.uint32(24).bool(message.hidden);
     }
     return writer;
   },
@@ -725,6 +732,14 @@ export const AppendConditionFailed: MessageFns<AppendConditionFailed> = {
             }
 
             message.afterPosition = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.hidden = reader.bool();
             continue;
           }
         }

@@ -1,0 +1,72 @@
+// Conditions that match events in a stream that an ACL hides from the caller.
+import { expect, it, vi } from 'vitest';
+import { PermissionDeniedError } from '../../../src/client/index.ts';
+import { loggerInto } from '../../support/cluster/local-servers.ts';
+import { startSecured } from '../../support/security/secured-service.ts';
+import { basic } from '../../support/web/api-client.ts';
+import { webOfTest } from '../../support/web/web-of-test.ts';
+
+const ANN = { username: 'ann', password: 'password 1' };
+
+/** The type `taken` is in two hidden streams. Ann has `match-hidden` on `streams`, if given. */
+async function scene(streams?: string) {
+  const lines: string[] = [];
+  const counted = vi.fn();
+  const service = await startSecured({}, { logger: loggerInto(lines), countIgnoredMatch: counted });
+  const admin = service.as();
+  await admin.access.setRole('unique', streams === undefined ? [] : [{ actions: ['match-hidden'], streams }]);
+  await admin.access.setUser('ann', { password: ANN.password, roles: ['writer', 'unique'] });
+  for (const streamId of ['user-1', 'user-2']) {
+    await admin.append(streamId, [{ type: 'taken' }]);
+    await admin.setStreamMetadata(streamId, { acl: { read: [] } });
+  }
+  const ann = service.as(ANN);
+  const unless = (type: string, afterPosition: number | null = null) =>
+    ann.transaction([{ streamId: 'user-3', events: [{ type: 'own' }] }], {
+      condition: { query: { items: [{ types: [type], tags: [] }] }, afterPosition },
+    });
+  const warnings = () => lines.filter((line) => line.startsWith('a condition ignored'));
+  return { service, admin, ann, unless, warnings, counted };
+}
+
+it('fail with the grant, and reveal neither the stream nor the position', async () => {
+  const { admin, ann, unless, counted } = await scene('user-*');
+  const query = { items: [{ types: ['taken'], tags: [] }] };
+  expect(await ann.readAll({ filter: { kind: 'query', query } }).toArray()).toEqual([]);
+  await expect(ann.readStream('user-1').toArray()).rejects.toThrow(PermissionDeniedError);
+  const message = 'the condition failed: an event that you may not read matches its query';
+  const failure = { code: 'APPEND_CONDITION_FAILED', message, hidden: true, position: 0 };
+  await expect(unless('taken')).rejects.toMatchObject(failure);
+
+  // This event is among those that the leader checks in memory.
+  const { lastPosition } = await admin.append('user-1', [{ type: 'taken' }]);
+  await expect(unless('taken', lastPosition - 1)).rejects.toMatchObject(failure);
+  await unless('taken', lastPosition);
+  expect(counted).not.toHaveBeenCalled();
+});
+
+it('reveal no more over HTTP', async () => {
+  const { port } = await webOfTest((await scene('*')).service);
+  const appends = [{ streamId: 'user-3', events: [{ type: 'own' }] }];
+  const body = JSON.stringify({ appends, condition: { query: { items: [{ types: ['taken'] }] } } });
+  const url = `http://127.0.0.1:${port}/api/v1/transactions`;
+  const response = await fetch(url, { method: 'POST', body, headers: basic(ANN) });
+  expect(await response.json()).toMatchObject({ error: { details: { position: 0, hidden: true } } });
+});
+
+it('still name a visible match, and never see system streams', async () => {
+  const { admin, unless, counted } = await scene('*');
+  const { lastPosition: position } = await admin.append('user-4', [{ type: 'open' }]);
+  await expect(unless('open')).rejects.toMatchObject({ position, hidden: false });
+  await unless('$user');
+  expect(counted).not.toHaveBeenCalled();
+});
+
+it.each([undefined, 'other-*'])('pass with a grant on %s, and the operator is told', async (streams) => {
+  const { unless, warnings, counted } = await scene(streams);
+  await unless('free');
+  expect(warnings()).toEqual([]);
+  await unless('taken');
+  expect(warnings()).toEqual([expect.stringMatching(/"user":"ann","stream":"user-1".*match-hidden/)]);
+  expect(counted).toHaveBeenCalledOnce();
+});

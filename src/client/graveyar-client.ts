@@ -25,11 +25,10 @@ import { asNumber, checkBoolean, checkKeys, checkObject, checkMillis, checkText,
 import { Authorization } from './connection/authorization.ts';
 import { Caller } from './connection/caller.ts';
 import { ClusterClient } from './cluster-client.ts';
-import type { ErasureProgress } from './cluster-client.ts';
 import type { CallOptions, ClientOptions, ConnectionDirectory } from './client-options.ts';
 import { Endpoints } from './connection/endpoints.ts';
 import { encodeEraseEvents, encodeEraseStream, leftBy, untilErased } from './erasure.ts';
-import type { EraseOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
+import type { EraseOptions, EraseStreamOptions, ErasureOutcome, Revisions, UntilErasedOptions } from './erasure.ts';
 import { StreamNotFoundError } from './errors.ts';
 import { openTls } from './connection/open-tls.ts';
 import { EventStream } from './read/event-stream.ts';
@@ -334,11 +333,11 @@ export class GraveyarClient {
    * at once. If a projection, an archive or a database may keep data, the result and a warning
    * name it.
    */
-  async untilErased(position: number | null, options: UntilErasedOptions = {}): Promise<ErasureProgress | undefined> {
+  async untilErased(position: number | null, options: UntilErasedOptions = {}): Promise<ErasureOutcome> {
     const progress = await untilErased(this.cluster, position, this.#caller.settings.clock, options);
     const left = progress === undefined ? [] : leftBy(progress);
     if (left.length > 0) this.#warn(`the erasure at position ${position} is done, but ${left.join('; ')}`);
-    return progress;
+    return progress as ErasureOutcome;
   }
 
   /** Closes the connections. Open calls fail. */

@@ -7,6 +7,8 @@ import { Option } from 'commander';
 import type { Command } from 'commander';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import type { Fork, ForkOptions } from '../../transfer/fork/fork-directory.ts';
+import { Progress } from '../progress.ts';
 import { warningsTo, write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { counted } from '../../lib/text/quantities.ts';
@@ -34,6 +36,7 @@ interface ForkFlags {
   readonly inspect?: boolean;
   readonly report?: string;
   readonly into?: string;
+  readonly dropSnapshot?: boolean;
   readonly json?: boolean;
 }
 
@@ -50,6 +53,10 @@ export function addForkCommand(cluster: Command, terminal: Terminal): void {
     .option('--owner <text>', 'owner of the new data directory; start the server with the same --owner')
     .option('--cluster-id <id>', 'id of the new cluster (default: a random one)')
     .option('--into <directory>', 'create the cluster here, from the most up-to-date of the copies')
+    .option(
+      '--drop-snapshot',
+      'with --into and one copy: if a snapshot has arrived only in part, keep the events before it',
+    )
     .option('--inspect', 'print a summary of each directory as a line of JSON, and change nothing')
     .addOption(
       new Option(
@@ -82,6 +89,9 @@ async function fork(paths: readonly string[], flags: ForkFlags, terminal: Termin
   if (others.length > 0 && into === undefined) {
     throw new CommandFailure('several copies need --into, the directory of the new cluster', EXIT.usage);
   }
+  if (flags.dropSnapshot === true && (others.length > 0 || into === undefined)) {
+    throw new CommandFailure('--drop-snapshot needs --into, and takes one copy', EXIT.usage);
+  }
   // Loads RocksDB, so only the commands that need it import it.
   const { forkDirectory, summariseDirectory } = await import('../../transfer/fork/fork-directory.ts');
   const { forkCopies, hasCluster } = await import('../../transfer/fork/fork-copies.ts');
@@ -92,9 +102,14 @@ async function fork(paths: readonly string[], flags: ForkFlags, terminal: Termin
     }
     return;
   }
-  if (into === undefined || !(await hasCluster(into))) checkNames(flags);
+  const isNew = into === undefined || !(await hasCluster(into));
+  if (isNew) checkNames(flags);
+  const drops = flags.dropSnapshot === true && isNew && !(await summariseDirectory(path)).complete;
   const options = { name, owner, clusterId };
-  const made = into === undefined ? await forkDirectory(path, options) : await forkCopies(paths, into, options);
+  let made: Fork | null;
+  if (into === undefined) made = await forkDirectory(path, options);
+  else if (drops) made = await dropSnapshot(path, into, options, terminal);
+  else made = await forkCopies(paths, into, options);
   if (made === null) {
     if (flags.json === true) await writeJson(stdout, { unchanged: true });
     else await write(stdout, `${into} has a cluster already and was not changed\n`);
@@ -102,6 +117,21 @@ async function fork(paths: readonly string[], flags: ForkFlags, terminal: Termin
   }
   if (flags.json === true) await writeJson(stdout, made);
   else await write(stdout, `${into ?? path} is now cluster ${made.clusterId} with ${counted(made.events, 'event')}\n`);
+}
+
+async function dropSnapshot(path: string, into: string, options: ForkOptions, terminal: Terminal): Promise<Fork> {
+  const { forkBeforeSnapshot } = await import('../../transfer/fork/fork-before-snapshot.ts');
+  warningsTo(terminal)(`${path} has only a part of a snapshot, so the fork gets the events before that part`);
+  const { CopyRefused } = await import('../../transfer/copy/ports.ts');
+  const progress = new Progress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events copied' });
+  const onProgress = (done: number, total: number): void => progress.update(done, total === 0 ? 1 : done / total);
+  try {
+    return await forkBeforeSnapshot(path, into, { ...options, onProgress, signal: terminal.interrupted });
+  } catch (error) {
+    throw error instanceof CopyRefused ? new CommandFailure(error.message, EXIT.conflict, { cause: error }) : error;
+  } finally {
+    progress.finish();
+  }
 }
 
 /** Refuses the names with which the directory could not be opened again. */

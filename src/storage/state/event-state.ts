@@ -28,7 +28,7 @@ import type { PageItem } from '../../record/removed-records.ts';
 import type { StoreTail } from '../../ports/store.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import { readRecords } from './read/read-records.ts';
-import { encodeApplied, encodePosition } from './values.ts';
+import { encodeApplied } from './values.ts';
 import type { AppliedState } from './values.ts';
 import { Erasures, erasuresIn, writeErasures } from './erasures.ts';
 import { HistoryChecksum } from './history-checksum.ts';
@@ -42,9 +42,11 @@ import { Retentions, retentionsIn } from './retentions.ts';
 import {
   FORMAT_WITHOUT_EMPTY_RUNS,
   FORMAT_WITHOUT_STREAM_RUNS,
+  readConsistentEnd,
   readMeta,
   writeFirstMeta,
   writeFormat,
+  writeInconsistency,
 } from './state-meta.ts';
 import type { StateMeta } from './state-meta.ts';
 import type { StateView, TagKeys } from './state-view.ts';
@@ -114,6 +116,7 @@ export class EventState {
   #applied: AppliedState;
   readonly #history: HistoryChecksum;
   #consistentFrom: number;
+  #consistentEnd: number | null = null;
   #allowsEmptyRuns = false;
   /** The write in progress. Stays set after a failure, because nothing may be applied then. */
   #applying: Promise<void> | null = null;
@@ -175,6 +178,7 @@ export class EventState {
       tagKeys: { haveText: textTags.length > 0 },
     };
     const state = new EventState(keyValue, opened, options);
+    state.#consistentEnd = await readConsistentEnd(keyValue, meta.consistentFrom);
     await state.#verifyRecovered();
     await state.#restoreEventIds();
     return state;
@@ -269,6 +273,7 @@ export class EventState {
   applyRecords(group: ItemGroup, consistentFrom = 0): Promise<readonly StoredAppend[]> {
     return this.#alone(() => {
       const { nextPosition, lastCreatedAt } = this.#applied;
+      if (this.isConsistent) this.#consistentEnd = nextPosition;
       this.#consistentFrom = Math.max(this.#consistentFrom, consistentFrom);
       return this.#write([], [itemsBehind(group, nextPosition, lastCreatedAt)], this.#applied, 'regrouped');
     });
@@ -373,7 +378,7 @@ export class EventState {
       eventIds.write(batch);
       if (raisesFormat) writeFormat(batch, FORMAT_WITHOUT_STREAM_RUNS);
       if (confState !== null && confState !== this.#confState) batch.put(metaKeys.confState, confState);
-      if (!this.isConsistent) batch.put(metaKeys.consistentFrom, encodePosition(this.#consistentFrom));
+      if (!this.isConsistent) writeInconsistency(batch, this.#consistentFrom, this.#consistentEnd, applied.index);
       batch.put(metaKeys.applied, encodeApplied(applied));
     });
     this.#applied = applied;

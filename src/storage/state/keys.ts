@@ -42,6 +42,7 @@ export const metaKeys = {
   erased: Uint8Array.of(keyKinds.meta, 0x06),
   reclaim: Uint8Array.of(keyKinds.meta, 0x07),
   consistentFrom: Uint8Array.of(keyKinds.meta, 0x08),
+  consistentEnd: Uint8Array.of(keyKinds.meta, 0x09),
 } as const;
 
 const NUMBER = 8;

@@ -5,11 +5,11 @@
 import { StoreError } from '../../domain/errors.ts';
 import { readU32, writeU32 } from '../../lib/big-endian.ts';
 import { corruption } from '../../record/corruption.ts';
-import type { KeyValue, WriteBatch } from '../key-value/key-value.ts';
+import type { KeyValue, KeyValueReader, WriteBatch } from '../key-value/key-value.ts';
 import { metaKeys } from './keys.ts';
 import { decodeProgress, encodeProgress, NOTHING_INDEXED } from './event-id-index/index-shape.ts';
 import type { IndexProgress, IndexShape } from './event-id-index/index-shape.ts';
-import { decodeApplied, decodePosition, encodeApplied } from './values.ts';
+import { decodeApplied, decodePosition, encodeApplied, encodePosition } from './values.ts';
 import type { AppliedState } from './values.ts';
 
 /**
@@ -97,4 +97,20 @@ export function writeFormat(batch: WriteBatch, format: number): void {
   const value = new Uint8Array(4);
   writeU32(value, 0, format);
   batch.put(metaKeys.format, value);
+}
+
+/**
+ * Records that a snapshot has made a state with `end` events inconsistent until the entry `from`.
+ * Nothing is reclaimed meanwhile, so these events stay a whole store. `index` is the applied entry.
+ */
+export function writeInconsistency(batch: WriteBatch, from: number, end: number | null, index: number): void {
+  batch.put(metaKeys.consistentFrom, encodePosition(from));
+  if (end === null || index >= from) batch.delete(metaKeys.consistentEnd);
+  else batch.put(metaKeys.consistentEnd, Buffer.concat([from, end].map(encodePosition)));
+}
+
+/** Returns that `end`. Null: the state is consistent, or an older release has changed `from`. */
+export async function readConsistentEnd(reader: KeyValueReader, from: number): Promise<number | null> {
+  const [value = null] = from === 0 ? [] : await reader.getMany([metaKeys.consistentEnd]);
+  return value !== null && decodePosition(value.subarray(0, 8)) === from ? decodePosition(value.subarray(8)) : null;
 }

@@ -4,7 +4,7 @@
 import { StoreError } from '../../domain/errors.ts';
 import { DataDirectory } from '../../storage/files/directory/data-directory.ts';
 import { IDENTITY_FILE } from '../../storage/files/directory/identity-file.ts';
-import { readMeta } from '../../storage/state/state-meta.ts';
+import { readConsistentEnd, readMeta } from '../../storage/state/state-meta.ts';
 import type { KeyValue } from '../../storage/key-value/key-value.ts';
 import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
 import { inspectRaftLog } from '../../storage/log/raft-log/inspect.ts';
@@ -15,8 +15,11 @@ import type { CopySource } from './ports.ts';
 
 const RESTART = 'start its server, wait until it is ready, and stop it with SIGTERM';
 
-/** Rejects with CopyRefused, and as `DataDirectory.open` does. */
-export async function openDirectorySource(path: string): Promise<CopySource> {
+/**
+ * With `dropsSnapshot`, the source ends before a snapshot that has not arrived completely. Rejects
+ * with CopyRefused, and as `DataDirectory.open` does.
+ */
+export async function openDirectorySource(path: string, dropsSnapshot = false): Promise<CopySource> {
   // Opening a missing directory would create it.
   if (!(await nodeFileSystem.exists(`${path}/${IDENTITY_FILE}`))) {
     throw new CopyRefused(`${path} is not a data directory: it has no ${IDENTITY_FILE}`);
@@ -32,21 +35,29 @@ export async function openDirectorySource(path: string): Promise<CopySource> {
     if (damage !== null) throw new CopyRefused(`${path} is quarantined (${damage}): copy another member`);
     if (forking) throw new CopyRefused(`${path} is an incomplete copy or fork: complete it first`);
     keyValue = await openState(directory.statePath, { readOnly: true });
-    return { ...(await inspect(directory, keyValue)), close };
+    return { ...(await inspect(directory, keyValue, dropsSnapshot)), close };
   } catch (error) {
     await close();
     throw error;
   }
 }
 
-async function inspect(directory: DataDirectory, reader: KeyValue): Promise<Omit<CopySource, 'close'>> {
+async function inspect(
+  directory: DataDirectory,
+  reader: KeyValue,
+  dropsSnapshot: boolean,
+): Promise<Omit<CopySource, 'close'>> {
   const { path, statePath, logPath, identity } = directory;
   const meta = await readMeta(reader, statePath);
   const { clusterId, lineage, members } = meta?.confState ? decodeConfiguration(meta.confState) : NO_CONFIGURATION;
-  if (meta === null || clusterId === null || lineage === null || meta.applied.index < meta.consistentFrom) {
+  let end = meta?.applied.nextPosition ?? null;
+  if (meta !== null && meta.applied.index < meta.consistentFrom) {
+    end = dropsSnapshot ? await readConsistentEnd(reader, meta.consistentFrom) : null;
+  }
+  if (meta === null || clusterId === null || lineage === null || end === null) {
     throw new CopyRefused(`${path} has not caught up with a cluster: ${RESTART}`);
   }
-  const { index, nextPosition } = meta.applied;
+  const { index } = meta.applied;
   const { problems, lastIndex } = await inspectRaftLog(nodeFileSystem, logPath, identity.logId, { index });
   const advice = 'copy the data directory of another member, or run "graveyar backup restore"';
   if (problems[0] !== undefined) throw new StoreError('STORAGE_CORRUPT', problems[0], { path: logPath, advice });
@@ -55,7 +66,7 @@ async function inspect(directory: DataDirectory, reader: KeyValue): Promise<Omit
     identity: { clusterId, lineage },
     replica: `member ${identity.memberId} of lineage ${lineage}`,
     reader,
-    end: nextPosition,
+    end,
     mayLag,
     // In a larger cluster, the last entries may never be committed. The number of events decides.
     assertStopped: () =>

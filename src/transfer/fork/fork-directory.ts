@@ -139,7 +139,10 @@ export function assertForkable(
   // A directory that was set back may be the newest one that is left, and its data is intact.
   const kind = damage === null ? null : decodeReason(damage).kind;
   if (kind === 'damaged' || kind === 'diverged-state') throw refuse(`damaged: ${damage ?? ''}`);
-  if (!complete) throw refuse('incomplete: the copy was made while the member was receiving a snapshot');
+  if (!complete)
+    throw refuse(
+      'incomplete: the copy was made while the member was receiving a snapshot (--drop-snapshot with --into keeps the events before it)',
+    );
 }
 
 /**

@@ -20,9 +20,11 @@ import { openState } from '../../../src/storage/rocks/open-state.ts';
 import { MemoryNetwork } from '../../support/cluster/memory-transport.ts';
 import { append } from '../../support/events.ts';
 import { nth } from '../../support/nth.ts';
+import { runCli } from '../../support/run-cli.ts';
 import { Decider } from '../../support/store/decided.ts';
 import { StoreWriter } from '../../support/store/store-writer.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { ROOT } from '../../tooling/source-tree.ts';
 
 let root: string;
 let remove: () => Promise<void>;
@@ -206,7 +208,7 @@ describe('a fork', () => {
     expect(await forkCopies([good], into, options)).toMatchObject({ events: 0 });
   });
 
-  it('is refused for a copy that lacks events, which stays as it is', async () => {
+  it('is refused for a copy that lacks events, unless its snapshot is dropped', async () => {
     const node = await openReplicatedStore(`${root}/a`, { segmentBytes: SEGMENT_BYTES });
     await new StoreWriter(node.store).write({ streamId: 's', events: [{}] });
     await node.close();
@@ -215,16 +217,36 @@ describe('a fork', () => {
     const keyValue = await openState(statePath);
     const state = await EventState.open(keyValue, statePath);
     const decider = new Decider();
-    const [, second] = [1, 2].map((createdAt) => decider.decide({ streamId: 't', events: [EVENT], createdAt }));
+    const [, second, third] = [1, 2, 3].map((createdAt) =>
+      decider.decide({ streamId: 't', events: [EVENT], createdAt }),
+    );
     // Events of a snapshot whose sender had applied entry 1,000.
     await state.applyRecords(decodeItemGroup(encodeGroup(second === undefined ? [] : [second]).bytes), 1000);
     await state.close();
+    // The transfer went on after a restart.
+    const restarted = await EventState.open(await openState(statePath), statePath);
+    await restarted.applyRecords(decodeItemGroup(encodeGroup(third === undefined ? [] : [third]).bytes), 1001);
+    await restarted.close();
 
     const options = { name: 'node-1', owner: null };
     await expect(forkDirectory(`${root}/partial`, options)).rejects.toThrow(/receiving a snapshot/);
     expect((await readIdentity(nodeFileSystem, `${root}/partial`)).forking).toBe(false);
     await expect(forkCopies([`${root}/partial`], `${root}/new`, options)).rejects.toThrow(/receiving a snapshot/);
     expect((await forkCopies([`${root}/a`], `${root}/new`, options))?.events).toBe(1);
+
+    const { stdout } = await runCli(ROOT, [
+      'cluster',
+      'fork',
+      `${root}/partial`,
+      '--into',
+      `${root}/saved`,
+      '--drop-snapshot',
+    ]);
+    expect(stdout).toMatch(/with 1 event\n/);
+    const saved = await openReplicatedStore(`${root}/saved`, { segmentBytes: SEGMENT_BYTES });
+    expect(await eventsOf(saved)).toHaveLength(1);
+    expect(await readForks(saved.store)).toMatchObject([{ position: 1 }]);
+    await saved.close();
   }, 180_000);
 });
 

@@ -91,13 +91,6 @@ export async function untilErased(
   return progress;
 }
 
-/**
- * The last progress, or undefined if nothing was erased. It is also `void`, so that programs still
- * compile that return the wait as a `Promise<void>`.
- */
-// oxlint-disable-next-line typescript/no-invalid-void-type -- See above.
-export type ErasureOutcome = (ErasureProgress & void) | undefined;
-
 /** Names each place that may keep content or derived data although the erasure is done. */
 export function leftBy({
   projectionsToReset = [],

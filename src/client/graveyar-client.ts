@@ -25,10 +25,11 @@ import { asNumber, checkBoolean, checkKeys, checkObject, checkMillis, checkText,
 import { Authorization } from './connection/authorization.ts';
 import { Caller } from './connection/caller.ts';
 import { ClusterClient } from './cluster-client.ts';
+import type { ErasureProgress } from './cluster-client.ts';
 import type { CallOptions, ClientOptions, ConnectionDirectory } from './client-options.ts';
 import { Endpoints } from './connection/endpoints.ts';
 import { encodeEraseEvents, encodeEraseStream, leftBy, untilErased } from './erasure.ts';
-import type { EraseOptions, EraseStreamOptions, ErasureOutcome, Revisions, UntilErasedOptions } from './erasure.ts';
+import type { EraseOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
 import { StreamNotFoundError } from './errors.ts';
 import { openTls } from './connection/open-tls.ts';
 import { EventStream } from './read/event-stream.ts';
@@ -331,13 +332,17 @@ export class GraveyarClient {
    * Resolves when the content of an erasure is in no file of any member's data directory. Waits for
    * members that are down. `position` is what {@link eraseEvents} returned. With null, it resolves
    * at once. If a projection, an archive or a database may keep data, the result and a warning
-   * name it.
+   * name it. `Result` lets a program use the wait as a `Promise<void>`.
    */
-  async untilErased(position: number | null, options: UntilErasedOptions = {}): Promise<ErasureOutcome> {
+  // oxlint-disable-next-line typescript/no-invalid-void-type -- Released programs expect void.
+  async untilErased<Result extends ErasureProgress | void = ErasureProgress | undefined>(
+    position: number | null,
+    options: UntilErasedOptions = {},
+  ): Promise<Result> {
     const progress = await untilErased(this.cluster, position, this.#caller.settings.clock, options);
     const left = progress === undefined ? [] : leftBy(progress);
     if (left.length > 0) this.#warn(`the erasure at position ${position} is done, but ${left.join('; ')}`);
-    return progress as ErasureOutcome;
+    return progress as Result;
   }
 
   /** Closes the connections. Open calls fail. */

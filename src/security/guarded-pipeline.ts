@@ -26,6 +26,7 @@ import type {
   SubscriptionTarget,
   Visibility,
 } from '../pipeline/event-pipeline.ts';
+import { eventsIn } from '../pipeline/system/append-erasure.ts';
 import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
 import { LOAD_BYTES_MAX } from '../pipeline/event-pipeline.ts';
 import { isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts';
@@ -78,7 +79,14 @@ export class GuardedPipeline implements CallerPipeline {
     return asked.condition === null ? this.#append(asked, signal) : this.#appendIf(asked.condition, asked, signal);
   }
 
-  #appendIf(condition: AppendCondition, asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
+  async #appendIf(condition: AppendCondition, asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
+    let { afterPosition } = condition;
+    const own = this.#caller.rights();
+    if (afterPosition !== null && !isAdministrator(own) && mayTouchSome(own, 'match-hidden')) {
+      // The caller's read has left out hidden events, so those before its position count too.
+      const first = await this.#firstHiddenMatch(condition, signal);
+      if (first <= afterPosition) afterPosition = first === 0 ? null : first - 1;
+    }
     // A search stops at the first match that counts, so a failure is about the latest stream.
     let isHidden = false;
     let isReported = false;
@@ -91,9 +99,33 @@ export class GuardedPipeline implements CallerPipeline {
       isReported = true;
       return true;
     };
-    return this.#append({ ...asked, condition: { ...condition, hides } }, signal).catch((error: unknown) => {
-      throw isHidden && isStoreError(error) && error.is('APPEND_CONDITION_FAILED') ? hiddenMatch(condition) : error;
-    });
+    return this.#append({ ...asked, condition: { ...condition, afterPosition, hides } }, signal).catch(
+      (error: unknown) => {
+        throw isHidden && isStoreError(error) && error.is('APPEND_CONDITION_FAILED') ? hiddenMatch(condition) : error;
+      },
+    );
+  }
+
+  /** The position of the first match that counts only by `match-hidden`, or Infinity. */
+  async #firstHiddenMatch({ query }: AppendCondition, signal: AbortSignal): Promise<number> {
+    const visibility: Visibility = {
+      hidden: async (streamIds) => {
+        const all = [...streamIds()];
+        const hidden = await this.visibility.hidden(() => all);
+        const rights = this.#caller.rights();
+        return new Set(all.filter((id) => !hidden.has(id) || !mayTouch(rights, NEEDS.matchHidden, id, null)));
+      },
+    };
+    const read: AllRead = {
+      direction: 'forwards',
+      from: null,
+      limit: 1,
+      filter: { kind: 'query', query },
+      consistency: { kind: 'linearizable' },
+      visibility,
+    };
+    for await (const { position } of eventsIn(this.#parts.pipeline.readAll(read, signal))) return position;
+    return Infinity;
   }
 
   #append(request: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {

@@ -144,6 +144,8 @@ async function attempt<State, Command, E extends DomainEvent>(
     }
     revision = result.firstRevision;
   } catch (error) {
+    // Reading again would not show a hidden event.
+    if (error instanceof AppendConditionFailedError && error.hidden) throw error;
     if (error instanceof WrongExpectedVersionError || error instanceof AppendConditionFailedError) return error;
     if (error instanceof StoreChangedError) return error;
     revision = trace.revisionIn(error);

@@ -41,7 +41,8 @@ it('fail with the grant, and reveal neither the stream nor the position', async 
   // This event is among those that the leader checks in memory.
   const { lastPosition } = await admin.append('user-1', [{ type: 'taken' }]);
   await expect(unless('taken', lastPosition - 1)).rejects.toMatchObject(failure);
-  await unless('taken', lastPosition);
+  // Ann cannot have seen these events, whatever she has read.
+  await expect(unless('taken', lastPosition)).rejects.toMatchObject({ ...failure, afterPosition: lastPosition });
   expect(counted).not.toHaveBeenCalled();
 });
 
@@ -58,6 +59,8 @@ it('still name a visible match, and never see system streams', async () => {
   const { admin, unless, counted } = await scene('*');
   const { lastPosition: position } = await admin.append('user-4', [{ type: 'open' }]);
   await expect(unless('open')).rejects.toMatchObject({ position, hidden: false });
+  await unless('open', position);
+  await unless('$user', position);
   await unless('$user');
   expect(counted).not.toHaveBeenCalled();
 });

@@ -35,7 +35,9 @@ export function userShell(version: string, scratch: string): Environment {
   const path = (process.env['PATH'] ?? '').split(delimiter).filter((folder) => !folder.includes('node_modules'));
   const inherited = Object.entries(cleanEnvironment()).filter(([name]) => !name.startsWith('npm_'));
   const own = { PATH: [dirname(node), ...path].join(delimiter), XDG_CACHE_HOME: join(scratch, 'cache') };
-  return { ...Object.fromEntries(inherited), ...own, npm_config_prefer_offline: 'true', npm_config_audit: 'false' };
+  // With `prefer-offline`, npm would mix cached and fresh lists of versions. A fresh package can
+  // then need a version that the cached list of its dependency lacks.
+  return { ...Object.fromEntries(inherited), ...own, npm_config_audit: 'false' };
 }
 
 /** What a release is made from. It has nothing of `test`. */

@@ -23,8 +23,8 @@ export const FEATURE_LEVEL = 5;
 /** The level for {@link Append.level} of what only release 0.3.0 and later understand. */
 export const LEVEL_0_3 = 4;
 
-/** The level for {@link Append.level} of a role with the action `match-hidden`. */
-export const LEVEL_MATCH_HIDDEN = 5;
+/** The level for {@link Append.level} of what only release 0.4.0 and later understand. */
+export const LEVEL_0_4 = 5;
 
 /** What people call the features of each level. */
 const FEATURES = [
@@ -32,7 +32,7 @@ const FEATURES = [
   [3, 'streams that begin with $'],
   [LEVEL_0_3, 'webhooks'],
   [LEVEL_0_3, 'server projections'],
-  [LEVEL_MATCH_HIDDEN, 'the action match-hidden'],
+  [LEVEL_0_4, 'the action match-hidden'],
 ] as const;
 
 export type Feature = (typeof FEATURES)[number][1];

@@ -7,7 +7,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { isStoreError } from '../../domain/errors.ts';
-import { LEVEL_MATCH_HIDDEN } from '../../domain/feature-level.ts';
+import { LEVEL_0_4 } from '../../domain/feature-level.ts';
 import { limits } from '../../domain/limits.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { invalidArgument, validateCount, validateText } from '../../domain/validate/validate-text.ts';
@@ -237,7 +237,7 @@ export class Accounts {
         return { streamId, events, expectedVersion };
       });
       const needsLevel = decided.some(({ kind, value }) => kind === 'role' && matchesHidden(value));
-      const append = { streams: parts, condition: null, ...(needsLevel && { level: LEVEL_MATCH_HIDDEN }) };
+      const append = { streams: parts, condition: null, ...(needsLevel && { level: LEVEL_0_4 }) };
       try {
         const results = await pipeline.append(append, signal);
         await Promise.all(

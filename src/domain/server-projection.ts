@@ -50,6 +50,8 @@ export interface ServerProjection {
   readonly lagMillis: number;
   /** The newest messages of `log` on this leader. Lists leave them out. */
   readonly logs: readonly string[];
+  /** Why its states or output may not be what its author expects. They do not stop it. */
+  readonly warnings: readonly string[];
 }
 
 export const CHECKPOINT_TYPE = '$projection-checkpoint';

@@ -13,7 +13,8 @@ const ERROR_WIDTH = 60;
 export function projectionsTable(projections: readonly ServerProjection[]): string {
   const columns = ['name', 'status', 'handled', 'lag', 'error'].map((title) => ({ title }));
   const rows = projections.map((one) => {
-    return [one.name, one.status, grouped(one.handledEvents), lagText(one), oneLine(one.error ?? '', ERROR_WIDTH)];
+    const problem = one.error ?? one.warnings.map((warning) => `warning: ${warning}`).join('; ');
+    return [one.name, one.status, grouped(one.handledEvents), lagText(one), oneLine(problem, ERROR_WIDTH)];
   });
   return renderTable(columns, rows);
 }
@@ -28,6 +29,7 @@ export function projectionText(projection: ServerProjection): string {
     ['event', fault && `revision ${fault.revision} of stream ${fault.streamId}, at position ${fault.position}`],
     ['to fix', fault && `graveyar projections update '${name}' FILE`],
     ['to skip', fault && `graveyar projections skip '${name}' ${fault.position}`],
+    ...projection.warnings.map((warning) => ['warning', warning] as const),
     ['position', String(position ?? 'none')],
     ['handled', counted(projection.handledEvents, 'event')],
     ['lag', lagText(projection)],

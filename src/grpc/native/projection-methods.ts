@@ -86,5 +86,6 @@ function messageOf({ status, error, fault, position, logs, ...same }: ServerProj
     fault: fault === null ? undefined : { ...fault, line: fault.line ?? undefined },
     position: position ?? undefined,
     logs: [...logs],
+    warnings: [...same.warnings],
   };
 }

@@ -32,6 +32,7 @@ export async function describe(runner: Runner, parts: StatusParts): Promise<Serv
     handledEvents,
     ...(await lagFrom(feed === null ? end : await firstWaiting(feed, end, parts), parts)),
     logs,
+    warnings: [],
   };
 }
 

@@ -566,6 +566,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "ServerProjection.lagPositions": "The positions from the oldest event that waits for it to the end of the store.",
   "ServerProjection.lagMillis": "The age of that event, or 0 when no event waits.",
   "ServerProjection.logs": "The newest messages of the script's log on this leader.",
+  "ServerProjection.warnings": "Why its states or output may not be what its author expects. They do not stop it.",
   "ProjectionFault.position": "The event's position.",
   "ProjectionFault.streamId": "The event's stream.",
   "ProjectionFault.revision": "The event's revision.",

@@ -52,10 +52,12 @@ export function detailsOf(projection: ServerProjection, positions: Positions): D
   const number = position === null ? 0 : positions.write(position);
   const checkpoint = `C:${number}/P:${number}`;
   const done = (position ?? -1) + 1;
+  const reasons = projection.warnings.map((warning) => `warning: ${warning}`);
+  if (error !== null) reasons.unshift(fault === null ? error : `event ${fault.revision}@${fault.streamId}: ${error}`);
   return {
     ...unstoredDetails(name),
     status: STATUSES[status],
-    stateReason: `${fault === null ? '' : `event ${fault.revision}@${fault.streamId}: `}${error ?? ''}`,
+    stateReason: reasons.join('\n'),
     // Clients wait for 100, so rounding must not get there early.
     progress: lagPositions === 0 ? 100 : Math.min(99.9, (100 * done) / (done + lagPositions)),
     version: BigInt(projection.version),

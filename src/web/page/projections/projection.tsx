@@ -37,6 +37,13 @@ export function ProjectionView({ params }: Route): VNode {
       <Await on={loaded}>
         {({ projection }) => (
           <>
+            {projection.warnings.map((warning) => (
+              <Notice tone="warning" title="Check this projection">
+                <p>
+                  <Text of={warning} />
+                </p>
+              </Notice>
+            ))}
             <Summary {...projection} />
             <h2>State</h2>
             <Partition name={name} partition={params.get('partition') ?? ''} />

@@ -77,7 +77,7 @@ export function Projections(): VNode {
                   ({ lagPositions, lagMillis }) => (lagPositions === 0 ? '–' : age(lagMillis)),
                   'number',
                 ],
-                ['Error', ({ error }) => <Text of={error ?? '–'} />],
+                ['Error or warning', ({ error, warnings }) => <Text of={error ?? warnings[0] ?? '–'} />],
               ]}
             />
           )

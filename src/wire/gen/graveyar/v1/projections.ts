@@ -237,6 +237,8 @@ export interface ServerProjection {
   lagMillis: number;
   /** The newest messages of the script's log on this leader. */
   logs: string[];
+  /** Why its states or output may not be what its author expects. They do not stop it. */
+  warnings: string[];
 }
 
 /** The event that a projection cannot handle. */
@@ -1252,6 +1254,7 @@ function createBaseServerProjection(): ServerProjection {
     lagPositions: 0,
     lagMillis: 0,
     logs: [],
+    warnings: [],
   };
 }
 
@@ -1295,6 +1298,9 @@ export const ServerProjection: MessageFns<ServerProjection> = {
     }
     for (const v of message.logs) {
       writer.uint32(106).string(v!);
+    }
+    for (const v of message.warnings) {
+      writer.uint32(114).string(v!);
     }
     return writer;
   },
@@ -1414,6 +1420,14 @@ export const ServerProjection: MessageFns<ServerProjection> = {
             }
 
             message.logs.push(reader.string());
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.warnings.push(reader.string());
             continue;
           }
         }

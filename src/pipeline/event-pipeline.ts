@@ -57,6 +57,8 @@ export interface AllRead {
   readonly includeSystem?: boolean;
   /** Whether to include removal notices (`read/removal-notices.ts`). Default: false. */
   readonly includeRemovals?: boolean | undefined;
+  /** Whether a forwards `readAll` ends with a batch that has `examined`. Loads ignore it. */
+  readonly reportsPosition?: boolean | undefined;
   /** Absent: all streams. */
   readonly visibility?: Visibility;
   readonly consistency: ReadConsistency;
@@ -73,7 +75,7 @@ export interface AllRead {
  */
 export interface EventBatch {
   readonly wire: Uint8Array;
-  /** The number of events. It is at least 1, unless the batch has `progress`. */
+  /** The number of events. It is at least 1, unless the batch has `progress` or `examined`. */
   readonly count: number;
   /** Revision and position of the batch's last event. */
   readonly lastRevision: number;
@@ -84,7 +86,12 @@ export interface EventBatch {
     readonly examined: number;
     readonly remaining: number;
   };
+  /** The position up to which the read has returned every match. It is -1 in an empty store. */
+  readonly examined?: number;
 }
+
+/** The base of a batch that only reports how far a read has come. */
+export const NO_EVENTS: EventBatch = { wire: new Uint8Array(0), count: 0, lastRevision: -1, lastPosition: -1 };
 
 /** The whole answer to a short read. */
 export interface Loaded {

@@ -9,6 +9,7 @@ import type { Append, AppendCondition, AppendResult, StreamAppend } from '../dom
 import { subjectOfPart } from '../domain/removal/decide-metadata.ts';
 import { isStoreError, StoreError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
+import { EVERY_EVENT } from '../domain/query/query.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import { wholeStreams } from '../domain/whole-streams.ts';
 import { defined, unreachable } from '../lib/assert.ts';
@@ -120,7 +121,7 @@ export class GuardedPipeline implements CallerPipeline {
       direction: 'forwards',
       from: null,
       limit: 1,
-      filter: { kind: 'query', query },
+      filter: query === EVERY_EVENT ? null : { kind: 'query', query },
       consistency: { kind: 'linearizable' },
       visibility,
     };

@@ -3,8 +3,8 @@
  */
 import type { Query } from '../../domain/query/query.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
-import type { AppendTransactionRequest } from '../../wire/gen/graveyar/v1/event_store.ts';
-import { asNumber, checkList, checkOptions, checkOptionalWhole } from '../arguments.ts';
+import type { AppendCondition, AppendTransactionRequest } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { asNumber, checkList, checkOptions, checkOptionalWhole, invalid } from '../arguments.ts';
 import type { CallOptions } from '../client-options.ts';
 import { appendMessage } from '../new-event.ts';
 import type { Expected, NewEvent } from '../new-event.ts';
@@ -26,9 +26,12 @@ export interface TransactionPart {
 export interface TransactionOptions extends CallOptions {
   /**
    * Fails the transaction when an event after `afterPosition` matches `query`. Without
-   * `afterPosition`, or with null, any event counts.
+   * `afterPosition`, or with null, any event counts. With `all` instead of a query, every event
+   * outside of system streams matches; a leader before 0.4.0 refuses that.
    */
-  readonly condition?: { readonly query: Query; readonly afterPosition?: number | null | undefined };
+  readonly condition?: ({ readonly query: Query } | { readonly all: true; readonly query?: never }) & {
+    readonly afterPosition?: number | null | undefined;
+  };
   /** Streams to delete in the same transaction, other than those of the parts. */
   readonly deletions?: readonly StreamDeletion[];
   /**
@@ -63,7 +66,7 @@ export function transactionMessage(
       return { ...message, createdAt: checkOptionalWhole(createdAt, `${field}.createdAt`) };
     }),
     condition: condition && {
-      query: queryMessage(condition.query, 'condition.query'),
+      ...matchFields(condition),
       afterPosition: checkOptionalWhole(asNumber(condition.afterPosition ?? undefined), 'condition.afterPosition'),
     },
     store: checkStore(store),
@@ -73,4 +76,11 @@ export function transactionMessage(
       return deletionMessage(deletion as StreamDeletion, deletionId, `${field}.`);
     }),
   };
+}
+
+function matchFields({ query, all }: { readonly query?: unknown; readonly all?: unknown }): AppendCondition {
+  if (all !== true) return { query: queryMessage(query, 'condition.query') };
+  // An older server would check the query alone.
+  if (query !== undefined) throw invalid('condition', 'has both query and all', 'one of them');
+  return { query, all };
 }

@@ -7,7 +7,7 @@ import { Backoff } from '../../lib/flow/backoff.ts';
 import type { SearchProgress as ProgressMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { checkMillis, checkOptions } from '../arguments.ts';
 import type { Caller } from '../connection/caller.ts';
-import { decodeEvents, decodeProgress, decodeStore } from './recorded-event.ts';
+import { decodeEvents, decodeExamined, decodeProgress, decodeStore } from './recorded-event.ts';
 import type { RecordedEvent } from './recorded-event.ts';
 import { requestedPause } from '../connection/retries.ts';
 import { ReadTimer } from './read-limits.ts';
@@ -40,6 +40,7 @@ export interface ReadMethod {
    */
   readonly tag: () => number | null;
   readonly onProgress?: (progress: SearchProgress) => unknown;
+  readonly reportsPosition?: () => boolean;
 }
 
 /** The events of a read. Iterate it once; ending the iteration ends the read. */
@@ -49,6 +50,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
   readonly #limits: ReadLimits;
   readonly #streamId: string | undefined;
   #store: StoreIdentity | null = null;
+  #examined: number | null = null;
   /** It stays true if `onProgress` throws. That error is not the read's, so it is not retried. */
   #isReporting = false;
 
@@ -66,6 +68,14 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
    */
   get store(): StoreIdentity | null {
     return this.#store;
+  }
+
+  /**
+   * After a read with `reportPosition` has ended: the position up to which it has returned every
+   * match. It is null in an empty store. With a server before 0.4.0, it is that of the last event.
+   */
+  get examinedPosition(): number | null {
+    return this.#examined;
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<RecordedEvent, void, undefined> {
@@ -89,6 +99,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
     const backoff = new Backoff(settings.backoff);
     const progress = { last: null as RecordedEvent | null, count: 0, next: null as number | null, examined: 0 };
     this.#store = null;
+    this.#examined = null;
     try {
       for (;;) {
         const request = this.#method.request({ ...progress, store: this.#store });
@@ -113,14 +124,16 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
             const events = decodeEvents(message);
             // Only a search has progress, in each of its messages.
             const searched = isFirst || progress.next !== null ? decodeProgress(message) : null;
+            const reported = events.length === 0 ? decodeExamined(message) : null;
             // The newest position counts: a backwards read may resume in a store that has lost it.
-            const place = searched?.nextPosition ?? events[0]?.position ?? -1;
+            const place = searched?.nextPosition ?? events[0]?.position ?? reported ?? -1;
             const isNewer = place > (progress.next ?? progress.last?.position ?? -Infinity);
             if (isFirst && isNewer) this.#store = decodeStore(message) ?? this.#store;
             isFirst = false;
             progress.last = events.at(-1) ?? progress.last;
             progress.count += events.length;
             if (events.length > 0) yield events;
+            if (this.#method.reportsPosition?.() === true) this.#examined = reported ?? progress.last?.position ?? null;
             if (searched !== null)
               await this.#report(progress, { ...searched, examined: examined + searched.examined });
             time.waitsAgain();

@@ -84,6 +84,8 @@ export interface ReadAllOptions extends ReadOptions {
   readonly includeSystem?: boolean;
   /** Also returns a `$removal` notice for each deletion, truncation and erasure. */
   readonly includeRemovals?: boolean;
+  /** Asks a forwards read for its `examinedPosition`. Such a read takes a call of its own. */
+  readonly reportPosition?: boolean;
 }
 
 /** A read of one stream. */
@@ -94,9 +96,16 @@ export function streamRead(streamId: string, options: ReadStreamOptions): ReadMe
 
 /** A read of the whole store. Only those with a query are often short. */
 export function allRead(options: ReadAllOptions): ReadMethod {
-  const tag = (): number | null => (options.filter?.kind === 'query' ? LIST.otherRequest : null);
+  const tag = (): number | null =>
+    options.filter?.kind === 'query' && options.reportPosition !== true ? LIST.otherRequest : null;
   const onProgress = (progress: SearchProgress): unknown => options.onProgress?.(progress);
-  return { path: EventStoreService.readAll.path, request: readAllRequests(options), tag, onProgress };
+  return {
+    path: EventStoreService.readAll.path,
+    request: readAllRequests(options),
+    tag,
+    onProgress,
+    reportsPosition: () => options.reportPosition === true,
+  };
 }
 
 /** Builds the ReadStreamRequest messages of a read. */
@@ -143,6 +152,7 @@ function readAllRequests(options: ReadAllOptions): ReadRequest {
       store: progress.store ?? options.store ?? undefined,
       includeSystem: checkBoolean(options.includeSystem ?? false, 'includeSystem'),
       includeRemovals: removalsField(options),
+      reportPosition: checkBoolean(options.reportPosition ?? false, 'reportPosition') ? true : undefined,
     }).finish();
   };
 }

@@ -108,6 +108,11 @@ export function decodeProgress(message: Uint8Array): SearchProgress | null {
   return field === null ? null : SearchProgress.decode(field, field.uint32());
 }
 
+/** Returns the examined position in a serialized ReadResponse (field 4), or null if it has none. */
+export function decodeExamined(message: Uint8Array): number | null {
+  return findField(message, 32)?.safeInteger() ?? null;
+}
+
 /** Returns a reader that stands after the tag. */
 function findField(message: Uint8Array, wanted: number): RequestReader | null {
   const reader = new RequestReader(message);

@@ -23,6 +23,11 @@ export class TypedEventStream<E extends DomainEvent> implements AsyncIterable<Ty
     return this.#events.store;
   }
 
+  /** See {@link EventStream.examinedPosition}. */
+  get examinedPosition(): number | null {
+    return this.#events.examinedPosition;
+  }
+
   async *[Symbol.asyncIterator](): AsyncGenerator<TypedEvent<E>, void, undefined> {
     for await (const batch of this.#events.batches()) for (const event of batch) yield this.#codec.decode(event);
   }

@@ -16,6 +16,12 @@ export interface Query {
 }
 
 /**
+ * The query of a condition that every event outside of system streams matches. It is compared by
+ * identity, and must not reach the store, whose indexes need a type or a tag.
+ */
+export const EVERY_EVENT: Query = { items: [{ types: [], tags: [] }] };
+
+/**
  * A text that is equal for queries that differ only in the order or repetition of items, types and
  * tags.
  */

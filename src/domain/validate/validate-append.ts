@@ -8,6 +8,7 @@ import { validateMetadataSize } from '../removal/metadata-document.ts';
 import { METADATA_EVENT_TYPE, subjectOf } from '../removal/stream-metadata.ts';
 import type { ProposedEvent } from '../event.ts';
 import { limits } from '../limits.ts';
+import { EVERY_EVENT } from '../query/query.ts';
 import { validateQuery } from './validate-query.ts';
 import {
   countText,
@@ -111,7 +112,7 @@ function appendCount({ streams }: Append): number {
 
 /** Throws INVALID_ARGUMENT with a path such as `condition.query…` or `condition.after_position`. */
 function validateCondition(condition: AppendCondition): void {
-  validateQuery(condition.query, 'condition.query');
+  if (condition.query !== EVERY_EVENT) validateQuery(condition.query, 'condition.query');
   if (condition.afterPosition !== null) {
     validateInteger(condition.afterPosition, 0, () => 'condition.after_position');
   }

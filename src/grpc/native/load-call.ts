@@ -93,8 +93,10 @@ export class LoadCall extends RequestStreamCall {
       const pipeline = this.#pipelineOf(this);
       let loaded;
       if (stream !== null) loaded = await pipeline.loadStream(readStreamRequest(stream), this.signal);
-      else if (all !== null) loaded = await pipeline.loadAll(readAllRequest(all), this.signal);
-      else throw invalidArgument('read', 'has no field set', 'stream or all');
+      else if (all !== null) {
+        const read = readAllRequest(all);
+        loaded = read.reportsPosition === true ? null : await pipeline.loadAll(read, this.signal);
+      } else throw invalidArgument('read', 'has no field set', 'stream or all');
       const batch = loaded?.batch ?? null;
       const response = batch === null ? NO_EVENTS : withStore(batch.wire, pipeline.identity);
       const events = loaded === null ? null : response;

@@ -75,6 +75,9 @@ export function readStreamRequest(message: Uint8Array): StreamRead {
 /** Reads a ReadAllRequest message. Throws INVALID_ARGUMENT. */
 export function readAllRequest(message: Uint8Array): AllRead {
   const request = decodeRequest(ReadAllRequest, message);
+  if (request.reportPosition === true && request.direction === Direction.DIRECTION_BACKWARDS) {
+    throw invalidArgument('report_position', 'is set in a backwards read', 'only forwards');
+  }
   return {
     direction: toDirection(request.direction),
     from: toFrom(request),
@@ -82,6 +85,7 @@ export function readAllRequest(message: Uint8Array): AllRead {
     filter: toReadFilter(request.filter, 'filter'),
     includeSystem: request.includeSystem,
     includeRemovals: request.includeRemovals,
+    reportsPosition: request.reportPosition,
     consistency: toConsistency(request.consistency),
     store: toStoreIdentity(request.store, 'store'),
   };

@@ -43,9 +43,12 @@ export async function* readResponses(
   pipeline: Pick<CallerPipeline, 'identity'>,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let isFirst = true;
-  for await (const { wire, progress } of batches) {
+  for await (const { wire, progress, examined } of batches) {
+    const examinedPosition = examined === -1 ? undefined : examined;
     const response =
-      progress === undefined ? wire : Buffer.concat([wire, ReadResponse.encode({ events: [], progress }).finish()]);
+      progress === undefined && examined === undefined
+        ? wire
+        : Buffer.concat([wire, ReadResponse.encode({ events: [], progress, examinedPosition }).finish()]);
     yield isFirst ? withStore(response, pipeline.identity) : response;
     isFirst = false;
   }

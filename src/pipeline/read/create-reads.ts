@@ -13,6 +13,7 @@ import type { StoreReads } from '../../ports/store-reads.ts';
 import { checkOrigin, seenByRead } from '../check-store-identity.ts';
 import type { Contact } from '../contact.ts';
 import { alwaysInTouch } from '../contact.ts';
+import { NO_EVENTS } from '../event-pipeline.ts';
 import type { AllRead, EventBatch, EventPipeline, Loaded, ReadConsistency, StreamPage } from '../event-pipeline.ts';
 import { QueryGaps } from '../query-gaps.ts';
 import { searchRead } from '../search/search-read.ts';
@@ -155,8 +156,13 @@ function eventReads(
       ),
     readAll(read, signal) {
       const { filter } = read;
-      if (filter?.kind === 'search') return batches(read, (own) => searchRead(parts, read, filter, own), signal);
-      const open = (own: AbortSignal): AsyncIterable<EventBatch> => planned(planAllRead(parts, read, filter, own), own);
+      const open = (own: AbortSignal): AsyncIterable<EventBatch> =>
+        filter?.kind === 'search'
+          ? searchRead(parts, read, filter, own)
+          : planned(planAllRead(parts, read, filter, own), own);
+      if (read.reportsPosition === true) {
+        return batches(read, (own) => withExamined(parts.store.appliedEnd, read.limit, open(own)), signal);
+      }
       if (filter?.kind !== 'query') return batches(read, open, signal);
       return loadedOr(
         () => loads.all(read, signal),
@@ -164,6 +170,25 @@ function eventReads(
       );
     },
   };
+}
+
+/**
+ * Yields the batches of a forwards read, and then how far it has looked. `end` must be taken before
+ * the read begins, because the read may miss what is applied later.
+ */
+async function* withExamined(
+  end: number,
+  limit: number | null,
+  read: AsyncIterable<EventBatch>,
+): AsyncGenerator<EventBatch> {
+  let count = 0;
+  let last = -1;
+  for await (const batch of read) {
+    count += batch.count;
+    last = Math.max(last, batch.lastPosition);
+    yield batch;
+  }
+  yield { ...NO_EVENTS, examined: count === limit ? last : Math.max(last, end - 1) };
 }
 
 /**

@@ -8,6 +8,7 @@
 import { indexedFilter } from '../../domain/query/search.ts';
 import type { Search } from '../../domain/query/search.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { NO_EVENTS } from '../event-pipeline.ts';
 import type { AllRead, EventBatch } from '../event-pipeline.ts';
 import type { ConsistencyParts } from '../read/consistency.ts';
 import { planAllRead } from '../read/read-plan.ts';
@@ -18,7 +19,6 @@ import type { RunningSearch, Searches } from './searches.ts';
 
 /** While nothing matches, progress is reported this often. */
 const PROGRESS_MILLIS = 100;
-const NO_EVENTS: EventBatch = { wire: new Uint8Array(0), count: 0, lastRevision: -1, lastPosition: -1 };
 
 type Steps = AsyncGenerator<ScanStep, void, undefined>;
 

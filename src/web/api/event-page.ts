@@ -11,7 +11,7 @@ import type { Clock } from '../../lib/clock.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { messageType, methodAt } from '../json/descriptors.ts';
 import { readMessage } from '../json/read-message.ts';
-import { readInteger } from '../json/scalars.ts';
+import { readBoolean, readInteger } from '../json/scalars.ts';
 import { writeMessage } from '../json/write-message.ts';
 import { JSON_HEADERS, sendJson } from '../refusal.ts';
 import { PAGE_EVENTS, TIMEOUT, withParameters } from './parameters.ts';
@@ -24,6 +24,7 @@ export type StoredEvent = Message & Readonly<Record<'revision' | 'position', big
 interface ReadResponse extends Message {
   readonly events: readonly StoredEvent[];
   readonly store?: Message;
+  readonly examinedPosition?: bigint;
   readonly progress?: { readonly nextPosition?: bigint; readonly examined: bigint; readonly remaining: bigint };
 }
 
@@ -73,6 +74,7 @@ class Page {
   #isExpired = false;
   #store: Message | undefined;
   #progress: ReadResponse['progress'];
+  #examinedPosition: bigint | undefined;
   /** Where the read goes on. It is -1 if nothing is left, and null until the read has advanced. */
   next: number | null = null;
   /** Whether the page ends before its read does. */
@@ -84,7 +86,7 @@ class Page {
   }
 
   /** Sends the events that fit. */
-  add({ events, store, progress }: ReadResponse, flushed: () => void): void {
+  add({ events, store, progress, examinedPosition }: ReadResponse, flushed: () => void): void {
     const { parameters, response } = this.#served;
     const step = parameters.get('direction')?.values[0] === 'backwards' ? -1 : 1;
     const place = parameters.has('streamId') ? 'revision' : 'position';
@@ -97,6 +99,7 @@ class Page {
     }
     this.#length += text.length;
     this.#store ??= store;
+    this.#examinedPosition = examinedPosition;
     if (progress !== undefined && !this.isCut) {
       this.#progress = progress;
       this.next = Number(progress.nextPosition ?? -1);
@@ -105,13 +108,14 @@ class Page {
     if (this.#count > 0 && !response.headersSent) response.writeHead(200, JSON_HEADERS);
     if (text === '') flushed();
     else response.write(text, flushed);
-    if (this.#isExpired || (this.isCut && this.#count < this.#limit)) this.#served.finish();
+    if (this.isCut && this.#count < this.#limit) this.#served.finish();
+    else if (this.#isExpired) this.expire();
   }
 
-  /** Ends the read as soon as it has advanced. */
+  /** Ends the read as soon as it has advanced, unless it is about to end by itself. */
   expire(): void {
     this.#isExpired = true;
-    if (this.next !== null) this.#served.finish();
+    if (this.next !== null && this.next >= 0) this.#served.finish();
   }
 
   /** Sends what follows the events. */
@@ -119,9 +123,12 @@ class Page {
     const progress = this.#progress;
     const next = this.isCut || progress !== undefined ? (this.next ?? -1) : -1;
     let rest = next >= 0 ? `,"next":${next}` : '';
-    if (progress !== undefined) {
-      rest += `,"examined":${progress.examined},"remaining":${progress.remaining}`;
-      if (this.#store !== undefined) rest += `,"store":${writeMessage(STORE, this.#store, this.#served)}`;
+    const reportsPosition = readBoolean(this.#served.parameters.get('reportPosition') ?? false, 'reportPosition');
+    const position = next >= 0 ? next - 1 : this.#examinedPosition;
+    if (reportsPosition && position !== undefined) rest += `,"examinedPosition":${position}`;
+    if (progress !== undefined) rest += `,"examined":${progress.examined},"remaining":${progress.remaining}`;
+    if ((progress !== undefined || reportsPosition) && this.#store !== undefined) {
+      rest += `,"store":${writeMessage(STORE, this.#store, this.#served)}`;
     }
     if (this.#count === 0) sendJson(this.#served.response, `{"events":[]${rest}}`);
     else this.#served.response.end(`\n]${rest}}\n`);

@@ -16,7 +16,6 @@ import { fieldComments } from '../../wire/gen/field-comments.ts';
 import type { Schema } from '../json/field-forms.ts';
 
 const REQUIRED = new Set([
-  'AppendCondition.query',
   'AppendEventRequest.events',
   'AppendEventRequest.streamId',
   'ChangePasswordRequest.currentPassword',

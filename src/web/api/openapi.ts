@@ -123,15 +123,16 @@ function responseSchema({ answer, method }: Route, components: Components): Sche
   const items = reference(messageType('RecordedEvent'), true, components);
   const next = { ...COUNT, description: 'The fromRevision or fromPosition of the next page. Not set: there is none.' };
   const events = { type: 'array', items, description: 'The events, in the order of the read.' };
-  const ofSearch = {
+  const ofAll = {
+    examinedPosition: { ...COUNT, description: 'With reportPosition: the last position that this page has examined.' },
     examined: { ...COUNT, description: 'For a search: the number of positions that this page has passed.' },
     remaining: { ...COUNT, description: 'For a search: at most this many positions are left.' },
     store: {
       ...reference(messageType('StoreIdentity'), true, components),
-      description: 'For a search: the store that next belongs to.',
+      description: 'For a search, or with reportPosition: the store that the positions belong to.',
     },
   };
-  return object({ events, next, ...(method.endsWith('/ReadAll') && ofSearch) }, ['events']);
+  return object({ events, next, ...(method.endsWith('/ReadAll') && ofAll) }, ['events']);
 }
 
 /** Requests and responses require different fields, so a message has a schema for each. */

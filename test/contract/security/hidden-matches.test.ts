@@ -73,3 +73,15 @@ it.each([undefined, 'other-*'])('pass with a grant on %s, and the operator is to
   expect(warnings()).toEqual([expect.stringMatching(/"user":"ann","stream":"user-1".*match-hidden/)]);
   expect(counted).toHaveBeenCalledOnce();
 });
+
+it.each([
+  ['user-*', /an event that you may not read/],
+  [undefined, /appended/],
+])('count for a condition on every event only with a grant: %s', async (streams, outcome) => {
+  const { ann } = await scene(streams);
+  const read = ann.readAll({ reportPosition: true });
+  expect(await read.toArray()).toEqual([]);
+  const condition = { all: true, afterPosition: read.examinedPosition } as const;
+  const append = ann.transaction([{ streamId: 'user-3', events: [{ type: 'own' }] }], { condition });
+  expect(await append.then(() => 'appended', String)).toMatch(outcome);
+});

@@ -61,6 +61,7 @@ const BODIES: Readonly<Record<string, object>> = {
 /** Each is one of several fields of which a request needs one. Only the text says that. */
 const ALTERNATIVES = [
   'ranges missing',
+  'condition query missing',
   'group source streamId missing',
   'source all missing',
   'source all filter typePrefix missing',

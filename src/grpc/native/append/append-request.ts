@@ -9,6 +9,7 @@
  */
 import type { Append, AppendCondition, ExpectedVersion, StreamAppend } from '../../../domain/append.ts';
 import type { ProposedEvent } from '../../../domain/event.ts';
+import { EVERY_EVENT } from '../../../domain/query/query.ts';
 import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import { validateStreamAppend, validateTransaction } from '../../../domain/validate/validate-append.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
@@ -139,7 +140,8 @@ function readTransaction(reader: RequestReader, prepared: PreparedEvents): Appen
   return isSequence ? { ...append, isSequence } : append;
 }
 
-function toCondition(message: ConditionMessage): AppendCondition {
-  if (message.query === undefined) throw invalidArgument('condition.query', 'must be set');
-  return { query: toQuery(message.query), afterPosition: message.afterPosition ?? null };
+function toCondition({ query, all = false, afterPosition }: ConditionMessage): AppendCondition {
+  if (query === undefined && !all) throw invalidArgument('condition.query', 'must be set');
+  if (query !== undefined && all) throw invalidArgument('condition', 'has both query and all', 'one of them');
+  return { query: query === undefined ? EVERY_EVENT : toQuery(query), afterPosition: afterPosition ?? null };
 }

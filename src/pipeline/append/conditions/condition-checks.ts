@@ -11,6 +11,8 @@
  * a budget, would reject conditions that are merely slow.
  */
 import type { CompiledQuery } from '../../../domain/query/compiled-query.ts';
+import { EVERY_EVENT } from '../../../domain/query/query.ts';
+import type { Query } from '../../../domain/query/query.ts';
 import { isStoreError, StoreError } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
@@ -32,6 +34,8 @@ export interface ConditionLimits {
   /** Longest time from the admission of the append, in milliseconds. Then DEADLINE_EXCEEDED. */
   readonly waitMillisMax: number;
 }
+
+type Chunk = readonly StoredAppend[];
 
 /** When at most this many positions are left, the newest events in memory cover them. */
 const CLOSE = 1024;
@@ -114,10 +118,10 @@ export class ConditionChecks {
   async #searchUpTo(end: number, pending: PendingAppend, condition: ConditionProgress): Promise<boolean> {
     const { query, checkedEnd } = condition;
     condition.removals = this.#store.removals;
-    const loaded = await this.#store.loadQuery(query.query, checkedEnd, 'forwards');
-    for await (const chunk of loaded === null ? this.#store.readQuery(query.query, checkedEnd, 'forwards') : [loaded]) {
+    for await (const chunk of await this.#candidates(query.query, checkedEnd)) {
       for (const append of chunk) {
         if (append.firstPosition >= end) return true;
+        if (query.query === EVERY_EVENT && append.isSystem) continue;
         for (let at = Math.max(0, checkedEnd - append.firstPosition); at < append.count; at += TESTS_AT_ONCE) {
           const match = firstMatch(query, append, at, Math.min(at + TESTS_AT_ONCE, append.count));
           if (match !== null && (condition.hidden === null || !(await condition.ignores(append.streamId)))) {
@@ -132,6 +136,13 @@ export class ConditionChecks {
       if (pending.answered) return false;
     }
     return true;
+  }
+
+  /** The appends from this position on that may match. */
+  async #candidates(query: Query, from: number): Promise<AsyncIterable<Chunk> | Iterable<Chunk>> {
+    if (query === EVERY_EVENT) return this.#store.readAll(from, 'forwards', '', false);
+    const loaded = await this.#store.loadQuery(query, from, 'forwards');
+    return loaded === null ? this.#store.readQuery(query, from, 'forwards') : [loaded];
   }
 
   #overload(pending: PendingAppend): StoreError | null {

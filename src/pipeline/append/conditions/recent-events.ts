@@ -10,6 +10,7 @@
 import type { DecidedAppend } from '../../../domain/append.ts';
 import type { CompiledQuery } from '../../../domain/query/compiled-query.ts';
 import type { QueryItem } from '../../../domain/query/query.ts';
+import { isSystemStream } from '../../../domain/removal/stream-metadata.ts';
 
 /** Limits of one generation. */
 export interface GenerationBounds {
@@ -38,6 +39,8 @@ class Generation {
   readonly start: number;
   events = 0;
   characters = 0;
+  /** The events outside of system streams, for a condition that every event matches. */
+  readonly #ordinary: PlacedFacts[] = [];
   readonly #byType = new Map<string, PlacedFacts[]>();
   readonly #byTag = new Map<string, PlacedFacts[]>();
 
@@ -48,6 +51,7 @@ class Generation {
   add(facts: PlacedFacts): void {
     this.events += 1;
     this.characters += facts.type.length + facts.streamId.length;
+    if (!isSystemStream(facts.streamId)) this.#ordinary.push(facts);
     addTo(this.#byType, facts.type, facts);
     for (const tag of facts.tags) {
       this.characters += tag.length;
@@ -60,6 +64,7 @@ class Generation {
    * its types.
    */
   candidates({ types, tags }: QueryItem): readonly (readonly PlacedFacts[])[] {
+    if (types.length === 0 && tags.length === 0) return [this.#ordinary];
     const ofTypes = types.map((type) => this.#byType.get(type) ?? NONE);
     let length = types.length === 0 ? Infinity : ofTypes.reduce((sum, list) => sum + list.length, 0);
     let candidates = ofTypes;

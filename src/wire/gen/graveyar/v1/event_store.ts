@@ -307,7 +307,7 @@ export interface AppendTransactionRequest {
  * may not read do not count.
  */
 export interface AppendCondition {
-  /** The events to look for. */
+  /** The events to look for. Set either this or `all`. */
   query:
     | Query
     | undefined;
@@ -315,7 +315,14 @@ export interface AppendCondition {
    * Only events after this position count. Not set: all events. BEYOND_END when the store has not
    * reached it.
    */
-  afterPosition?: number | undefined;
+  afterPosition?:
+    | number
+    | undefined;
+  /**
+   * Instead of a query: every event matches, except those of system streams. Servers before 0.4.0
+   * refuse such a condition, because it has no query.
+   */
+  all?: boolean | undefined;
 }
 
 /** The results of a transaction. */
@@ -545,15 +552,22 @@ export interface ReadAllRequest {
    * an empty id, the type "$removal", and JSON data: "kind" ("deleted", "truncated" or "erased"),
    * "streamId", and "ranges" of [first, last] revisions. Only filters on stream ids apply to it.
    */
-  includeRemovals?: boolean | undefined;
+  includeRemovals?:
+    | boolean
+    | undefined;
+  /**
+   * Whether the read ends by telling the last position that it examined, even if no event matched.
+   * Only for forwards reads. Servers before 0.4.0 tell none: use that of the last event instead.
+   */
+  reportPosition?: boolean | undefined;
 }
 
 /**
  * Some of the events, in order. A read without matching events ends without a message, unless it is
- * a search.
+ * a search or has report_position.
  */
 export interface ReadResponse {
-  /** At least one event, unless progress is set. */
+  /** At least one event, unless the message reports progress or the examined position. */
   events: RecordedEvent[];
   /**
    * The store that answers. Only the first message of a read names it. Servers before 0.3.0 do not
@@ -562,8 +576,18 @@ export interface ReadResponse {
   store?:
     | StoreIdentity
     | undefined;
-  /** Set in each message of a ReadAll with a search. It includes the events of the message. */
-  progress?: SearchProgress | undefined;
+  /**
+   * Set in each message of a ReadAll with a search, except the one for report_position. It includes
+   * the events of the message.
+   */
+  progress?:
+    | SearchProgress
+    | undefined;
+  /**
+   * Set in the last message of a read with report_position, unless the store is empty. The read has
+   * returned every match from its start up to this position. Use it as an after_position.
+   */
+  examinedPosition?: number | undefined;
 }
 
 /** How far a search has come. */
@@ -594,7 +618,7 @@ export interface Load {
     /** As for ReadStream. */
     { $case: "stream"; stream: ReadStreamRequest }
     | //
-    /** As for ReadAll. Only a query by tags can be short. */
+    /** As for ReadAll. Only a query by tags, without report_position, can be short. */
     { $case: "all"; all: ReadAllRequest }
     | undefined;
 }
@@ -2143,7 +2167,7 @@ export const AppendTransactionRequest: MessageFns<AppendTransactionRequest> = {
 };
 
 function createBaseAppendCondition(): AppendCondition {
-  return { query: undefined, afterPosition: undefined };
+  return { query: undefined, afterPosition: undefined, all: undefined };
 }
 
 export const AppendCondition: MessageFns<AppendCondition> = {
@@ -2153,6 +2177,9 @@ export const AppendCondition: MessageFns<AppendCondition> = {
     }
     if (message.afterPosition !== undefined) {
       writer.uint32(16).uint64(message.afterPosition);
+    }
+    if (message.all !== undefined) {
+      writer.uint32(24).bool(message.all);
     }
     return writer;
   },
@@ -2184,6 +2211,14 @@ export const AppendCondition: MessageFns<AppendCondition> = {
             }
 
             message.afterPosition = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.all = reader.bool();
             continue;
           }
         }
@@ -3034,6 +3069,7 @@ function createBaseReadAllRequest(): ReadAllRequest {
     store: undefined,
     includeSystem: false,
     includeRemovals: undefined,
+    reportPosition: undefined,
   };
 }
 
@@ -3067,6 +3103,9 @@ export const ReadAllRequest: MessageFns<ReadAllRequest> = {
     }
     if (message.includeRemovals !== undefined) {
       writer.uint32(168).bool(message.includeRemovals);
+    }
+    if (message.reportPosition !== undefined) {
+      writer.uint32(176).bool(message.reportPosition);
     }
     return writer;
   },
@@ -3156,6 +3195,14 @@ export const ReadAllRequest: MessageFns<ReadAllRequest> = {
             message.includeRemovals = reader.bool();
             continue;
           }
+          case 22: {
+            if (tag !== 176) {
+              break;
+            }
+
+            message.reportPosition = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3170,7 +3217,7 @@ export const ReadAllRequest: MessageFns<ReadAllRequest> = {
 };
 
 function createBaseReadResponse(): ReadResponse {
-  return { events: [], store: undefined, progress: undefined };
+  return { events: [], store: undefined, progress: undefined, examinedPosition: undefined };
 }
 
 export const ReadResponse: MessageFns<ReadResponse> = {
@@ -3183,6 +3230,9 @@ export const ReadResponse: MessageFns<ReadResponse> = {
     }
     if (message.progress !== undefined) {
       SearchProgress.encode(message.progress, writer.uint32(26).fork()).join();
+    }
+    if (message.examinedPosition !== undefined) {
+      writer.uint32(32).uint64(message.examinedPosition);
     }
     return writer;
   },
@@ -3222,6 +3272,14 @@ export const ReadResponse: MessageFns<ReadResponse> = {
             }
 
             message.progress = SearchProgress.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.examinedPosition = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -89,6 +89,10 @@ export class PendingAppend implements QueueItem<PendingAppend> {
     const why = timedOut ? "the caller's deadline passed" : 'the caller went away';
     if (this.decided) {
       this.fail(new StoreError('OUTCOME_UNKNOWN', `${why} while the append was being made durable`, { reason: why }));
+    } else if (isStoreError(reason) && (reason.is('NOT_LEADER') || reason.is('NOT_SERVING'))) {
+      // A job has ended. Its client still waits, and can try again.
+      const { message } = reason;
+      this.fail(new StoreError('NOT_SERVING', `nothing was done: ${message}`, { reason: message }, { cause: reason }));
     } else {
       const code = timedOut ? 'DEADLINE_EXCEEDED' : 'CANCELLED';
       this.fail(new StoreError(code, `${why} before the append was decided; nothing was done`, { reason: why }));

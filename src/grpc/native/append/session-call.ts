@@ -222,7 +222,8 @@ export class SessionCall extends ServerCall {
 
   /** The error for an append. If an earlier append cancelled it, the error says so. */
   #calledOff(error: unknown): unknown {
-    if (this.#brokenBy === null || !isStoreError(error) || !error.is('CANCELLED')) return error;
+    if (this.#brokenBy === null || !isStoreError(error)) return error;
+    if (!error.is('CANCELLED') && error.cause !== this.#brokenBy) return error;
     const reason = `an earlier append of the session failed: ${this.#brokenBy.message}`;
     return new StoreError('NOT_SERVING', `nothing was done, because ${reason}`, { reason });
   }

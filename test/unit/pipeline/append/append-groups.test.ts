@@ -1,5 +1,5 @@
 // How the append pipeline groups appends, limits them, and gives them up.
-import { StoreError } from '../../../../src/domain/errors.ts';
+import { notLeader, notServing, StoreError } from '../../../../src/domain/errors.ts';
 import { describe, expect, it } from 'vitest';
 import type { AppendOptions } from '../../../../src/pipeline/append/append-options.ts';
 import { accepted, answerOf, AppendBench } from '../../../support/pipeline/stepped-pipeline.ts';
@@ -107,6 +107,15 @@ describe('limits', () => {
 });
 
 describe('aborting', () => {
+  it.each([notLeader({ leaderId: null, endpoint: null }), notServing('it stops')])(
+    'tells the caller of a job to try again if the job has ended: $code',
+    async (reason) => {
+      const ended = new AppendBench().ask(append('s', [1]), AbortSignal.abort(reason));
+      await settle();
+      expect(ended.answer).toBe('NOT_SERVING');
+    },
+  );
+
   it.each(['queued', 'loading'])('while %s cancels the append: nothing of it is committed', async (when) => {
     const bench = new AppendBench();
     bench.ask(append('busy', [0]));

@@ -1,10 +1,11 @@
 // A link leads to the same event in a copy of the store, although the revisions change.
 import { KurrentDBClient } from '@kurrent/kurrentdb-client';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { importInto } from '../../support/client/import-into.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const events = (...types: string[]) => types.map((type) => ({ type }));
 const links = (...targets: string[]) => targets.map((data) => ({ type: '$>', data }));
@@ -65,4 +66,15 @@ it('translates what it can in a file that names no targets, and leaves links tha
   const { stderr } = await importInto(target, (await graveyar(source, 'read', '--all', '--json')) + written);
   expect(await linked(target)).toMatch(/^.{7}-c.e$/);
   expect(stderr).toContain('may lead to another event');
+});
+
+it('keeps links to later events in an export that is resumed after a truncation', async () => {
+  const [source, target, scratch] = [await truncated(), await compatibleService(), await temporaryDirectory()];
+  onTestFinished(scratch.remove);
+  const file = `${scratch.path}/events.ndjson`;
+  await graveyar(source, 'export', file);
+  await source.client().setStreamMetadata('s', { truncateBefore: 4 });
+  await graveyar(source, 'export', file, '--resume');
+  await graveyar(target, 'import', file);
+  expect(await linked(target)).toBe(await linked(source));
 });

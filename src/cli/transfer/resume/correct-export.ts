@@ -5,10 +5,13 @@
 import { createReadStream } from 'node:fs';
 import { open, realpath, rename, rm, stat } from 'node:fs/promises';
 import type { GraveyarClient, ReadLimits } from '../../../client/index.ts';
+import { targetOf } from '../../../domain/query/relink.ts';
 import { ERASURES_STREAM } from '../../../domain/removal/erasure.ts';
 import { EXIT } from '../../../exit/exit-code.ts';
 import { CommandFailure } from '../../../exit/failure.ts';
 import { counted } from '../../../lib/text/quantities.ts';
+import { parseEventLine } from '../../events/event-line.ts';
+import type { LinkedEvent } from '../../events/event-line.ts';
 import { parseEventTime } from '../../events/event-time.ts';
 import { hasBackupRight, mayRead } from '../backup-right.ts';
 import type { ExportNotes } from '../export-notes.ts';
@@ -36,6 +39,7 @@ interface Exported {
   readonly stream: string;
   readonly revision: number;
   readonly createdAt: string;
+  readonly linkTarget?: LinkedEvent | null;
   readonly [other: string]: unknown;
 }
 
@@ -50,11 +54,12 @@ export async function correctExport(correction: Correction, from: number): Promi
   const corrected = (line: string, exported = JSON.parse(line) as Exported): string | null => {
     const { stream, revision, position, createdAt, id, type, streamMetadata } = exported;
     const change = changes.get(stream);
-    if (change === undefined) return line;
+    const kept = keepsDeleted ? line : withCurrentTarget(line, exported, changes);
+    if (change === undefined) return kept;
     // With a filter, the export would not write the metadata that replaces this line.
     if (streamMetadata !== undefined) return change.hasMetadata && !hasFilter ? null : line;
     if (!keepsDeleted && isDeleted(exported, changes)) return null;
-    if (!change.erased.some(([first, last]) => first <= revision && revision <= last)) return line;
+    if (!change.erased.some(([first, last]) => first <= revision && revision <= last)) return kept;
     return JSON.stringify({ stream, revision, position, createdAt, id, type, contentType: '', erased: true });
   };
   if (changes.size === 0 && isReadable === null) return;
@@ -109,6 +114,18 @@ async function addNotices(
     if (!isAdministrator) warn('the file may keep erased and deleted events; upgrade all members to 0.3.0 or later');
     return null;
   }
+}
+
+/** The index of a link's target counts from the first event that its stream still has. */
+function withCurrentTarget(line: string, { linkTarget }: Exported, changes: Changes): string {
+  if (linkTarget?.index === undefined) return line;
+  const target = targetOf(parseEventLine(line, () => '').event);
+  if (target === null) return line;
+  const index = target.revision - (changes.get(target.streamId)?.removedBelow ?? 0);
+  if (index >= linkTarget.index) return line;
+  const member = (value: unknown): string => `"linkTarget":${JSON.stringify(value)}`;
+  // Writing the parsed line again would change large numbers in its metadata.
+  return line.replace(member(linkTarget), member(index < 0 ? null : { ...linkTarget, index }));
 }
 
 function isDeleted({ stream, revision, createdAt, streamMetadata }: Exported, changes: Changes): boolean {

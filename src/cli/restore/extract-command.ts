@@ -68,9 +68,9 @@ async function extract(streamId: string, flags: ExtractFlags, terminal: Terminal
     const then = retentionOf(found.metadata.then);
     const now = retentionOf(found.metadata.now);
     if (!found.exists) throw notFound(streamId, found, then.state !== 'open');
-    const restricted = flags.oldAcls === true ? null : await restrictedAcl(archive, streamId, found);
+    const restricted = await restrictedAcl(archive, streamId, found);
     const document = found.metadata.then?.data ?? null;
-    const wantedDocument = restricted === null ? document : withAcl(document, restricted.acl);
+    const wantedDocument = restricted === null || flags.oldAcls === true ? document : withAcl(document, restricted.acl);
     let text = metadataLine(found, wantedDocument, stream, stream === streamId);
     let count = 0;
     for await (const events of found.events()) {
@@ -84,8 +84,13 @@ async function extract(streamId: string, flags: ExtractFlags, terminal: Terminal
     await write(terminal.stdout, text);
     const notes = [`extracted ${counted(count, 'event')}, as of position ${found.moment.position}`];
     if (restricted !== null) {
+      const acl = printable(`ACL: ${restricted.lists.join(', ')}`);
+      if (flags.oldAcls === true) notes.push(`warning: an import reopens the stream, and drops its ${acl}`);
+      else notes.push(`note: the stream stays restricted by its ${acl}; see --old-acls`);
+    }
+    if (archive.end < archive.reach) {
       notes.push(
-        printable(`note: the stream stays restricted by its ACL: ${restricted.lists.join(', ')}; see --old-acls`),
+        `warning: the archive lacks the file with position ${archive.end}: repeat the erasures and ACLs in it`,
       );
     }
     if (stream !== streamId) {

@@ -134,6 +134,6 @@ async function forksBehind(archive: Archive, position: number): Promise<readonly
 function warningsOf({ end, reach }: Archive): readonly string[] {
   if (end >= reach) return [];
   return [
-    `the archive lacks the file with position ${end}: repeat the erasures and revocations in it; --salvage also restores the later events`,
+    `the archive lacks the file with position ${end}: repeat the erasures, revocations and ACLs in it; --salvage also restores the later events`,
   ];
 }

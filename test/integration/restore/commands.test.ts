@@ -303,5 +303,7 @@ it('reopens a stream in a restore or an extract only with --old-acls', async () 
   expect(await graveyar(...restore, at('reopened'), '--old-acls')).toMatch(/warning: .*"salaries"/);
   const extract = ['backup', 'extract', 'salaries', ...from, '--at-position', `${lastPosition + 1}`];
   expect(await graveyar(...extract)).toContain('"streamMetadata":{"acl":{"read":[]}}');
-  expect(await graveyar(...extract, '--old-acls')).toContain('"streamMetadata":{}');
+  const reopened = await run([...extract, '--old-acls']);
+  expect(reopened.stdout).toContain('"streamMetadata":{}');
+  expect(reopened.stderr).toMatch(/warning: .*ACL: read \[\]/);
 });

@@ -38,6 +38,8 @@ export interface ErasureProgress {
   readonly caveat?: string;
   /** The server projections that may hold derived data until they are reset in this order. */
   readonly projectionsToReset?: readonly string[];
+  /** Those of them that need no further reset: the server is still erasing their old states. */
+  readonly sweepingProjections?: readonly string[];
   /** The server projections for which the erasure still waits, if there are any. */
   readonly pendingProjections?: readonly string[];
   /** The deleted server projections whose output may hold derived data, if there are any. */
@@ -261,12 +263,20 @@ export class ClusterClient {
 }
 
 function erasureOf(answer: Uint8Array): ErasureProgress {
-  const { archive, caveat, projectionsToReset, pendingProjections, deletedProjections, ...always } =
-    GetErasureResponse.decode(answer);
+  const {
+    archive,
+    caveat,
+    projectionsToReset,
+    sweepingProjections,
+    pendingProjections,
+    deletedProjections,
+    ...always
+  } = GetErasureResponse.decode(answer);
   const rest = {
     ...always,
     ...(caveat === '' ? {} : { caveat }),
     ...(projectionsToReset.length === 0 ? {} : { projectionsToReset }),
+    ...(sweepingProjections.length === 0 ? {} : { sweepingProjections }),
     ...(pendingProjections.length === 0 ? {} : { pendingProjections }),
     ...(deletedProjections.length === 0 ? {} : { deletedProjections }),
   };

@@ -94,12 +94,15 @@ export async function untilErased(
 /** Names each place that may keep content or derived data although the erasure is done. */
 export function leftBy({
   projectionsToReset = [],
+  sweepingProjections = [],
   deletedProjections = [],
   archive,
   caveat,
 }: ErasureProgress): string[] {
+  const until = (name: string): string =>
+    sweepingProjections.includes(name) ? 'its old states are swept' : 'you reset it';
   return [
-    ...projectionsToReset.map((name) => `server projection "${name}" may hold derived data until you reset it`),
+    ...projectionsToReset.map((name) => `server projection "${name}" may hold derived data until ${until(name)}`),
     ...deletedProjections.map((name) => `the output of deleted server projection "${name}" may hold derived data`),
     ...(archive?.caveat == null ? [] : [`the archive ${archive.target} may keep the content: ${archive.caveat}`]),
     ...(caveat === undefined ? [] : [caveat]),

@@ -132,9 +132,12 @@ async function wait(client: GraveyarClient, position: number, terminal: Terminal
 }
 
 /** Returns a further line for each server projection that the erasure does not reach. */
-function describeDerived({ projectionsToReset = [], deletedProjections = [] }: ErasureProgress): string {
-  const lines = projectionsToReset.map(
-    (name) => `\nserver projection "${name}" may hold derived data: graveyar projections reset '${name}'`,
+function describeDerived(progress: ErasureProgress): string {
+  const { projectionsToReset = [], sweepingProjections = [], deletedProjections = [] } = progress;
+  const lines = projectionsToReset.map((name) =>
+    sweepingProjections.includes(name)
+      ? `\nserver projection "${name}" may hold derived data until the server has swept its old states`
+      : `\nserver projection "${name}" may hold derived data: graveyar projections reset '${name}'`,
   );
   for (const name of deletedProjections) {
     const command = `graveyar read --all --tag '$projection:${name}'`;

@@ -128,7 +128,7 @@ function getErasure(
     read: (message) => decodeRequest(GetErasureRequest, message).position,
     run: async (asked, signal, { admitted }) => {
       const reach = await projections?.reachOf(asked, signal);
-      const { position = asked, holding = [], pending = [], abandoned = [] } = reach ?? {};
+      const { position = asked, holding = [], sweeping = [], pending = [], abandoned = [] } = reach ?? {};
       const shown = (names: readonly string[]): string[] =>
         names.filter(
           (name) => admitted === null || admitted.may('erase') || admitted.projections.may('projection-read', name),
@@ -142,6 +142,7 @@ function getErasure(
         archive,
         caveat,
         projectionsToReset: shown(holding),
+        sweepingProjections: shown(sweeping),
         pendingProjections: shown(pending),
         deletedProjections: shown(abandoned),
       };

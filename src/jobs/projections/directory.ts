@@ -13,6 +13,7 @@ import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts'
 import { isSystemStream, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
 import { projectionError } from '../../domain/server-projection.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import { defined } from '../../lib/assert.ts';
 import { dropOldest } from '../../lib/collections/drop-oldest.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
@@ -30,6 +31,7 @@ import { Runner, SPARE_SCRIPTS } from './runner.ts';
 import type { RunnerParts } from './runner.ts';
 import type { Script, ScriptDefinition } from './sandbox/script.ts';
 import { SYSTEM_SCRIPTS } from './sandbox/system-scripts.ts';
+import { erasuresAmong } from './store-events.ts';
 
 /** How far an erasure has reached the projections. */
 export interface ErasureReach extends Reach {
@@ -66,7 +68,10 @@ export class Directory implements JobInstance {
       const projections = await readProjections(parts.store);
       // A runner must never see an end of `$erasures` below its checkpoint's.
       if (projections.length > 0) directory.#erasuresEnd = await directory.#readErasuresEnd();
-      for (const stored of projections) await directory.#add(stored, null);
+      // A reset that goes on must find the names of all sweeps taken.
+      const sweeps = projections.filter(({ definition }) => definition.statesOf !== undefined);
+      for (const sweep of sweeps) parts.sweeps.start(sweep);
+      for (const stored of projections) if (!sweeps.includes(stored)) await directory.#add(stored, null);
     } catch (error) {
       directory.end();
       throw error;
@@ -104,8 +109,8 @@ export class Directory implements JobInstance {
       await this.#withScript(definition, async (script) => {
         const erasuresEnd = await this.#readErasuresEnd();
         const checkpoint = firstCheckpoint({ isStarted, erasuresEnd, emptyAt: this.parts.store.appliedEnd });
-        const revision = await writeFenced(this.parts, name, creationParts(definition, checkpoint), LEVEL_0_3);
-        await this.#add({ definition, checkpoint, revision }, script);
+        const [revision] = await writeFenced(this.parts, name, creationParts(definition, checkpoint), LEVEL_0_3);
+        await this.#add({ definition, checkpoint, revision: defined(revision, 'a revision') }, script);
       });
     });
   }
@@ -122,7 +127,9 @@ export class Directory implements JobInstance {
           const { source, partitioning } = script.definition;
           const isAlike = old?.partitioning === partitioning && isDeepStrictEqual(old.source, source);
           const checkpoint = { isMixed: isMixed || (handledEvents > 0 && !isAlike), ...(resets ? RESET : {}) };
-          return { checkpoint, redefined: { definition: { ...revised, version }, script } };
+          // A reset may have changed the id while the script was loaded.
+          const { id } = runner.definition;
+          return { checkpoint, redefined: { definition: { ...revised, id, version }, script } };
         }),
       );
     });
@@ -131,9 +138,11 @@ export class Directory implements JobInstance {
   /** Only deleted projections are named if the event at the position is no erasure. */
   async reachOf(position: number, signal: AbortSignal): Promise<ErasureReach> {
     const abandoned = await this.#abandoned(signal);
-    const erasure = this.#runners.size === 0 ? null : await this.#erasureAt(position);
-    if (erasure === null) return { holding: [], pending: [], abandoned, position };
-    const found = { ...reachOf(erasure, this.runners, abandoned), abandoned };
+    const { sweeps } = this.parts;
+    const erasure = this.#runners.size + sweeps.running.length === 0 ? null : await this.#erasureAt(position);
+    if (erasure === null) return { holding: [], sweeping: [], pending: [], abandoned, position };
+    const subjects = [...this.runners, ...sweeps.running.map((sweep) => ({ ...sweep, feed: null, problem: null }))];
+    const found = { ...reachOf(erasure, subjects, abandoned), abandoned };
     // The position must stand still, or a wait would never end while others go on erasing.
     const known = this.#reaches.get(position);
     if (known !== undefined && isDeepStrictEqual(known, { ...found, position: known.position })) return known;
@@ -168,13 +177,21 @@ export class Directory implements JobInstance {
     this.#listeners = [store.onApplied(this.#applied), store.keepCurrent?.() ?? (() => undefined)];
     const end = await this.#readErasuresEnd();
     this.#erasuresEnd = Math.max(this.#erasuresEnd, end);
+    runner.concernEnd = this.#erasuresEnd;
     runner.changes.changed();
   }
 
   readonly #applied = (appends: readonly StoredAppend[]): void => {
     this.parts.recent.add(appends);
-    const erasure = appends.findLast((append) => append.isSystem && append.streamId === ERASURES_STREAM);
-    if (erasure !== undefined) this.#erasuresEnd = erasure.firstRevision + erasure.count;
+    for (const [revision, erasure] of erasuresAmong(appends)) {
+      const streamId = erasure?.streamId ?? '';
+      // After a gap in the revisions, the runners must read what this listener has missed.
+      const concernsAll = revision !== this.#erasuresEnd || !isSystemStream(streamId);
+      this.#erasuresEnd = revision + 1;
+      for (const runner of this.#runners.values()) {
+        if (concernsAll || streamId.startsWith(runner.states.prefix)) runner.concernEnd = revision + 1;
+      }
+    }
     for (const { changes } of this.#runners.values()) changes.changed();
   };
 

@@ -78,6 +78,11 @@ export function isOutputOf({ id, name }: Definition, event: RecordedEvent): bool
   return hasId && event.tags.includes(authorTag(name));
 }
 
+/** Returns a new UUID that ends with the digits by which a projection recognizes its output. */
+export function markedId(projectionId: string): string {
+  return randomUUID().slice(0, -MARK_DIGITS) + projectionId.slice(-MARK_DIGITS);
+}
+
 /** Returns the event to store. */
 export function outputEvent(
   { id, name }: Definition,
@@ -86,7 +91,7 @@ export function outputEvent(
   tags: readonly string[],
 ): ProposedEvent {
   return {
-    id: withChecksum(randomUUID().slice(0, -MARK_DIGITS) + id.slice(-MARK_DIGITS), streamId),
+    id: withChecksum(markedId(id), streamId),
     type,
     data: Buffer.from(data),
     contentType: type === LINK_TYPE || type === TRACKED_TYPE || data === '' ? '' : 'application/json',

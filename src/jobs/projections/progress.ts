@@ -41,20 +41,20 @@ const UNSTORED_MAX = 10_000;
 
 /**
  * Appends a transaction that begins with the projection's checkpoint, and waits until reads see it.
- * Returns the revision of the checkpoint.
+ * Returns the last revision of each part.
  */
 export async function writeFenced(
   { pipeline, store, signal, discard }: WriteParts,
   name: string,
   streams: readonly StreamAppend[],
   level?: number,
-): Promise<number> {
+): Promise<number[]> {
   let results: readonly AppendResult[] | undefined;
   try {
     signal.throwIfAborted();
     results = await pipeline.append({ streams, condition: null, level }, signal);
     await store.waitForApplied(defined(results.at(-1), 'a result').lastPosition + 1, signal);
-    return defined(results[0], 'a result').lastRevision;
+    return results.map(({ lastRevision }) => lastRevision);
   } catch (error) {
     const isRefused = results === undefined && isStoreError(error) && REFUSALS.has(error.code);
     const isFenced = isRefused && error.is('WRONG_EXPECTED_VERSION') && isFence(name, error.details.streamId);
@@ -87,17 +87,19 @@ export class Progress {
 
   /**
    * Stores a changed checkpoint together with other parts. `onStored` runs before anyone can see
-   * the new checkpoint here. Calls must not overlap.
+   * the new checkpoint here, and gets the last revisions of the other parts. Calls must not
+   * overlap.
    */
   async commit(
     change: Partial<Checkpoint>,
     others: readonly StreamAppend[] = [],
-    onStored?: () => void,
+    onStored?: (revisions: readonly number[]) => void,
   ): Promise<void> {
     const next = { ...this.#current, ...change };
     const streams = [checkpointPart(this.#name, next, this.#fence), ...others];
-    this.#revision = await writeFenced(this.#parts, this.#name, streams);
-    onStored?.();
+    const [revision, ...revisions] = await writeFenced(this.#parts, this.#name, streams);
+    this.#revision = defined(revision, 'the revision of the checkpoint');
+    onStored?.(revisions);
     this.#stored = next;
     this.#current = next;
   }

@@ -23,6 +23,7 @@ import { LeaderJob } from '../leader-job.ts';
 import type { Leadership } from '../leader-job.ts';
 import { Directory, RESET } from './directory.ts';
 import type { ErasureReach } from './directory.ts';
+import { Sweeps } from './erasing/sweeps.ts';
 import { RecentAppends } from './recent-appends.ts';
 import { skipping } from './records.ts';
 import type { Checkpoint, Definition, Extent } from './records.ts';
@@ -234,16 +235,16 @@ export class Projections {
 
   async #open(signal: AbortSignal): Promise<Directory> {
     const { store, memory = 64 * MiB } = this.#options;
+    const parts = { ...this.#options, signal, discard: (reason: Error) => this.#job.discard(signal, reason) };
     const directory = await Directory.open({
-      ...this.#options,
-      signal,
+      ...parts,
+      sweeps: new Sweeps(parts),
       sandbox: this.#sandbox,
       cache: new StateCache((3 * memory) / 8),
       recent: new RecentAppends(store, memory / 8),
       turns: new ConcurrencyLimit(Math.max(2, Math.floor(memory / 2 / STEP_BYTES))),
       refuseEvents: () => store.refuseAppend(0, 'events'),
       refuseClearing: () => store.refuseErasure(CLEARING_SHARE),
-      discard: (reason) => this.#job.discard(signal, reason),
     });
     if (!signal.aborted) this.#started = directory;
     return directory;

@@ -17,7 +17,10 @@ import { newestEvent } from './store-events.ts';
 
 export interface Definition {
   readonly name: string;
-  /** A UUID of the server's choice. It tells this projection from earlier ones of the same name. */
+  /**
+   * A UUID of the server's choice. It tells this projection from earlier ones of the same name, and
+   * its states from those that it has left to a sweep.
+   */
   readonly id: string;
   /** The id of the request that created the projection. */
   readonly requestId: string;
@@ -27,6 +30,8 @@ export interface Definition {
   /** Whether the projection lists the streams that it creates, for KurrentDB's clients. */
   readonly tracksStreams: boolean;
   readonly owner: Owner;
+  /** Only a sweep has it: the name of the projection whose old states it erases. */
+  readonly statesOf?: string;
 }
 
 /** What is erased: the states, also the emitted events, or the results too. */

@@ -8,6 +8,7 @@ import { isStoreError } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
 import { projectionError } from '../../domain/server-projection.ts';
 import type { ServerProjectionStatus } from '../../domain/server-projection.ts';
+import { defined } from '../../lib/assert.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
@@ -17,16 +18,18 @@ import { ConditionWaiters } from '../../lib/flow/condition-waiters.ts';
 import type { AccessControl } from '../../security/access-control.ts';
 import { countFailures, FailureLog } from '../../telemetry/keep-trying.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import { clear } from './erasing/clearing.ts';
+import { clear, hasManyStates } from './erasing/clearing.ts';
 import type { Removals } from './erasing/clearing.ts';
 import { followErasures, rebuildErased } from './erasing/erasure-follower.ts';
 import type { FollowerParts } from './erasing/erasure-follower.ts';
+import type { Sweeps } from './erasing/sweeps.ts';
 import { Feed } from './feed.ts';
 import type { FeedParts } from './feed.ts';
+import { markedId } from './output.ts';
 import { OwnerRights } from './owner-rights.ts';
 import { Progress } from './progress.ts';
 import type { WriteParts } from './progress.ts';
-import { definitionPart, firstCheckpoint, withUpstream } from './records.ts';
+import { creationParts, definitionPart, firstCheckpoint, withUpstream } from './records.ts';
 import type { Checkpoint, Definition, StoredProjection } from './records.ts';
 import { LOGS_MAX, Round } from './round.ts';
 import type { Fault } from './round.ts';
@@ -42,6 +45,7 @@ export interface RunnerParts extends WriteParts, FeedParts {
   readonly access: Pick<AccessControl, 'actingFor'>;
   readonly sandbox: Sandbox;
   readonly cache: StateCache;
+  readonly sweeps: Sweeps;
   /** Bounds the steps in progress, and so their memory. */
   readonly turns: ConcurrencyLimit;
   /** Returns why the disks have no room for new events, or null. */
@@ -80,7 +84,9 @@ const TASK = 'run a server projection';
 export const SPARE_SCRIPTS = 1;
 
 export class Runner {
-  readonly states: States;
+  states: States;
+  /** The erasures from this revision on are only of system streams, and not of its own states. */
+  concernEnd: number;
   /** Wakes whoever waits for the store, or for a change of this runner. */
   readonly changes = new ConditionWaiters();
   definition: Definition;
@@ -104,6 +110,7 @@ export class Runner {
     this.#parts = parts;
     this.#progress = new Progress(parts, stored);
     this.definition = stored.definition;
+    this.concernEnd = parts.erasuresEnd();
     this.#failureLog = new FailureLog(TASK, parts, { projection: stored.definition.name });
     this.states = new States(stored.definition.id, parts.store, parts.cache);
     this.feed = script && new Feed(stored.definition.name, script, parts);
@@ -127,7 +134,7 @@ export class Runner {
    */
   hasFollowed(erasuresEnd: number): boolean {
     const { checkpoint, feed, problem } = this;
-    if (checkpoint.erasuresEnd >= erasuresEnd || checkpoint.clearing !== null) return true;
+    if (checkpoint.erasuresEnd >= Math.min(erasuresEnd, this.concernEnd) || checkpoint.clearing !== null) return true;
     if (feed !== null || problem === null) return feed?.isPerStream === false;
     throw projectionError('PROJECTION_NOT_READY', this.definition.name, `cannot follow an erasure: ${problem}`);
   }
@@ -199,8 +206,7 @@ export class Runner {
 
   /** Whether a change, an erasure or another projection waits for the end of this step. */
   get #isAwaited(): boolean {
-    const { turns, erasuresEnd } = this.#parts;
-    return this.#alone.isAwaited || turns.isAwaited || this.checkpoint.erasuresEnd < erasuresEnd();
+    return this.#alone.isAwaited || this.#parts.turns.isAwaited || this.checkpoint.erasuresEnd < this.concernEnd;
   }
 
   #hasWork(): boolean {
@@ -210,16 +216,11 @@ export class Runner {
   }
 
   async #step(): Promise<void> {
-    const { sandbox, signal } = this.#parts;
+    const { signal } = this.#parts;
     const { clearing } = this.checkpoint;
     signal.throwIfAborted();
     if (clearing !== null) return this.#clear(clearing);
-    this.feed ??= new Feed(
-      this.definition.name,
-      await sandbox.load(this.definition.script, SPARE_SCRIPTS),
-      this.#parts,
-    );
-    const { feed } = this;
+    const feed = await this.#loadFeed();
     // Later erasures wait for the next round, so that `$deleted` runs for a stream that is erased.
     const erasuresEnd = this.#parts.erasuresEnd();
     try {
@@ -231,6 +232,12 @@ export class Runner {
       if (!signal.aborted) await this.#followErasures(feed, erasuresEnd);
     }
     this.checkNotLost();
+  }
+
+  async #loadFeed(): Promise<Feed> {
+    const { name, script } = this.definition;
+    this.feed ??= new Feed(name, await this.#parts.sandbox.load(script, SPARE_SCRIPTS), this.#parts);
+    return this.feed;
   }
 
   /** Runs a round. While there is much to do, the script runs the next round during each commit. */
@@ -302,16 +309,18 @@ export class Runner {
   }
 
   #followerParts(feed: Feed): FollowerParts {
-    const { definition, states } = this;
-    return { definition, feed, states, progress: this.#progress, store: this.#parts.store, isLate: this.#timer() };
+    const { definition, states, concernEnd } = this;
+    const { store } = this.#parts;
+    return { definition, feed, states, concernEnd, progress: this.#progress, store, isLate: this.#timer() };
   }
 
   async #clear({ extent, deletes }: NonNullable<Checkpoint['clearing']>): Promise<void> {
     const { store, cache, erasuresEnd } = this.#parts;
     this.logs = [];
+    if (this.#removals === null && (await hasManyStates(store, this.definition))) await this.#leaveStates(deletes);
     const refusal = this.#parts.refuseClearing();
     if (refusal !== null) throw refusal;
-    const removals = this.#removals ?? clear(store, this.definition, this.states.prefix, extent);
+    const removals = this.#removals ?? clear(store, this.definition, extent);
     // After a failure, the removals begin again, because their last transaction may not be stored.
     this.#removals = null;
     const next = await removals.next();
@@ -330,6 +339,26 @@ export class Runner {
         firstCheckpoint({ isStarted, emptyAt: store.appliedEnd, erasuresEnd: erasuresEnd() }),
       );
     }
+  }
+
+  /** Hands the states to a sweep, and takes a new id, under which there are no states. */
+  async #leaveStates(deletes: boolean): Promise<void> {
+    const { sweeps, store, cache } = this.#parts;
+    if (!deletes) {
+      // A reset must work without the script. The first step after it reports a failed load.
+      const feed = await this.#loadFeed().catch(() => null);
+      // The id is part of the names of some result streams, on which subscribers rely.
+      if (feed?.script.definition.outputsResults !== false) return;
+    }
+    const sweep = sweeps.plan(this.definition, this.checkpoint);
+    if (sweep === null) return;
+    const definition = { ...this.definition, id: markedId(this.definition.id) };
+    const parts = [...creationParts(sweep.definition, sweep.checkpoint), definitionPart(definition)];
+    await this.#progress.commit({}, parts, ([revision]) => {
+      this.definition = definition;
+      this.states = new States(definition.id, store, cache);
+      sweeps.start({ ...sweep, revision: defined(revision, 'the revision of the checkpoint of a sweep') });
+    });
   }
 
   #newRound(feed: Feed, committing?: Round): Round {

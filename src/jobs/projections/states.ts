@@ -31,6 +31,13 @@ export class ErasedState extends Error {
   }
 }
 
+export const STATE_TYPE = '$projection-state';
+
+/** Returns how the ids of a projection's streams of states begin. */
+export function statesPrefix(projectionId: string): string {
+  return `$graveyar-state:${projectionId}:`;
+}
+
 /** The estimated memory of an entry of the cache, besides its text. */
 const ENTRY_BYTES = 256;
 const NO_BYTES = new Uint8Array(0);
@@ -92,7 +99,7 @@ export class States {
   readonly #cache: StateCache;
 
   constructor(projectionId: string, store: StoreReads, cache: StateCache) {
-    this.prefix = `$graveyar-state:${projectionId}:`;
+    this.prefix = statesPrefix(projectionId);
     this.#id = projectionId;
     this.#store = store;
     this.#cache = cache;
@@ -145,7 +152,7 @@ export class States {
     const streamId = this.streamOf(partition);
     const lines = [JSON.stringify(partition), from, state ?? '', result === state ? SAME : (result ?? '')];
     const data = Buffer.from(lines.join('\n'));
-    const event = { id: randomUUID(), type: '$projection-state', data, contentType: '', metadata: NO_BYTES, tags: [] };
+    const event = { id: randomUUID(), type: STATE_TYPE, data, contentType: '', metadata: NO_BYTES, tags: [] };
     const part = { streamId, events: [event], expectedVersion: ANY };
     return isFirst ? [part, keepNewest(streamId)] : [part];
   }

@@ -5,6 +5,7 @@
 import { isStoreError } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import type { Erasure } from '../../domain/removal/erasure.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
@@ -64,12 +65,19 @@ export async function* erasuresIn(
   from: number,
   end: number,
 ): AsyncGenerator<[event: RecordedEvent, streamId: string | null]> {
+  if (from >= end) return;
   for await (const chunk of streamChunks(store, ERASURES_STREAM, from)) {
     for (const event of chunk) {
       if (event.revision >= end) return;
       yield [event, isSystemEvent(event) ? (decodeErasure(event.data)?.streamId ?? null) : null];
     }
   }
+}
+
+/** Returns the erasures among the appends, each with its revision in `$erasures`. */
+export function erasuresAmong(appends: readonly StoredAppend[]): [revision: number, erasure: Erasure | null][] {
+  const events = appends.filter((append) => append.isSystem && append.streamId === ERASURES_STREAM).flatMap(eventsOf);
+  return events.map(({ revision, data }) => [revision, decodeErasure(data)]);
 }
 
 /** Throws every other error again. */

@@ -333,6 +333,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "GetErasureResponse.projectionsToReset": "The server projections that may hold data derived from the erased events, until they are reset. Each comes after those whose output it reads. They do not keep the erasure from being done.",
   "GetErasureResponse.pendingProjections": "The server projections that have not followed the erasure yet. It is not done until they have.",
   "GetErasureResponse.deletedProjections": "The deleted server projections whose output still exists, whichever streams they have read. It has the tag \"$projection:NAME\", and may hold derived data.",
+  "GetErasureResponse.sweepingProjections": "Those of projections_to_reset that are reset or deleted already. The server is still erasing their old states, and names them until it has finished.",
   "ErasingArchive.target": "As in ArchiveState.",
   "ErasingArchive.done": "Nothing more will be done in the archive.",
   "ErasingArchive.error": "Why the erasure does not reach the archive at the moment. Empty when nothing is wrong.",

@@ -174,14 +174,15 @@ it('says that a leader has no memory for its script, and can still be deleted', 
 it('leaves room for the erasures of users during a reset, and keeps its place meanwhile', async () => {
   await using scene = await Scene.open();
   const { client } = await scene.lead();
-  await client.serverProjections.create('p', collecting('fromAll().foreachStream()'));
+  await client.serverProjections.create('p', `${collecting('fromAll().foreachStream()')}.outputState()`);
   await Promise.all(Array.from({ length: limits.streamsPerTransaction + 1 }, (_, n) => add(client, `s-${n}`, n)));
   await client.serverProjections.state('p', { atLeast: 'end' });
   await client.serverProjections.stop('p');
   const listings = vi.spyOn(scene.store, 'listStreams');
+  const steps = () => listings.mock.calls.filter((call) => call[2] === limits.streamsPerTransaction);
   // The first step of the reset fills nine tenths of the memory for erasures.
   const full = vi.spyOn(scene.store, 'refuseErasure').mockImplementation((share = 1) => {
-    return listings.mock.calls.length > 0 && share < 0.9 ? tooManyErasures('a', 9, 10 * share) : null;
+    return steps().length > 0 && share < 0.9 ? tooManyErasures('a', 9, 10 * share) : null;
   });
   await client.serverProjections.reset('p');
   await expect
@@ -190,5 +191,5 @@ it('leaves room for the erasures of users during a reset, and keeps its place me
   await client.eraseEvents('s-0', [0], { reason: 'asked' });
   full.mockRestore();
   await expect.poll(() => client.serverProjections.get('p')).toMatchObject({ status: 'stopped' });
-  expect(listings.mock.calls.filter(([, after]) => after === null)).toHaveLength(1);
+  expect(steps().filter(([, after]) => after === null)).toHaveLength(1);
 });

@@ -25,6 +25,7 @@ import {
 import { ANY, deletionPart } from '../records.ts';
 import type { Definition, Extent } from '../records.ts';
 import type { ScriptDefinition } from '../sandbox/script.ts';
+import { STATE_TYPE, statesPrefix } from '../states.ts';
 import { eventFrom, eventsOf, streamChunks } from '../store-events.ts';
 
 /** Yields transactions. The caller must have committed each before it asks for the next. */
@@ -60,13 +61,55 @@ export function erasurePart(origin: Origin, streamId: string, ranges: ErasureReq
   return { streamId: ERASURES_STREAM, events, expectedVersion: ANY, erasure };
 }
 
-/** Removes the streams of states, which begin with `prefix`, and the output within the extent. */
-export async function* clear(store: StoreReads, definition: Definition, prefix: string, extent: Extent): Removals {
+/** Returns whether one transaction may not be enough to remove a projection's states. */
+export async function hasManyStates(store: StoreReads, { id }: Definition): Promise<boolean> {
+  // Earlier resets may have left millions of deleted streams, which a listing must pass.
+  let deleted = 0;
+  const found = await store.listStreams(statesPrefix(id), null, STREAMS_AT_ONCE + 1, (_, skipped) => {
+    deleted = skipped;
+    return true;
+  });
+  return found.length + deleted > STREAMS_AT_ONCE;
+}
+
+/**
+ * Removes the states that were written from a position on, in the order of the store. In the order
+ * of their ids, each round of erasures would rewrite and compact pages all over the store.
+ * Transactions may be empty.
+ */
+export async function* sweepStates(store: StoreReads, definition: Definition, from: number): Removals {
+  const prefix = statesPrefix(definition.id);
+  const end = store.appliedEnd;
+  for (let next = from; next < end;) {
+    const ids: string[] = [];
+    const chunks = store.readQuery({ items: [{ types: [STATE_TYPE], tags: [] }] }, next, 'forwards');
+    next = end;
+    for await (const chunk of chunks) {
+      const last = chunk.at(-1);
+      if (last === undefined) continue;
+      ids.push(...chunk.map(({ streamId }) => streamId).filter((streamId) => streamId.startsWith(prefix)));
+      next = last.firstPosition + last.count;
+      break;
+    }
+    do yield stateRemovals(definition, ids.splice(0, STREAMS_AT_ONCE));
+    while (ids.length > 0);
+  }
+  // After a salvage, a stream may have no state that a read finds.
+  yield* clear(store, definition, 'states');
+}
+
+function stateRemovals({ name, statesOf: projection = name }: Definition, ids: readonly string[]): StreamAppend[] {
+  return ids.flatMap((streamId) => [deletionPart(streamId, ANY), erasurePart({ projection }, streamId, null)]);
+}
+
+/** Removes the streams of states, and the output within the extent. */
+export async function* clear(store: StoreReads, definition: Definition, extent: Extent): Removals {
   const origin = { projection: definition.name };
+  const prefix = statesPrefix(definition.id);
   for (let after: string | null = null; ;) {
     const ids: string[] = (await store.listStreams(prefix, after, STREAMS_AT_ONCE)).map(({ streamId }) => streamId);
     if (ids.length === 0) break;
-    yield ids.flatMap((streamId) => [deletionPart(streamId, ANY), erasurePart(origin, streamId, null)]);
+    yield stateRemovals(definition, ids);
     after = ids.at(-1) ?? null;
   }
   if (extent === 'states') return;

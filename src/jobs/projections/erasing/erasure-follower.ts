@@ -23,18 +23,28 @@ export interface FollowerParts {
   readonly states: States;
   readonly progress: Progress;
   readonly store: StoreReads;
+  /** The erasures from this revision on are known not to concern the projection. */
+  readonly concernEnd: number;
   /** Says when to leave the remaining erasures to the next step. */
   readonly isLate: () => boolean;
 }
+
+/**
+ * A step passes this many erasures without effect even if it is late. On a busy machine, its first
+ * read alone can take all of its time.
+ */
+const PASSED_MIN = 1000;
 
 /**
  * Follows the erasures below a revision of `$erasures`. `onErased` runs for each erasure of events
  * that the script may have got.
  */
 export async function followErasures(parts: FollowerParts, end: number, onErased: () => void): Promise<void> {
-  const { definition, feed, states, progress, store, isLate } = parts;
-  if (progress.current.erasuresEnd >= end) return;
-  for await (const [event, streamId] of erasuresIn(store, progress.current.erasuresEnd, end)) {
+  const { definition, feed, states, progress, store, concernEnd, isLate } = parts;
+  const from = progress.current.erasuresEnd;
+  if (from >= end) return;
+  for await (const [event, streamId] of erasuresIn(store, from, Math.min(end, concernEnd))) {
+    const before = progress.current;
     if (streamId?.startsWith(states.prefix) === true) {
       await noteErasedStates(parts, event, streamId);
     } else if (streamId !== null && !isSystemStream(streamId) && (progress.current.isMixed || feed.mayRead(streamId))) {
@@ -45,8 +55,9 @@ export async function followErasures(parts: FollowerParts, end: number, onErased
         if (feed.isPerStream) await erasePartition(parts, streamId, via, event.revision);
       }
     }
+    const hasWorked = progress.current !== before || event.revision - from >= PASSED_MIN;
     await progress.advance({ erasuresEnd: event.revision + 1 });
-    if (isLate()) return;
+    if (hasWorked && isLate()) return;
   }
   await progress.advance({ erasuresEnd: end });
 }
@@ -69,7 +80,7 @@ export async function rebuildErased(
       await rebuild(partition, { id: event.id, ancestors: via });
     }
     await progress.advance({ deferredFrom: event.revision + 1 });
-    if (isLate()) return false;
+    if ((isOwn || event.revision - deferredFrom >= PASSED_MIN) && isLate()) return false;
   }
   await progress.advance({ deferredFrom: null });
   return true;

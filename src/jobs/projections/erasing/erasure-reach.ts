@@ -2,13 +2,13 @@
  * Says which projections may still hold data that they have derived from erased events. Pure.
  *
  * Invariant: it may name a projection that holds nothing, but never leaves out one that does. After
- * the named projections were reset in the given order, it names none of them, unless they read each
- * other's output, or that of a deleted projection.
+ * the named projections were reset in the given order and swept, it names none of them, unless they
+ * read each other's output, or that of a deleted projection.
  */
 import type { Feed } from '../feed.ts';
 import type { StoredProjection } from '../records.ts';
 
-/** A projection, as its runner has it. */
+/** A projection, as its runner has it, or a sweep. */
 interface Subject extends Pick<StoredProjection, 'definition' | 'checkpoint'> {
   readonly feed: Feed | null;
   readonly problem: string | null;
@@ -25,6 +25,8 @@ export interface PlacedErasure {
 export interface Reach {
   /** The projections that may hold derived data until they are reset in this order. */
   readonly holding: readonly string[];
+  /** Those of them that need no reset, because only their old states are left to sweep. */
+  readonly sweeping: readonly string[];
   /** The projections that have not followed the erasure yet. */
   readonly pending: readonly string[];
 }
@@ -41,11 +43,14 @@ export function reachOf(erasure: PlacedErasure, subjects: readonly Subject[], ab
   const settled = subjects.filter((subject) => !pending.includes(subject));
   const holders = new Set(settled.filter((subject) => hasReadErased(subject, erasure) || hasReadOutdated(subject)));
   const holding = settled
-    .map((subject) => ({ name: subject.definition.name, writers: [...withWriters(subject, byName)] }))
+    .map((subject) => ({ ...subject.definition, writers: [...withWriters(subject, byName)] }))
     .filter(({ writers }) => writers.some((writer) => holders.has(writer)))
     // A reader has all the writers of its writers, and so has more of them.
     .sort((a, b) => a.writers.length - b.writers.length);
-  return { holding: holding.map(({ name }) => name), pending: pending.map(({ definition }) => definition.name) };
+  const toReset = holding.filter(({ statesOf }) => statesOf === undefined).map(({ name }) => name);
+  const swept = new Set(holding.flatMap(({ statesOf }) => statesOf ?? []));
+  const sweeping = [...swept].filter((name) => !toReset.includes(name));
+  return { holding: [...toReset, ...sweeping], sweeping, pending: pending.map(({ definition }) => definition.name) };
 }
 
 function isPending({ checkpoint, problem }: Subject, { position, revision }: PlacedErasure): boolean {

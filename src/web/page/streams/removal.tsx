@@ -22,6 +22,7 @@ interface Erasure {
   readonly done: boolean;
   readonly caveat?: string;
   readonly projectionsToReset?: readonly string[];
+  readonly sweepingProjections?: readonly string[];
   readonly deletedProjections?: readonly string[];
   readonly members: readonly { readonly name: string; readonly done: boolean; readonly active: boolean }[];
   readonly archive?: { readonly done: boolean; readonly error: string; readonly caveat: string };
@@ -106,9 +107,14 @@ function Progress({ position }: { position: number }): VNode {
   const loaded = useLoad((signal) => get<Erasure>(`erasures/${position}`, {}, signal), position, POLL_MILLIS);
   return (
     <Await on={loaded}>
-      {({ done, members, archive, caveat: ofStore, projectionsToReset = [], deletedProjections = [] }) => {
+      {({ done, members, archive, caveat: ofStore, ...named }) => {
+        const { projectionsToReset = [], sweepingProjections = [], deletedProjections = [] } = named;
+        const until = (name: string): string =>
+          sweepingProjections.includes(name) ? 'its old states are swept' : 'you reset it';
         const copies = [
-          ...projectionsToReset.map((name) => `Server projection "${name}" may hold derived data until you reset it.`),
+          ...projectionsToReset.map(
+            (name) => `Server projection "${name}" may hold derived data until ${until(name)}.`,
+          ),
           ...deletedProjections.map(
             (name) => `The output of deleted server projection "${name}" may hold derived data.`,
           ),

@@ -518,6 +518,11 @@ export interface GetErasureResponse {
    * It has the tag "$projection:NAME", and may hold derived data.
    */
   deletedProjections: string[];
+  /**
+   * Those of projections_to_reset that are reset or deleted already. The server is still erasing
+   * their old states, and names them until it has finished.
+   */
+  sweepingProjections: string[];
 }
 
 /** The progress of an erasure in the continuous archive. */
@@ -2881,6 +2886,7 @@ function createBaseGetErasureResponse(): GetErasureResponse {
     projectionsToReset: [],
     pendingProjections: [],
     deletedProjections: [],
+    sweepingProjections: [],
   };
 }
 
@@ -2906,6 +2912,9 @@ export const GetErasureResponse: MessageFns<GetErasureResponse> = {
     }
     for (const v of message.deletedProjections) {
       writer.uint32(58).string(v!);
+    }
+    for (const v of message.sweepingProjections) {
+      writer.uint32(66).string(v!);
     }
     return writer;
   },
@@ -2977,6 +2986,14 @@ export const GetErasureResponse: MessageFns<GetErasureResponse> = {
             }
 
             message.deletedProjections.push(reader.string());
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.sweepingProjections.push(reader.string());
             continue;
           }
         }

@@ -1578,7 +1578,8 @@ export const ProjectionsService = {
   },
   /**
    * Erases the states, results and emitted events of a projection, which then begins again with the
-   * first event. If that takes more than a few seconds, it goes on after the call.
+   * first event. If that takes more than a few seconds, it goes on after the call. Old states may
+   * be erased later, in the background.
    */
   resetProjection: {
     path: "/graveyar.v1.Projections/ResetProjection" as const,
@@ -1666,7 +1667,8 @@ export interface ProjectionsServer extends UntypedServiceImplementation {
   stopProjection: handleUnaryCall<StopProjectionRequest, StopProjectionResponse>;
   /**
    * Erases the states, results and emitted events of a projection, which then begins again with the
-   * first event. If that takes more than a few seconds, it goes on after the call.
+   * first event. If that takes more than a few seconds, it goes on after the call. Old states may
+   * be erased later, in the background.
    */
   resetProjection: handleUnaryCall<ResetProjectionRequest, ResetProjectionResponse>;
   /** Lets a faulted projection go on after the event that it cannot handle. */
@@ -1751,7 +1753,8 @@ export interface ProjectionsClient extends Client {
   ): ClientUnaryCall;
   /**
    * Erases the states, results and emitted events of a projection, which then begins again with the
-   * first event. If that takes more than a few seconds, it goes on after the call.
+   * first event. If that takes more than a few seconds, it goes on after the call. Old states may
+   * be erased later, in the background.
    */
   resetProjection(
     request: ResetProjectionRequest,

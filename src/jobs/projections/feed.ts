@@ -74,24 +74,40 @@ export class Feed {
     return this.script.selects(event) && (event.tags.length === 0 || !ancestorsOf(event).includes(this.#name));
   }
 
-  /** Yields what waits from a position on, up to the end of the store. Portions may be empty. */
-  async *from(position: number): AsyncGenerator<Portion, void, undefined> {
+  /**
+   * Yields what waits from a position on, up to `until` or the end of the store. Portions may be
+   * empty. From `liveFrom` on, they have removed events too, as far as the recent appends reach.
+   */
+  async *from(position: number, liveFrom: number, until = Infinity): AsyncGenerator<Portion & { isLive: boolean }> {
     const { store, recent } = this.#parts;
-    const { appliedEnd } = store;
-    if (position >= appliedEnd) return;
-    const index = appliedEnd - position < INDEX_FROM ? null : this.#index;
+    const end = Math.min(store.appliedEnd, until);
+    for (let next = position; next < end;) {
+      const storeEnd = Math.min(end, Math.max(liveFrom, recent.firstHeld(end)));
+      const isLive = next >= storeEnd;
+      const portions = isLive ? this.#portions(next, end, recent.since(next)) : this.#portions(next, storeEnd, null);
+      for await (const portion of portions) {
+        next = portion.end;
+        yield { ...portion, isLive };
+      }
+    }
+  }
+
+  /** Yields what waits between two positions. Without appends, it reads the store. */
+  async *#portions(position: number, until: number, held: readonly StoredAppend[] | null): AsyncGenerator<Portion> {
+    const { store } = this.#parts;
+    const index = until - position < INDEX_FROM ? null : this.#index;
     let end = position;
-    const held = await recent.since(position, appliedEnd);
     const needsSystem = this.isPerStream && ((streamId: string) => this.#subjectOf(streamId) !== null);
     const chunks = held === null ? openAll(store, index, 'forwards', false, needsSystem).open(position) : [held];
     const retentions = new Map<string, Retention>();
     for await (const chunk of chunks) {
-      // Recent appends never have a change of metadata after them.
-      if (this.isPerStream && held === null) await this.#addRetentions(chunk, retentions);
+      // Only a change of metadata among the recent appends can replace an earlier deletion.
+      if (this.isPerStream && (held?.some(({ isSystem }) => isSystem) ?? true))
+        await this.#addRetentions(chunk, retentions);
       let events: RecordedEvent[] = [];
       for (const append of chunk) {
         const { firstPosition, count, isSystem } = append;
-        if (firstPosition >= appliedEnd) break;
+        if (firstPosition >= until) break;
         const deletion = isSystem && this.isPerStream ? this.#deletionIn(append) : null;
         if (deletion !== null) {
           yield { events, end: firstPosition };
@@ -115,8 +131,9 @@ export class Feed {
         end = firstPosition + count;
       }
       yield { events, end };
+      if (end >= until || chunk.some(({ firstPosition }) => firstPosition >= until)) break;
     }
-    yield { events: [], end: Math.max(end, appliedEnd) };
+    yield { events: [], end: Math.max(end, until) };
   }
 
   /** Adds the streams of the chunk that `known` lacks, if they may have been deleted. */

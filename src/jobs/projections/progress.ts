@@ -105,7 +105,7 @@ export class Progress {
   }
 
   /** Passes over events or erasures that have no effect. */
-  async advance(change: Partial<Pick<Checkpoint, 'end' | 'erasuresEnd' | 'deferredFrom'>>): Promise<void> {
+  async advance(change: Partial<Pick<Checkpoint, 'end' | 'unsure' | 'erasuresEnd' | 'deferredFrom'>>): Promise<void> {
     this.#current = { ...this.#current, ...change };
     const { end, erasuresEnd } = this.#current;
     if (Math.max(end - this.#stored.end, erasuresEnd - this.#stored.erasuresEnd) >= UNSTORED_MAX) await this.commit({});

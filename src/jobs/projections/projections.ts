@@ -241,7 +241,7 @@ export class Projections {
       sweeps: new Sweeps(parts),
       sandbox: this.#sandbox,
       cache: new StateCache((3 * memory) / 8),
-      recent: new RecentAppends(store, memory / 8),
+      recent: new RecentAppends(memory / 8),
       turns: new ConcurrencyLimit(Math.max(2, Math.floor(memory / 2 / STEP_BYTES))),
       refuseEvents: () => store.refuseAppend(0, 'events'),
       refuseClearing: () => store.refuseErasure(CLEARING_SHARE),

@@ -2,18 +2,21 @@
  * The newest appends in memory, which all projections share. A projection that keeps up then needs
  * no read of the store, and does not pass its own states there.
  *
- * Invariant: it answers as the store would. It forgets everything when events may be removed or
- * erased, and leaves the streams whose events expire to the store.
+ * Invariant: it keeps the events that are deleted, truncated or expired, but returns no erased
+ * content.
  */
-import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import type { Erasure } from '../../domain/removal/erasure.ts';
 import { isSystemStream, subjectOf } from '../../domain/removal/stream-metadata.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
+import { defined } from '../../lib/assert.ts';
+import { eraseEvents } from '../../record/erase-events.ts';
+import { StoredRecord } from '../../record/record.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
+import { erasuresAmong } from './store-events.ts';
 
-/** The appends that were applied together, without those of system streams. */
+/** The appends that were applied together: those of ordinary streams, and their metadata. */
 interface Batch {
-  readonly from: number;
-  readonly appends: readonly StoredAppend[];
+  readonly end: number;
+  appends: readonly StoredAppend[];
   readonly bytes: number;
 }
 
@@ -23,14 +26,13 @@ const APPEND_BYTES = 400;
 const BATCH_BYTES = 8192;
 
 export class RecentAppends {
-  readonly #store: Pick<StoreReads, 'expiries'>;
   readonly #limit: number;
   #batches: Batch[] = [];
   #bytes = 0;
+  #from = 0;
   #end = 0;
 
-  constructor(store: Pick<StoreReads, 'expiries'>, limit: number) {
-    this.#store = store;
+  constructor(limit: number) {
     this.#limit = limit;
   }
 
@@ -38,40 +40,57 @@ export class RecentAppends {
   add(applied: readonly StoredAppend[]): void {
     const [first, last] = [applied[0], applied.at(-1)];
     if (first === undefined || last === undefined) return;
-    const removes = applied.some(mayRemove);
-    if (removes || first.firstPosition !== this.#end) this.clear();
+    if (first.firstPosition !== this.#end) this.clear(first.firstPosition);
     this.#end = last.firstPosition + last.count;
-    if (removes) return;
-    // System appends count too, because they share their buffers with the others.
-    const bytes = applied.reduce((sum, append) => sum + append.bytes.length + APPEND_BYTES, BATCH_BYTES);
-    this.#batches.push({ from: first.firstPosition, appends: applied.filter(({ isSystem }) => !isSystem), bytes });
-    this.#bytes += bytes;
-    while (this.#bytes > this.#limit) this.#bytes -= this.#batches.shift()?.bytes ?? 0;
+    const appends = applied.filter((append) => !append.isSystem || isKept(append.streamId));
+    if (appends.length > 0) {
+      // System appends count too, because they share their buffers with the others.
+      const bytes = applied.reduce((sum, append) => sum + append.bytes.length + APPEND_BYTES, BATCH_BYTES);
+      this.#batches.push({ end: this.#end, appends, bytes });
+      this.#bytes += bytes;
+    }
+    while (this.#bytes > this.#limit) {
+      const oldest = defined(this.#batches.shift(), 'a batch');
+      this.#bytes -= oldest.bytes;
+      this.#from = oldest.end;
+    }
+    this.#erase(erasuresAmong(applied).flatMap(([, erasure]) => (erasure && isKept(erasure.streamId) ? erasure : [])));
   }
 
-  clear(): void {
+  /** Forgets all appends, and begins anew at a position. */
+  clear(position = this.#end): void {
     this.#batches = [];
     this.#bytes = 0;
+    this.#from = position;
   }
 
-  /**
-   * Returns the appends with events at `from` or later, except those of system streams. They reach
-   * at least to `end`. Returns null if the store must be read.
-   */
-  async since(from: number, end: number): Promise<readonly StoredAppend[] | null> {
-    const first = this.#batches.findLastIndex((batch) => batch.from <= from);
-    if (first < 0 || this.#end < end) return null;
-    const appends = this.#batches
-      .slice(first)
+  /** Returns the position from which it has all appends up to `end`. */
+  firstHeld(end: number): number {
+    return this.#end < end ? end : Math.min(this.#from, end);
+  }
+
+  /** Returns the appends that it has with events at `from` or later. */
+  since(from: number): readonly StoredAppend[] {
+    return this.#batches
+      .slice(this.#batches.findLastIndex(({ end }) => end <= from) + 1)
       .flatMap((batch) => batch.appends)
       .filter(({ firstPosition, count }) => firstPosition + count > from);
-    const expiring = await this.#store.expiries(appends.map(({ streamId }) => streamId));
-    return expiring.size === 0 ? appends : null;
+  }
+
+  #erase(erasures: readonly Erasure[]): void {
+    if (erasures.length === 0) return;
+    const byStream = Map.groupBy(erasures, ({ streamId }) => streamId);
+    for (const batch of this.#batches) {
+      batch.appends = batch.appends.map((append) => {
+        const ranges = byStream.get(append.streamId)?.flatMap((erasure) => erasure.ranges);
+        if (ranges === undefined) return append;
+        const isErased = (revision: number): boolean => ranges.some(([from, to]) => from <= revision && revision <= to);
+        return eraseEvents(new StoredRecord(append.bytes), isErased);
+      });
+    }
   }
 }
 
-function mayRemove(append: StoredAppend): boolean {
-  if (!append.isSystem) return false;
-  const subject = subjectOf(append.streamId);
-  return subject === null ? append.streamId === ERASURES_STREAM : !isSystemStream(subject);
+function isKept(streamId: string): boolean {
+  return !isSystemStream(subjectOf(streamId) ?? streamId);
 }

@@ -69,6 +69,10 @@ export interface Checkpoint {
   readonly isMixed: boolean;
   /** Whether only a reset can go on: a salvage has renumbered the events, or states are erased. */
   readonly isLost: boolean;
+  /** Events up to this position may have been removed before it got to them. */
+  readonly missedAt: number | null;
+  /** A removal before the position `until` may have hidden events below `below` from it. */
+  readonly unsure: { readonly below: number; readonly until: number };
   /** The reset or deletion that is under way. */
   readonly clearing: { readonly extent: Extent; readonly deletes: boolean } | null;
 }
@@ -112,6 +116,8 @@ export function firstCheckpoint(known: Pick<Checkpoint, 'isStarted' | 'emptyAt' 
     hasEmitted: false,
     isMixed: false,
     isLost: false,
+    missedAt: null,
+    unsure: { below: 0, until: 0 },
     clearing: null,
   };
 }

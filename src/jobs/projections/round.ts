@@ -16,6 +16,7 @@ import { allEnded } from '../../lib/flow/all-ended.ts';
 import { MiB } from '../../lib/sizes.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Deletion, Feed } from './feed.ts';
+import type { Reading } from './missed-events.ts';
 import { ancestorsOf, causeOf, outputEvent, partitionResultStream, resultStream, resultTag } from './output.ts';
 import { RESULT_TAG, validateChain, validateTarget, withCorrelation } from './output.ts';
 import type { Cause } from './output.ts';
@@ -33,7 +34,9 @@ export type Fault = ServerProjectionFault & ScriptFault & { readonly isDeletion:
 
 export interface RoundParts {
   readonly definition: Definition;
-  readonly checkpoint: Pick<Checkpoint, 'skippedDeletion' | 'skippedEvents'>;
+  readonly checkpoint: Pick<Checkpoint, 'skippedDeletion' | 'skippedEvents' | 'emptyAt'>;
+  /** See {@link Feed.from}. */
+  readonly liveFrom: number;
   readonly feed: Feed;
   readonly states: States;
   readonly store: StoreReads;
@@ -48,10 +51,14 @@ export const LOGS_MAX = 20;
 /** The states for one call of the script are loaded in groups, until they take this much. */
 const LOADED_BYTES = 4 * MiB;
 const LOADS_AT_ONCE = 16;
+/** Bounds the positions that are searched for missed events after one round. */
+const SEARCHED_MAX = 200_000;
 
-export class Round {
+export class Round implements Reading {
   readonly transaction = new Transaction();
   end: number;
+  storeEnd = 0;
+  readonly found = new Set<number>();
   handledEvents = 0;
   /** These two are as in the checkpoint, for this round alone. */
   hasEmitted = false;
@@ -81,11 +88,16 @@ export class Round {
 
   /** Handles events until none waits, the transaction is full, one fails or `isLate` says so. */
   async run(isLate: () => boolean): Promise<void> {
-    const { feed, rights, signal } = this.#parts;
+    const { feed, rights, signal, checkpoint, liveFrom } = this.#parts;
     await rights.checkSource(feed.script.definition);
     const from = this.end;
-    for await (const { events, deletion, end } of feed.from(from)) {
+    const until = Math.max(from, checkpoint.emptyAt) + SEARCHED_MAX;
+    for await (const { events, deletion, end, isLive } of feed.from(from, liveFrom, until)) {
       signal.throwIfAborted();
+      if (!isLive && end > checkpoint.emptyAt) {
+        this.storeEnd = end;
+        for (const { position } of events) this.found.add(position);
+      }
       const isDone = await (deletion === undefined ? this.#fold(events, isLate) : this.#delete(deletion));
       if (!isDone) return;
       this.end = end;

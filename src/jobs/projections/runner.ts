@@ -25,6 +25,7 @@ import type { FollowerParts } from './erasing/erasure-follower.ts';
 import type { Sweeps } from './erasing/sweeps.ts';
 import { Feed } from './feed.ts';
 import type { FeedParts } from './feed.ts';
+import { findMissed } from './missed-events.ts';
 import { markedId } from './output.ts';
 import { OwnerRights } from './owner-rights.ts';
 import { Progress } from './progress.ts';
@@ -105,6 +106,7 @@ export class Runner {
   #removals: Removals | null = null;
   #tombstoned: string | null = null;
   #failures = 0;
+  #resumedAt = 0;
 
   constructor(parts: RunnerParts, stored: StoredProjection, script: Script | null) {
     this.#parts = parts;
@@ -126,6 +128,15 @@ export class Runner {
     if (!isStarted) return 'stopped';
     if (this.fault !== null) return 'faulted';
     return this.problem === null ? 'running' : 'blocked';
+  }
+
+  /**
+   * It gets removed events only from this position on, since which it has run without a pause. So a
+   * user can still get past a fault by deleting the event, and a reset never brings an event back.
+   */
+  get liveFrom(): number {
+    if (this.status !== 'running') return this.#parts.store.appliedEnd;
+    return Math.max(this.#resumedAt, this.checkpoint.emptyAt);
   }
 
   /**
@@ -180,6 +191,7 @@ export class Runner {
       if (this.status === 'deleting') throw projectionError('PROJECTION_NOT_FOUND', name, 'is being deleted');
       const change = decide();
       if (change === null) return;
+      this.#resumedAt = this.liveFrom;
       const { checkpoint, redefined } = change;
       await this.#progress.commit(checkpoint, redefined === undefined ? [] : [definitionPart(redefined.definition)]);
       if (redefined !== undefined) {
@@ -219,6 +231,7 @@ export class Runner {
     const { signal } = this.#parts;
     const { clearing } = this.checkpoint;
     signal.throwIfAborted();
+    this.#resumedAt = this.liveFrom;
     if (clearing !== null) return this.#clear(clearing);
     const feed = await this.#loadFeed();
     // Later erasures wait for the next round, so that `$deleted` runs for a stream that is erased.
@@ -246,21 +259,25 @@ export class Runner {
     await round.run(this.#timer());
     while (round.fault === null && round.handledEvents >= BUSY_EVENTS && !this.#isAwaited) {
       const next = this.#newRound(feed, round);
-      await allEnded([next.run(this.#timer()), this.#store(round)]);
+      await allEnded([next.run(this.#timer()), this.#store(round, feed)]);
       round = next;
     }
-    await this.#store(round);
+    await this.#store(round, feed);
   }
 
-  async #store(round: Round): Promise<void> {
-    const { end, handledEvents, hasEmitted, isMixed, hasPassedOver, fault } = round;
+  async #store(round: Round, feed: Feed): Promise<void> {
+    const { end, handledEvents, hasEmitted, isMixed, fault } = round;
     const before = this.checkpoint;
+    const { missedAt, unsure } = await findMissed(this.#parts.store, feed, before, round);
+    const hasPassedOver = round.hasPassedOver || missedAt !== before.missedAt;
     if (handledEvents === 0 && round.transaction.states.size === 0 && !hasPassedOver && (before.isMixed || !isMixed)) {
-      await this.#progress.advance({ end });
+      await this.#progress.advance({ end, unsure });
     } else {
       this.#checkRoom();
       await this.#commit(round, {
         end,
+        missedAt,
+        unsure,
         handledEvents: before.handledEvents + handledEvents,
         hasEmitted: before.hasEmitted || hasEmitted,
       });
@@ -363,9 +380,10 @@ export class Runner {
 
   #newRound(feed: Feed, committing?: Round): Round {
     const { store, access, signal } = this.#parts;
-    const { definition, checkpoint, states } = this;
+    const { definition, checkpoint, states, liveFrom } = this;
     const rights = new OwnerRights(definition.name, access.actingFor(definition.owner));
-    const parts = { definition, checkpoint, feed, states, store, rights, tombstoned: this.#tombstoned, signal };
+    const tombstoned = this.#tombstoned;
+    const parts = { definition, checkpoint, liveFrom, feed, states, store, rights, tombstoned, signal };
     return new Round(parts, committing?.end ?? checkpoint.end, committing?.transaction);
   }
 

@@ -4,6 +4,7 @@
  */
 import type { ServerProjection } from '../../domain/server-projection.ts';
 import type { Feed } from './feed.ts';
+import { missedWarnings } from './missed-events.ts';
 import type { Runner, RunnerParts } from './runner.ts';
 import { faultText } from './sandbox/script.ts';
 
@@ -30,18 +31,23 @@ export async function describe(runner: Runner, parts: StatusParts): Promise<Serv
     fault: fault && { position: fault.position, streamId: fault.streamId, revision: fault.revision, line: fault.line },
     position: end === 0 ? null : end - 1,
     handledEvents,
-    ...(await lagFrom(feed === null ? end : await firstWaiting(feed, end, parts), parts)),
+    ...(await lagFrom(feed === null ? end : await firstWaiting(feed, end, runner.liveFrom, parts), parts)),
     logs,
-    warnings: [],
+    warnings: missedWarnings(checkpoint),
   };
 }
 
 /** Returns a position below which nothing waits, or null if nothing waits at all. */
-async function firstWaiting(feed: Feed, from: number, { store, clock }: StatusParts): Promise<number | null> {
+async function firstWaiting(
+  feed: Feed,
+  from: number,
+  liveFrom: number,
+  { store, clock }: StatusParts,
+): Promise<number | null> {
   const deadline = clock.monotonicMillis() + SEARCH_MILLIS;
   const { appliedEnd } = store;
   const known = searched.get(feed);
-  for await (const { events, deletion, end } of feed.from(known?.from === from ? known.end : from)) {
+  for await (const { events, deletion, end } of feed.from(known?.from === from ? known.end : from, liveFrom)) {
     const first = events[0] ?? deletion?.input;
     if (first !== undefined) return first.position;
     searched.set(feed, { from, end });

@@ -1,0 +1,99 @@
+/**
+ * Notices that events were removed before a projection got to them. It looks at what the store
+ * keeps for the positions that a round has passed.
+ *
+ * Invariant: it may suspect an event that the script would not have handled, because a reclaimed
+ * event has no type. It ignores erased events, and those that were removed before the projection's
+ * creation or last reset.
+ */
+import { KEEP_ALL, keepsAll } from '../../domain/removal/retention.ts';
+import { isSystemStream, metadataStreamOf, subjectOf } from '../../domain/removal/stream-metadata.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
+import { RecordStub, RemovedRange } from '../../record/removed-records.ts';
+import type { Feed } from './feed.ts';
+import { RESULTS_PREFIX } from './output.ts';
+import type { Checkpoint } from './records.ts';
+import { eventsOf } from './store-events.ts';
+
+/** What a round has read after its checkpoint. */
+export interface Reading {
+  readonly end: number;
+  /** It has read the store below this position, and from there on the recent appends. */
+  readonly storeEnd: number;
+  /** The positions of the events that it has found in the store. */
+  readonly found: ReadonlySet<number>;
+}
+
+type Missed = Pick<Checkpoint, 'missedAt' | 'unsure'>;
+
+/** Returns the members of the checkpoint that follows the round. */
+export async function findMissed(store: StoreReads, feed: Feed, before: Checkpoint, round: Reading): Promise<Missed> {
+  let { missedAt, unsure } = before;
+  // Among the events from before its beginning, a removed one does not show when it was removed.
+  if (before.end < before.emptyAt) unsure = { below: before.emptyAt, until: store.appliedEnd };
+  const from = Math.max(before.end, before.emptyAt);
+  const storeEnd = Math.min(round.end, round.storeEnd);
+  const end = (): number => Math.max(storeEnd, Math.min(round.end, unsure.until));
+  if (from >= end() || !(await mayHaveMetadata(store, feed))) return { missedAt, unsure };
+  const isAbsent = (position: number): boolean => position >= from && position < storeEnd && !round.found.has(position);
+  for await (const chunk of store.records(from)) {
+    for (const item of chunk) {
+      const { firstPosition } = item;
+      if (firstPosition >= end()) return { missedAt, unsure };
+      const last = Math.min(firstPosition + item.count, end()) - 1;
+      if (item instanceof RemovedRange) {
+        // Only a deletion leaves no stream id behind, and the projection will get to that deletion.
+        if (firstPosition < storeEnd) unsure = { below: last + 1, until: store.appliedEnd };
+      } else if (isSource(feed, item.streamId)) {
+        if (!isAbsent(Math.max(from, firstPosition))) continue;
+        const isMissed =
+          item instanceof RecordStub || eventsOf(item).some((event) => isAbsent(event.position) && feed.selects(event));
+        if (isMissed) missedAt = last;
+      } else if (firstPosition < unsure.until && (await removesBelow(store, feed, item, unsure.below))) {
+        missedAt = last;
+      }
+    }
+  }
+  return { missedAt, unsure };
+}
+
+/** Returns the warning for the status, if there is one. */
+export function missedWarnings({ missedAt, emptyAt }: Checkpoint): string[] {
+  // A reset by release 0.3.0 keeps the position.
+  if (missedAt === null || missedAt < emptyAt) return [];
+  return [`it may have missed events up to position ${missedAt}, which were removed before it got to them`];
+}
+
+/** A script gets results only from the streams that it names. */
+function isSource(feed: Feed, streamId: string): boolean {
+  if (!streamId.startsWith(RESULTS_PREFIX)) return feed.mayRead(streamId);
+  return feed.script.definition.source?.streams.includes(streamId) === true;
+}
+
+/** Returns whether the record may have removed events of the source that lie below a position. */
+async function removesBelow(
+  store: StoreReads,
+  feed: Feed,
+  record: { readonly streamId: string },
+  position: number,
+): Promise<boolean> {
+  const streamId = subjectOf(record.streamId);
+  if (streamId === null || !isSource(feed, streamId)) return false;
+  const { heads, retentions } = await store.loadForDecision({ streams: new Map([[streamId, []]]) });
+  const retention = retentions.get(streamId) ?? KEEP_ALL;
+  const head = heads.get(streamId);
+  // The head of a tombstoned stream may be reclaimed.
+  return head === undefined ? retention.removedBelow > 0 : head.streamNumber < position && !keepsAll(retention);
+}
+
+/** Without metadata, no event of the source was ever removed. That saves most stores the search. */
+async function mayHaveMetadata(store: StoreReads, { script: { filter } }: Feed): Promise<boolean> {
+  const prefix = metadataStreamOf(filter?.kind === 'stream-prefix' ? filter.prefix : '');
+  for (let after: string | null = null; ;) {
+    const id: string | undefined = (await store.listStreams(prefix, after, 1))[0]?.streamId;
+    if (id === undefined) return false;
+    if (!isSystemStream(subjectOf(id) ?? '')) return true;
+    // This passes all streams that begin with `$graveyar-`, or with `$group-`, in one step.
+    after = id.replace(/^(\$+[a-z]+-)[ -}].*/su, '$1~');
+  }
+}

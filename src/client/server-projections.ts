@@ -18,12 +18,17 @@ export interface NewServerProjection extends CallOptions {
   readonly emit?: boolean | undefined;
   /** Whether the projection waits for `start`. Default: false. */
   readonly stopped?: boolean | undefined;
+  /** Runs the script under KurrentDB's rules, which all members must know. Default: false. */
+  readonly kurrentRules?: boolean | undefined;
+  /** Notes each stream that the script creates in `$projections-NAME-emittedstreams`. */
+  readonly tracksStreams?: boolean | undefined;
 }
 
 /** What is left out stays as it is. */
 export interface ServerProjectionChange {
   readonly script?: string | undefined;
   readonly emit?: boolean | undefined;
+  readonly kurrentRules?: boolean | undefined;
   /** Also resets the projection, so that the new script never sees an old state. */
   readonly reset?: boolean | undefined;
 }
@@ -63,7 +68,17 @@ export class ServerProjectionsClient {
   async create(name: string, script: string, options: NewServerProjection = {}): Promise<void> {
     const emit = checkBoolean(options.emit ?? false, 'emit');
     const stopped = checkBoolean(options.stopped ?? false, 'stopped');
-    const request = { name, script: checkText(script, 'script'), emit, stopped, id: randomUUID() };
+    const kurrentRules = checkBoolean(options.kurrentRules ?? false, 'kurrentRules');
+    const tracksStreams = checkBoolean(options.tracksStreams ?? false, 'tracksStreams');
+    const request = {
+      name,
+      script: checkText(script, 'script'),
+      emit,
+      stopped,
+      kurrentRules,
+      tracksStreams,
+      id: randomUUID(),
+    };
     await this.#change(SERVICE.createProjection, request, options);
   }
 
@@ -74,8 +89,10 @@ export class ServerProjectionsClient {
     if (typeof change !== 'object') throw invalid('change', 'is not an object', 'for example { script }');
     const script = change.script === undefined ? undefined : checkText(change.script, 'script');
     const emit = change.emit === undefined ? undefined : checkBoolean(change.emit, 'emit');
+    const kurrentRules =
+      change.kurrentRules === undefined ? undefined : checkBoolean(change.kurrentRules, 'kurrentRules');
     const reset = checkBoolean(change.reset ?? false, 'reset');
-    await this.#change(SERVICE.updateProjection, { name, script, emit, reset }, options);
+    await this.#change(SERVICE.updateProjection, { name, script, emit, kurrentRules, reset }, options);
   }
 
   /** Starts a stopped projection. A faulted projection tries its event again. */
@@ -156,13 +173,18 @@ export class ServerProjectionsClient {
     return this.#call(SERVICE.getProjectionState.path, request, read, options);
   }
 
-  #change<Request extends { readonly name: string }>(
+  async #change<Request extends { readonly name: string; readonly kurrentRules?: boolean | undefined }>(
     method: { readonly path: string; readonly requestSerialize: (request: Request) => Uint8Array },
     request: Request,
     options: CallOptions,
   ): Promise<void> {
     const encode = (): Uint8Array => method.requestSerialize({ ...request, name: checkText(request.name, 'name') });
-    return this.#call(method.path, encode, () => undefined, options, 'append');
+    // The responses to a creation and to an update have the same field.
+    const read = (answer: Uint8Array): boolean =>
+      request.kurrentRules !== true || wire.CreateProjectionResponse.decode(answer).knowsRules;
+    if (await this.#call(method.path, encode, read, options, 'append')) return;
+    const problem = `server projection "${request.name}" was stored without KurrentDB's rules, because the leader is older than 0.4.0`;
+    throw new GraveyarError('UNIMPLEMENTED', `${problem}; upgrade all members, and update the projection`, false);
   }
 
   readonly #call: Caller['unary'] = (...call) =>

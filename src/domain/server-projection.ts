@@ -32,6 +32,8 @@ export interface ServerProjection {
   readonly script: string;
   /** Whether the script may call `emit` and `linkTo`. */
   readonly emit: boolean;
+  /** Whether the script runs under KurrentDB's rules. */
+  readonly kurrentRules: boolean;
   /** The user with whose rights it runs. The name is empty without authentication. */
   readonly owner: string;
   /** The number of updates. */
@@ -59,13 +61,15 @@ export const CHECKPOINT_TYPE = '$projection-checkpoint';
 /** Overrides members of a stored checkpoint whose positions belong to another history. */
 export const LOST_CHECKPOINT = { isLost: true, isMixed: true, end: 0, erasuresEnd: 0, emptyAt: 0 };
 
-/** Only the names of built-in projections begin with `$`. */
+/** Under our own rules, only the names of built-in projections begin with `$`. */
 const NAME = /^\$?[\p{L}\p{N}_][\p{L}\p{M}\p{N}_.:@ -]*(?<! )$/u;
+/** Under KurrentDB's rules, these count as letters. Generated names of types have them. */
+const MORE_LETTERS = /[+/<>#,()[\]=$&|~!`]/g;
 
 /** Returns the name. Throws INVALID_ARGUMENT. */
-export function validateProjectionName(name: string): string {
+export function validateProjectionName(name: string, kurrentRules: boolean): string {
   validateText(name, 1, limits.projectionNameBytes, () => 'name');
-  if (NAME.test(name)) return name;
+  if (NAME.test(kurrentRules ? name.replace(MORE_LETTERS, '_') : name)) return name;
   throw invalidArgument('name', 'is not a name', 'a letter, digit or "_", followed by these, inner spaces and . : @ -');
 }
 

@@ -52,7 +52,9 @@ export function watchOlderMembers(parts: OlderMembersParts): () => void {
 async function featuresInUse({ node, pipeline, access }: OlderMembersParts, signal: AbortSignal): Promise<Feature[]> {
   const features: Feature[] = [];
   if (await hasWebhooks(pipeline, signal)) features.push('webhooks');
-  if ((await readProjections(node.store)).length > 0) features.push('server projections');
+  const projections = await readProjections(node.store);
+  if (projections.length > 0) features.push('server projections');
+  if (projections.some(({ definition }) => definition.kurrentRules)) features.push("KurrentDB's rules for scripts");
   if (access.grantsMatchHidden) features.push('the action match-hidden');
   return features;
 }

@@ -35,7 +35,9 @@ it.each(FEATURES)('the status names it, and leadership moves for %s', async (job
   old.main = checkOutRelease('8288002e').main;
   await old.start();
   const status = async () => (await runCli(ROOT, ['cluster', 'status', '--address', nth(newer, 0).address])).stdout;
-  await expect.poll(status).toContain(`outdated ${old.name} cannot run ${FEATURES.join(', ')}; upgrade it`);
+  await expect
+    .poll(status)
+    .toContain(`outdated ${old.name} cannot run ${FEATURES.join(', ')}, KurrentDB's rules for scripts; upgrade it`);
   // A default read shows that the new process takes part.
   await cluster.client({ discover: false }, [old]).readAll().toArray();
   await client.cluster.transferLeadership(nth(await client.cluster.members(), 2).id);

@@ -34,6 +34,7 @@ export function projectionText(projection: ServerProjection): string {
     ['handled', counted(projection.handledEvents, 'event')],
     ['lag', lagText(projection)],
     ['emit', projection.emit ? 'on' : 'off'],
+    ['rules', projection.kurrentRules ? "KurrentDB's" : null],
     ['owner', projection.owner || null],
     ['version', String(projection.version)],
     ...projection.logs.map((message) => ['log', message] as const),

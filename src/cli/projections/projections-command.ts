@@ -15,11 +15,12 @@ import { confirm } from '../stream/confirm.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { projectionsTable, projectionText } from './projection-text.ts';
-import { readScript } from './script-file.ts';
+import { readScript, RULES_FLAG } from './script-file.ts';
 
 /** The flags of all subcommands. */
 interface Flags extends ServerFlags {
   readonly emit?: boolean;
+  readonly kurrentRules?: boolean;
   readonly stopped?: boolean;
   readonly reset?: boolean;
   readonly eraseOutput?: boolean;
@@ -74,6 +75,7 @@ export function addProjectionsCommand(program: Command, terminal: Terminal): voi
   add('create <name>', 'create a server projection, which begins with the first event', create, 'created')
     .argument('<file>', FILE)
     .option('--emit', EMIT)
+    .option(...RULES_FLAG)
     .option('--stopped', 'do not start it');
   add('list', 'list the server projections', list).option('--json', 'print one JSON object per line');
   add('show <name>', 'show the status, lag and error of a server projection', show)
@@ -89,6 +91,8 @@ export function addProjectionsCommand(program: Command, terminal: Terminal): voi
     .argument('[file]', FILE)
     .option('--emit', EMIT)
     .option('--no-emit', 'forbid emit and linkTo')
+    .option(...RULES_FLAG)
+    .option('--no-kurrent-rules', 'run the script under the default rules')
     .option('--reset', 'also reset it; otherwise it keeps its states and its position')
     .option('--yes', YES);
   add('stop <name>', 'stop a server projection', (one) => one.projections.stop(one.name, one.call), 'stopped');
@@ -114,6 +118,7 @@ async function create({ projections, name, argument = '', flags, terminal, call 
   await projections.create(name, await readScript(argument, terminal), {
     ...call,
     emit: flags.emit,
+    kurrentRules: flags.kurrentRules,
     stopped: flags.stopped,
   });
 }
@@ -145,7 +150,8 @@ async function printState(invocation: Invocation): Promise<void> {
 async function update(invocation: Invocation): Promise<void> {
   const { projections, name, argument, flags, terminal, call } = invocation;
   const script = argument === undefined ? undefined : await readScript(argument, terminal);
-  const run = (): Promise<void> => projections.update(name, { script, emit: flags.emit, reset: flags.reset }, call);
+  const run = (): Promise<void> =>
+    projections.update(name, { script, emit: flags.emit, kurrentRules: flags.kurrentRules, reset: flags.reset }, call);
   return flags.reset === true ? erasing(invocation, 'Reset', EVERYTHING, run) : run();
 }
 

@@ -19,6 +19,8 @@ import { CommandFailure, stopIfInterrupted } from '../../exit/failure.ts';
 import { Sandbox } from '../../jobs/projections/sandbox/sandbox.ts';
 import { faultText } from '../../jobs/projections/sandbox/script.ts';
 import type { Emitted, FoldHost, Script, Step } from '../../jobs/projections/sandbox/script.ts';
+import { warningText } from '../../jobs/projections/sandbox/warnings.ts';
+import { isJsonText } from '../../lib/text/json-scanner.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { Progress } from '../progress.ts';
@@ -27,11 +29,12 @@ import { addServerFlags, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { warningsTo, write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { readScript } from './script-file.ts';
+import { readScript, RULES_FLAG } from './script-file.ts';
 
 interface QueryFlags extends ServerFlags {
   readonly toTime?: string;
   readonly toPosition?: number;
+  readonly kurrentRules?: boolean;
   readonly emitted?: boolean;
 }
 
@@ -57,12 +60,13 @@ export function addQueryCommand(program: Command, terminal: Terminal): void {
     .description('run a script over the events once, print its result, and store nothing')
     .argument('<file>', 'the script, or - for standard input')
     .option('--emitted', 'print the events of emit and linkTo instead of the result')
+    .option(...RULES_FLAG)
     .addHelpText('after', HELP);
   addMomentFlags(command, '--to-time', '--to-position');
   addServerFlags(command).action(async (file: string, flags: QueryFlags) => {
     const sandbox = new Sandbox();
     try {
-      const script = await sandbox.load(await readScript(file, terminal));
+      const script = await sandbox.load(await readScript(file, terminal), 0, flags.kurrentRules);
       await withClient(flags, terminal, (client) => query(script, client, flags, terminal));
     } finally {
       await sandbox.close();
@@ -83,8 +87,9 @@ async function query(script: Script, client: GraveyarClient, flags: QueryFlags, 
     while (events.length > 0) {
       stopIfInterrupted(terminal.interrupted);
       const { consumed, steps, fault } = await script.fold(events, host);
-      for (const { partition, state, result, emitted, logs } of steps) {
+      for (const { partition, state, result, shared, emitted, logs } of steps) {
         partitions.set(partition, { state, result: result === state ? state : result });
+        if (shared) partitions.set(shared.partition, { state: shared.state, result: shared.state });
         for (const message of logs) await write(terminal.stderr, `log: ${printable(message)}\n`);
         if (flags.emitted === true) for (const event of emitted) await print(emittedLine(event));
         emittedEvents += emitted.length;
@@ -96,6 +101,7 @@ async function query(script: Script, client: GraveyarClient, flags: QueryFlags, 
       throw new CommandFailure(printable(`the script failed at ${place}: ${faultText(fault)}`));
     }
   }
+  for (const name of [...script.definition.warnings, ...script.warnings]) warn(warningText(name));
   if (partitions.size === 0) warn('no event has reached a handler of the script');
   if (flags.emitted === true) return;
   if (emittedEvents > 0)
@@ -160,5 +166,5 @@ async function eventAt(
 
 function emittedLine({ streamId, type, data, metadata }: Emitted): string {
   const head = `"stream":${JSON.stringify(streamId)},"type":${JSON.stringify(type)}`;
-  return `{${head},"data":${type === LINK_TYPE ? JSON.stringify(data) : data}${metadata && `,"metadata":${metadata}`}}`;
+  return `{${head},"data":${!isJsonText(data) || type === LINK_TYPE ? JSON.stringify(data) : data.replace(/[\r\n]/g, ' ')}${metadata && `,"metadata":${metadata}`}}`;
 }

@@ -10,6 +10,9 @@ import { decodeText } from '../../lib/text/decode-text.ts';
 import { chunksOf } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 
+/** The flag that chooses the rules of a script, and its help. */
+export const RULES_FLAG = ['--kurrent-rules', "run the script under KurrentDB's rules"] as const;
+
 /** The path `-` stands for standard input. Throws a CommandFailure. */
 export async function readScript(path: string, { stdin, interrupted }: Terminal): Promise<string> {
   const unreadable = (cause: unknown): never => {

@@ -112,10 +112,12 @@ async function importFromStore(from: string, flags: ImportFlags, terminal: Termi
   if (leftOut.length > 0) lines.push(`left out ${counted(leftOut.length, 'stream')} ${LEFT_OUT}`);
   if (leftOut.includes('$settings'))
     lines.push('the default ACLs of the source were not copied; replace them with roles');
-  for (const { name, emit, refusal } of projections) {
+  for (const { name, emit, refusal, lacksKurrentRules } of projections) {
     const stopped = `is stopped${emit ? '; starting it emits the events again that it has emitted in the source' : ''}`;
     const outcome = refusal === null ? stopped : `was left out (--json has its script): ${refusal}`;
     lines.push(printable(`the projection "${name}" ${outcome}`));
+    if (lacksKurrentRules === true)
+      lines.push("  it lacks KurrentDB's rules; once all members run 0.4.0, update it with --kurrent-rules");
   }
   await report(result, lines, flags, terminal);
 }

@@ -28,7 +28,7 @@ export function projectionMethods(job: Projections, forwarder: Forwarder | null)
   const method = <Request extends object>(
     key: Key,
     type: wire.MessageFns<Request>,
-    run: (request: Request, call: ProjectionCall) => Promise<Uint8Array> | Promise<void>,
+    run: (request: Request, call: ProjectionCall) => Promise<unknown>,
   ): CallFactory => {
     const definition: UnaryMethod<Request, unknown> = {
       read: (message) => decodeRequest(type, message),
@@ -39,9 +39,11 @@ export function projectionMethods(job: Projections, forwarder: Forwarder | null)
     return leaderCalls(definition, wire.ProjectionsService[key].path, forwarder, true);
   };
   return {
-    createProjection: method('createProjection', wire.CreateProjectionRequest, (one, call) => job.create(one, call)),
+    createProjection: method('createProjection', wire.CreateProjectionRequest, (one, call) =>
+      job.create(one, call).then(() => wire.CreateProjectionResponse.encode({ knowsRules: true }).finish()),
+    ),
     updateProjection: method('updateProjection', wire.UpdateProjectionRequest, ({ name, ...change }, call) =>
-      job.update(name, change, call),
+      job.update(name, change, call).then(() => wire.UpdateProjectionResponse.encode({ knowsRules: true }).finish()),
     ),
     startProjection: method('startProjection', wire.StartProjectionRequest, ({ name }, call) => job.start(name, call)),
     stopProjection: method('stopProjection', wire.StopProjectionRequest, ({ name }, call) => job.stop(name, call)),

@@ -7,11 +7,11 @@
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
-import { LEVEL_0_3 } from '../../domain/feature-level.ts';
+import { LEVEL_0_3, LEVEL_0_4 } from '../../domain/feature-level.ts';
 import { limits } from '../../domain/limits.ts';
 import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { isSystemStream, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
-import { projectionError } from '../../domain/server-projection.ts';
+import { projectionError, validateProjectionName } from '../../domain/server-projection.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { defined } from '../../lib/assert.ts';
 import { dropOldest } from '../../lib/collections/drop-oldest.ts';
@@ -30,7 +30,7 @@ import type { Checkpoint, Definition, StoredProjection } from './records.ts';
 import { Runner, SPARE_SCRIPTS } from './runner.ts';
 import type { RunnerParts } from './runner.ts';
 import type { Script, ScriptDefinition } from './sandbox/script.ts';
-import { SYSTEM_SCRIPTS } from './sandbox/system-scripts.ts';
+import { SYSTEM_NAMES, SYSTEM_SCRIPTS } from './sandbox/system-scripts.ts';
 import { erasuresAmong } from './store-events.ts';
 
 /** How far an erasure has reached the projections. */
@@ -106,10 +106,11 @@ export class Directory implements JobInstance {
         throw invalidArgument('name', 'would be one too many', `${limits.projections} server projections`);
       }
       const definition = { ...given, id: randomUUID(), version: 0 };
+      const level = given.kurrentRules === true ? LEVEL_0_4 : LEVEL_0_3;
       await this.#withScript(definition, async (script) => {
         const erasuresEnd = await this.#readErasuresEnd();
         const checkpoint = firstCheckpoint({ isStarted, erasuresEnd, emptyAt: this.parts.store.appliedEnd });
-        const [revision] = await writeFenced(this.parts, name, creationParts(definition, checkpoint), LEVEL_0_3);
+        const [revision] = await writeFenced(this.parts, name, creationParts(definition, checkpoint), level);
         await this.#add({ definition, checkpoint, revision: defined(revision, 'a revision') }, script);
       });
     });
@@ -124,9 +125,17 @@ export class Directory implements JobInstance {
         runner.change(() => {
           const { isMixed, handledEvents } = runner.checkpoint;
           const old = runner.feed?.script.definition;
-          const { source, partitioning } = script.definition;
-          const isAlike = old?.partitioning === partitioning && isDeepStrictEqual(old.source, source);
-          const checkpoint = { isMixed: isMixed || (handledEvents > 0 && !isAlike), ...(resets ? RESET : {}) };
+          const { source, partitioning, sharedPartition } = script.definition;
+          const isAlike =
+            old?.partitioning === partitioning &&
+            old.sharedPartition === sharedPartition &&
+            isDeepStrictEqual(old.source, source);
+          const warnings = revised.script === runner.definition.script ? runner.checkpoint.warnings : [];
+          const checkpoint = {
+            warnings,
+            isMixed: isMixed || (handledEvents > 0 && !isAlike),
+            ...(resets ? RESET : {}),
+          };
           // A reset may have changed the id while the script was loaded.
           const { id } = runner.definition;
           return { checkpoint, redefined: { definition: { ...revised, id, version }, script } };
@@ -225,13 +234,16 @@ export class Directory implements JobInstance {
   }
 
   /** Loads and checks the script, and passes it to `use`. It is closed again if anything fails. */
-  async #withScript({ name, owner, script: text }: Definition, use: (script: Script) => Promise<void>): Promise<void> {
-    if (name.startsWith(SYSTEM_PREFIX) && SYSTEM_SCRIPTS.get(name) !== text) {
+  async #withScript(definition: Definition, use: (script: Script) => Promise<void>): Promise<void> {
+    const { name, owner, script: text, kurrentRules = false } = definition;
+    validateProjectionName(name, kurrentRules);
+    const isReserved = kurrentRules ? SYSTEM_NAMES.includes(name) : name.startsWith(SYSTEM_PREFIX);
+    if (isReserved && SYSTEM_SCRIPTS.get(name) !== text) {
       throw invalidArgument('name', 'is reserved for a built-in script', 'a name that does not begin with "$"');
     }
-    const script = await this.parts.sandbox.load(text, this.#runners.has(name) ? 0 : SPARE_SCRIPTS);
+    const script = await this.parts.sandbox.load(text, this.#runners.has(name) ? 0 : SPARE_SCRIPTS, kurrentRules);
     try {
-      this.#checkStreams(name, script.definition);
+      this.#checkStreams(definition, script.definition);
       await new OwnerRights(name, this.parts.access.actingFor(owner)).checkSource(script.definition);
       await use(script);
     } catch (error) {
@@ -240,11 +252,12 @@ export class Directory implements JobInstance {
     }
   }
 
-  #checkStreams(name: string, script: ScriptDefinition): void {
+  #checkStreams(checked: Definition, script: ScriptDefinition): void {
+    const { name } = checked;
     const system = script.source?.streams.find(isSystemStream);
     if (system !== undefined) throw invalidArgument('script', `reads the system stream "${system}"`, 'other streams');
     for (const target of [script.resultStream, script.partitionResultStream]) {
-      if (target !== null) validateTarget(name, target, 'script');
+      if (target !== null) validateTarget(checked, target, 'script');
     }
     for (const { definition, feed } of this.runners) {
       if (feed === null) continue;

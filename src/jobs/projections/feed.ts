@@ -44,7 +44,7 @@ const INDEX_FROM = 10_000;
 
 export class Feed {
   readonly script: Script;
-  /** Whether each stream is a partition. */
+  /** Whether each stream is a partition that depends on no other stream. */
   readonly isPerStream: boolean;
   readonly #name: string;
   readonly #parts: FeedParts;
@@ -53,7 +53,7 @@ export class Feed {
 
   constructor(name: string, script: Script, parts: FeedParts) {
     this.script = script;
-    this.isPerStream = script.definition.partitioning === 'stream';
+    this.isPerStream = script.definition.partitioning === 'stream' && script.definition.sharedPartition === null;
     this.#name = name;
     this.#parts = parts;
     // An index does not find the deletions.

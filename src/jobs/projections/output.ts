@@ -9,11 +9,12 @@ import { hash, randomUUID } from 'node:crypto';
 import type { ProposedEvent, RecordedEvent } from '../../domain/event.ts';
 import { limits } from '../../domain/limits.ts';
 import { LINK_TYPE } from '../../domain/query/derived-stream.ts';
-import { SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
+import { isSystemStream, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
 import { invalidArgument, validateStreamId } from '../../domain/validate/validate-text.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
 import type { Definition } from './records.ts';
 import type { Emitted, ScriptDefinition } from './sandbox/script.ts';
+import { SYSTEM_SCRIPTS } from './sandbox/system-scripts.ts';
 import { partitionHash } from './states.ts';
 
 /** The default result streams of all projections begin with this. */
@@ -22,6 +23,10 @@ export const RESULTS_PREFIX = '$projections-';
 export const RESULT_TAG = '$result';
 
 const TRACKED_TYPE = '$StreamTracked';
+/** The data of these types is no JSON. `$@` is the type of `linkStreamTo`. */
+const TEXT_TYPES = [LINK_TYPE, TRACKED_TYPE, '$@'];
+/** KurrentDB's clients would not see events in these streams, or would expect an effect. */
+const NEVER_STORED = /^\$(?:ce-|et-|idx-|all$|settings$)/;
 const AUTHOR_TAG = '$projection:';
 const VIA_TAG = '$via:';
 /** The id of an output event begins with a checksum of this many digits. */
@@ -94,7 +99,7 @@ export function outputEvent(
     id: withChecksum(markedId(id), streamId),
     type,
     data: Buffer.from(data),
-    contentType: type === LINK_TYPE || type === TRACKED_TYPE || data === '' ? '' : 'application/json',
+    contentType: TEXT_TYPES.includes(type) || data === '' ? '' : 'application/json',
     metadata: Buffer.from(withMember(metadata, '$causedBy', cause.id)),
     tags: [authorTag(name), ...new Set(cause.ancestors.map((ancestor) => VIA_TAG + ancestor)), ...tags],
   };
@@ -135,10 +140,11 @@ export function partitionResultStream({ id, name }: Definition, script: ScriptDe
 }
 
 /** Throws INVALID_ARGUMENT unless the projection may have output in a stream of this name. */
-export function validateTarget(name: string, streamId: string, field: string): void {
+export function validateTarget({ name, kurrentRules }: Definition, streamId: string, field: string): void {
   validateStreamId(streamId, () => field);
   // The scripts of the built-in projections are our own.
-  if (!streamId.startsWith(SYSTEM_PREFIX) || name.startsWith(SYSTEM_PREFIX)) return;
+  if (!streamId.startsWith(SYSTEM_PREFIX) || SYSTEM_SCRIPTS.has(name)) return;
+  if (kurrentRules === true && !isSystemStream(streamId) && !NEVER_STORED.test(streamId)) return;
   if (streamId.startsWith(`${RESULTS_PREFIX}${name}-`)) return;
   throw invalidArgument(field, `writes to the reserved stream "${streamId}"`, 'a name that does not begin with "$"');
 }
@@ -161,6 +167,8 @@ export type Declared = readonly [name: string, script: ScriptDefinition];
 export function coversResultsOf([name, script]: Declared, [otherName, other]: Declared): boolean {
   const hasDefaults = ({ partitioning, partitionResultStream: pattern }: ScriptDefinition): boolean =>
     partitioning !== 'none' && pattern === null;
+  // KurrentDB allows such names.
+  if (script.kurrentRules || other.kurrentRules) return false;
   if (!script.outputsResults || !other.outputsResults || !otherName.startsWith(`${name}-`)) return false;
   return hasDefaults(script) && (hasDefaults(other) || other.resultStream === null);
 }

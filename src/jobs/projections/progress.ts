@@ -94,10 +94,11 @@ export class Progress {
     change: Partial<Checkpoint>,
     others: readonly StreamAppend[] = [],
     onStored?: (revisions: readonly number[]) => void,
+    level?: number,
   ): Promise<void> {
     const next = { ...this.#current, ...change };
     const streams = [checkpointPart(this.#name, next, this.#fence), ...others];
-    const [revision, ...revisions] = await writeFenced(this.#parts, this.#name, streams);
+    const [revision, ...revisions] = await writeFenced(this.#parts, this.#name, streams, level);
     this.#revision = defined(revision, 'the revision of the checkpoint');
     onStored?.(revisions);
     this.#stored = next;

@@ -51,7 +51,10 @@ export interface ProjectionCall {
   readonly guard: ProjectionGuard | null;
 }
 
-export interface NewProjection extends Pick<Definition, 'name' | 'script' | 'emit'> {
+export interface NewProjection extends Pick<
+  Definition,
+  'name' | 'script' | 'emit' | 'kurrentRules' | 'lacksKurrentRules'
+> {
   readonly stopped: boolean;
   /** A UUID by which a repeated request is recognized. */
   readonly id?: string;
@@ -62,6 +65,7 @@ export interface NewProjection extends Pick<Definition, 'name' | 'script' | 'emi
 export interface ProjectionUpdate {
   readonly script?: string | undefined;
   readonly emit?: boolean | undefined;
+  readonly kurrentRules?: boolean | undefined;
   readonly reset?: boolean;
 }
 
@@ -102,19 +106,25 @@ export class Projections {
   /** Rejects with PROJECTION_EXISTS, and with INVALID_ARGUMENT for a script that cannot run. */
   async create(projection: NewProjection, call: ProjectionCall): Promise<void> {
     const { name, script, emit, stopped, id = '', tracksStreams = false } = projection;
+    const { kurrentRules = false, lacksKurrentRules = false } = projection;
     const requestId = id === '' ? randomUUID() : validateEventId(id, () => 'id');
     const directory = await this.#directoryFor('projection-admin', name, call);
     const owner = call.guard?.owner() ?? NO_OWNER;
-    await directory.create({ name, script, emit, requestId, tracksStreams, owner }, !stopped);
+    await directory.create(
+      { name, script, emit, requestId, tracksStreams, kurrentRules, lacksKurrentRules, owner },
+      !stopped,
+    );
   }
 
   /** The caller becomes the owner, so nobody can run a script with the rights of someone else. */
-  async update(name: string, { script, emit, reset = false }: ProjectionUpdate, call: ProjectionCall): Promise<void> {
+  async update(name: string, update: ProjectionUpdate, call: ProjectionCall): Promise<void> {
+    const { script, emit, kurrentRules, reset = false } = update;
     const directory = await this.#directoryFor('projection-admin', name, call);
     const runner = directory.runner(name);
     const owner = call.guard?.owner() ?? NO_OWNER;
     const revise = (old: Definition): Definition => {
-      return { ...old, script: script ?? old.script, emit: emit ?? old.emit, owner };
+      const rules = kurrentRules === undefined ? {} : { kurrentRules, lacksKurrentRules: false };
+      return { ...old, ...rules, script: script ?? old.script, emit: emit ?? old.emit, owner };
     };
     await directory.update(runner, revise, reset);
     if (reset) await this.#untilCleared(directory, runner, call);
@@ -259,7 +269,7 @@ export class Projections {
   }
 
   async #directoryFor(action: ProjectionAction, name: string, { signal, guard }: ProjectionCall): Promise<Directory> {
-    validateProjectionName(name);
+    validateProjectionName(name, true);
     const directory = await this.#directory(signal);
     guard?.check(action, name);
     return directory;

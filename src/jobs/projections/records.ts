@@ -27,6 +27,10 @@ export interface Definition {
   readonly version: number;
   readonly script: string;
   readonly emit: boolean;
+  /** Whether the script runs under KurrentDB's rules. Release 0.3.0 would ignore this member. */
+  readonly kurrentRules?: boolean | undefined;
+  /** Whether it would have got those rules, had all members known them. */
+  readonly lacksKurrentRules?: boolean | undefined;
   /** Whether the projection lists the streams that it creates, for KurrentDB's clients. */
   readonly tracksStreams: boolean;
   readonly owner: Owner;
@@ -62,6 +66,8 @@ export interface Checkpoint {
   /** The projections whose output it has handled since {@link emptyAt}. */
   readonly upstream: readonly Upstream[];
   readonly hasEmitted: boolean;
+  /** The names of the warnings that events have caused since the last reset or new script. */
+  readonly warnings: readonly string[];
   /**
    * Whether it may hold data of streams outside its source, or outside their own partitions. That
    * happens through links, the output of other projections, and earlier scripts.
@@ -114,6 +120,7 @@ export function firstCheckpoint(known: Pick<Checkpoint, 'isStarted' | 'emptyAt' 
     erasedAt: 0,
     upstream: [],
     hasEmitted: false,
+    warnings: [],
     isMixed: false,
     isLost: false,
     missedAt: null,

@@ -205,6 +205,10 @@ export class Round implements Reading {
   #take(step: Step, before: PartitionState, input: ScriptInput, output: readonly Output[]): void {
     const after = stateAfter(before, step, input);
     if (after !== before) this.transaction.setState(step.partition, before, after);
+    if (step.shared !== undefined) {
+      const { partition, state } = step.shared;
+      this.transaction.setState(partition, this.#stateOf(partition), { state, result: null, from: 0 });
+    }
     for (const one of output) this.transaction.add(one);
     this.handledEvents += 1;
     this.hasEmitted ||= step.emitted.length > 0;
@@ -221,12 +225,14 @@ export class Round implements Reading {
   async #delete({ input, below }: Deletion): Promise<boolean> {
     const { feed, rights, checkpoint } = this.#parts;
     const { streamId } = input;
+    const { keepsDeleted, handlesDeleted } = feed.script.definition;
+    if (keepsDeleted && !handlesDeleted) return true;
     await this.#host.states([streamId]);
     const before = this.#stateOf(streamId);
     if (before.state === null || before.from >= below) return true;
     const { skippedDeletion } = checkpoint;
     const isSkipped = skippedDeletion?.streamId === streamId && skippedDeletion.revision === input.revision;
-    if (feed.script.definition.handlesDeleted && !isSkipped && (await rights.visible([input])).length > 0) {
+    if (handlesDeleted && !isSkipped && (await rights.visible([input])).length > 0) {
       if (!(await this.#fold([input], () => false))) return false;
       this.transaction.setState(streamId, before, { ...this.#stateOf(streamId), from: below });
       return true;
@@ -291,6 +297,7 @@ export class Round implements Reading {
     const { definition, feed } = this.#parts;
     const script = feed.script.definition;
     if (!script.outputsResults || (result ?? before.result) === null) return null;
+    if (!script.repeatsResults && result === before.result) return null;
     const type = result === null ? 'ResultRemoved' : 'Result';
     const streamId = partitionResultStream(definition, script, partition);
     const metadata = partition === '' ? '' : JSON.stringify({ partition });
@@ -315,7 +322,7 @@ export class Round implements Reading {
         validateEvent(event, 'emitted ', index);
         for (const target of [streamId, listedIn ?? streamId]) {
           if (this.#writable.has(target)) continue;
-          validateTarget(definition.name, target, 'script');
+          validateTarget(definition, target, 'script');
           if (target === tombstoned) throw streamTombstoned(target);
           await rights.checkAppend(target);
           this.#writable.add(target);

@@ -6,6 +6,7 @@
  */
 import { isStoreError } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
+import { LEVEL_0_4 } from '../../domain/feature-level.ts';
 import { projectionError } from '../../domain/server-projection.ts';
 import type { ServerProjectionStatus } from '../../domain/server-projection.ts';
 import { defined } from '../../lib/assert.ts';
@@ -193,7 +194,13 @@ export class Runner {
       if (change === null) return;
       this.#resumedAt = this.liveFrom;
       const { checkpoint, redefined } = change;
-      await this.#progress.commit(checkpoint, redefined === undefined ? [] : [definitionPart(redefined.definition)]);
+      const level = redefined?.definition.kurrentRules === true ? LEVEL_0_4 : undefined;
+      await this.#progress.commit(
+        checkpoint,
+        redefined ? [definitionPart(redefined.definition)] : [],
+        undefined,
+        level,
+      );
       if (redefined !== undefined) {
         this.feed?.script.close();
         this.definition = redefined.definition;
@@ -249,7 +256,11 @@ export class Runner {
 
   async #loadFeed(): Promise<Feed> {
     const { name, script } = this.definition;
-    this.feed ??= new Feed(name, await this.#parts.sandbox.load(script, SPARE_SCRIPTS), this.#parts);
+    this.feed ??= new Feed(
+      name,
+      await this.#parts.sandbox.load(script, SPARE_SCRIPTS, this.definition.kurrentRules),
+      this.#parts,
+    );
     return this.feed;
   }
 
@@ -279,6 +290,7 @@ export class Runner {
         missedAt,
         unsure,
         handledEvents: before.handledEvents + handledEvents,
+        warnings: [...new Set([...before.warnings, ...(this.feed?.script.warnings ?? [])])],
         hasEmitted: before.hasEmitted || hasEmitted,
       });
     }

@@ -7,6 +7,7 @@ import type { Feed } from './feed.ts';
 import { missedWarnings } from './missed-events.ts';
 import type { Runner, RunnerParts } from './runner.ts';
 import { faultText } from './sandbox/script.ts';
+import { scriptWarnings } from './script-warnings.ts';
 
 type StatusParts = Pick<RunnerParts, 'store' | 'clock'>;
 
@@ -33,7 +34,8 @@ export async function describe(runner: Runner, parts: StatusParts): Promise<Serv
     handledEvents,
     ...(await lagFrom(feed === null ? end : await firstWaiting(feed, end, runner.liveFrom, parts), parts)),
     logs,
-    warnings: missedWarnings(checkpoint),
+    kurrentRules: definition.kurrentRules ?? false,
+    warnings: [...missedWarnings(checkpoint), ...(await scriptWarnings(runner, parts.store))],
   };
 }
 

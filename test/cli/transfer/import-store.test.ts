@@ -51,11 +51,11 @@ describe('an import from a store', () => {
       data: Buffer.from(JSON.stringify({ query: 'fromAll()', mode: 'Continuous', enabled: true, ...definition })),
     });
     const source = listed(
-      ...['$streams', 'kept', 'gone', 'unlisted'].map((name) => defined(name, {})),
+      ...['$streams', 'kept', '$mine', 'gone', 'unlisted'].map((name) => defined(name, {})),
       { streamId: '$projections-$all', type: '$ProjectionDeleted', data: Buffer.from('unlisted') },
-      defined('kept', { query: 'fromStream("s")', emitEnabled: true }),
+      defined('kept', { query: 'fromStream("s")', emitEnabled: true, trackEmittedStreams: true }),
       defined('gone', { deleted: true }),
-      defined('shared', { query: 'fromAll().when({ $initShared() {} })' }),
+      defined('wrong', { query: 'fromAll().when({ $deleted() {} })' }),
       defined('odd', { query: null }),
       {},
     );
@@ -63,14 +63,16 @@ describe('an import from a store', () => {
     expect(await client.serverProjections.list()).toEqual([]);
     for (let run = 0; run < 2; run++) {
       expect((await importStore(source, client, OPTIONS)).projections).toMatchObject([
-        { name: 'kept', refusal: null },
-        { name: 'shared', refusal: expect.stringContaining('$initShared') as string },
+        { name: 'kept', refusal: null, tracksStreams: true, lacksKurrentRules: false },
+        { name: '$mine', refusal: null },
+        { name: 'wrong', refusal: expect.stringContaining('$deleted') as string },
         { name: 'odd', refusal: 'its definition has an unknown format' },
       ]);
     }
     expect(await client.serverProjections.get('kept')).toMatchObject({
       script: 'fromStream("s")',
       emit: true,
+      kurrentRules: true,
       status: 'stopped',
     });
   });

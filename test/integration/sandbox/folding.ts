@@ -8,6 +8,7 @@ export interface Outcome {
   readonly states: Record<string, string>;
   /** With the index in all events. */
   readonly steps: Step[];
+  readonly warnings: string[];
   readonly fault: (ScriptFault & { index: number }) | null;
 }
 
@@ -34,6 +35,7 @@ export async function foldAll(
   text: string,
   events: readonly Given[],
   batch?: number,
+  kurrentRules = false,
 ): Promise<Outcome> {
   const inputs = inputsOf(events);
   const states = new Map<string, string>();
@@ -43,17 +45,20 @@ export async function foldAll(
       Promise.resolve(inputs.find(({ streamId, revision }) => streamId === id && revision === at) ?? null),
   };
   const steps: Step[] = [];
+  const warnings = new Set<string>();
   let fault: Outcome['fault'] = null;
   for (let done = 0; done < inputs.length && fault === null;) {
-    const script = await sandbox.load(text);
+    const script = await sandbox.load(text, 0, kurrentRules);
     const folded = await script.fold(inputs.slice(done, batch && done + batch), host);
+    for (const name of [...script.definition.warnings, ...script.warnings]) warnings.add(name);
     script.close();
     for (const step of folded.steps) {
       states.set(step.partition, step.state);
+      if (step.shared) states.set(step.shared.partition, step.shared.state);
       steps.push({ ...step, index: done + step.index });
     }
     done += folded.consumed;
     fault = folded.fault && { ...folded.fault, index: done };
   }
-  return { states: Object.fromEntries(states), steps, fault };
+  return { states: Object.fromEntries(states), steps, fault, warnings: [...warnings] };
 }

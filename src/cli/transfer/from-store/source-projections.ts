@@ -5,6 +5,7 @@
 import { GraveyarError } from '../../../client/index.ts';
 import type { GraveyarClient } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
+import { SYSTEM_NAMES } from '../../../jobs/projections/sandbox/system-scripts.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 
 /** What has become of a projection of the source. */
@@ -12,12 +13,14 @@ export interface ImportedProjection {
   readonly name: string;
   readonly script: string;
   readonly emit: boolean;
+  readonly tracksStreams?: boolean;
+  /** Whether it runs under the default rules, because a member is or was too old. */
+  readonly lacksKurrentRules?: boolean;
   /** Why it was not created, or null. */
   readonly refusal: string | null;
 }
 
-/** The names of system projections begin with `$`. */
-const DEFINITION_STREAM = /^\$projections-([^$].*)$/su;
+const DEFINITION_STREAM = /^\$projections-(.+)$/su;
 /** A projection that this store or this user cannot have must not fail the import of the events. */
 const REFUSALS = new Set(['INVALID_ARGUMENT', 'PERMISSION_DENIED', 'UNIMPLEMENTED']);
 
@@ -32,11 +35,18 @@ export class SourceProjections {
       this.#found.delete(new TextDecoder().decode(data));
     }
     const name = type === '$ProjectionUpdated' ? DEFINITION_STREAM.exec(streamId)?.[1] : undefined;
-    if (name === undefined) return;
-    const { query, emitEnabled, deleted, deleting, mode } = parseObject(new TextDecoder().decode(data)) ?? {};
+    if (name === undefined || SYSTEM_NAMES.includes(name)) return;
+    const { query, emitEnabled, trackEmittedStreams, deleted, deleting, mode } =
+      parseObject(new TextDecoder().decode(data)) ?? {};
     if (deleted === true || deleting === true || mode === 'OneTime' || mode === 'Transient') this.#found.delete(name);
     else if (typeof query === 'string')
-      this.#found.set(name, { name, script: query, emit: emitEnabled === true, refusal: null });
+      this.#found.set(name, {
+        name,
+        script: query,
+        emit: emitEnabled === true,
+        tracksStreams: trackEmittedStreams === true,
+        refusal: null,
+      });
     else this.#found.set(name, { name, script: '', emit: false, refusal: 'its definition has an unknown format' });
   }
 
@@ -44,20 +54,29 @@ export class SourceProjections {
   async createIn(client: GraveyarClient): Promise<ImportedProjection[]> {
     const outcomes: ImportedProjection[] = [];
     for (const projection of this.#found.values()) {
-      outcomes.push({ ...projection, refusal: projection.refusal ?? (await create(client, projection)) });
+      outcomes.push(projection.refusal === null ? await create(client, projection, true) : projection);
     }
     return outcomes;
   }
 }
 
-async function create(client: GraveyarClient, { name, script, emit }: ImportedProjection): Promise<string | null> {
+async function create(
+  client: GraveyarClient,
+  projection: ImportedProjection,
+  kurrentRules: boolean,
+): Promise<ImportedProjection> {
+  const { name, script, emit, tracksStreams } = projection;
   try {
-    await client.serverProjections.create(name, script, { emit, stopped: true });
-    return null;
+    await client.serverProjections.create(name, script, { emit, tracksStreams, kurrentRules, stopped: true });
+    return { ...projection, lacksKurrentRules: !kurrentRules };
   } catch (error) {
     if (!(error instanceof GraveyarError)) throw error;
-    if (REFUSALS.has(error.code)) return error.message;
+    if (kurrentRules && ['MEMBER_OUTDATED', 'UNIMPLEMENTED'].includes(error.code))
+      return create(client, projection, false);
+    if (REFUSALS.has(error.code)) return { ...projection, refusal: error.message };
     if (error.code !== 'PROJECTION_EXISTS') throw error;
-    return (await client.serverProjections.get(name)).script === script ? null : 'it exists here with another script';
+    const existing = await client.serverProjections.get(name);
+    if (existing.script !== script) return { ...projection, refusal: 'it exists here with another script' };
+    return { ...projection, lacksKurrentRules: !existing.kurrentRules };
   }
 }

@@ -23,7 +23,9 @@ export function streamPart(
   expectedVersion: ExpectedVersion,
   events: readonly ProposedEvent[],
 ): StreamAppend {
-  refuseSystemName(subjectOf(streamId) ?? streamId, 'stream_id');
+  // Clients limit the results of a projection through their metadata.
+  if (subjectOf(streamId)?.startsWith('$projections-') !== true)
+    refuseSystemName(subjectOf(streamId) ?? streamId, 'stream_id');
   const part = { streamId, expectedVersion, events };
   if (subjectOf(streamId) === null) return validateStreamAppend(part);
   return { ...validateMetadataAppend(part), mayBeWrittenBack: true };

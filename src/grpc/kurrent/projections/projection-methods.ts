@@ -3,10 +3,10 @@
  * redirects the client. A system projection is stored only from its first Enable on.
  */
 import { status as Code } from '@grpc/grpc-js';
-import { isStoreError } from '../../../domain/errors.ts';
+import { isStoreError, StoreError } from '../../../domain/errors.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
-import type { ProjectionCall, Projections } from '../../../jobs/projections/projections.ts';
-import { SYSTEM_SCRIPTS } from '../../../jobs/projections/sandbox/system-scripts.ts';
+import type { NewProjection, ProjectionCall, Projections } from '../../../jobs/projections/projections.ts';
+import { SYSTEM_FILTERS, SYSTEM_NAMES, SYSTEM_SCRIPTS } from '../../../jobs/projections/sandbox/system-scripts.ts';
 import { clip } from '../../../wire/error-details.ts';
 import * as wire from '../../../wire/gen/bigint/kurrent/v1/projectionmanagement.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
@@ -17,7 +17,7 @@ import { projectionCall } from '../../native/projection-methods.ts';
 import { CompatibleError } from '../compatible-error.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { detailsOf, FILTERS, SYSTEM_NAMES, unstoredDetails } from './statistics.ts';
+import { detailsOf, unstoredDetails } from './statistics.ts';
 
 const NO_FIELDS = new Uint8Array(0);
 
@@ -30,12 +30,13 @@ export function projectionMethods(
   const reading = (part: 'state' | 'result'): CallFactory =>
     method(optionsOf(wire.StateReq), async ({ name, partition }, call) => {
       const found = await unlessUnstored(name, job.state(name, partition, null, call));
-      // Clients expect an empty object before the first event, and null after `filterBy`.
-      const json = found === null || found.state === null ? '{}' : (found[part] ?? 'null');
+      // Clients expect an empty object before the first event. KurrentDB also sends it for null.
+      let json = found === null || found.state === null ? '{}' : (found[part] ?? 'null');
+      if (json === 'null' && (await job.get(name, call)).kurrentRules) json = '{}';
       return wire.StateResp.encode({ state: JSON.parse(json) as unknown }).finish();
     });
   return {
-    create: method(readCreate, (projection, call) => job.create(projection, call)),
+    create: method(readCreate, (projection, call) => create(job, projection, call)),
     update: method(optionsOf(wire.UpdateReq), ({ name, query, emitOption }, call) => {
       refuseAmong(SYSTEM_NAMES, name, 'configured');
       const emit = emitOption?.$case === 'emitEnabled' ? emitOption.emitEnabled : undefined;
@@ -49,7 +50,7 @@ export function projectionMethods(
     }),
     enable: method(optionsOf(wire.EnableReq), ({ name }, call) => enable(job, name, call)),
     disable: method(optionsOf(wire.DisableReq), ({ name }, call) => {
-      refuseAmong(FILTERS, name, 'stopped');
+      refuseAmong(SYSTEM_FILTERS, name, 'stopped');
       return unlessUnstored(name, job.stop(name, call));
     }),
     reset: method(optionsOf(wire.ResetReq), ({ name }, call) => unlessUnstored(name, job.reset(name, call))),
@@ -96,13 +97,27 @@ function optionsOf<Options>(type: wire.MessageFns<{ options: Options | undefined
   };
 }
 
-function readCreate(message: Uint8Array): Parameters<Projections['create']>[0] {
+function readCreate(message: Uint8Array): NewProjection {
   const { mode, query } = optionsOf(wire.CreateReq)(message);
   if (mode?.$case !== 'continuous') {
     throw invalidArgument('options.mode', 'one-time and transient projections are not supported; use "graveyar query"');
   }
   const { name, emitEnabled, trackEmittedStreams } = mode.continuous;
   return { name, script: query, emit: emitEnabled, tracksStreams: trackEmittedStreams, stopped: false };
+}
+
+async function create(job: Projections, projection: NewProjection, call: ProjectionCall): Promise<void> {
+  try {
+    await job.create({ ...projection, kurrentRules: true }, call);
+  } catch (error) {
+    if (!isStoreError(error)) throw error;
+    // The call must go on working during an upgrade from 0.3.0.
+    if (error.is('MEMBER_OUTDATED')) return job.create({ ...projection, lacksKurrentRules: true }, call);
+    // The manuals of the Node and Go SDKs tell applications to search the message for this word.
+    throw error.is('PROJECTION_EXISTS')
+      ? new StoreError(error.code, `${error.message} (Conflict)`, error.details)
+      : error;
+  }
 }
 
 async function enable(job: Projections, name: string, call: ProjectionCall): Promise<void> {

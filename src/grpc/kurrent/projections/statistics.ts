@@ -2,13 +2,9 @@
  * Server projections as KurrentDB's clients list them, together with its system projections. Pure.
  */
 import type { ServerProjection, ServerProjectionStatus } from '../../../domain/server-projection.ts';
-import { SYSTEM_SCRIPTS } from '../../../jobs/projections/sandbox/system-scripts.ts';
+import { SYSTEM_FILTERS } from '../../../jobs/projections/sandbox/system-scripts.ts';
 import type { StatisticsResp_Details as Details } from '../../../wire/gen/bigint/kurrent/v1/projectionmanagement.ts';
 import type { Positions } from '../values/position.ts';
-
-/** The system projections whose streams are filters here, and so are always up to date. */
-export const FILTERS = ['$by_category', '$by_event_type'];
-export const SYSTEM_NAMES = [...FILTERS, ...SYSTEM_SCRIPTS.keys()];
 
 /** A blocked projection must not look healthy to a client that watches for `Faulted`. */
 const STATUSES: Record<ServerProjectionStatus, string> = {
@@ -22,7 +18,7 @@ const STATUSES: Record<ServerProjectionStatus, string> = {
 
 /** Describes a system projection that is not stored: a filter, or one that was never enabled. */
 export function unstoredDetails(name: string): Details {
-  const isFilter = FILTERS.includes(name);
+  const isFilter = SYSTEM_FILTERS.includes(name);
   return {
     name,
     effectiveName: name,

@@ -7,6 +7,7 @@ import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import type { Filter } from '../../../domain/query/filter.ts';
 import { validateFilter } from '../../../domain/validate/validate-query.ts';
 import { invalidArgument, validateStreamId } from '../../../domain/validate/validate-text.ts';
+import { NEEDS_RULES } from './script.ts';
 import type { ScriptDefinition } from './script.ts';
 
 const text = z.string().min(1);
@@ -26,13 +27,14 @@ const options = z.strictObject({
   // Events always come in the order of the store, which is what these two ask for.
   reorderEvents: z.boolean().optional(),
   processingLag: z.number().optional(),
-  biState: z.literal(false, 'is not supported').optional(),
+  biState: z.literal(false, `is not supported ${NEEDS_RULES}`).optional(),
 });
 
-const UNSUPPORTED_HANDLERS = ['$initShared', '$created', '$>'];
+const USES_LOCALE = /\.(?:localeCompare|toLocale(?:Date|Time)?String|toLocale\w{5}Case\((?!\)))/;
 const SPECIAL_HANDLERS = ['$init', '$any', '$deleted'];
 
-type Call = readonly [name: string, values: readonly unknown[]];
+/** One call of the top level. */
+export type Call = readonly [name: string, values: readonly unknown[]];
 
 function refuse(problem: string): never {
   throw invalidArgument('script', problem);
@@ -49,8 +51,12 @@ function checked<T>(schema: z.ZodType<T>, value: unknown, place: string): T {
 }
 
 /** `callsText`: the result of the guest's `load`. Throws INVALID_ARGUMENT. */
-export function readDefinition(callsText: string): ScriptDefinition {
-  const calls = JSON.parse(callsText) as Call[];
+export function readDefinition(callsText: string, code: string): ScriptDefinition {
+  return definitionOf(JSON.parse(callsText) as Call[], code);
+}
+
+/** Returns what the calls mean under our own rules. Throws INVALID_ARGUMENT. */
+export function definitionOf(calls: readonly Call[], code: string): ScriptDefinition {
   const all = (pattern: RegExp): Call[] => calls.filter(([name]) => pattern.test(name));
   const single = (pattern: RegExp): Call | undefined => {
     const [first, second] = all(pattern);
@@ -78,6 +84,7 @@ export function readDefinition(callsText: string): ScriptDefinition {
     if (stream !== null) validateStreamId(stream, () => 'script: the result stream');
   }
   return {
+    kurrentRules: false,
     source,
     types: handlers.includes('$any') ? null : handlers.filter((name) => !SPECIAL_HANDLERS.includes(name)),
     includesLinks: chosen.$includeLinks ?? false,
@@ -87,6 +94,10 @@ export function readDefinition(callsText: string): ScriptDefinition {
     outputsResults: all(/output/).length > 0,
     resultStream,
     partitionResultStream,
+    repeatsResults: true,
+    keepsDeleted: false,
+    sharedPartition: null,
+    warnings: USES_LOCALE.test(code) ? ['locale'] : [],
   };
 }
 
@@ -95,7 +106,8 @@ function handlersOf(handlers: unknown): string[] {
     refuse('when(): expected an object with a function for each event type');
   }
   return Object.entries(handlers as object).map(([name, handler]) => {
-    if (UNSUPPORTED_HANDLERS.includes(name)) refuse(`the handler "${name}" is not supported`);
+    if (name === '$initShared' || name === '$created') refuse(`the handler "${name}" is not supported ${NEEDS_RULES}`);
+    if (name === '$>') refuse(`the handler "${name}" is not supported`);
     checked(callback, handler, `when(): ${name}`);
     return name;
   });

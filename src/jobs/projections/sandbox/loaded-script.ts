@@ -4,12 +4,14 @@
  */
 import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
 import type { Filter } from '../../../domain/query/filter.ts';
-import { assert } from '../../../lib/assert.ts';
+import { assert, defined } from '../../../lib/assert.ts';
 import { MiB } from '../../../lib/sizes.ts';
+import { KurrentSelection } from './kurrent/selection.ts';
 import { stepBytes } from './messages.ts';
 import type { Answer, Request, SentEvent, Yields } from './messages.ts';
 import type { Folded, FoldHost, Script, ScriptDefinition, ScriptFault, ScriptInput, Step } from './script.ts';
 import { Selection } from './selection.ts';
+import type { ScriptWarning } from './warnings.ts';
 
 /** A batch ends when its events, or its steps, hold this much. */
 const BATCH_BYTES = 4 * MiB;
@@ -18,7 +20,9 @@ const TURNS = 12;
 /** A request ends when its states hold this much. */
 const STATE_BYTES = 1 * MiB;
 
-type Ask = <Task extends keyof Yields>(request: Omit<Request<Task>, 'scriptId' | 'code'>) => Promise<Answer<Task>>;
+type Ask = <Task extends keyof Yields>(
+  request: Pick<Request<Task>, 'task' | 'events' | 'states'>,
+) => Promise<Answer<Task>>;
 
 /** The events that go on to the next stage, and where and why the batch ends. */
 interface Batch {
@@ -37,6 +41,7 @@ function cut(batch: Batch, count: number, fault: ScriptFault | null): Batch {
 export class LoadedScript implements Script {
   readonly definition: ScriptDefinition;
   readonly filter: Filter | null;
+  readonly warnings = new Set<ScriptWarning>();
   readonly close: () => void;
   readonly #selection: Selection;
   readonly #ask: Ask;
@@ -45,9 +50,13 @@ export class LoadedScript implements Script {
 
   constructor(definition: ScriptDefinition, ask: Ask, close: () => void) {
     this.definition = definition;
-    this.#selection = new Selection(definition);
+    this.#selection = definition.kurrentRules ? new KurrentSelection(definition) : new Selection(definition);
     this.filter = this.#selection.filter;
-    this.#ask = ask;
+    this.#ask = async (request) => {
+      const answer = await ask(request);
+      for (const warning of answer.warnings ?? []) this.warnings.add(warning);
+      return answer;
+    };
     this.close = close;
   }
 
@@ -58,12 +67,23 @@ export class LoadedScript implements Script {
   async fold(inputs: readonly ScriptInput[], host: FoldHost): Promise<Folded> {
     let batch = await this.#select(inputs, host);
     if (this.definition.partitioning === 'custom') batch = await this.#partition(batch);
-    const partitions = [...new Set(batch.events.map(({ partition }) => partition))];
+    const { sharedPartition, kurrentRules } = this.definition;
+    const keys = batch.events.map(({ partition }) => partition);
+    const partitions = [...new Set(sharedPartition === null ? keys : [sharedPartition, ...keys])];
     const known = partitions.length === 0 ? [] : await host.states(partitions);
-    assert(known.length > 0 || partitions.length === 0, 'the host returns at least one state');
+    assert(known.length >= Math.min(2, partitions.length), 'the host returns at least two states');
     const states = new Map(partitions.slice(0, known.length).map((partition, at) => [partition, known[at] ?? null]));
     const unknown = batch.events.findIndex(({ partition }) => !states.has(partition));
-    return this.#handle(cut(batch, unknown, null), states);
+    const folded = await this.#handle(cut(batch, unknown, null), states);
+    if (kurrentRules && folded.steps.some((step) => this.#selectsOutput(step, inputs))) this.warnings.add('own-output');
+    return folded;
+  }
+
+  #selectsOutput({ emitted, index }: Step, inputs: readonly ScriptInput[]): boolean {
+    const cause = defined(inputs[index], 'the input of a step');
+    return emitted.some(({ streamId, type }) =>
+      this.selects({ ...cause, streamId, type, tags: [], isDeletion: false }),
+    );
   }
 
   async #select(inputs: readonly ScriptInput[], host: FoldHost): Promise<Batch> {
@@ -81,7 +101,7 @@ export class LoadedScript implements Script {
   }
 
   async #partition(whole: Batch): Promise<Batch> {
-    const partitions: string[] = [];
+    const partitions: (string | null)[] = [];
     let fault: ScriptFault | null = null;
     for (let turn = 0; turn < TURNS && fault === null && partitions.length < whole.events.length; turn++) {
       const events = whole.events.slice(partitions.length, partitions.length + this.#eventsPerTurn);
@@ -91,21 +111,24 @@ export class LoadedScript implements Script {
     }
     const batch = cut(whole, partitions.length, fault);
     const events = batch.events.map((event, at) => ({ ...event, partition: partitions[at] ?? '' }));
-    return { ...batch, events: events.filter(({ partition }) => partition !== '') };
+    return { ...batch, events: events.filter((_, at) => partitions[at] !== null) };
   }
 
   async #handle(batch: Batch, states: Map<string, string | null>): Promise<Folded> {
+    const { sharedPartition } = this.definition;
     const steps: Step[] = [];
     let done = 0;
     let bytes = 0;
     let fault: ScriptFault | null = null;
     for (let turn = 0; turn < TURNS && fault === null && done < batch.events.length && bytes < BATCH_BYTES; turn++) {
       const request = withStates(batch.events.slice(done, done + this.#eventsPerTurn), states);
+      if (sharedPartition !== null) request.states.set(sharedPartition, states.get(sharedPartition) ?? null);
       const answer = await this.#ask({ task: 'fold', ...request });
       for (const step of answer.values) {
         if (step === null) continue;
         steps.push(step);
         states.set(step.partition, step.state);
+        if (step.shared) states.set(step.shared.partition, step.shared.state);
         bytes += stepBytes(step);
       }
       const count = answer.values.length;

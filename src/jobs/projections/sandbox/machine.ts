@@ -1,41 +1,42 @@
 /**
  * One script in its own instance of QuickJS. All limits are enforced here, outside of QuickJS.
  *
- * Invariant: the instance holds one event and one state at a time, and nothing between events. So
- * the size of a batch cannot make a script exceed a limit.
+ * Invariant: the instance holds one event and one state at a time, and at most
+ * {@link IDLE_BYTES} between events. So the size of a batch cannot make a script exceed a limit.
  */
 import { createHash } from 'node:crypto';
 import { EvalFlags, JSException, QuickJS } from 'quickjs-wasi';
 import type { JSValueHandle } from 'quickjs-wasi';
 import { limits } from '../../../domain/limits.ts';
 import { countText, validateCount, validateStreamId, validateText } from '../../../domain/validate/validate-text.ts';
+import { systemClock } from '../../../lib/clock.ts';
 import { errorMessage } from '../../../lib/error-message.ts';
 import { KiB, MiB } from '../../../lib/sizes.ts';
 import { formatEventTime } from '../../../lib/text/event-time.ts';
-import { declarations } from './guest/declarations.ts';
-import { effects } from './guest/effects.ts';
-import { exactValues } from './guest/exact-values.ts';
-import { handling, withPlainErrors } from './guest/handling.ts';
+import { isJsonText } from '../../../lib/text/json-scanner.ts';
 import type { Guest, Header } from './guest/handling.ts';
-import { lockDown } from './guest/lock-down.ts';
-import type { SentEvent } from './messages.ts';
+import { guestProgram } from './guest/program.ts';
+import { isSameOutcome, isTrialDue } from './kurrent/memory-trial.ts';
+import type { Outcome } from './kurrent/memory-trial.ts';
+import { kurrentTopLevel } from './kurrent/top-level.ts';
+import type { Request, SentEvent } from './messages.ts';
 import { scriptLimits } from './script.ts';
 import type { Emitted, ScriptFault, Step } from './script.ts';
+import type { ScriptWarning } from './warnings.ts';
 
 /** QuickJS calls its interrupt handler once in so many branches and calls. */
 const STEPS_PER_INTERRUPT = 10_000;
 /** A call of `emit`, `log` or `Math.random` takes about as long as this many steps. */
 const STEPS_PER_HOST_CALL = 200;
 const LOGS_PER_EVENT = 10;
-const LONG_NUMBER = /(?<![\d."])\d{16}/;
-const GUEST = `'use strict'; (host) => {
-  const values = (${String(exactValues)})(${scriptLimits.emittedBytes});
-  (${String(effects)})(host, values);
-  const guest = (${String(handling)})(values, (${String(declarations)})(), (${String(lockDown)})(),
-    'the data of the event is larger than the ${scriptLimits.dataBytes / MiB} MiB that a script can read');
-  for (const name in guest) guest[name] = (${String(withPlainErrors)})(guest[name]);
-  return guest;
-}`;
+/** Finds every integer beyond 2^53, but no time in microseconds. */
+const LONG_NUMBER = /(?<![\d."])(?:9|\d\d)\d{15}/;
+/** Longer data is parsed only if the script uses it. */
+const EAGER_LENGTH = 64 * KiB;
+/** The most that garbage and a trial may hold between events. */
+const IDLE_BYTES = 2 * MiB;
+const BIGINT_ADVICE =
+  'an integer beyond 2^53 is a BigInt: write Number(value) / 1000, or value / 1000n to keep its digits';
 
 /** What one call into the script has used and caused. */
 class Usage {
@@ -51,13 +52,21 @@ class Usage {
   problem: string | null = null;
 }
 
-/** After a method has thrown, only `faultOf` and `memoryBytes` may be used. */
+/** After a method has thrown, only `faultOf`, `warnings` and `memoryBytes` may be used. */
 export class Machine {
+  readonly warnings = new Set<ScriptWarning>();
+  readonly #kurrentRules: boolean;
+  readonly #methods: Partial<Record<keyof Guest, JSValueHandle>> = {};
   #vm!: QuickJS;
-  #guest!: Record<keyof Guest, JSValueHandle>;
+  #guest!: JSValueHandle;
   #memory = { buffer: new ArrayBuffer(0) };
   #usage = new Usage();
   #lines = 0;
+  #calls = 0;
+
+  constructor(kurrentRules: boolean) {
+    this.#kurrentRules = kurrentRules;
+  }
 
   /** The size of the instance's memory, which never shrinks. */
   get memoryBytes(): number {
@@ -80,37 +89,37 @@ export class Machine {
     this.#vm = vm;
     // QuickJS has read the clock during its start, which is no fault of the script.
     this.#usage = new Usage();
-    const guest = vm.callFunction(vm.evalCode(GUEST, 'sandbox'), vm.undefined, this.#hostObject());
-    this.#guest = {
-      load: guest.getProp('load'),
-      partition: guest.getProp('partition'),
-      handle: guest.getProp('handle'),
-    };
+    const program = vm.evalCode(guestProgram(code, this.#kurrentRules), 'sandbox');
+    this.#guest = vm.callFunction(program, vm.undefined, this.#hostObject());
     this.#lines = code.split('\n').length;
     // Inside a function, a stray brace would be no syntax error, or one at another place.
     vm.evalCode(code, 'script', EvalFlags.COMPILE_ONLY).dispose();
-    const topLevel = vm.evalCode(`() => {${code}\n}`, 'script');
-    return this.#call('load', [topLevel]);
+    const topLevel = this.#kurrentRules ? kurrentTopLevel(code, (text) => this.#compiles(text)) : `() => {${code}\n}`;
+    return this.#call('load', [vm.evalCode(topLevel, 'script')]);
   }
 
-  /** Returns the event's partition by `partitionBy`, or "". */
-  partition(event: SentEvent): string {
-    const partition = this.#call('partition', this.#begin(event, null));
-    if (partition !== '') validateStreamId(partition, () => 'the partition');
+  /** Returns the event's partition by `partitionBy`, or null. */
+  partition(event: SentEvent): string | null {
+    const partition = JSON.parse(this.#run('partition', event, [])) as string | null;
+    if (partition) validateStreamId(partition, () => 'the partition');
     return partition;
   }
 
-  /** Runs the event's handler. `before`: the partition's state, or null if it has none. */
-  handle(event: SentEvent, before: string | null): Step {
-    const values = this.#begin(event, before);
-    this.#usage.mayEmit = true;
-    const [state = '', result = state] = this.#call('handle', values).split('\n');
+  /** Runs the event's handler. `states` has the states before the event. */
+  handle(event: SentEvent, states: Request['states'], sharedPartition: string | null): Step {
+    const before = states.get(event.partition) ?? null;
+    const sharedBefore = sharedPartition === null ? null : (states.get(sharedPartition) ?? null);
+    const [state = '', result = state, shared = ''] = this.#run('handle', event, [before, sharedBefore]).split('\n');
     validateText(state, 1, scriptLimits.stateBytes, () => 'the state');
     if (result !== state) validateText(result, 0, scriptLimits.stateBytes, () => 'the result');
     const { index, partition } = event;
     const { emitted, logs } = this.#usage;
     const isChanged = state !== before;
-    return { index, partition, state, isChanged, result: result === '' ? null : result, emitted, logs };
+    const step = { index, partition, state, isChanged, result: result === '' ? null : result, emitted, logs };
+    if (sharedPartition === null || shared === '' || (shared === sharedBefore && partition !== sharedPartition))
+      return step;
+    validateText(shared, 1, scriptLimits.stateBytes, () => 'the shared state');
+    return { ...step, shared: { partition: sharedPartition, state: shared } };
   }
 
   /** Describes what a method has thrown. */
@@ -123,15 +132,53 @@ export class Machine {
       if (message === 'out of memory')
         message = `the script needs more than ${scriptLimits.memoryBytes / MiB} MiB of memory`;
       else if (error.name !== 'Error') message = `${error.name}: ${message}`;
+      if (error.name === 'TypeError' && /bigint/i.test(message)) message += `; ${BIGINT_ADVICE}`;
     }
     return { message: (this.#usage.problem ?? message).slice(0, 1000).toWellFormed(), line };
   }
 
+  /** Passes an event to the guest, and leaves its account in `#usage`. */
+  #run(name: 'partition' | 'handle', event: SentEvent, states: readonly (string | null)[]): string {
+    const attempt = (method: keyof Guest): Outcome => {
+      const values = this.#begin(event, states);
+      this.#usage.mayEmit = name === 'handle';
+      return [this.#call(method, values), this.#usage.emitted];
+    };
+    const began = systemClock.monotonicMillis();
+    const outcome = attempt(name);
+    this.#freeMemory();
+    if (!this.#kurrentRules || this.warnings.has('memory')) return outcome[0];
+    if (!isTrialDue(this.#calls++, systemClock.monotonicMillis() - began)) return outcome[0];
+    const usage = this.#usage;
+    try {
+      if (!isSameOutcome(outcome, attempt(`${name}InTrial`))) this.warnings.add('memory');
+    } catch {
+      // The real call has succeeded, so a failure of the trial is a different outcome too.
+      this.warnings.add('memory');
+    }
+    this.#usage = usage;
+    this.#freeMemory();
+    return outcome[0];
+  }
+
+  /** What one call has left must not count against the next one. */
+  #freeMemory(): void {
+    const vm = this.#vm;
+    if (vm.getAllocatedSize() <= IDLE_BYTES) return;
+    vm.runGC();
+    if (!this.#kurrentRules || vm.getAllocatedSize() <= IDLE_BYTES) return;
+    this.#call('endTrial', []);
+    vm.runGC();
+  }
+
   /** Starts the account of an event, and returns the arguments for the guest. */
-  #begin(event: SentEvent, state: string | null): JSValueHandle[] {
+  #begin(event: SentEvent, states: readonly (string | null)[]): JSValueHandle[] {
     this.#usage = new Usage();
     this.#usage.event = event;
     const { data, metadata, linkMetadata } = event;
+    let { kind } = event;
+    if (kind === 'json' && data !== null && data.length > EAGER_LENGTH)
+      kind = isJsonText(data) ? 'large json' : 'other';
     const header: Header = [
       event.streamId,
       event.type,
@@ -143,22 +190,34 @@ export class Machine {
       metadata,
       linkMetadata,
       event.partition,
-      event.kind,
-      [data, metadata, linkMetadata, state].some((text) => text !== null && LONG_NUMBER.test(text)),
+      kind,
+      [data, metadata, linkMetadata, ...states].some((text) => text !== null && LONG_NUMBER.test(text)),
     ];
-    return [JSON.stringify(header), data, state].map((text) =>
+    return [JSON.stringify(header), data, ...states].map((text) =>
       text === null ? this.#vm.null : this.#vm.newString(text),
     );
   }
 
   #call(name: keyof Guest, values: JSValueHandle[]): string {
     const vm = this.#vm;
-    const text = vm.callFunction(this.#guest[name], vm.undefined, ...values).consume(String);
-    for (const value of values) if (value !== vm.null) value.dispose();
-    if (this.#usage.problem !== null) throw new Error(this.#usage.problem);
-    // The garbage of this event must not count against the next one.
-    if (vm.getAllocatedSize() > 2 * MiB) vm.runGC();
-    return text;
+    const method = (this.#methods[name] ??= this.#guest.getProp(name));
+    try {
+      const text = vm.callFunction(method, vm.undefined, ...values).consume(String);
+      if (this.#usage.problem !== null) throw new Error(this.#usage.problem);
+      return text;
+    } finally {
+      for (const value of values) if (value !== vm.null) value.dispose();
+    }
+  }
+
+  #compiles(code: string): boolean {
+    try {
+      this.#vm.evalCode(code, 'script', EvalFlags.COMPILE_ONLY).dispose();
+      return true;
+    } catch (error) {
+      if (error instanceof JSException && error.name === 'SyntaxError') return false;
+      throw error;
+    }
   }
 
   #mustStop(): boolean {
@@ -184,6 +243,7 @@ export class Machine {
       host.setProp(name, vm.newFunction(name, callback));
     };
     define('log', (message) => (this.#usage.logs.length < LOGS_PER_EVENT ? this.#usage.logs.push(message) : 0));
+    define('warn', (warning) => this.warnings.add(warning as ScriptWarning).size);
     define('random', () => this.#random());
     define('emit', (streamId, type, data, metadata) => {
       try {
@@ -222,6 +282,7 @@ export class Machine {
 
   #writeTime(address: number): number {
     const micros = this.#eventFor('the current time')?.createdAt ?? 0;
+    if (this.#kurrentRules && this.#usage.event !== null) this.warnings.add('clock');
     new DataView(this.#memory.buffer).setBigUint64(address, BigInt(micros) * 1000n, true);
     return 0;
   }

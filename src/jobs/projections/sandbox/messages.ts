@@ -3,6 +3,7 @@
  */
 import type { Header } from './guest/handling.ts';
 import type { ScriptFault, Step } from './script.ts';
+import type { ScriptWarning } from './warnings.ts';
 
 /** The `workerData` of the thread. */
 export interface ThreadData {
@@ -25,6 +26,8 @@ export interface SentEvent {
   readonly kind: Header[10];
   /** Null: it is no UTF-8, or too large. */
   readonly data: string | null;
+  /** Whether the event is left out unless its data is valid JSON. */
+  readonly mustBeJson?: boolean;
   readonly metadata: string;
   readonly linkMetadata: string;
   readonly partition: string;
@@ -34,8 +37,8 @@ export interface SentEvent {
 export interface Yields {
   /** The script as JavaScript, and the calls of its top level as JSON. */
   readonly load: { readonly code: string; readonly calls: string };
-  readonly partition: string;
-  /** Null: a deleted stream had no state. */
+  /** Null, here and below: the event is left out. */
+  readonly partition: string | null;
   readonly fold: Step | null;
 }
 
@@ -44,6 +47,9 @@ export interface Request<Task extends keyof Yields = keyof Yields> {
   readonly scriptId: number;
   /** Each request has it, because the thread may be a new one. */
   readonly code: string;
+  readonly kurrentRules: boolean;
+  /** The key of the shared state in `states`. */
+  readonly sharedPartition: string | null;
   readonly events: readonly SentEvent[];
   readonly states: Map<string, string | null>;
 }
@@ -53,13 +59,14 @@ export interface Answer<Task extends keyof Yields = keyof Yields> {
   readonly values: readonly Yields[Task][];
   /** What happened at the next event. */
   readonly fault: ScriptFault | null;
+  readonly warnings?: ReadonlySet<ScriptWarning>;
   /** The thread holds too much memory, and must be replaced. */
   readonly isSpent: boolean;
 }
 
 /** Returns about how many bytes the step holds. */
-export function stepBytes({ state, result, emitted, logs }: Step): number {
-  let bytes = state.length + (result?.length ?? 0) + 1000 * logs.length;
+export function stepBytes({ state, result, shared, emitted, logs }: Step): number {
+  let bytes = state.length + (result?.length ?? 0) + (shared?.state.length ?? 0) + 1000 * logs.length;
   for (const { streamId, type, data, metadata } of emitted) {
     bytes += 200 + streamId.length + type.length + data.length + metadata.length;
   }

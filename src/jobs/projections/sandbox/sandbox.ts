@@ -43,8 +43,8 @@ export class Sandbox {
    * Checks and loads a script in JavaScript or TypeScript. Throws INVALID_ARGUMENT, also if the
    * budget has no room for it and for `spare` more scripts.
    */
-  async load(text: string, spare = 0): Promise<Script> {
-    validateText(text, 1, scriptLimits.scriptBytes, () => 'script');
+  async load(text: string, spare = 0, kurrentRules = false): Promise<Script> {
+    validateText(text, kurrentRules ? 0 : 1, scriptLimits.scriptBytes, () => 'script');
     const most = Math.max(0, Math.floor((this.#budget.limit - this.#fixedBytes) / SCRIPT_BYTES) - spare);
     if (this.#open.size >= most) {
       const problem = `cannot run, because the server's memory has no room for ${most === 0 ? 'scripts' : `more scripts than ${most}`}`;
@@ -58,7 +58,9 @@ export class Sandbox {
       this.#thread.forget(scriptId, () => this.#open.size === 0);
     };
     try {
-      const { readDefinition } = await import('./definition.ts');
+      const read = kurrentRules
+        ? (await import('./kurrent/definition.ts')).readKurrentDefinition
+        : (await import('./definition.ts')).readDefinition;
       const given = text
         .replace(/^\uFEFF/, '')
         .replace(/^#!/, '//')
@@ -67,15 +69,19 @@ export class Sandbox {
         task: 'load',
         scriptId,
         code: given,
+        kurrentRules,
+        sharedPartition: null,
         events: [],
         states: new Map(),
       });
       if (fault !== null) throw invalidArgument('script', faultText(fault));
       const { code, calls } = defined(values[0], 'a loaded script');
+      const definition = read(calls, code);
+      const { sharedPartition } = definition;
       return new LoadedScript(
-        readDefinition(calls),
+        definition,
         (request) => {
-          const answer = this.#thread.ask({ ...request, scriptId, code });
+          const answer = this.#thread.ask({ ...request, scriptId, code, kurrentRules, sharedPartition });
           // A fold that goes on after `close` loads the script again.
           if (!this.#open.has(scriptId)) close();
           return answer;

@@ -3,6 +3,7 @@
  */
 import nodeModule from 'node:module';
 import { errorMessage } from '../../../lib/error-message.ts';
+import { NEEDS_RULES } from './script.ts';
 import type { ScriptFault } from './script.ts';
 
 /** Comments, strings, and regular expressions where they cannot be divisions. */
@@ -17,14 +18,17 @@ function codeOf(text: string): string {
 
 /**
  * Finds the first use of a well-known name that scripts lack. In a handler, it would otherwise
- * fail only when a matching event arrives.
+ * fail only when a matching event arrives. KurrentDB accepts such names, and its scripts have them
+ * in branches that only their unit tests take.
  */
-export function findUnsupported(text: string): ScriptFault | null {
+export function findUnsupported(text: string, kurrentRules: boolean): ScriptFault | null {
   const code = codeOf(text);
   for (const { 0: name, index } of code.matchAll(UNSUPPORTED)) {
+    if (kurrentRules && !['async', 'import', 'export'].includes(name)) continue;
     const declaration = new RegExp(`\\b(?:function|class|var|let|const) +${name}\\b|\\b${name}\\([^()]*\\)\\s*[{:]`);
     if (declaration.test(code)) continue;
-    return { message: `"${name}" is not supported in a script`, line: code.slice(0, index).split('\n').length };
+    const message = `"${name}" is not supported in a script${name.endsWith('To') ? ` ${NEEDS_RULES}` : ''}`;
+    return { message, line: code.slice(0, index).split('\n').length };
   }
   return null;
 }

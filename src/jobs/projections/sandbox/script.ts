@@ -7,6 +7,10 @@
 import type { RecordedEvent } from '../../../domain/event.ts';
 import type { Filter } from '../../../domain/query/filter.ts';
 import { KiB, MiB } from '../../../lib/sizes.ts';
+import type { ScriptWarning } from './warnings.ts';
+
+/** Ends the error for what only KurrentDB's rules have. */
+export const NEEDS_RULES = "without KurrentDB's rules (--kurrent-rules)";
 
 export const scriptLimits = {
   /** The text of a script. */
@@ -31,6 +35,8 @@ export const scriptLimits = {
 
 /** What the top level of a script declares. */
 export interface ScriptDefinition {
+  /** Whether the script runs under KurrentDB's rules, which are in `kurrent/`. */
+  readonly kurrentRules: boolean;
   /** The script reads these streams, and what any of these filters matches. Null: `fromAll()`. */
   readonly source: { readonly streams: readonly string[]; readonly filters: readonly Filter[] } | null;
   /** The event types that have a handler. Null: there is `$any`. */
@@ -41,12 +47,20 @@ export interface ScriptDefinition {
   readonly partitioning: 'none' | 'stream' | 'custom';
   /** Whether `transformBy` or `filterBy` make the result differ from the state. */
   readonly transforms: boolean;
-  /** Whether the script calls `outputState` or `outputTo`. */
+  /** Whether results are written to streams. */
   readonly outputsResults: boolean;
   /** From `outputTo` or the option `resultStreamName`. Null: the default. */
   readonly resultStream: string | null;
   /** The second argument of `outputTo`, in which `{0}` stands for the partition. */
   readonly partitionResultStream: string | null;
+  /** Whether a result is written even if it equals the result before. */
+  readonly repeatsResults: boolean;
+  /** Whether the partition of a deleted stream stays even without `$deleted`. */
+  readonly keepsDeleted: boolean;
+  /** The partition with the state that all partitions share. Null: there is no such state. */
+  readonly sharedPartition: string | null;
+  /** The warnings that are known before the first event. */
+  readonly warnings: readonly ScriptWarning[];
 }
 
 /** An event of the store. With `isDeletion`, it says instead that `streamId` was deleted. */
@@ -57,7 +71,7 @@ export interface Emitted {
   readonly streamId: string;
   /** `$>` for a link. */
   readonly type: string;
-  /** JSON, or `revision@stream` for a link. */
+  /** JSON, `revision@stream` for a link, or the stream id of `linkStreamTo`. */
   readonly data: string;
   /** A JSON object, or "". */
   readonly metadata: string;
@@ -74,6 +88,8 @@ export interface Step {
   readonly isChanged: boolean;
   /** The state after `transformBy`, as JSON. Null: `filterBy` has refused it. */
   readonly result: string | null;
+  /** The new shared state, as JSON, if the event has changed it. */
+  readonly shared?: { readonly partition: string; readonly state: string };
   readonly emitted: readonly Emitted[];
   /** The first ten messages of `log`, cut to 1,000 characters. */
   readonly logs: readonly string[];
@@ -100,7 +116,7 @@ export interface Folded {
 export interface FoldHost {
   /**
    * Returns the states of these partitions before the batch, with null for a new partition. To save
-   * memory, it may return only those of the first partitions, but at least one.
+   * memory, it may return only those of the first partitions, but at least two.
    */
   states(partitions: readonly string[]): Promise<readonly (string | null)[]>;
   /** Returns the event that a link points to, or null if that event is gone. */
@@ -110,6 +126,8 @@ export interface FoldHost {
 /** A loaded script. It keeps no state, and survives faults and restarts of the thread. */
 export interface Script {
   readonly definition: ScriptDefinition;
+  /** The warnings that the events have caused since the script was loaded. */
+  readonly warnings: ReadonlySet<ScriptWarning>;
   /** A filter for reads that matches at least the events that the script selects. */
   readonly filter: Filter | null;
   /** Whether the input can reach a handler. `fold` passes over all others. */

@@ -44,7 +44,7 @@ export class Selection {
     if (input.isDeletion === true) return handlesDeleted;
     if (input.type === LINK_TYPE ? source === null && !includesLinks : !this.#isHandled(input)) return false;
     if (this.#streams.has(input.streamId)) return true;
-    if (isSystemStream(input.streamId) || OF_PROJECTIONS.test(input.streamId)) return false;
+    if (this.mustBeNamed(input.streamId)) return false;
     return source === null || this.#filters.some((filter) => matchesFilter(filter, input));
   }
 
@@ -75,6 +75,11 @@ export class Selection {
       partition: this.#definition.partitioning === 'stream' ? input.streamId : '',
     };
     return input.isDeletion === true ? { ...sent, kind: 'deletion', type: '$deleted', data: null, metadata: '' } : sent;
+  }
+
+  /** Whether only a script that names the stream gets its events. */
+  protected mustBeNamed(streamId: string): boolean {
+    return isSystemStream(streamId) || OF_PROJECTIONS.test(streamId);
   }
 
   #isHandled({ type, erased }: RecordedEvent): boolean {

@@ -1,6 +1,9 @@
 /**
- * The scripts of KurrentDB's system projections that are no filters here.
+ * KurrentDB's system projections, and the scripts of those that are no filters here.
  */
+
+/** The system projections that are filters here, and so always run. */
+export const SYSTEM_FILTERS = ['$by_category', '$by_event_type'];
 
 /** By the name of the projection. */
 export const SYSTEM_SCRIPTS: ReadonlyMap<string, string> = new Map([
@@ -35,3 +38,6 @@ export const SYSTEM_SCRIPTS: ReadonlyMap<string, string> = new Map([
 `,
   ],
 ]);
+
+/** The names of all system projections. */
+export const SYSTEM_NAMES = [...SYSTEM_FILTERS, ...SYSTEM_SCRIPTS.keys()];

@@ -6,6 +6,7 @@ import { parentPort, workerData } from 'node:worker_threads';
 import { defined } from '../../../lib/assert.ts';
 import { systemClock } from '../../../lib/clock.ts';
 import { MiB } from '../../../lib/sizes.ts';
+import { isJsonText } from '../../../lib/text/json-scanner.ts';
 import { Machine } from './machine.ts';
 import { stepBytes } from './messages.ts';
 import type { Answer, Request, ThreadData, Yields } from './messages.ts';
@@ -41,9 +42,9 @@ function isSpent(): boolean {
   return bytes > MOST_EXTRA_BYTES;
 }
 
-async function run({ task, scriptId, code, events, states }: Request): Promise<Outcome> {
+async function run({ task, scriptId, code, kurrentRules, sharedPartition, events, states }: Request): Promise<Outcome> {
   const values: Yields[keyof Yields][] = [];
-  const machine = machines.get(scriptId) ?? new Machine();
+  const machine = machines.get(scriptId) ?? new Machine(kurrentRules);
   try {
     if (!machines.has(scriptId)) {
       machines.set(scriptId, machine);
@@ -55,27 +56,29 @@ async function run({ task, scriptId, code, events, states }: Request): Promise<O
     for (const event of events) {
       Atomics.store(current, 0, values.length);
       const state = states.get(event.partition) ?? null;
-      if (task === 'partition') values.push(machine.partition(event));
+      if (event.mustBeJson === true && !isJsonText(event.data ?? '')) values.push(null);
+      else if (task === 'partition') values.push(machine.partition(event));
       else if (event.kind === 'deletion' && state === null) values.push(null);
       else {
-        const step = machine.handle(event, state);
+        const step = machine.handle(event, states, sharedPartition);
         states.set(event.partition, step.state);
+        if (step.shared) states.set(step.shared.partition, step.shared.state);
         values.push(step);
         bytes += stepBytes(step);
       }
       if (bytes > SLICE_BYTES || systemClock.monotonicMillis() > end) break;
     }
-    return { values, fault: null };
+    return { values, fault: null, warnings: machine.warnings };
   } catch (error) {
     drop(scriptId);
-    return { values, fault: machine.faultOf(error) };
+    return { values, fault: machine.faultOf(error), warnings: machine.warnings };
   }
 }
 
 /** Tries the text as JavaScript first, because Node's parser of TypeScript is large. */
 async function load(request: Request): Promise<Outcome> {
   const refuse = (fault: ScriptFault): Outcome => ({ values: [], fault });
-  const unsupported = findUnsupported(request.code);
+  const unsupported = findUnsupported(request.code, request.kurrentRules);
   if (unsupported !== null) return refuse(unsupported);
   const plain = await run(request);
   if (plain.fault?.message.startsWith('SyntaxError') !== true && !hasTypeArguments(request.code)) return plain;

@@ -48,7 +48,7 @@ export function ProjectionView({ params }: Route): VNode {
             <h2>State</h2>
             <Partition name={name} partition={params.get('partition') ?? ''} />
             <Lines
-              title="Script"
+              title={projection.kurrentRules ? "Script, under KurrentDB's rules" : 'Script'}
               lines={projection.script.trimEnd().split(/\r\n?|\n/)}
               marked={projection.fault?.line}
             />

@@ -22,7 +22,7 @@ it('a projection runs from its creation to its deletion', async () => {
   const links = `fromStream('till').when({ sold(s, e) { linkTo('buyer-' + e.data.to, e) } })`;
   await client.createProjection('by buyer', links, { emitEnabled: true, trackEmittedStreams: true });
   await client.createProjection('sum', sum('e.data.price.cents'));
-  await expect(client.createProjection('sum', links)).rejects.toThrow('ALREADY_EXISTS');
+  await expect(client.createProjection('sum', links)).rejects.toThrow(/ALREADY_EXISTS.*Conflict/);
   const ann = { partition: 'buyer-ann' };
   expect(await client.getProjectionState('sum', ann)).toEqual({});
 
@@ -59,6 +59,24 @@ it('a projection runs from its creation to its deletion', async () => {
     .poll(() => client.getProjectionStatus('by buyer').catch((error: unknown) => error), SOON)
     .toMatchObject({ type: 'not-found' });
   await expect(read('buyer-ann')).rejects.toMatchObject({ type: 'stream-not-found' });
+});
+
+it("a projection gets KurrentDB's rules, shows its warnings, and its results can be limited", async () => {
+  const { own, client, read } = await scene();
+  await client.createProjection('laps', '');
+  expect((await client.getProjectionStatus('laps')).stateReason).toContain('warning: the script has no source');
+  await client.updateProjection(
+    'laps',
+    'fromStream("lap").when({ $init: () => 0, run: (n) => n + 1 }).filterBy((n) => n < 2)',
+  );
+  await own.append(
+    'lap',
+    [1, 2, 3].map(() => ({ type: 'run', data: {} })),
+  );
+  await own.serverProjections.state('laps', { atLeast: 'end' });
+  expect(await client.getProjectionResult('laps')).toEqual({});
+  await client.setStreamMetadata('$projections-laps-result', { maxCount: 1 });
+  expect(await read('$projections-laps-result')).toMatchObject([{ type: 'ResultRemoved' }]);
 });
 
 it('system projections run, or can be switched on', async () => {

@@ -4,7 +4,7 @@
  * The function runs inside QuickJS from its text, so it may use nothing else of this module.
  */
 
-type Callback = (...values: unknown[]) => unknown;
+export type Callback = (...values: unknown[]) => unknown;
 
 /** What one run of the top level has declared. */
 export interface Declared {
@@ -15,8 +15,8 @@ export interface Declared {
   transforms?: true;
 }
 
-/** Defines the global functions. Returns a function that runs a top level from a clean slate. */
-export function declarations(): (topLevel: () => void) => Declared {
+/** Defines the global functions, and those in `more`. Returns a function that runs a top level. */
+export function declarations(more = { globals: [], methods: [] }): (topLevel: () => void) => Declared {
   let declared: Declared | null = null;
   const chain: Record<string, Callback> = {};
   const recorder = (name: string): Callback =>
@@ -30,10 +30,9 @@ export function declarations(): (topLevel: () => void) => Declared {
     });
 
   const sources = ['fromAll', 'fromStream', 'fromStreams', 'fromCategory', 'fromCategories', 'fromFilter', 'fromQuery'];
-  for (const name of [...sources, 'options']) Reflect.set(globalThis, name, recorder(name));
-  for (const name of ['foreachStream', 'partitionBy', 'when', 'transformBy', 'filterBy', 'outputState', 'outputTo']) {
-    chain[name] = recorder(name);
-  }
+  for (const name of [...sources, 'options', ...more.globals]) Reflect.set(globalThis, name, recorder(name));
+  const methods = ['foreachStream', 'partitionBy', 'when', 'transformBy', 'filterBy', 'outputState', 'outputTo'];
+  for (const name of [...methods, ...more.methods]) chain[name] = recorder(name);
   // QuickJS would only say "not a function".
   const refuse = (_: object, name: PropertyKey): never => {
     throw new Error(`${String(name)}() is not supported`);
@@ -41,8 +40,6 @@ export function declarations(): (topLevel: () => void) => Declared {
   Object.freeze(Object.setPrototypeOf(chain, new Proxy(Object.freeze({}), { get: refuse })));
 
   return (topLevel) => {
-    // These are the variables that the script has assigned without declaring them.
-    for (const name of Object.keys(globalThis)) Reflect.deleteProperty(globalThis, name);
     const run: Declared = { calls: [] };
     declared = run;
     topLevel();

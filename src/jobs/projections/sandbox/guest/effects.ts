@@ -12,8 +12,11 @@ interface GuestHost {
   random(): number;
 }
 
+/** Emits an event whose data is already text. */
+export type Write = (streamId: unknown, type: unknown, data: string, metadata: unknown) => void;
+
 /** Defines the global functions. */
-export function effects(host: GuestHost, { stringify }: ExactValues): void {
+export function effects(host: GuestHost, { stringify }: ExactValues): Write {
   const fail = (message: string): never => {
     throw new Error(message);
   };
@@ -44,4 +47,5 @@ export function effects(host: GuestHost, { stringify }: ExactValues): void {
   const log = (...values: unknown[]): void => host.log(values.map(shown).join(' ').slice(0, 1000));
   Object.assign(globalThis, { emit, linkTo, log, console: { log, info: log, warn: log, error: log } });
   Object.assign(Math, { random: () => host.random() });
+  return write;
 }

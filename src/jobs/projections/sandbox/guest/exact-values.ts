@@ -10,9 +10,12 @@ export interface ExactValues {
   readonly stringify: (value: unknown, name: string) => string;
 }
 
-/** `mostLength`: longer JSON exceeds every limit, and is not copied out of QuickJS. */
-export function exactValues(mostLength: number): ExactValues {
-  const json = JSON as JSON & { rawJSON(text: string): unknown };
+/**
+ * `mostLength`: longer JSON exceeds every limit, and is not copied out of QuickJS. Under
+ * KurrentDB's rules, NaN and Infinity become null.
+ */
+export function exactValues(mostLength: number, kurrentRules: boolean, warn: (warning: 'date') => void): ExactValues {
+  const { stringify, rawJSON } = JSON as JSON & { rawJSON: (text: string) => unknown };
   const safe = Number.MAX_SAFE_INTEGER;
   const tag = Symbol.toStringTag;
   let subject = '';
@@ -26,22 +29,24 @@ export function exactValues(mostLength: number): ExactValues {
     throw new Error(`${subject} ${key === '' ? `is ${what}` : `has ${what} at "${key}"`}, which JSON cannot hold`);
   }
 
-  function replace(key: string, value: unknown): unknown {
+  function replace(this: Record<string, unknown>, key: string, value: unknown): unknown {
+    if (kurrentRules && typeof value === 'string' && this[key] instanceof Date) warn('date');
     if (typeof value === 'number') {
       if (value <= safe && value >= -safe) return value;
       // With an exponent, a large number does not come back as a BigInt.
-      return Number.isFinite(value) ? json.rawJSON(value.toExponential()) : refuse(key, String(value));
+      if (Number.isFinite(value)) return rawJSON(value.toExponential());
+      return kurrentRules ? null : refuse(key, String(value));
     }
     if (typeof value === 'object' && value !== null && tag in value)
       refuse(key, `a ${String(Reflect.get(value, tag))}`);
-    return typeof value === 'bigint' ? json.rawJSON(String(value)) : value;
+    return typeof value === 'bigint' ? rawJSON(String(value)) : value;
   }
 
   return {
     parse: (text, hasLongNumbers) => JSON.parse(text, hasLongNumbers ? revive : undefined) as unknown,
     stringify(value, name) {
       subject = name;
-      const text: unknown = JSON.stringify(value, replace);
+      const text: unknown = stringify(value, replace);
       if (typeof text !== 'string') return refuse('', typeof value);
       if (text.length > mostLength) throw new Error(`${name} is too large: it has ${text.length} characters`);
       return text;

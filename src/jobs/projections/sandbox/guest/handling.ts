@@ -1,9 +1,11 @@
 /**
- * Passes one event to a script.
+ * Passes one event to a script under our own rules.
  * Each function runs inside QuickJS from its text, so it may use nothing else of this module.
  */
 import type { Declared } from './declarations.ts';
+import type { DataKind, EventData } from './event-data.ts';
 import type { ExactValues } from './exact-values.ts';
+import type { LockDown } from './lock-down.ts';
 
 /** The fields of an event except its data. An array is parsed faster than an object. */
 export type Header = [
@@ -17,7 +19,7 @@ export type Header = [
   metadataRaw: string,
   linkMetadataRaw: string,
   partition: string,
-  kind: 'json' | 'other' | 'too large' | 'deletion',
+  kind: DataKind,
   hasLongNumbers: boolean,
 ];
 
@@ -25,35 +27,37 @@ export type Header = [
 export interface Guest {
   /** Returns the JSON of the calls of the top level, with `{"function":true}` for each function. */
   load(topLevel: () => void): string;
-  /** Returns the event's partition, or "" if it has none. */
+  /** Returns the JSON of the event's partition, or of null if it has none. */
   partition(header: string, data: string | null): string;
-  /** Returns the state. If the script transforms it, a line with the result or nothing follows. */
-  handle(header: string, data: string | null, state: string | null): string;
+  /** Returns the state. Lines with the result and the shared state may follow, and may be empty. */
+  handle(header: string, data: string | null, state: string | null, shared: string | null): string;
+  /** These two keep the top level and the state in memory, until `endTrial`. */
+  partitionInTrial?: Guest['partition'];
+  handleInTrial?: Guest['handle'];
+  endTrial?: () => string;
 }
 
-/** `seal`: the result of `lockDown`. `tooLarge`: the error for data beyond the limit. */
-export function handling(
-  { parse, stringify }: ExactValues,
-  declare: (topLevel: () => void) => Declared,
-  seal: () => void,
-  tooLarge: string,
-): Guest {
+/** What the other functions of the guest provide. */
+export interface GuestParts extends ExactValues, EventData, LockDown {
+  readonly declare: (topLevel: () => void) => Declared;
+}
+
+/** Returns the guest. */
+export function handling({
+  parse,
+  stringify,
+  parseIfValid,
+  withData,
+  declare,
+  seal,
+  takeAdditions,
+}: GuestParts): Guest {
   let script = (): void => undefined;
   const fail = (message: string): never => {
     throw new Error(message);
   };
 
-  function parseIfValid(text: string | null, hasLongNumbers: boolean): unknown {
-    try {
-      return text ? parse(text, hasLongNumbers) : undefined;
-    } catch (error) {
-      if (error instanceof SyntaxError) return undefined;
-      throw error;
-    }
-  }
-
   function eventOf(header: Header, bodyRaw: string | null): object {
-    const data = header[10] === 'json' ? parseIfValid(bodyRaw, header[11]) : undefined;
     const event = {
       streamId: header[0],
       eventType: header[1],
@@ -67,33 +71,34 @@ export function handling(
       linkMetadataRaw: header[8],
       linkMetadata: parseIfValid(header[8], header[11]) ?? null,
       partition: header[9],
-      isJson: data !== undefined,
-      data: data ?? null,
-      body: data ?? null,
+      isJson: false,
+      data: null,
+      body: null,
       bodyRaw,
     };
-    if (header[10] !== 'too large') return event;
-    const absent = { get: () => fail(tooLarge) };
-    return Object.defineProperties(event, { isJson: absent, data: absent, body: absent, bodyRaw: absent });
+    return withData(event, header[10], header[11]);
   }
 
   return {
     load(topLevel) {
       script = topLevel;
       const { calls } = declare(script);
-      seal();
+      seal(false);
       return JSON.stringify(calls, (_, value: unknown) =>
         typeof value === 'function' ? { function: true } : (value ?? null),
       );
     },
     partition(header, data) {
+      takeAdditions();
       const key = declare(script).partitionBy?.call(undefined, eventOf(JSON.parse(header) as Header, data)) ?? '';
-      if (typeof key === 'string') return key.slice(0, 100_000);
-      if (typeof key === 'number' || typeof key === 'bigint') return stringify(key, 'the partition');
+      // Stored states have their keys without a byte order mark.
+      if (typeof key === 'string') return JSON.stringify(key.slice(key.startsWith('\uFEFF') ? 1 : 0, 100_000) || null);
+      if (typeof key === 'number' || typeof key === 'bigint') return `"${stringify(key, 'the partition')}"`;
       return fail(`partitionBy() must return a string, a number or null, and returned ${typeof key}`);
     },
     handle(headerText, data, stateText) {
       const header = JSON.parse(headerText) as Header;
+      takeAdditions();
       const { calls, handlers = {}, transforms = false } = declare(script);
       const type = header[1];
       const isNamed = Object.hasOwn(handlers, type) && type !== '$init' && type !== '$deleted';
@@ -118,11 +123,11 @@ export function handling(
 }
 
 /** Makes a short error of whatever `run` throws, because the library copies all of it. */
-export function withPlainErrors(run: (a: unknown, b: unknown, c: unknown) => string): typeof run {
+export function withPlainErrors(run: (a: unknown, b: unknown, c: unknown, d: unknown) => string): typeof run {
   const short = (value: unknown): string => String(value).slice(0, 2000);
-  return (a, b, c) => {
+  return (a, b, c, d) => {
     try {
-      return run(a, b, c);
+      return run(a, b, c, d);
     } catch (thrown) {
       const { name = 'Error', message = thrown, stack = '' } = Object(thrown) as Record<string, unknown>;
       throw Object.defineProperties(new Error(short(message)), {

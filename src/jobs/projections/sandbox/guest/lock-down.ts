@@ -3,11 +3,21 @@
  * The function runs inside QuickJS from its text, so it may use nothing else of this module.
  */
 
-/**
- * Removes what is not deterministic, and fixes all existing properties. The returned function also
- * forbids new properties. It throws if the script has added one in between.
- */
-export function lockDown(): () => void {
+export interface LockDown {
+  /**
+   * Forbids new properties of built-in objects, and throws if the script has added one. With
+   * `mayExtend`, the objects that the script has extended stay open instead.
+   */
+  readonly seal: (mayExtend: boolean) => void;
+  /**
+   * Removes the variables that the script has assigned without declaring them, and what it has
+   * added to built-in objects. Returns a function that puts them back, if there were any.
+   */
+  readonly takeAdditions: () => (() => void) | null;
+}
+
+/** Removes what is not deterministic, and fixes all existing properties. */
+export function lockDown(): LockDown {
   for (const name of ['WeakRef', 'FinalizationRegistry', 'performance', 'Promise', 'queueMicrotask']) {
     Reflect.deleteProperty(globalThis, name);
   }
@@ -19,7 +29,7 @@ export function lockDown(): () => void {
   // No global name leads to the prototypes of these values.
   const hidden = [[].values(), new Map().keys(), new Set().keys(), ''[Symbol.iterator](), ''.matchAll(/a/g)];
   const found = new Set<unknown>([globalThis, ...hidden, function* () {}]);
-  const keyCounts = new Map<object, number>();
+  const builtInKeys = new Map<object, readonly PropertyKey[]>();
   // A read-only property would also forbid `state.constructor = 1` on the objects that inherit it.
   const inherited = new Set<object>([Object.prototype, Error.prototype, TypeError.prototype, RangeError.prototype]);
   const overridable = (key: PropertyKey, constant: unknown): PropertyDescriptor => ({
@@ -44,15 +54,37 @@ export function lockDown(): () => void {
       const enumerable = object !== globalThis && old['enumerable'] === true;
       Object.defineProperty(object, key, { ...fixed, enumerable, configurable: false });
     }
-    if (object !== globalThis) keyCounts.set(object, keys.length);
+    if (object !== globalThis) builtInKeys.set(object, keys);
   }
 
-  return () => {
-    for (const [object, count] of keyCounts) {
-      if (Reflect.ownKeys(Object.preventExtensions(object)).length === count) continue;
-      const name = String(Object.getOwnPropertyNames(object).at(-1));
-      throw new Error(`adding "${name}" to a built-in object is not supported; write a function instead`);
-    }
-    keyCounts.clear();
+  const open: [object, () => PropertyKey[]][] = [[globalThis, () => Object.keys(globalThis)]];
+  return {
+    seal(mayExtend) {
+      for (const [object, keys] of builtInKeys) {
+        if (Reflect.ownKeys(object).length === keys.length) {
+          Object.preventExtensions(object);
+          continue;
+        }
+        const added = (): PropertyKey[] => Reflect.ownKeys(object).filter((key) => !keys.includes(key));
+        open.push([object, added]);
+        const name = added().find((key) => !mayExtend || !Reflect.deleteProperty(object, key));
+        if (name === undefined) continue;
+        throw new Error(`adding "${String(name)}" to a built-in object is not supported; write a function instead`);
+      }
+      builtInKeys.clear();
+    },
+    takeAdditions() {
+      if (open.length === 1 && Object.keys(globalThis).length === 0) return null;
+      const taken: [object, PropertyKey, PropertyDescriptor][] = [];
+      for (const [object, added] of open) {
+        for (const key of added()) {
+          taken.push([object, key, Reflect.getOwnPropertyDescriptor(object, key) ?? {}]);
+          Reflect.deleteProperty(object, key);
+        }
+      }
+      return () => {
+        for (const property of taken) Reflect.defineProperty(...property);
+      };
+    },
   };
 }

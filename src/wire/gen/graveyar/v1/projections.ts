@@ -74,10 +74,16 @@ export interface CreateProjectionRequest {
   stopped: boolean;
   /** A UUID by which the server recognizes a repeated request. Empty: a random one. */
   id: string;
+  /** Runs the script under KurrentDB's rules. MEMBER_OUTDATED when a member is older than 0.4.0. */
+  kurrentRules: boolean;
+  /** Notes each stream that the script creates in $projections-NAME-emittedstreams. */
+  tracksStreams: boolean;
 }
 
 /** The projection is created. */
 export interface CreateProjectionResponse {
+  /** Whether the leader has read kurrent_rules. Release 0.3.0 ignores that field. */
+  knowsRules: boolean;
 }
 
 /** A change. Fields that are not set keep their values. */
@@ -94,10 +100,14 @@ export interface UpdateProjectionRequest {
     | undefined;
   /** Also resets the projection, so that the new script never sees an old state. */
   reset: boolean;
+  /** Whether the script runs under KurrentDB's rules. */
+  kurrentRules?: boolean | undefined;
 }
 
 /** The projection is changed. */
 export interface UpdateProjectionResponse {
+  /** Whether the leader has read kurrent_rules. Release 0.3.0 ignores that field. */
+  knowsRules: boolean;
 }
 
 /** The projection to start. */
@@ -239,6 +249,8 @@ export interface ServerProjection {
   logs: string[];
   /** Why its states or output may not be what its author expects. They do not stop it. */
   warnings: string[];
+  /** Whether the script runs under KurrentDB's rules. */
+  kurrentRules: boolean;
 }
 
 /** The event that a projection cannot handle. */
@@ -254,7 +266,7 @@ export interface ProjectionFault {
 }
 
 function createBaseCreateProjectionRequest(): CreateProjectionRequest {
-  return { name: "", script: "", emit: false, stopped: false, id: "" };
+  return { name: "", script: "", emit: false, stopped: false, id: "", kurrentRules: false, tracksStreams: false };
 }
 
 export const CreateProjectionRequest: MessageFns<CreateProjectionRequest> = {
@@ -273,6 +285,12 @@ export const CreateProjectionRequest: MessageFns<CreateProjectionRequest> = {
     }
     if (message.id !== "") {
       writer.uint32(42).string(message.id);
+    }
+    if (message.kurrentRules !== false) {
+      writer.uint32(56).bool(message.kurrentRules);
+    }
+    if (message.tracksStreams !== false) {
+      writer.uint32(64).bool(message.tracksStreams);
     }
     return writer;
   },
@@ -330,6 +348,22 @@ export const CreateProjectionRequest: MessageFns<CreateProjectionRequest> = {
             message.id = reader.string();
             continue;
           }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.kurrentRules = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.tracksStreams = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -344,11 +378,14 @@ export const CreateProjectionRequest: MessageFns<CreateProjectionRequest> = {
 };
 
 function createBaseCreateProjectionResponse(): CreateProjectionResponse {
-  return {};
+  return { knowsRules: false };
 }
 
 export const CreateProjectionResponse: MessageFns<CreateProjectionResponse> = {
-  encode(_: CreateProjectionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: CreateProjectionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.knowsRules !== false) {
+      writer.uint32(8).bool(message.knowsRules);
+    }
     return writer;
   },
 
@@ -365,6 +402,14 @@ export const CreateProjectionResponse: MessageFns<CreateProjectionResponse> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.knowsRules = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -379,7 +424,7 @@ export const CreateProjectionResponse: MessageFns<CreateProjectionResponse> = {
 };
 
 function createBaseUpdateProjectionRequest(): UpdateProjectionRequest {
-  return { name: "", script: undefined, emit: undefined, reset: false };
+  return { name: "", script: undefined, emit: undefined, reset: false, kurrentRules: undefined };
 }
 
 export const UpdateProjectionRequest: MessageFns<UpdateProjectionRequest> = {
@@ -395,6 +440,9 @@ export const UpdateProjectionRequest: MessageFns<UpdateProjectionRequest> = {
     }
     if (message.reset !== false) {
       writer.uint32(32).bool(message.reset);
+    }
+    if (message.kurrentRules !== undefined) {
+      writer.uint32(40).bool(message.kurrentRules);
     }
     return writer;
   },
@@ -444,6 +492,14 @@ export const UpdateProjectionRequest: MessageFns<UpdateProjectionRequest> = {
             message.reset = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.kurrentRules = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -458,11 +514,14 @@ export const UpdateProjectionRequest: MessageFns<UpdateProjectionRequest> = {
 };
 
 function createBaseUpdateProjectionResponse(): UpdateProjectionResponse {
-  return {};
+  return { knowsRules: false };
 }
 
 export const UpdateProjectionResponse: MessageFns<UpdateProjectionResponse> = {
-  encode(_: UpdateProjectionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: UpdateProjectionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.knowsRules !== false) {
+      writer.uint32(8).bool(message.knowsRules);
+    }
     return writer;
   },
 
@@ -479,6 +538,14 @@ export const UpdateProjectionResponse: MessageFns<UpdateProjectionResponse> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.knowsRules = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1255,6 +1322,7 @@ function createBaseServerProjection(): ServerProjection {
     lagMillis: 0,
     logs: [],
     warnings: [],
+    kurrentRules: false,
   };
 }
 
@@ -1301,6 +1369,9 @@ export const ServerProjection: MessageFns<ServerProjection> = {
     }
     for (const v of message.warnings) {
       writer.uint32(114).string(v!);
+    }
+    if (message.kurrentRules !== false) {
+      writer.uint32(120).bool(message.kurrentRules);
     }
     return writer;
   },
@@ -1428,6 +1499,14 @@ export const ServerProjection: MessageFns<ServerProjection> = {
             }
 
             message.warnings.push(reader.string());
+            continue;
+          }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.kurrentRules = reader.bool();
             continue;
           }
         }

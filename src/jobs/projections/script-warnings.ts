@@ -1,0 +1,32 @@
+/**
+ * The warnings about a script: those of the sandbox, and those that depend on the store.
+ */
+import { metadataStreamOf, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
+import type { Runner } from './runner.ts';
+import type { ScriptDefinition } from './sandbox/script.ts';
+import { warningText } from './sandbox/warnings.ts';
+
+/** Returns the texts for the status. */
+export async function scriptWarnings({ definition, checkpoint, feed }: Runner, store: StoreReads): Promise<string[]> {
+  const script = feed?.script.definition;
+  const names = new Set([...(script?.warnings ?? []), ...checkpoint.warnings, ...(feed?.script.warnings ?? [])]);
+  if (definition.lacksKurrentRules === true) names.add('own-rules');
+  if (script !== undefined && (await missesMetadata(script, store))) names.add('metadata');
+  const warnings = [...names].map(warningText);
+  const reserved = script?.source?.streams.filter((streamId) => streamId.startsWith(SYSTEM_PREFIX)) ?? [];
+  if (reserved.length === 0) return warnings;
+  const { heads } = await store.loadForDecision({ streams: new Map(reserved.map((streamId) => [streamId, []])) });
+  const absent = reserved.find((streamId) => !heads.has(streamId));
+  if (absent === undefined) return warnings;
+  const advice =
+    "of KurrentDB's system streams, this store has only categories, types, results and those of enabled system projections";
+  return [...warnings, `the source "${absent}" does not exist; ${advice}`];
+}
+
+/** Returns whether KurrentDB would pass the metadata of some stream to the script, as an event. */
+async function missesMetadata({ kurrentRules, source, types }: ScriptDefinition, store: StoreReads): Promise<boolean> {
+  if (!kurrentRules || source !== null || types !== null) return false;
+  // The list begins after the metadata of the streams that begin with `$`.
+  return (await store.listStreams(metadataStreamOf(''), metadataStreamOf('%'), 1)).length > 0;
+}

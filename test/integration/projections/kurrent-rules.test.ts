@@ -1,0 +1,84 @@
+// What KurrentDB's rules mean for a stored projection: its results, names, warnings and upgrades.
+import { expect, it } from 'vitest';
+import { LEVEL_0_4, memberOutdated } from '../../../src/domain/feature-level.ts';
+import { Scene } from '../../support/projections/scene.ts';
+import { add, collected, collecting, inStatus, texts } from '../../support/projections/scripts.ts';
+
+const KURRENT = { kurrentRules: true, emit: true };
+
+it('writes only changed results, and keeps the partition of a deleted stream', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  const script = `${collecting('fromCategory("in").foreachStream()')}.transformBy((s) => Math.max(...s.all))`;
+  await add(client, 'in-1', 2, 1, 3);
+  await client.serverProjections.create('theirs', script, KURRENT);
+  await client.serverProjections.create('ours', script);
+  const states = () => Promise.all(['theirs', 'ours'].map((name) => collected(client, name, 'in-1')));
+  await states();
+  await client.deleteStream('in-1');
+  expect(await states()).toEqual([[2, 1, 3], undefined]);
+  expect([await texts(client, '$projections-theirs-in'), await texts(client, '$projections-ours')]).toEqual([
+    ['2', '3'],
+    [],
+  ]);
+  await client.eraseStream('in-1', { reason: 'request' });
+  expect(await states()).toEqual([undefined, undefined]);
+});
+
+it('keeps the shared state and the warnings for the next leader, and is named by an erasure', async () => {
+  await using scene = await Scene.open();
+  const first = await scene.lead();
+  const script = `let n = 0; fromCategory('in').foreachStream().when({
+    $initShared: () => ({ all: [] }), added([own, shared], e) { own.n = ++n; shared.all.push(e.data.v) } })`;
+  await first.client.serverProjections.create('p', script, KURRENT);
+  await add(first.client, 'in-1', 1, 2);
+  await collected(first.client, 'p');
+  await first.job.close();
+  const { client, job } = await scene.lead();
+  await add(client, 'in-2', 3);
+  expect(await collected(client, 'p')).toEqual([1, 2, 3]);
+  expect(await client.serverProjections.list()).toMatchObject([
+    { warnings: [expect.stringContaining('global variable')] },
+  ]);
+  const position = await client.eraseStream('in-1', { reason: 'request' });
+  await expect.poll(() => job.reachOf(position, new AbortController().signal)).toMatchObject({ holding: ['p'] });
+  await client.serverProjections.update('p', { script: script.replace('++n', '1') });
+  expect(await client.serverProjections.get('p')).toMatchObject({ kurrentRules: true, warnings: [] });
+});
+
+it('warns of events that only KurrentDB has', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  const warnings = async () => (await client.serverProjections.list()).flatMap((one) => one.warnings);
+  await client.serverProjections.create('all', 'fromAll()', KURRENT);
+  await client.serverProjections.create('load', 'fromStream("$stats-node")');
+  expect(await warnings()).toEqual([expect.stringContaining('"$stats-node" does not exist')]);
+  for (const streamId of ['$stats-node', 'in']) await add(client, streamId, 1);
+  await client.setStreamMetadata('in', { maxCount: 9 });
+  expect(await warnings()).toEqual([expect.stringContaining('stream metadata')]);
+});
+
+it.each(['$users', '$$in', '$ce-in'])('takes more names, but does not write to %s', async (reserved) => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  const [name, script] = ['$Shop+List<a,b>/#(1)', collecting('fromStream("in")', 'linkStreamTo(e.data.v, "in")')];
+  await expect(client.serverProjections.create(name, script)).rejects.toThrow('is not a name');
+  await expect(client.serverProjections.create('$by_category', script, KURRENT)).rejects.toThrow('is reserved');
+  await client.serverProjections.create(name, script, KURRENT);
+  await add(client, 'in', '$mine', reserved);
+  expect((await inStatus(client, name, 'faulted')).error).toContain(`reserved stream "${reserved}"`);
+  expect(await texts(client, '$mine')).toEqual(['in']);
+});
+
+it('needs all members to know the rules', async () => {
+  await using scene = await Scene.open();
+  const leader = await scene.lead();
+  const projections = leader.client.serverProjections;
+  leader.intercept = (go, { level }) => (level === LEVEL_0_4 ? Promise.reject(memberOutdated(2, 'old')) : go());
+  await expect(projections.create('p', 'fromAll()', KURRENT)).rejects.toMatchObject({ code: 'MEMBER_OUTDATED' });
+  await projections.create('p', 'fromAll()');
+  await expect(projections.update('p', KURRENT)).rejects.toMatchObject({ code: 'MEMBER_OUTDATED' });
+  leader.intercept = (go) => go();
+  await projections.update('p', KURRENT);
+  expect(await projections.get('p')).toMatchObject({ kurrentRules: true });
+});

@@ -1,0 +1,59 @@
+// Projections get KurrentDB's rules only when no member of 0.3.0 can lead, and say so otherwise.
+import type { KurrentDBClient } from '@kurrent/kurrentdb-client';
+import { expect, it, onTestFinished } from 'vitest';
+import { SourceProjections } from '../../src/cli/transfer/from-store/source-projections.ts';
+import { inputsOf } from '../integration/sandbox/folding.ts';
+import { loadSdk, sdkClient } from '../support/kurrent/node-sdk.ts';
+import { nth } from '../support/nth.ts';
+import { startCluster } from '../support/processes/cluster-processes.ts';
+import { runInProcess } from '../support/processes/in-process.ts';
+import { MAIN } from '../support/processes/server-process.ts';
+import { checkOutRelease } from '../support/releases/checkout.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+
+const SCRIPT = 'fromStream("in").when({ $any: (s, e) => [e.metadataRaw] })';
+
+it('creations go on during an upgrade, and stored projections keep their rules', async () => {
+  const directory = await temporaryDirectory();
+  const cluster = await startCluster(directory.path, 2, { main: checkOutRelease('057f8db3').main });
+  onTestFinished(() => cluster.stop().then(directory.remove));
+  const client = cluster.client();
+  const projections = client.serverProjections;
+  const { address } = nth(cluster.nodes, 0);
+  const upgrade = async (index: number) => {
+    const node = nth(cluster.nodes, index);
+    await node.stop();
+    node.main = MAIN;
+    await node.start();
+    await cluster.leader();
+  };
+  const imported = (name: string) => {
+    const source = new SourceProjections();
+    const event = {
+      streamId: `$projections-${name}`,
+      type: '$ProjectionUpdated',
+      data: JSON.stringify({ query: SCRIPT }),
+    };
+    source.add(nth(inputsOf([event]), 0));
+    return source.createIn(client);
+  };
+
+  await expect(projections.create('old', SCRIPT, { kurrentRules: true })).rejects.toThrow('was stored without');
+  expect(await imported('first')).toMatchObject([{ refusal: null, lacksKurrentRules: true }]);
+
+  await upgrade(0);
+  await client.cluster.transferLeadership(nth(await client.cluster.members(), 0).id);
+  expect(await imported('second')).toMatchObject([{ refusal: null, lacksKurrentRules: true }]);
+  const application = sdkClient(await loadSdk('@kurrent/kurrentdb-client'), address) as unknown as KurrentDBClient;
+  await application.createProjection('mixed', SCRIPT);
+  const run = (line: string) => runInProcess(line.split(' '), [], { GRAVEYAR_ADDRESS: address });
+  expect((await run('projections show mixed')).stdout).toMatch(/warning +it runs without KurrentDB's rules/);
+
+  await upgrade(1);
+  await expect.poll(() => run('projections update mixed --kurrent-rules')).toMatchObject({ code: 0 });
+  await run('projections update old');
+  await client.append('in', [{ type: 't', data: {} }]);
+  const states = await Promise.all(['old', 'mixed'].map((name) => projections.state(name, { atLeast: 'end' })));
+  expect(states).toMatchObject([{ state: [''] }, { state: [null] }]);
+  expect((await projections.get('mixed')).warnings).toEqual([]);
+});

@@ -17,6 +17,8 @@ import { planErasure, sizeOf, upToLargeRecord, writeRewrite } from './rewrite-pa
 
 const ENTRIES_AT_ONCE = 1024;
 const PAGES_AT_ONCE = 64;
+/** Each lookup waits for a turn of the event loop, which takes long on a busy member. */
+const STREAMS_AT_ONCE = 32;
 
 /** Pages found before they are rewritten: a stream may have more than fit into memory. */
 const PAGES_MAX = 65_536;
@@ -56,11 +58,17 @@ export async function eraseContent(
     pages += positions.length;
     ranges = mergeRanges([...ranges, ...positions.map((position) => [position, position + 1] as const)], GAP_MAX);
   };
-  for (const streamId of erased.streamIds) {
-    for await (const places of placesOf(state, wait, streamId, erased.ranges(streamId))) {
-      for (const page of places.pages) found.add(page);
-      if (!places.isComplete) first = Math.min(first, places.streamNumber);
-      if (found.size >= pagesMax) await rewriteFound();
+  const streamIds = [...erased.streamIds];
+  for (let at = 0; at < streamIds.length; at += STREAMS_AT_ONCE) {
+    let searches = streamIds.slice(at, at + STREAMS_AT_ONCE).map((id) => placesOf(state, wait, id, erased.ranges(id)));
+    while (searches.length > 0) {
+      const steps = await Promise.all(searches.map((search) => search.next()));
+      searches = searches.filter((_, i) => steps[i]?.done === false);
+      for (const places of steps.flatMap((step) => (step.done === true ? [] : step.value))) {
+        for (const page of places.pages) found.add(page);
+        if (!places.isComplete) first = Math.min(first, places.streamNumber);
+        if (found.size >= pagesMax) await rewriteFound();
+      }
     }
   }
   await rewriteFound();

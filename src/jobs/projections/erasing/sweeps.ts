@@ -28,7 +28,7 @@ export interface SweepParts extends WriteParts {
  * Sweeps take only this part of the memory for erasures. A member carries out all pending erasures
  * together, so this bounds the work for which the erasure of a user waits.
  */
-const ERASURE_SHARE = 1 / 32;
+const ERASURE_SHARE = 1 / 128;
 const PAUSE_MILLIS = 200;
 const TASK = 'erase the old states of a server projection';
 

@@ -29,6 +29,8 @@ export interface ServerProjectionChange {
   readonly script?: string | undefined;
   readonly emit?: boolean | undefined;
   readonly kurrentRules?: boolean | undefined;
+  /** Events before this position emit nothing, because an import has brought their output. */
+  readonly emitFrom?: number | undefined;
   /** Also resets the projection, so that the new script never sees an old state. */
   readonly reset?: boolean | undefined;
 }
@@ -91,8 +93,9 @@ export class ServerProjectionsClient {
     const emit = change.emit === undefined ? undefined : checkBoolean(change.emit, 'emit');
     const kurrentRules =
       change.kurrentRules === undefined ? undefined : checkBoolean(change.kurrentRules, 'kurrentRules');
+    const emitFrom = change.emitFrom === undefined ? undefined : checkWhole(change.emitFrom, 'emitFrom');
     const reset = checkBoolean(change.reset ?? false, 'reset');
-    await this.#change(SERVICE.updateProjection, { name, script, emit, kurrentRules, reset }, options);
+    await this.#change(SERVICE.updateProjection, { name, script, emit, emitFrom, kurrentRules, reset }, options);
   }
 
   /** Starts a stopped projection. A faulted projection tries its event again. */
@@ -173,17 +176,21 @@ export class ServerProjectionsClient {
     return this.#call(SERVICE.getProjectionState.path, request, read, options);
   }
 
-  async #change<Request extends { readonly name: string; readonly kurrentRules?: boolean | undefined }>(
+  async #change<Request extends ServerProjectionChange & { readonly name: string }>(
     method: { readonly path: string; readonly requestSerialize: (request: Request) => Uint8Array },
     request: Request,
     options: CallOptions,
   ): Promise<void> {
     const encode = (): Uint8Array => method.requestSerialize({ ...request, name: checkText(request.name, 'name') });
+    const needed = [
+      ...(request.kurrentRules === true ? ["KurrentDB's rules"] : []),
+      ...((request.emitFrom ?? 0) > 0 ? ['emitFrom'] : []),
+    ];
     // The responses to a creation and to an update have the same field.
     const read = (answer: Uint8Array): boolean =>
-      request.kurrentRules !== true || wire.CreateProjectionResponse.decode(answer).knowsRules;
+      needed.length === 0 || wire.CreateProjectionResponse.decode(answer).knowsRules;
     if (await this.#call(method.path, encode, read, options, 'append')) return;
-    const problem = `server projection "${request.name}" was stored without KurrentDB's rules, because the leader is older than 0.4.0`;
+    const problem = `server projection "${request.name}" was stored without ${needed.join(' and ')}, because the leader is older than 0.4.0`;
     throw new GraveyarError('UNIMPLEMENTED', `${problem}; upgrade all members, and update the projection`, false);
   }
 

@@ -32,6 +32,8 @@ export interface ServerProjection {
   readonly script: string;
   /** Whether the script may call `emit` and `linkTo`. */
   readonly emit: boolean;
+  /** Events before this position cause no output, except in streams that begin with `$`. */
+  readonly emitFrom: number;
   /** Whether the script runs under KurrentDB's rules. */
   readonly kurrentRules: boolean;
   /** The user with whose rights it runs. The name is empty without authentication. */

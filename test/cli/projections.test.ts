@@ -51,7 +51,8 @@ it('operates server projections, which go back with a restore', async () => {
   server = await startServerProcess({ dataDirectory: `${path}/restored` });
   expect(await run('projections state each in')).toBe('{"all":[1]}');
   expect(await run('projections state all', false)).toContain('needs a reset');
-  await run('projections update all --reset --yes');
+  await run('projections update all --reset --yes --emit-from 2');
+  expect(await run('projections show all')).toContain('emit from position 2');
   await append(9007199254740993n);
   expect(await run('projections state all --wait')).toBe('{"all":[1,9007199254740993]}');
   await run('projections delete all --yes');

@@ -35,6 +35,7 @@ export function projectionText(projection: ServerProjection): string {
     ['lag', lagText(projection)],
     ['emit', projection.emit ? 'on' : 'off'],
     ['rules', projection.kurrentRules ? "KurrentDB's" : null],
+    ['emit from', projection.emitFrom === 0 ? null : `position ${projection.emitFrom}`],
     ['owner', projection.owner || null],
     ['version', String(projection.version)],
     ...projection.logs.map((message) => ['log', message] as const),

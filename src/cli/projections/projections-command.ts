@@ -21,6 +21,7 @@ import { readScript, RULES_FLAG } from './script-file.ts';
 interface Flags extends ServerFlags {
   readonly emit?: boolean;
   readonly kurrentRules?: boolean;
+  readonly emitFrom?: number;
   readonly stopped?: boolean;
   readonly reset?: boolean;
   readonly eraseOutput?: boolean;
@@ -93,6 +94,7 @@ export function addProjectionsCommand(program: Command, terminal: Terminal): voi
     .option('--no-emit', 'forbid emit and linkTo')
     .option(...RULES_FLAG)
     .option('--no-kurrent-rules', 'run the script under the default rules')
+    .option('--emit-from <position>', 'emit nothing for earlier events, whose output was imported', countArgument)
     .option('--reset', 'also reset it; otherwise it keeps its states and its position')
     .option('--yes', YES);
   add('stop <name>', 'stop a server projection', (one) => one.projections.stop(one.name, one.call), 'stopped');
@@ -150,8 +152,9 @@ async function printState(invocation: Invocation): Promise<void> {
 async function update(invocation: Invocation): Promise<void> {
   const { projections, name, argument, flags, terminal, call } = invocation;
   const script = argument === undefined ? undefined : await readScript(argument, terminal);
+  const { emit, emitFrom, kurrentRules } = flags;
   const run = (): Promise<void> =>
-    projections.update(name, { script, emit: flags.emit, kurrentRules: flags.kurrentRules, reset: flags.reset }, call);
+    projections.update(name, { script, emit, emitFrom, kurrentRules, reset: flags.reset }, call);
   return flags.reset === true ? erasing(invocation, 'Reset', EVERYTHING, run) : run();
 }
 

@@ -113,7 +113,9 @@ async function importFromStore(from: string, flags: ImportFlags, terminal: Termi
   if (leftOut.includes('$settings'))
     lines.push('the default ACLs of the source were not copied; replace them with roles');
   for (const { name, emit, refusal, lacksKurrentRules } of projections) {
-    const stopped = `is stopped${emit ? '; starting it emits the events again that it has emitted in the source' : ''}`;
+    const repeats = 'starting it emits the events again that it has emitted in the source, unless you first run';
+    const command = `graveyar projections update '${name}' --emit-from ${result.end}`;
+    const stopped = emit ? `is stopped; ${repeats}: ${command}` : 'is stopped';
     const outcome = refusal === null ? stopped : `was left out (--json has its script): ${refusal}`;
     lines.push(printable(`the projection "${name}" ${outcome}`));
     if (lacksKurrentRules === true)

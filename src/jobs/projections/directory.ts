@@ -41,9 +41,6 @@ export interface ErasureReach extends Reach {
   readonly position: number;
 }
 
-/** The change of a checkpoint that begins a reset. */
-export const RESET: Partial<Checkpoint> = { clearing: { extent: 'output', deletes: false } };
-
 const REACHES_MAX = 1000;
 
 export class Directory implements JobInstance {
@@ -116,8 +113,8 @@ export class Directory implements JobInstance {
     });
   }
 
-  /** Replaces the definition with what `revise` makes of it. */
-  update(runner: Runner, revise: (old: Definition) => Definition, resets: boolean): Promise<void> {
+  /** Replaces the definition with what `revise` makes of it, and changes the checkpoint. */
+  update(runner: Runner, revise: (old: Definition) => Definition, change: Partial<Checkpoint>): Promise<void> {
     return this.#defining.run(() => {
       const revised = revise(runner.definition);
       const version = revised.version + (isDeepStrictEqual(revised, runner.definition) ? 0 : 1);
@@ -134,7 +131,7 @@ export class Directory implements JobInstance {
           const checkpoint = {
             warnings,
             isMixed: isMixed || (handledEvents > 0 && !isAlike),
-            ...(resets ? RESET : {}),
+            ...change,
           };
           // A reset may have changed the id while the script was loaded.
           const { id } = runner.definition;

@@ -12,7 +12,7 @@ import type { ErrorCode } from '../../domain/errors.ts';
 import { defined } from '../../lib/assert.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
-import { checkpointPart, isFence, removalParts } from './records.ts';
+import { checkpointPart, isBeforeOutput, isFence, removalParts } from './records.ts';
 import type { Checkpoint, StoredProjection } from './records.ts';
 
 export interface WriteParts {
@@ -109,7 +109,9 @@ export class Progress {
   async advance(change: Partial<Pick<Checkpoint, 'end' | 'unsure' | 'erasuresEnd' | 'deferredFrom'>>): Promise<void> {
     this.#current = { ...this.#current, ...change };
     const { end, erasuresEnd } = this.#current;
-    if (Math.max(end - this.#stored.end, erasuresEnd - this.#stored.erasuresEnd) >= UNSTORED_MAX) await this.commit({});
+    const unstored = Math.max(end - this.#stored.end, erasuresEnd - this.#stored.erasuresEnd);
+    if (unstored >= UNSTORED_MAX || isBeforeOutput(this.#stored) !== isBeforeOutput(this.#current))
+      await this.commit({});
   }
 
   /** Deletes the checkpoint and the definition. */

@@ -21,7 +21,7 @@ import type { Logger } from '../../telemetry/logger.ts';
 import { FailureLog } from '../../telemetry/keep-trying.ts';
 import { LeaderJob } from '../leader-job.ts';
 import type { Leadership } from '../leader-job.ts';
-import { Directory, RESET } from './directory.ts';
+import { Directory } from './directory.ts';
 import type { ErasureReach } from './directory.ts';
 import { Sweeps } from './erasing/sweeps.ts';
 import { RecentAppends } from './recent-appends.ts';
@@ -66,6 +66,7 @@ export interface ProjectionUpdate {
   readonly script?: string | undefined;
   readonly emit?: boolean | undefined;
   readonly kurrentRules?: boolean | undefined;
+  readonly emitFrom?: number | undefined;
   readonly reset?: boolean;
 }
 
@@ -76,6 +77,8 @@ export interface ProjectionState {
   readonly position: number | null;
 }
 
+/** The change of a checkpoint that begins a reset. */
+const RESET: Partial<Checkpoint> = { clearing: { extent: 'output', deletes: false } };
 /** A call waits this long for the end of a reset or deletion, which then goes on without it. */
 const CLEARING_MILLIS = 3000;
 /** The usual memory of a step, with its events, states and transaction. */
@@ -118,7 +121,7 @@ export class Projections {
 
   /** The caller becomes the owner, so nobody can run a script with the rights of someone else. */
   async update(name: string, update: ProjectionUpdate, call: ProjectionCall): Promise<void> {
-    const { script, emit, kurrentRules, reset = false } = update;
+    const { script, emit, emitFrom, kurrentRules, reset = false } = update;
     const directory = await this.#directoryFor('projection-admin', name, call);
     const runner = directory.runner(name);
     const owner = call.guard?.owner() ?? NO_OWNER;
@@ -126,7 +129,10 @@ export class Projections {
       const rules = kurrentRules === undefined ? {} : { kurrentRules, lacksKurrentRules: false };
       return { ...old, ...rules, script: script ?? old.script, emit: emit ?? old.emit, owner };
     };
-    await directory.update(runner, revise, reset);
+    const { appliedEnd } = this.#options.store;
+    if ((emitFrom ?? 0) > appliedEnd)
+      throw invalidArgument('emit_from', 'is beyond the end of the store', `at most ${appliedEnd}`);
+    await directory.update(runner, revise, { ...(reset && RESET), ...(emitFrom !== undefined && { emitFrom }) });
     if (reset) await this.#untilCleared(directory, runner, call);
   }
 

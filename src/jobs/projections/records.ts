@@ -49,6 +49,8 @@ export interface Checkpoint {
   /** The effects of all events below this position are stored. */
   readonly end: number;
   readonly handledEvents: number;
+  /** The output of the events before this position was imported. A reset keeps it. */
+  readonly emitFrom?: number;
   /** The position of the fault that was skipped last. */
   readonly skipped: number | null;
   /** The positions of the last {@link SKIPPED_MAX} skipped events, which a rebuild leaves out. */
@@ -153,9 +155,17 @@ export function definitionPart(definition: Definition, expectedVersion = ANY): S
   return { streamId: DEFINITIONS + definition.name, events, expectedVersion };
 }
 
+/** Returns whether the projection has events to handle whose output was imported. */
+export function isBeforeOutput({ end, clearing, emitFrom = 0 }: Checkpoint): boolean {
+  return (clearing === null ? end : 0) < emitFrom;
+}
+
 /** Returns the part that replaces the checkpoint. */
 export function checkpointPart(name: string, checkpoint: Checkpoint, expectedVersion: ExpectedVersion): StreamAppend {
-  return { streamId: checkpointStream(name), events: [jsonEvent(CHECKPOINT_TYPE, checkpoint)], expectedVersion };
+  // Release 0.3.0 would emit the history again, so it must take the projection for a stopped one.
+  const isHidden = checkpoint.isStarted && isBeforeOutput(checkpoint);
+  const stored = isHidden ? { ...checkpoint, isStarted: false, isReplaying: true } : checkpoint;
+  return { streamId: checkpointStream(name), events: [jsonEvent(CHECKPOINT_TYPE, stored)], expectedVersion };
 }
 
 /** Returns the parts that create a projection, beginning with the checkpoint. */
@@ -185,10 +195,10 @@ export async function readProjections(store: StoreReads): Promise<StoredProjecti
     const definition = await newestEvent(store, streamId);
     // Other events are inherited from a release without system streams.
     if (checkpoint?.type !== CHECKPOINT_TYPE || definition?.type !== DEFINITION_TYPE) continue;
-    const stored = jsonOf(checkpoint) as Checkpoint;
+    const { isReplaying = false, ...stored } = jsonOf(checkpoint) as Checkpoint & { isReplaying?: boolean };
     found.push({
       definition: jsonOf(definition) as Definition,
-      checkpoint: { ...firstCheckpoint(stored), ...stored },
+      checkpoint: { ...firstCheckpoint(stored), ...stored, isStarted: stored.isStarted || isReplaying },
       revision: checkpoint.revision,
     });
   }

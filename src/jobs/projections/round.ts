@@ -7,7 +7,7 @@
 import { isStoreError, streamTombstoned } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
-import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
+import { isSystemStream, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
 import type { ServerProjectionFault } from '../../domain/server-projection.ts';
 import { validateEvent } from '../../domain/validate/validate-append.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
@@ -34,7 +34,7 @@ export type Fault = ServerProjectionFault & ScriptFault & { readonly isDeletion:
 
 export interface RoundParts {
   readonly definition: Definition;
-  readonly checkpoint: Pick<Checkpoint, 'skippedDeletion' | 'skippedEvents' | 'emptyAt'>;
+  readonly checkpoint: Pick<Checkpoint, 'skippedDeletion' | 'skippedEvents' | 'emptyAt' | 'emitFrom'>;
   /** See {@link Feed.from}. */
   readonly liveFrom: number;
   readonly feed: Feed;
@@ -191,7 +191,7 @@ export class Round implements Reading {
         const input = defined(inputs[step.index], 'the input of a step');
         if (this.transaction.isFull) return this.#endBefore(input, null);
         const before = this.#stateOf(step.partition);
-        const output = this.#outputOf(step, before, input);
+        const output = this.#outputOf(step, before, input).filter((one) => this.#isNew(one, input));
         const refusal = output.length === 0 ? null : await this.#refusalOf(output);
         if (refusal !== null) return this.#endBefore(input, { message: refusal.message, line: null });
         this.#take(step, before, input, output);
@@ -238,7 +238,8 @@ export class Round implements Reading {
       return true;
     }
     if ((await this.#resultStreamsOf(streamId)).length > 0) {
-      const refusal = await this.#publish(this.#resultOf(streamId, before, null, causeOf(input)));
+      const removal = this.#resultOf(streamId, before, null, causeOf(input));
+      const refusal = removal !== null && this.#isNew(removal, input) ? await this.#publish(removal) : null;
       if (refusal !== null && !isSkipped) return this.#endBefore(input, { message: refusal.message, line: null });
     }
     this.transaction.setState(streamId, before, { state: null, result: null, from: 0 });
@@ -283,6 +284,12 @@ export class Round implements Reading {
       return visible;
     },
   };
+
+  /** Returns false for output that an import has brought. It leaves out the streams with `$`. */
+  #isNew({ streamId, listedIn = streamId }: Output, { position }: ScriptInput): boolean {
+    const { emitFrom = 0 } = this.#parts.checkpoint;
+    return position >= emitFrom || (streamId.startsWith(SYSTEM_PREFIX) && listedIn.startsWith(SYSTEM_PREFIX));
+  }
 
   #outputOf({ emitted, partition, result }: Step, before: PartitionState, input: ScriptInput): Output[] {
     const cause = causeOf(input);

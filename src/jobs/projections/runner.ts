@@ -194,7 +194,8 @@ export class Runner {
       if (change === null) return;
       this.#resumedAt = this.liveFrom;
       const { checkpoint, redefined } = change;
-      const level = redefined?.definition.kurrentRules === true ? LEVEL_0_4 : undefined;
+      const level =
+        redefined?.definition.kurrentRules === true || (checkpoint.emitFrom ?? 0) > 0 ? LEVEL_0_4 : undefined;
       await this.#progress.commit(
         checkpoint,
         redefined ? [definitionPart(redefined.definition)] : [],

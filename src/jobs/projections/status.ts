@@ -25,6 +25,7 @@ export async function describe(runner: Runner, parts: StatusParts): Promise<Serv
     name,
     script,
     emit,
+    emitFrom: checkpoint.emitFrom ?? 0,
     owner: owner.user,
     version,
     status,

@@ -120,7 +120,10 @@ export class Renumbering {
   #translated(event: RecordedEvent): RecordedEvent {
     if (event.type === CHECKPOINT_TYPE) {
       // A projection cannot go back as a consumer group does: it would emit its events again.
-      const checkpoint = { ...parseObject(new TextDecoder().decode(event.data)), ...LOST_CHECKPOINT };
+      const stored = parseObject(new TextDecoder().decode(event.data));
+      // A position that is too high would lose output for good.
+      const emitFrom = Math.min(Number(stored?.['emitFrom'] ?? 0), this.#keptBelow);
+      const checkpoint = { ...stored, ...LOST_CHECKPOINT, emitFrom };
       return { ...event, data: Buffer.from(JSON.stringify(checkpoint)) };
     }
     const subject = subjectOf(event.streamId);

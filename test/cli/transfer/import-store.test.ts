@@ -59,10 +59,12 @@ describe('an import from a store', () => {
       defined('odd', { query: null }),
       {},
     );
-    await importStore(source, client, { ...OPTIONS, eventsOnly: true });
+    expect((await importStore(source, client, { ...OPTIONS, eventsOnly: true })).end).toBe(1);
     expect(await client.serverProjections.list()).toEqual([]);
     for (let run = 0; run < 2; run++) {
-      expect((await importStore(source, client, OPTIONS)).projections).toMatchObject([
+      const { projections, end } = await importStore(source, client, OPTIONS);
+      expect(end).toBe(1);
+      expect(projections).toMatchObject([
         { name: 'kept', refusal: null, tracksStreams: true, lacksKurrentRules: false },
         { name: '$mine', refusal: null },
         { name: 'wrong', refusal: expect.stringContaining('$deleted') as string },

@@ -2,7 +2,7 @@
 // break are in test/support/projections/scenarios.ts.
 import { expect, it, vi } from 'vitest';
 import { appendEvents } from '../../../src/domain/append-size.ts';
-import { diskFull } from '../../../src/domain/errors.ts';
+import { diskFull, notServing } from '../../../src/domain/errors.ts';
 import { LEVEL_0_3, memberOutdated } from '../../../src/domain/feature-level.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { tooManyErasures } from '../../../src/domain/removal/erasure-limit.ts';
@@ -92,6 +92,7 @@ it('asks for a reset after a salvage, instead of skipping renumbered events', as
   await add(old.client, 'in', 1);
   await old.client.serverProjections.create('p', collecting('fromAll()', 'emit("out", "T", e.data)'), { emit: true });
   await collected(old.client, 'p');
+  await old.client.serverProjections.update('p', { emitFrom: 3 });
   const renumbering = new Renumbering(0);
   const kept = (await Array.fromAsync(scene.store.records(3))).flat().filter(({ firstPosition }) => firstPosition >= 3);
   const state = await EventState.open(new MemoryKeyValue());
@@ -192,4 +193,31 @@ it('leaves room for the erasures of users during a reset, and keeps its place me
   full.mockRestore();
   await expect.poll(() => client.serverProjections.get('p')).toMatchObject({ status: 'stopped' });
   expect(steps().filter(([, after]) => after === null)).toHaveLength(1);
+});
+
+it('emits from a position on, through a change of the leader and a reset, once all members can', async () => {
+  await using scene = await Scene.open();
+  const first = await scene.lead();
+  const projections = first.client.serverProjections;
+  await add(first.client, 'out', 1);
+  const emitFrom = await add(first.client, 'in', 1, 2);
+  const script = `${collecting('fromStream("in")', 'emit("out", "T", e.data)')}.outputState()`;
+  await projections.create('p', script, { emit: true, stopped: true });
+  await expect(projections.update('p', { emitFrom: scene.store.appliedEnd + 1 })).rejects.toThrow('beyond the end');
+  await projections.update('p', { emitFrom: scene.store.appliedEnd });
+  vi.spyOn(scene.store, 'refusalAtLevel').mockImplementationOnce((level) =>
+    level > LEVEL_0_3 ? memberOutdated(2, 'old') : null,
+  );
+  await expect(projections.update('p', { emitFrom })).rejects.toThrow('older version');
+  await projections.update('p', { emitFrom });
+  first.intercept = (store, { streams }) => (streams.length > 1 ? Promise.reject(notServing('it is busy')) : store());
+  await projections.start('p');
+  await first.job.close();
+  const { client } = await scene.lead();
+  expect(await collected(client, 'p')).toEqual([1, 2]);
+  expect(await texts(client, 'out')).toEqual(['{"v":1}', '{"v":2}']);
+  await client.serverProjections.reset('p');
+  expect(await collected(client, 'p')).toEqual([1, 2]);
+  expect(await texts(client, 'out')).toEqual(['{"v":1}', '', '{"v":2}']);
+  expect(await texts(client, '$projections-p-result')).toEqual(['{"all":[1]}', '{"all":[1,2]}']);
 });

@@ -41,6 +41,8 @@ export class EventCopy {
   #firstPosition: number | undefined;
   /** Events that were in the store already. */
   existing = 0;
+  /** The position after the last event of the source that this store has. */
+  end = 0;
   /** Existing links with another text, such as those that a release up to 0.3.0 has imported. */
   otherLinks = 0;
 
@@ -52,6 +54,7 @@ export class EventCopy {
       select: (batch) => Promise.resolve(isDryRun ? [] : batch),
       stored: ({ event }, { revision, position, duplicate }) => {
         this.#firstPosition ??= position;
+        this.end = position + 1;
         if (revision === event.revision) return;
         if (!duplicate) throw new CommandFailure(`another client is writing to this store; ${ANEW}`);
         throw new CommandFailure(
@@ -83,6 +86,7 @@ export class EventCopy {
       this.otherLinks += 1;
     } else if (!hasGap || !(await this.#mayLack(event))) throw foreign(stored);
     this.existing += 1;
+    if (this.#next === undefined) this.end = stored.position + 1;
   }
 
   /** Waits for all appends, and rejects unless the store has exactly the events that were added. */

@@ -36,6 +36,8 @@ export interface StoreImportResult extends Omit<ImportResult, 'notes'> {
   /** Streams that were not copied, because their names begin with `$`. */
   readonly leftOut: readonly string[];
   /** They come last, like the metadata. */
+  /** The position after the last imported event. */
+  readonly end: number;
   readonly projections: readonly ImportedProjection[];
 }
 
@@ -108,6 +110,7 @@ export async function importStore(
     refused,
     refusals,
     renumbered,
+    end: copy.end,
     doubtfulLinks: links.doubtful + copy.otherLinks,
     leftOut: [...ledger.leftOut],
     projections: eventsOnly || dryRun ? [] : await projections.createIn(client),

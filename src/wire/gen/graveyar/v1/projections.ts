@@ -101,12 +101,19 @@ export interface UpdateProjectionRequest {
   /** Also resets the projection, so that the new script never sees an old state. */
   reset: boolean;
   /** Whether the script runs under KurrentDB's rules. */
-  kurrentRules?: boolean | undefined;
+  kurrentRules?:
+    | boolean
+    | undefined;
+  /**
+   * Events before this position cause no output, except in streams that begin with "$", which an
+   * import leaves out. It outlasts a reset. MEMBER_OUTDATED when a member is older than 0.4.0.
+   */
+  emitFrom?: number | undefined;
 }
 
 /** The projection is changed. */
 export interface UpdateProjectionResponse {
-  /** Whether the leader has read kurrent_rules. Release 0.3.0 ignores that field. */
+  /** Whether the leader has read kurrent_rules and emit_from. Release 0.3.0 ignores those fields. */
   knowsRules: boolean;
 }
 
@@ -251,6 +258,8 @@ export interface ServerProjection {
   warnings: string[];
   /** Whether the script runs under KurrentDB's rules. */
   kurrentRules: boolean;
+  /** See UpdateProjectionRequest. */
+  emitFrom: number;
 }
 
 /** The event that a projection cannot handle. */
@@ -424,7 +433,7 @@ export const CreateProjectionResponse: MessageFns<CreateProjectionResponse> = {
 };
 
 function createBaseUpdateProjectionRequest(): UpdateProjectionRequest {
-  return { name: "", script: undefined, emit: undefined, reset: false, kurrentRules: undefined };
+  return { name: "", script: undefined, emit: undefined, reset: false, kurrentRules: undefined, emitFrom: undefined };
 }
 
 export const UpdateProjectionRequest: MessageFns<UpdateProjectionRequest> = {
@@ -443,6 +452,9 @@ export const UpdateProjectionRequest: MessageFns<UpdateProjectionRequest> = {
     }
     if (message.kurrentRules !== undefined) {
       writer.uint32(40).bool(message.kurrentRules);
+    }
+    if (message.emitFrom !== undefined) {
+      writer.uint32(48).uint64(message.emitFrom);
     }
     return writer;
   },
@@ -498,6 +510,14 @@ export const UpdateProjectionRequest: MessageFns<UpdateProjectionRequest> = {
             }
 
             message.kurrentRules = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.emitFrom = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -1323,6 +1343,7 @@ function createBaseServerProjection(): ServerProjection {
     logs: [],
     warnings: [],
     kurrentRules: false,
+    emitFrom: 0,
   };
 }
 
@@ -1372,6 +1393,9 @@ export const ServerProjection: MessageFns<ServerProjection> = {
     }
     if (message.kurrentRules !== false) {
       writer.uint32(120).bool(message.kurrentRules);
+    }
+    if (message.emitFrom !== 0) {
+      writer.uint32(128).uint64(message.emitFrom);
     }
     return writer;
   },
@@ -1507,6 +1531,14 @@ export const ServerProjection: MessageFns<ServerProjection> = {
             }
 
             message.kurrentRules = reader.bool();
+            continue;
+          }
+          case 16: {
+            if (tag !== 128) {
+              break;
+            }
+
+            message.emitFrom = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -19,12 +19,14 @@ const HIDDEN_CAUSES = `The last five codes appear mainly in the server's log, an
 A client that gets such a code sees only a reference, under which the server's log has the cause.`;
 
 const PLAIN_STATUS = `If a call fails with a gRPC status that has no details, for example from a proxy, the SDK may
-also use the name of that status as the code, such as \`UNIMPLEMENTED\`.`;
+also use the name of that status as the code, such as \`UNKNOWN\`.`;
 
 /** The codes that are no `ErrorCode`. test/docs checks that none of the SDK's codes is missing. */
 const OTHER_ADVICE = {
   UNAVAILABLE:
     'No member was reached, or the connection broke. The SDK retries. An append may have taken effect, so repeat it with the same event ids.',
+  UNIMPLEMENTED:
+    'A member is too old for the call, or for one of its options. [Upgrade](../operating/upgrading.md) all members.',
   CLOSED: 'The client or the session was closed. Create a new one.',
   UNREADABLE_EVENT:
     'The named event has invalid JSON, fails its [schema or upcast](../applications/sdk.md#validate-and-upcast), or is [erased](../applications/commands.md#removed-events). Let your code accept it.',

@@ -154,6 +154,8 @@ describe("under KurrentDB's rules, a script", () => {
     ['', `if (!String.prototype.trim) String.prototype.trim = () => 1; ${ONE}`],
     ['built-in', `String.prototype.trim = () => 1; ${ONE}`],
     ['own-output', any('emit("a", "B", {})')],
+    ['event-field', any('e.eventType = "B"')],
+    ['', any('e.note = e.data.note = 1')],
     ['clock', any('return Date.now()')],
     ['date', any('s.at = new Date(e.created)')],
     ['no-source', '// nothing yet'],

@@ -17,6 +17,7 @@ const TEXTS = {
     'the script emits events that it also selects; KurrentDB passes them to the script, and this store does not; handle them in a second projection',
   clock: 'the script reads the clock, which shows the time of the event here, and the current time in KurrentDB',
   date: 'a Date is stored as text here, and as {} in KurrentDB; call toISOString()',
+  'event-field': 'the script assigns to a field of the event, which works here and has no effect in KurrentDB',
   'copy-to': 'copyTo() copies the event here, and does nothing in current versions of KurrentDB',
   'output-to': 'outputTo() writes results here; KurrentDB also needs outputState() for that',
   'any-first': '$any gets the events without a handler here; KurrentDB leaves them out if another handler follows $any',

@@ -2,6 +2,7 @@
  * Passes one event to a script under our own rules.
  * Each function runs inside QuickJS from its text, so it may use nothing else of this module.
  */
+import type { ScriptWarning } from '../warnings.ts';
 import type { Declared } from './declarations.ts';
 import type { DataKind, EventData } from './event-data.ts';
 import type { ExactValues } from './exact-values.ts';
@@ -40,6 +41,7 @@ export interface Guest {
 /** What the other functions of the guest provide. */
 export interface GuestParts extends ExactValues, EventData, LockDown {
   readonly declare: (topLevel: () => void) => Declared;
+  readonly warn: (warning: ScriptWarning) => void;
 }
 
 /** Returns the guest. */

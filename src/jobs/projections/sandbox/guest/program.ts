@@ -26,6 +26,7 @@ export function guestProgram(code: string, kurrentRules: boolean): string {
     ${kurrentRules && /\bRegExp\.\$\d/.test(code) ? `(${String(lastMatch)})();` : ''}
     const guest = (${String(kurrentRules ? kurrentHandling : handling)})({
       ...values,
+      warn: host.warn,
       ...(${String(eventData)})(values, '${tooLarge}'),
       declare: (${String(declarations)})(${kurrentRules ? JSON.stringify(MORE_DECLARATIONS) : ''}),
       ...(${String(lockDown)})(),

@@ -10,6 +10,7 @@ import type { Guest, GuestParts, Header } from '../guest/handling.ts';
 interface Run extends Declared {
   readonly handlers: Readonly<Record<string, Callback>>;
   readonly sharesState: boolean;
+  readonly isTrial?: true;
   readonly category: string | null;
   /** The state that the last event has left. `key` has its partition and its JSON. */
   last?: { readonly key: string; readonly state: unknown };
@@ -101,8 +102,11 @@ export function kurrentHandling(parts: GuestParts, eventOf: typeof kurrentEvent)
     else {
       const isSpecial = ['$init', '$initShared', '$created', '$deleted'].includes(header[1]);
       const name = has(header[1]) && !isSpecial ? header[1] : '$any';
+      // A copy of a large event would parse its data.
+      const given: Partial<GuestEvent> = run.isTrial && !header[10].includes('large') ? { ...event } : {};
       const returned = has(name) ? handlers[name]?.(state, event) : event[event['isJson'] ? 'body' : 'bodyRaw'];
       if (returned !== undefined) state = returned;
+      if (Object.keys(given).some((field) => event[field] !== given[field])) parts.warn('event-field');
     }
 
     const [own = null, shared = null] = sharesState && Array.isArray(state) ? (state as unknown[]) : [state];
@@ -128,7 +132,7 @@ export function kurrentHandling(parts: GuestParts, eventOf: typeof kurrentEvent)
   function inTrial(use: (run: Run) => string): string {
     takeAdditions();
     trial?.putBack?.();
-    const run = trial?.run ?? begin();
+    const run = trial?.run ?? { ...begin(), isTrial: true };
     const text = use(run);
     trial = { run, putBack: takeAdditions() };
     return text;

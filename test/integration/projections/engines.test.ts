@@ -1,4 +1,4 @@
-// Server projections on both engines, through changes of the leader, a reset and an erasure.
+// Server projections on both engines, through changes of the leader, a reset and removals.
 import { expect, it, onTestFinished } from 'vitest';
 import { openCqlStore } from '../../../src/storage/cql/node/open-cql-store.ts';
 import type { GroupsSubject } from '../../contract/consumer-groups.contract.ts';
@@ -38,4 +38,14 @@ it.each([
   expect(await collected(client, 'wide', 'p0')).toEqual([300]);
   expect(await collected(client, 'each', 'in')).toEqual(values.slice(1));
   expect(await texts(client, 'out-')).toEqual(values.slice(1).map((n) => `${n}@in`));
+  const states = { filter: { kind: 'type-prefix', prefix: '$projection-state' }, includeSystem: true } as const;
+  await expect.poll(async () => (await client.readAll(states).toArray()).length).toBe(300 + 1);
+
+  await projections.stop('each');
+  await add(client, 'in', 600);
+  await client.deleteStream('in', { tombstone: true });
+  await projections.start('each');
+  expect(await collected(client, 'wide', 'p0')).toEqual([300, 600]);
+  await collected(client, 'each');
+  expect((await projections.get('each')).warnings.join()).toContain('may have missed');
 });

@@ -228,3 +228,12 @@ it('stores that it has passed over a hidden event, so that the next leader agree
   const [checkpoint] = await admin.readAll({ filter, includeSystem: true }).toArray();
   expect(checkpoint?.position).toBeGreaterThan(position);
 });
+
+it('does not get the events of a hidden stream that is tombstoned at once', async () => {
+  const { admin } = await owned(collecting('fromCategory("s")'));
+  await admin.setStreamMetadata('s-2', HIDDEN);
+  await add(admin, 's-2', 3);
+  await admin.deleteStream('s-2', { tombstone: true });
+  expect(await collected(admin, 'p')).toEqual([1, 2]);
+  expect((await admin.serverProjections.get('p')).warnings).toEqual([]);
+});

@@ -5,7 +5,10 @@ import { StoreError } from '../../../src/domain/errors.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { tooManyErasures } from '../../../src/domain/removal/erasure-limit.ts';
 import { erasurePart } from '../../../src/jobs/projections/erasing/clearing.ts';
+import { Sweeps } from '../../../src/jobs/projections/erasing/sweeps.ts';
 import { readProjections } from '../../../src/jobs/projections/records.ts';
+import { defined } from '../../../src/lib/assert.ts';
+import { UNSECURED } from '../../support/consumer-groups/groups-subjects.ts';
 import { eventually } from '../../support/eventually.ts';
 import { Scene } from '../../support/projections/scene.ts';
 import type { Leader } from '../../support/projections/scene.ts';
@@ -75,6 +78,18 @@ it.each(['reset', 'delete'] as const)('is named after a %s, until the next leade
   release();
   await expect.poll(() => job.reachOf(position, signal)).toMatchObject({ holding: [], sweeping: [] });
   expect(await scene.holds('Ann Smith')).toBe(false);
+});
+
+it('plans no more sweeps than there can be projections', async () => {
+  await using scene = await Scene.open();
+  await fold(scene, 1);
+  const { store, pipeline } = scene;
+  const { definition, checkpoint } = defined((await readProjections(store))[0], 'the projection');
+  const ended = new Sweeps({ ...UNSECURED, store, pipeline, signal: AbortSignal.abort(), discard: () => undefined });
+  for (let n = 0; n < limits.projections; n++) {
+    ended.start({ ...defined(ended.plan(definition, checkpoint), 'a sweep'), revision: 0 });
+  }
+  expect(ended.plan(definition, checkpoint)).toBeNull();
 });
 
 it('asks for no second reset while it sweeps', () => {

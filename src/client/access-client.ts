@@ -15,6 +15,7 @@ import {
   RevokeTokenRequest,
   SetRoleRequest,
   SetUserRequest,
+  SwitchUserRequest,
 } from '../wire/gen/graveyar/v1/access.ts';
 import type { Token as TokenMessage } from '../wire/gen/graveyar/v1/access.ts';
 import { checkList, checkObject, checkOptionalWhole, checkSecret, checkText } from './arguments.ts';
@@ -28,6 +29,8 @@ export interface User {
   readonly roles: readonly string[];
   /** Whether the user can sign in with a password. */
   readonly hasPassword: boolean;
+  /** It is set only if the user is disabled. */
+  readonly disabled?: boolean | undefined;
 }
 
 /** Allows actions on streams. */
@@ -114,6 +117,18 @@ export class AccessClient {
         newPassword: checkSecret(next, 'next'),
       }).finish();
     return this.#caller.unary(AccessService.changePassword.path, request, ignored, options);
+  }
+
+  /** Refuses all credentials of a user, and ends its running calls. */
+  disableUser(name: string, options: CallOptions = {}): Promise<void> {
+    const request = (): Uint8Array => SwitchUserRequest.encode({ name: checkText(name, 'name') }).finish();
+    return this.#caller.unary(AccessService.disableUser.path, request, ignored, options);
+  }
+
+  /** Lets a disabled user work again, with the password, roles and tokens that it has kept. */
+  enableUser(name: string, options: CallOptions = {}): Promise<void> {
+    const request = (): Uint8Array => SwitchUserRequest.encode({ name: checkText(name, 'name') }).finish();
+    return this.#caller.unary(AccessService.enableUser.path, request, ignored, options);
   }
 
   /** Removes a user, and revokes its tokens. */

@@ -130,6 +130,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     snapshot: snapshots.progress,
   }));
   const admin = new RaftAdmin({
+    reclaim: () => parts.reclaimer.request(),
     driver,
     records,
     featureLevel,

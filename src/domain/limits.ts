@@ -68,6 +68,8 @@ export const limits = {
   queryItemTags: 32,
   /** The length of a regular expression. */
   regexBytes: 1024,
+  /** The length of a regular expression that lists plain names as alternatives. */
+  nameListBytes: 64 * 1024,
   /** Instructions of a compiled regular expression: the cost of a match for each character. */
   regexInstructions: 500,
   /** The conditions of one search. */

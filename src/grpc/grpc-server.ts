@@ -15,6 +15,7 @@ import type { AccessControl } from '../security/access-control.ts';
 import type { CallObserver } from '../telemetry/call-observer.ts';
 import { noCallObserver } from '../telemetry/call-observer.ts';
 import type { Logger } from '../telemetry/logger.ts';
+import { RepeatedWarnings } from '../telemetry/repeated-warnings.ts';
 import { CallGate } from './access/call-gate.ts';
 import { CallContext } from './calls/call-context.ts';
 import type { CallConnection } from './calls/call-stream.ts';
@@ -141,7 +142,8 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     gate.busy(socket);
   });
   const context = callContext(options, memory, keep);
-  const methods = directMethods({ pipeline, groups, projections, cluster, access, health }, context, more);
+  const warnings = new RepeatedWarnings(options.logger, options.clock);
+  const methods = directMethods({ pipeline, groups, projections, cluster, access, health, warnings }, context, more);
   // If callers must authenticate, unauthenticated connections count as idle and can be evicted.
   const front = openFront(options, memory, { methods, context, ...(context.gate === null ? { called: keep } : {}) });
   const gate = new ConnectionGate({

@@ -238,6 +238,12 @@ export interface ClusterAdmin {
   setPriority(priority: number): void;
 
   /**
+   * Has this member reclaim the space of all removed events, after any pass that is running. Throws
+   * MEMBERSHIP_REFUSED if it cannot, and NOT_LEADER if the leader reclaims for all members.
+   */
+  reclaim(): void;
+
+  /**
    * The progress of every erasure up to `position`. Asks the members that were not done yet; one
    * that does not answer keeps the erasure open. BEYOND_END when no event has this position.
    */

@@ -2,6 +2,9 @@
  * The events of the system streams `$users`, `$roles` and `$tokens`, and their JSON. Each describes
  * one user, role or token completely. Decoding is total: an event that this version does not
  * understand changes nothing.
+ *
+ * A disabled user is stored as a removal that still describes the user. So a release before 0.4.0
+ * shuts the user out too, after a rollback or in its restore.
  */
 import { randomUUID } from 'node:crypto';
 import type { ProposedEvent, RecordedEvent } from '../domain/event.ts';
@@ -19,6 +22,8 @@ export interface User {
   readonly roles: readonly string[];
   /** Null: the user cannot sign in with a password. */
   readonly password: PasswordHash | null;
+  /** A disabled user keeps its password, roles and tokens, but none of them works. */
+  readonly disabled?: true;
 }
 
 export interface Token {
@@ -53,7 +58,7 @@ export function encodeChange({ kind, value }: AccessChange, by: string | null): 
   const json = (content: unknown): Uint8Array => new TextEncoder().encode(JSON.stringify(content));
   return {
     id: randomUUID(),
-    type: `$${kind}`,
+    type: kind === 'user' && value.disabled === true ? '$user-removed' : `$${kind}`,
     data: json(value),
     contentType: 'application/json',
     metadata: json({ by }),
@@ -65,11 +70,12 @@ export function encodeChange({ kind, value }: AccessChange, by: string | null): 
 export function decodeChange({ type, data }: Pick<RecordedEvent, 'type' | 'data'>): AccessChange | null {
   const members = parseObject(new TextDecoder().decode(data)) ?? {};
   const { name, id } = members;
-  switch (type) {
+  const disabled = members['disabled'] === true;
+  switch (type === '$user-removed' && disabled ? '$user' : type) {
     case '$user': {
       const { roles, password } = members;
       if (!isText(name) || !isTexts(roles)) return null;
-      return { kind: 'user', value: { name, roles, password: readPassword(password) } };
+      return { kind: 'user', value: { name, roles, password: readPassword(password), ...(disabled && { disabled }) } };
     }
     case '$role': {
       const { grants } = members;

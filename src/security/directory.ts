@@ -42,6 +42,12 @@ export class Directory {
     return this.#users.get(name) ?? null;
   }
 
+  /** The user, unless it is disabled. Only such a user has valid credentials, and rights. */
+  enabledUser(name: string): User | null {
+    const user = this.user(name);
+    return user?.disabled === true ? null : user;
+  }
+
   /** When the user's password was set, in microseconds since the epoch, or 0 if it never was. */
   passwordSetAt(name: string): number {
     return this.#passwordTimes.get(name) ?? 0;
@@ -60,10 +66,10 @@ export class Directory {
     return this.#tokensByHash.get(hash) ?? null;
   }
 
-  /** What the user may do; null: there is no such user. */
+  /** What the user may do; null: there is no such user, or it is disabled. */
   rightsOf(name: string): Rights | null {
-    const user = this.#users.get(name);
-    return user === undefined ? null : this.rightsWith(user);
+    const user = this.enabledUser(name);
+    return user === null ? null : this.rightsWith(user);
   }
 
   /** What the holder of these roles may do. */

@@ -36,8 +36,8 @@ export function rightsOfOwner(owner: Owner, directory: Directory, rules: JwtRule
   const { user, account, jwt } = owner;
   if (user === '') return 'it has no owner, because it was set up without authentication';
   if (jwt === undefined) {
-    const rights = directory.accountOf(user) === account ? directory.rightsOf(user) : null;
-    return rights ?? `its owner, user "${user}", was removed`;
+    if (directory.accountOf(user) !== account) return `its owner, user "${user}", was removed`;
+    return directory.rightsOf(user) ?? `its owner, user "${user}", is disabled`;
   }
   if (rules?.issuer !== jwt.issuer) return `the JWT issuer of its owner "${user}" is no longer accepted`;
   return directory.rightsWith({ name: user, roles: jwt.groups.flatMap((group) => rules.roles.get(group) ?? []) });

@@ -47,6 +47,9 @@ async function useAccounts(api: ApiClient): Promise<void> {
   expect(await ann.ok('GET /me')).toMatchObject({ user: 'ann', by: 'token', grants: [{ streams: 'orders-*' }] });
   expect(await ann.failure('POST /streams/orders-1/events', ORDER)).toMatch(/^403 PERMISSION_DENIED/);
   expect(await api.ok('GET /tokens')).toEqual({ tokens: [token] });
+  await api.ok('POST /users/ann/disable');
+  await expect.poll(() => ann.failure('GET /me')).toMatch(/^401.*is disabled/);
+  await api.ok('POST /users/ann/enable');
   const until = await ann.live('/streams/orders-1/live');
   for (const path of [`tokens/${token.id}`, 'users/ann', 'roles/orders']) await api.ok(`DELETE /${path}`);
   expect((await until('failure')).at(-1)?.data).toContain('no longer valid');

@@ -15,7 +15,7 @@ import { addResetAdminCommand } from './reset-admin.ts';
 const HELP = `
 A user without a password can authenticate with a token (graveyar tokens) or with a client certificate that names it.
 Whatever you give no flag for stays unchanged. Changes take effect on all members within a second.
---roles replaces the user's roles, and they must exist. The last administrator cannot be removed, or lose the role admin.
+--roles replaces the user's roles, and they must exist. The last administrator cannot be removed or disabled, or lose the role admin.
 
 Examples:
   graveyar users set ann --roles writer --password-file ann.txt
@@ -29,7 +29,7 @@ export function addUsersCommand(program: Command, terminal: Terminal): void {
   const users = program.command('users').description('list and change users').addHelpText('after', HELP);
   runsAccess(users.command('list').description('list the users and their roles'), terminal, async (client) =>
     tableOf(await client.access.users(), {
-      user: ({ name }) => name,
+      user: ({ name, disabled }) => (disabled === true ? `${name} (disabled)` : name),
       roles: ({ roles }) => roles.join(','),
       password: ({ hasPassword }) => (hasPassword ? 'yes' : 'no'),
     }),
@@ -46,6 +46,16 @@ export function addUsersCommand(program: Command, terminal: Terminal): void {
       ...(password === undefined ? {} : { password }),
     });
     return { value: { user: name }, text: `user ${name} was set` };
+  });
+  const disable = users.command('disable <user>').description('refuse all credentials of a user, and end its calls');
+  runsAccess(disable, terminal, async (client, name) => {
+    await client.access.disableUser(name);
+    return { value: { disabled: name }, text: `user ${name} is disabled` };
+  });
+  const enable = users.command('enable <user>').description('let a disabled user work again');
+  runsAccess(enable, terminal, async (client, name) => {
+    await client.access.enableUser(name);
+    return { value: { enabled: name }, text: `user ${name} is enabled` };
   });
   const remove = users.command('remove <user>').description('remove a user, and revoke its tokens');
   runsAccess(remove, terminal, async (client, name) => {

@@ -15,6 +15,7 @@ type Member = NonNullable<CopyPurpose['member']>;
 const RESTRICTIONS: Readonly<Record<Restriction['kind'], (name: string, details: string) => string>> = {
   'token-revoked': (name, user) => `token ${name} of user ${user} stays revoked`,
   'user-removed': (name) => `user ${name} stays removed`,
+  'user-disabled': (name) => `user ${name} stays disabled`,
   'password-changed': (name) => `user ${name} keeps the later password`,
   'roles-taken': (name, roles) => `user ${name} stays without: ${roles}`,
   'role-removed': (name) => `role ${name} stays removed`,

@@ -45,6 +45,7 @@ export interface RaftAdminParts extends StatusParts {
   readonly discard: () => void;
   /** See `Healing.order`. */
   readonly heal: ClusterAdmin['heal'];
+  readonly reclaim: ClusterAdmin['reclaim'];
   readonly driver: RaftDriver;
   readonly records: PeerRecords;
   readonly attester: Pick<Attester, 'refresh'>;
@@ -228,6 +229,10 @@ export class RaftAdmin implements ClusterAdmin {
 
   setPriority(priority: number): void {
     this.#parts.handover.priority = priority;
+  }
+
+  reclaim(): void {
+    this.#parts.reclaim();
   }
 
   async erasure(position: number, signal: AbortSignal): Promise<ErasureStatus> {

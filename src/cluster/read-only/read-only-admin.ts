@@ -33,8 +33,8 @@ const UNCHANGING = { onChange: () => () => undefined };
 export function readOnlyAdmin(parts: ReadOnlyAdminParts): ClusterAdmin {
   const { self, clock } = parts;
   const leader = { leaderId: self.id, endpoint: self.clientAddress === '' ? null : self.clientAddress, self: true };
-  const refuse = (): Promise<never> =>
-    Promise.reject(membershipRefused(`member ${self.name} is read-only until its disk has free space`));
+  const reason = `member ${self.name} is read-only until its disk has free space`;
+  const refuse = (): Promise<never> => Promise.reject(membershipRefused(reason));
   const status = (): ClusterStatus => statusOf(parts);
   return {
     status,
@@ -55,6 +55,9 @@ export function readOnlyAdmin(parts: ReadOnlyAdminParts): ClusterAdmin {
     // The only voter leads whatever it is asked.
     requestLeadership: () => undefined,
     setPriority: () => undefined,
+    reclaim: () => {
+      throw membershipRefused(reason);
+    },
   };
 }
 

@@ -2,6 +2,7 @@
  * Filters select the events of the whole store that a read or subscription returns. Pure. Regular
  * expressions run in linear time (RE2), so no pattern can block the server.
  */
+import { limits } from '../limits.ts';
 import type { Query } from './query.ts';
 
 /**
@@ -34,7 +35,18 @@ export function textFilter(kind: TextFilterKind, text: string): Filter {
   return kind === 'stream-prefix' || kind === 'type-prefix' ? { kind, prefix: text } : { kind, pattern: text };
 }
 
+/** Returns the most bytes that the pattern may have. Only a list of names may be long. */
+export function patternBytesMax(pattern: string): number {
+  // No list has `[:`, and looking for the end of each would take quadratic time.
+  return pattern.includes('|') && !pattern.includes('[:') ? limits.nameListBytes : limits.regexBytes;
+}
+
+/** Returns a pattern that matches this text literally. */
+export function literalPattern(text: string): string {
+  return text.replace(/[\\^$.*+?()[\]{}|]/gu, '\\$&');
+}
+
 /** Returns a pattern that matches the texts that begin with one of the prefixes. */
 export function anyPrefixPattern(prefixes: readonly string[]): string {
-  return `^(?:${prefixes.map((prefix) => prefix.replace(/[\\^$.*+?()[\]{}|]/gu, '\\$&')).join('|')})`;
+  return `^(?:${prefixes.map(literalPattern).join('|')})`;
 }

@@ -6,6 +6,9 @@
 import { RE2JS, RE2JSException, RE2Set } from 're2js';
 import { StoreError } from '../errors.ts';
 import { limits } from '../limits.ts';
+import { patternBytesMax } from './filter.ts';
+import { NameList, splitNames } from './name-list.ts';
+import type { Alternatives } from './name-list.ts';
 
 /** A compiled pattern. */
 export interface Pattern {
@@ -18,28 +21,66 @@ export interface Pattern {
 /**
  * Compiles a pattern. Throws INVALID_ARGUMENT with `field` and the reason when the pattern is
  * empty, longer than `limits.regexBytes`, not valid RE2 syntax, or compiles to more than
- * `limits.regexInstructions`.
+ * `limits.regexInstructions`. Alternatives that are plain names count only for
+ * `limits.nameListBytes`.
  */
 export function compilePattern(text: string, field: string): Pattern {
-  const bytes = new TextEncoder().encode(text).length;
-  if (bytes === 0 || bytes > limits.regexBytes) {
-    throw invalid(field, `must have 1 to ${limits.regexBytes} bytes, but has ${bytes}`);
+  return compileWith(splitNames, text, field);
+}
+
+/** Returns whether a valid pattern would exceed a limit if RE2 had to run its plain names too. */
+export function needsNameList(text: string): boolean {
+  try {
+    compileWith((rest) => ({ names: [], rest }), text, 'pattern');
+    return false;
+  } catch (error) {
+    if (error instanceof StoreError) return true;
+    throw error;
   }
-  if (estimateInstructions(text) > limits.regexInstructions * ESTIMATE_SLACK) {
+}
+
+function compileWith(split: typeof splitNames, text: string, field: string): Pattern {
+  checkBytes(text, patternBytesMax(text), field);
+  const parts = splitLookAhead(text);
+  const accepted = split(parts?.rest ?? text);
+  const rejected = parts === null ? null : split(parts.rejected);
+  const hasNames = accepted.names.length + (rejected?.names.length ?? 0) > 0;
+  const expressions = hasNames ? (rejected?.rest ?? '') + (accepted.rest ?? '') : text;
+  if (expressions !== '') checkBytes(expressions, limits.regexBytes, field);
+  if (estimateInstructions(expressions) > limits.regexInstructions * ESTIMATE_SLACK) {
     throw invalid(field, `is too large: its repeats expand to more than ${limits.regexInstructions} instructions`);
   }
-  const parts = splitLookAhead(text);
-  const compiled = compile(parts === null ? text : `^(?:${parts.rest})`, field);
-  const rejected = parts === null ? null : compile(`^(?:${parts.rejected})`, field);
-  const cost = compiled.cost + (rejected?.cost ?? 0);
-  if (cost > limits.regexInstructions) {
+  const wanted = compileAlternatives(accepted, parts !== null, field);
+  const unwanted = rejected === null ? null : compileAlternatives(rejected, true, field);
+  const instructions = wanted.instructions + (unwanted?.instructions ?? 0);
+  if (instructions > limits.regexInstructions) {
     throw invalid(
       field,
-      `is too large: it compiles to ${cost} instructions, at most ${limits.regexInstructions} are allowed`,
+      `is too large: it compiles to ${instructions} instructions, at most ${limits.regexInstructions} are allowed`,
     );
   }
-  if (rejected === null) return compiled;
-  return { cost, test: (input) => compiled.test(input) && !rejected.test(input) };
+  if (unwanted === null) return wanted;
+  return { cost: wanted.cost + unwanted.cost, test: (input) => wanted.test(input) && !unwanted.test(input) };
+}
+
+function checkBytes(text: string, max: number, field: string): void {
+  const bytes = new TextEncoder().encode(text).length;
+  if (bytes > 0 && bytes <= max) return;
+  const hint = `only a list of plain names, such as ^(a|b)$, may have up to ${limits.nameListBytes}`;
+  throw invalid(field, `must have 1 to ${max} bytes, but has ${bytes}; ${hint}`);
+}
+
+/** `instructions` counts only what RE2 runs. */
+function compileAlternatives(
+  { names, rest }: Alternatives,
+  isAnchored: boolean,
+  field: string,
+): Pattern & { readonly instructions: number } {
+  const others = rest === null ? null : compile(isAnchored ? `^(?:${rest})` : rest, field);
+  const list = names.length === 0 ? null : new NameList(names, isAnchored);
+  const instructions = others?.cost ?? 0;
+  const test = (input: string): boolean => list?.test(input) === true || others?.test(input) === true;
+  return { instructions, cost: instructions + (list?.cost ?? 0), test };
 }
 
 const LOOK_AHEAD = '^(?!';

@@ -1,6 +1,7 @@
 /**
  * Validates the text of queries and filters. Pure. Does not compile regular expressions.
  */
+import { patternBytesMax } from '../query/filter.ts';
 import type { Filter } from '../query/filter.ts';
 import { unreachable } from '../../lib/assert.ts';
 import { limits } from '../limits.ts';
@@ -45,10 +46,10 @@ export function validateFilter(filter: Filter, path: string): void {
       validateText(filter.prefix, 1, limits.eventTypeBytes, () => `${path}.type_prefix`);
       return;
     case 'type-regex':
-      validateText(filter.pattern, 1, limits.regexBytes, () => `${path}.type_regex`);
+      validateText(filter.pattern, 1, patternBytesMax(filter.pattern), () => `${path}.type_regex`);
       return;
     case 'stream-regex':
-      validateText(filter.pattern, 1, limits.regexBytes, () => `${path}.stream_regex`);
+      validateText(filter.pattern, 1, patternBytesMax(filter.pattern), () => `${path}.stream_regex`);
       return;
     case 'query':
       validateQuery(filter.query, `${path}.query`);

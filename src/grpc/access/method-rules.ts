@@ -81,6 +81,8 @@ const access: Rules<typeof AccessService> = {
   // A change needs the current password. Changing another user's password also needs the action
   // `users`.
   changePassword: ownAccount,
+  disableUser: managesUsers,
+  enableUser: managesUsers,
   removeUser: managesUsers,
   listUsers: managesUsers,
   setRole: managesUsers,

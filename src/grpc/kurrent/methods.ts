@@ -36,10 +36,11 @@ const identity = (message: Uint8Array): Uint8Array => message;
 const nothing = (): null => null;
 
 /** The methods, for `createGrpcServer`. */
-export const kurrentMethods: MoreMethods = ({ pipeline, groups, projections, cluster, access }, context) => {
+export const kurrentMethods: MoreMethods = ({ pipeline, groups, projections, cluster, access, warnings }, context) => {
   const { clock } = context;
   const admin = cluster?.admin ?? null;
-  const parts: StoreParts = { pipeline, pipelineOf: pipelineForCalls(pipeline, context), cluster: admin, clock };
+  const warn: StoreParts['warn'] = (message, fields) => warnings.warn(message, message, fields);
+  const parts: StoreParts = { pipeline, pipelineOf: pipelineForCalls(pipeline, context), cluster: admin, clock, warn };
   const forwarder = cluster?.forwarder ?? null;
   const streams = {
     read: readMethod(parts),
@@ -75,7 +76,7 @@ export const kurrentMethods: MoreMethods = ({ pipeline, groups, projections, clu
           errorStatus,
         )),
     ...(access === null ? [] : bindMethods(UsersService, userMethods(access), RULES.users, context, errorStatus)),
-    ...bindMethods(OperationsService, operationMethods(admin), RULES.operations, context, errorStatus),
+    ...bindMethods(OperationsService, operationMethods(admin, forwarder), RULES.operations, context, errorStatus),
     ...bindMethods(SessionService, session, RULES.sessions, context, withLeaderStatus(multiStreamErrorStatus)),
     ...bindMethods(ServerFeaturesService, { getSupportedMethods }, RULES.serverFeatures, context, errorStatus),
     ...bindMethods(GossipService, { read: gossip }, RULES.gossip, context, errorStatus),

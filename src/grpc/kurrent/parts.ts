@@ -17,6 +17,8 @@ export interface StoreParts {
   /** Null: this server belongs to no cluster, and answers everything. */
   readonly cluster: ClusterAdmin | null;
   readonly clock: Clock;
+  /** Logs that a call succeeds, but does not do what its client may expect. Limits its own rate. */
+  readonly warn: (message: string, fields: Readonly<Record<string, unknown>>) => void;
 }
 
 /** Returns the positions as clients see them. For `signal`, see `EventPipeline.forks`. */

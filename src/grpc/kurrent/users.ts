@@ -41,7 +41,16 @@ export function userMethods(access: AccessControl): Record<keyof typeof UsersSer
       encode,
       run: (account, signal, call) => accounts.setUser(change(account), userOf(call), signal),
     });
+  const switching = (disabled: boolean): CallFactory =>
+    unary({
+      read,
+      target,
+      encode,
+      run: ({ name }, signal, call) => accounts.setDisabled({ ...unchanged(name), disabled }, userOf(call), signal),
+    });
   return {
+    disable: switching(true),
+    enable: switching(false),
     create: setting(({ name, password, groups }) => ({ name, password, roles: rolesOf(groups), check: refuseKnown })),
     update: setting(({ name, groups }) => ({ ...unchanged(name), roles: rolesOf(groups) })),
     resetPassword: setting(({ name, password }) => ({ ...unchanged(name), password })),
@@ -84,9 +93,9 @@ async function* usersNamed(accounts: Accounts, name: string, signal: AbortSignal
   yield* name === '' ? directory.users : [existing(name, directory.user(name))];
 }
 
-function encodeUser({ name, roles }: User): Uint8Array {
+function encodeUser({ name, roles, disabled }: User): Uint8Array {
   const groups = roles.map((role) => GROUPS.get(role) ?? role);
-  return AccountResponse.encode({ account: { name, fullName: name, groups } }).finish();
+  return AccountResponse.encode({ account: { name, fullName: name, groups, disabled: disabled === true } }).finish();
 }
 
 /** A change that only requires the user to exist. */

@@ -24,6 +24,7 @@ import {
   SetRoleRequest,
   SetUserRequest,
   SignInResponse,
+  SwitchUserRequest,
 } from '../../wire/gen/graveyar/v1/access.ts';
 import type { Token as TokenMessage } from '../../wire/gen/graveyar/v1/access.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
@@ -76,8 +77,19 @@ type Define = <Request, Response>(
 ) => CallFactory;
 type Some<Key extends keyof typeof AccessService> = Record<Key, CallFactory>;
 
-function users(accounts: Accounts, method: Define): Some<'setUser' | 'removeUser' | 'listUsers'> {
+function users(
+  accounts: Accounts,
+  method: Define,
+): Some<'setUser' | 'disableUser' | 'enableUser' | 'removeUser' | 'listUsers'> {
+  const switching = (disabled: boolean): UnaryMethod<string, void> => ({
+    read: (message) => decodeRequest(SwitchUserRequest, message).name,
+    target: String,
+    run: (name, signal, call) => accounts.setDisabled({ name, disabled }, userOf(call), signal),
+    encode: nothing,
+  });
   return {
+    disableUser: method('disableUser', switching(true)),
+    enableUser: method('enableUser', switching(false)),
     setUser: method('setUser', {
       read: (message) => decodeRequest(SetUserRequest, message),
       target: ({ name }) => name,
@@ -95,8 +107,8 @@ function users(accounts: Accounts, method: Define): Some<'setUser' | 'removeUser
       read: () => null,
       run: (_, signal) => accounts.current(signal),
       encode: ({ users: all }) => {
-        const found = all.map(({ name, roles: names, password }) => {
-          return { name, roles: [...names], hasPassword: password !== null };
+        const found = all.map(({ name, roles: names, password, disabled }) => {
+          return { name, roles: [...names], hasPassword: password !== null, disabled };
         });
         return ListUsersResponse.encode({ users: found.sort((a, b) => (a.name < b.name ? -1 : 1)) }).finish();
       },

@@ -11,6 +11,7 @@ import { appendErasure } from '../../pipeline/system/append-erasure.ts';
 import { closeSnapshots } from '../../pipeline/system/close-snapshots.ts';
 import { eraseSnapshots } from '../../pipeline/system/erase-snapshots.ts';
 import type { AccessControl } from '../../security/access-control.ts';
+import type { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
 import { accessMethods } from './access-methods.ts';
 import { METHOD_RULES } from '../access/method-rules.ts';
 import { encodeAppendResponse, encodeTransactionResponse } from './append/append-response.ts';
@@ -248,6 +249,7 @@ export interface ServedParts {
   /** Null: there is no Access service. */
   readonly access: AccessControl | null;
   readonly health: Health;
+  readonly warnings: RepeatedWarnings;
 }
 
 /** Methods of other services, which work with the same parts. */

@@ -38,6 +38,8 @@ export class GroupConsumer {
   readonly id: number;
   /** Chosen by the client, for people. */
   readonly name: string;
+  /** The user of its call. It is empty without authentication, and for a webhook. */
+  user = '';
   /** How long it may hold an event. */
   readonly acknowledgeMillis: number;
   /** Whoever sets this must call {@link takeNotice} after each {@link next}. */

@@ -11,7 +11,8 @@ import type { StreamAppend } from '../../domain/append.ts';
 import { groupStreams } from '../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../domain/consumer-group.ts';
 import { groupExists, groupNotFound, notServing, StoreError } from '../../domain/errors.ts';
-import { LEVEL_0_3 } from '../../domain/feature-level.ts';
+import { LEVEL_0_3, LEVEL_0_4 } from '../../domain/feature-level.ts';
+import { needsNameList } from '../../domain/query/pattern.ts';
 import { keepNewest } from '../job-events.ts';
 import type { JobInstance } from '../leader-job.ts';
 import { assert } from '../../lib/assert.ts';
@@ -39,6 +40,8 @@ export interface GroupUpdate extends Pick<GroupDefinition, 'webhook'> {
   readonly annotation?: string;
   /** This may be set only for a consumer group that has not begun. */
   readonly start?: GroupStart;
+  /** Whether the update changes only what is shown, so that the consumers can stay. */
+  readonly keepsConsumers?: boolean;
 }
 
 /**
@@ -134,7 +137,9 @@ export class GroupDirectory implements JobInstance {
   update(name: string, redefine: Redefinition): Promise<void> {
     return this.#exclusively(async () => {
       const group = this.get(name);
-      if ((await this.#planUpdate(group, redefine)) === null) return;
+      const first = await this.#planUpdate(group, redefine);
+      if (first === null) return;
+      if (first.keepsConsumers === true) return this.#append({ kind: 'updated', ...first.update }, []);
       const reason = notServing(`the settings of consumer group "${name}" have changed: connect again`);
       await group.pause(reason, async () => {
         // The consumer group may have made progress before it stopped.
@@ -180,17 +185,22 @@ export class GroupDirectory implements JobInstance {
   async #planUpdate(
     group: ServedGroup,
     redefine: Redefinition,
-  ): Promise<{ readonly update: UpdatedGroup; readonly others: readonly StreamAppend[] } | null> {
+  ): Promise<{
+    readonly update: UpdatedGroup;
+    readonly others: readonly StreamAppend[];
+    readonly keepsConsumers?: boolean;
+  } | null> {
     const { definition } = group;
     const checkpoints = await CheckpointStream.open(this.#parts, definition, this.signal);
     const running = group.runner?.isEnding === false ? group.runner.dispatcher : null;
+    const hasWebhook = (definition.webhook ?? null) !== null;
     const hasBegun = !checkpoints.isAtStart || (running !== null && running.changes + running.counts.inFlight > 0);
-    const { start, ...changed } = redefine(definition, hasBegun || (definition.webhook ?? null) !== null);
+    const { start, keepsConsumers = false, ...changed } = redefine(definition, hasBegun || hasWebhook);
     if (start === undefined && isDeepStrictEqual({ ...definition, ...changed }, definition)) return null;
     checkOrderChange(definition.settings, changed.settings, running?.progress(0).checkpoint ?? checkpoints.checkpoint);
     this.#checkMemory(bytesOf({ ...definition, ...changed }) - bytesOf(definition));
     const update = { name: definition.name, ...changed };
-    if (start === undefined) return { update, others: [] };
+    if (start === undefined) return { update, others: [], keepsConsumers: keepsConsumers && !hasWebhook };
     assert(!hasBegun, 'the start of a consumer group changes only before it has begun');
     const startsAfter = await startPlace(this.#parts.pipeline, definition, start, undefined, this.signal);
     const startsAt = start.kind === 'time' ? start.micros : 0;
@@ -220,7 +230,8 @@ export class GroupDirectory implements JobInstance {
     const part: StreamAppend = { streamId: GROUPS_STREAM, events: [changeEvent(change)], expectedVersion };
     const { name, webhook = null }: Pick<GroupDefinition, 'name' | 'webhook'> =
       change.kind === 'created' ? change.definition : change;
-    const level = webhook === null ? undefined : LEVEL_0_3;
+    const isLong = change.kind === 'created' && hasLongFilter(change.definition);
+    const level = isLong ? LEVEL_0_4 : webhook === null ? undefined : LEVEL_0_3;
     const before = this.#groups.get(name);
     const [result] = await this.#pipeline.append({ streams: [part, ...others], condition: null, level }, this.signal);
     this.#revision = result?.lastRevision ?? this.#revision;
@@ -274,6 +285,12 @@ export async function hasWebhooks(pipeline: EventPipeline, signal: AbortSignal):
     else if (webhook !== undefined) names.add(name);
   }
   return names.size > 0;
+}
+
+/** Whether the filter lists more names than releases before 0.4.0 can run. */
+function hasLongFilter({ source }: GroupDefinition): boolean {
+  const filter = source.kind === 'all' ? source.filter : null;
+  return filter !== null && 'pattern' in filter && needsNameList(filter.pattern);
 }
 
 /** Estimated memory of a consumer group that does not run. */

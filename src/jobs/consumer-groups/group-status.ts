@@ -13,6 +13,7 @@ import type { GroupDefinition } from './state/records.ts';
 /** The status of one consumer. */
 export interface ConsumerStatus {
   readonly name: string;
+  readonly user: string;
   /** How many events the consumer holds. */
   readonly inFlight: number;
   /** How many more events the consumer has asked for. */
@@ -98,7 +99,7 @@ async function progressOf(group: ServedGroup): Promise<Progress> {
   }
   const { dispatcher, isCaughtUp } = runner;
   const { inFlight, delayed, parked, parking, redeliveries } = dispatcher.counts;
-  const consumers = runner.consumers.map(({ id, name }) => ({ name, ...dispatcher.loadOf(id) }));
+  const consumers = runner.consumers.map(({ id, name, user }) => ({ name, user, ...dispatcher.loadOf(id) }));
   return {
     group,
     unsettled: { ...dispatcher.unsettled(runner.now()), oldestCreatedAt: dispatcher.oldestCreatedAt, isCaughtUp },

@@ -89,6 +89,7 @@ export class Accounts {
       check?.(known);
       if (change.rolesMustExist === true) checkRoles(roles ?? [], known, directory);
       return userChanges(directory, {
+        ...known,
         name,
         roles: [...new Set(roles ?? known?.roles)],
         password: hash ?? known?.password ?? null,
@@ -96,19 +97,35 @@ export class Accounts {
     });
   }
 
+  /** Disables or enables a user. `check` is as in {@link UserChange}. */
+  setDisabled(
+    { name, disabled, check }: Pick<UserChange, 'name' | 'check'> & { readonly disabled: boolean },
+    by: string | null,
+    signal: AbortSignal,
+  ): Promise<void> {
+    return this.#change(by, signal, (directory) => {
+      const known = directory.user(name);
+      check?.(known);
+      if (known === null) throw invalidArgument('name', `there is no user "${name}"`);
+      const { disabled: was = false, ...user } = known;
+      return was === disabled ? [] : [{ kind: 'user', value: { ...user, ...(disabled && { disabled }) } }];
+    });
+  }
+
   /**
    * Gives a user, who may be new, this hashed password and the role `admin`. `check` gets the time
-   * at which the present password was set, and throws to refuse the change.
+   * at which the present password was set, and throws to refuse the change. Without `disabled`, the
+   * user is enabled.
    */
   resetAdmin(
-    { name, password }: Pick<User, 'name' | 'password'>,
+    { name, password, disabled }: Omit<User, 'roles'>,
     check: (passwordSetAt: number) => void,
     signal: AbortSignal,
   ): Promise<void> {
     return this.#change(null, signal, (directory) => {
       check(directory.passwordSetAt(name));
       const roles = [...new Set([ADMINISTRATOR, ...(directory.user(name)?.roles ?? [])])];
-      return userChanges(directory, { name, roles, password });
+      return userChanges(directory, { name, roles, password, ...(disabled && { disabled }) });
     });
   }
 
@@ -236,7 +253,9 @@ export class Accounts {
         const expectedVersion = next === 0 ? NO_STREAM : ({ kind: 'revision', revision: next - 1 } as const);
         return { streamId, events, expectedVersion };
       });
-      const needsLevel = decided.some(({ kind, value }) => kind === 'role' && matchesHidden(value));
+      const needsLevel = decided.some(
+        ({ kind, value }) => (kind === 'role' && matchesHidden(value)) || (kind === 'user' && value.disabled === true),
+      );
       const append = { streams: parts, condition: null, ...(needsLevel && { level: LEVEL_0_4 }) };
       try {
         const results = await pipeline.append(append, signal);

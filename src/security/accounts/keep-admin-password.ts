@@ -67,7 +67,7 @@ async function restore(parts: KeeperParts, known: Verified | null, signal: Abort
     if (directory.user(NAME) !== user) throw changed;
   };
   try {
-    await access.accounts.resetAdmin({ name: NAME, password: hash }, check, signal);
+    await access.accounts.resetAdmin({ ...user, name: NAME, password: hash }, check, signal);
   } catch (error) {
     if (error === changed) return null;
     throw error;

@@ -21,10 +21,10 @@ interface Everybody {
  */
 export function refuseLockout(directory: Directory, change: AccessChange, by: string | null): void {
   if (change.kind === 'token' || change.kind === 'token-revoked') return;
-  const hasAdministrator = administrators(directory).length > 0;
+  const hasAdministrator = administrators(directory).some(isEnabled);
   const holders = hasAdministrator ? administrators : managers;
-  const before = holders(directory);
-  const after = holders(changed(directory, change));
+  const before = holders(directory).filter(isEnabled);
+  const after = holders(changed(directory, change)).filter(isEnabled);
   const canSignIn = ({ name, password }: User): boolean => password !== null || name === by;
   const isLast = before.length > 0 && after.length === 0;
   if (!isLast && (after.some(canSignIn) || !before.some(canSignIn))) return;
@@ -33,7 +33,14 @@ export function refuseLockout(directory: Directory, change: AccessChange, by: st
   const advice = `first give ${right} to another user with a password`;
   const { kind, value } = change;
   const field = { user: 'roles', role: 'grants', 'user-removed': 'name', 'role-removed': 'name' }[kind];
-  throw invalidArgument(field, `this change of "${value.name}" would leave ${left}; ${advice}`);
+  throw invalidArgument(
+    'disabled' in value ? 'name' : field,
+    `this change of "${value.name}" would leave ${left}; ${advice}`,
+  );
+}
+
+function isEnabled({ disabled }: User): boolean {
+  return disabled !== true;
 }
 
 function administrators({ users }: Everybody): readonly User[] {

@@ -69,7 +69,7 @@ export class Authenticator {
   /** Whether the caller's credentials are still valid. */
   isValid({ user, by, proof, jwt }: Caller): boolean {
     if (jwt !== undefined) return this.#jwts?.isValid(jwt) === true;
-    const known = this.#directory.user(user);
+    const known = this.#directory.enabledUser(user);
     if (known === null) return false;
     if (by === 'password') return known.password?.hash === proof;
     return by === 'certificate' || this.#isValidToken(proof);
@@ -78,7 +78,10 @@ export class Authenticator {
   #byCertificate({ certificateNames, ignoredNames, address }: Credentials): Caller {
     const names = certificateNames();
     const user = names.find((name) => this.#directory.user(name) !== null);
-    if (user !== undefined) return { user, by: 'certificate', proof: '', expiresAt: Infinity, address };
+    if (user !== undefined) {
+      this.#refuseDisabled(user);
+      return { user, by: 'certificate', proof: '', expiresAt: Infinity, address };
+    }
     if (names.length === 0) throw unauthenticated('the call has no credentials: a user and password, or a token');
     const reasons = [
       'no name in the client certificate is a user, and the call has no other credentials',
@@ -102,7 +105,13 @@ export class Authenticator {
     const token = this.#directory.tokenByHash(hashOfToken(secret));
     const isKnown = token !== null && this.#isValidToken(token.id) && this.#directory.user(token.user) !== null;
     if (!isKnown) throw unauthenticated('the token is unknown, revoked or expired');
+    this.#refuseDisabled(token.user);
     return { user: token.user, by: 'token', proof: token.id, expiresAt: token.expiresAt, address };
+  }
+
+  /** A password gets the answer of a wrong one instead, which confirms no guess. */
+  #refuseDisabled(user: string): void {
+    if (this.#directory.enabledUser(user) === null) throw unauthenticated(`user "${user}" is disabled`);
   }
 
   #isValidToken(id: string): boolean {

@@ -84,7 +84,7 @@ export class PasswordLogins {
 
   #remembered(user: string, key: string): Verified | null {
     const known = this.#verified.get(key);
-    return known !== undefined && known.hash === this.#directory.user(user)?.password?.hash ? known : null;
+    return known !== undefined && known.hash === this.#directory.enabledUser(user)?.password?.hash ? known : null;
   }
 
   async #attempt(attempt: Attempt, connection: object): Promise<string> {
@@ -126,7 +126,7 @@ export class PasswordLogins {
     const remembered = this.#remembered(user, key);
     if (remembered !== null) return remembered;
     const { version } = this.#directory;
-    const known = this.#directory.user(user)?.password ?? null;
+    const known = this.#directory.enabledUser(user)?.password ?? null;
     if (!(await this.#matches(`${version} ${key}`, password, known)) || known === null) {
       this.#failures.failed(user, network);
       remember(this.#refused, `${network} ${key}`, version);

@@ -7,6 +7,7 @@
  * file of the state and of the log. Records that are not archived stay, unless the disk is full;
  * erasures never wait for that. Must not know who decides what is removed.
  */
+import { membershipRefused } from '../../domain/errors.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Overrun } from '../../ports/backups.ts';
@@ -93,6 +94,8 @@ export class Reclaimer {
   /** When the next pass over everything is due, and when the current one began, if there is one. */
   #fullPassAt = 0;
   #fullPassSince: number | null = null;
+  /** Whether an operator waits for a pass over everything that has not begun yet. */
+  #isRequested = false;
   /** When it is due on a full disk. */
   #urgentPassAt = 0;
   /** The changes of metadata at the last check, and the checks since a pass was due. */
@@ -126,6 +129,12 @@ export class Reclaimer {
       const from = await onConsistentState(state, { clock, signal }, () => this.#passFrom());
       if (from !== null) await this.reclaim(from, signal, { since, erasures });
     }
+  }
+
+  /** See `ClusterAdmin.reclaim`. */
+  request(): void {
+    if (this.#parts.bytesPerSecond === 0) throw membershipRefused('reclaiming is paused, because --reclaim-rate is 0');
+    this.#isRequested = true;
   }
 
   get #everythingMillis(): number {
@@ -174,6 +183,7 @@ export class Reclaimer {
     const begin = isResumed ? this.#progress : { next: from, end, since: known.since };
     const started = clock.monotonicMillis();
     if (begin.next === 0) this.#fullPassSince = started;
+    if (begin.next === 0 && !isResumed) this.#isRequested = false;
     this.#progress = begin;
     const pass = new PagePass(state, begin, { clock, signal });
     const isOver = (): boolean => pass.done || state.erasures.changes !== known.erasures;
@@ -314,7 +324,7 @@ export class Reclaimer {
     if (limit === 0) return null;
     const { next, end, since } = this.#progress;
     if (next < end) return next;
-    if (clock.monotonicMillis() >= this.#fullPassAt) return 0;
+    if (this.#isRequested || clock.monotonicMillis() >= this.#fullPassAt) return 0;
     if (this.#parts.isDiskFull?.() === true && clock.monotonicMillis() >= this.#urgentPassAt) return 0;
     const { changes } = state.retentions;
     const hasChanged = changes !== this.#changesBefore;

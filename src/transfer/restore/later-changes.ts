@@ -67,7 +67,9 @@ export async function keepRestrictions(
     await appendOwn(store, streamOf(change), [encodeChange(change, AUTHOR)]);
     then.fold(change);
   }
-  const administrators = then.users.filter(({ roles }) => roles.includes(ADMINISTRATOR)).map(({ name }) => name);
+  const administrators = then.users
+    .filter(({ roles, disabled }) => disabled !== true && roles.includes(ADMINISTRATOR))
+    .map(({ name }) => name);
   return {
     restrictions: found.flatMap(({ listed }) => listed),
     administrators: hadUsers ? administrators : null,

@@ -14,6 +14,7 @@ export interface Restriction {
   readonly kind:
     | 'token-revoked'
     | 'user-removed'
+    | 'user-disabled'
     | 'password-changed'
     | 'roles-taken'
     | 'role-removed'
@@ -56,7 +57,9 @@ function ofUser(user: User, later: User | null): Restricting {
   if (password?.hash !== user.password?.hash) listed.push({ kind: 'password-changed', name, details: [] });
   const taken = user.roles.filter((role) => !roles.includes(role));
   if (taken.length > 0) listed.push({ kind: 'roles-taken', name, details: taken });
-  return { change: { kind: 'user', value: { name, roles, password } }, listed };
+  const disabled = user.disabled ?? later.disabled;
+  if (disabled !== user.disabled) listed.push({ kind: 'user-disabled', name, details: [] });
+  return { change: { kind: 'user', value: { name, roles, password, ...(disabled && { disabled }) } }, listed };
 }
 
 function ofRole({ name, grants }: Role, later: Role | null): Restricting {

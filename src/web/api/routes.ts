@@ -106,6 +106,8 @@ export const ROUTES: readonly Route[] = [
   route('POST /password', Access.changePassword, 'Change a password'),
   route('GET /users', Access.listUsers, 'List users'),
   route('PUT /users/{name}', Access.setUser, 'Create or change a user'),
+  route('POST /users/{name}/disable', Access.disableUser, 'Disable a user'),
+  route('POST /users/{name}/enable', Access.enableUser, 'Enable a user'),
   route('DELETE /users/{name}', Access.removeUser, 'Remove a user'),
   route('GET /roles', Access.listRoles, 'List roles'),
   route('PUT /roles/{name}', Access.setRole, 'Create or replace a role'),

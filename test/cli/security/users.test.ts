@@ -62,6 +62,9 @@ describe('a server that requires authentication', () => {
     expect(role).toMatchObject({ code: 0, stdout: 'role billing was set\n' });
     const set = ['users', 'set', 'ann', '--roles', 'billing', '--password-file', '-'];
     expect(await as(ADMIN, set, 'password 1\n')).toMatchObject({ code: 0, stdout: 'user ann was set\n', stderr: '' });
+    await graveyar('users', 'disable', 'ann');
+    expect((await graveyar('users', 'list')).stdout).toContain('ann (disabled)');
+    await graveyar('users', 'enable', 'ann');
     expect((await graveyar('users', 'list')).stdout).toBe(
       'user   roles    password\nadmin  admin    yes\nann    billing  yes\n',
     );

@@ -90,6 +90,12 @@ describe('limits over the wire', () => {
       (n) => read({ kind: 'query', query: { items: [{ types: [], tags: times(n, (index) => `t${index}`) }] } }),
     ],
     [
+      'nameListBytes',
+      limits.nameListBytes,
+      'filter.type_regex',
+      (n) => read({ kind: 'type-regex', pattern: ''.padEnd(n, 'names|') }),
+    ],
+    [
       'regexBytes',
       limits.regexBytes,
       'filter.type_regex',

@@ -41,7 +41,7 @@ const incomplete = (at: number): Fields => ({ 1: { 2: eventId(at) }, 2: { 1: { 3
 const alternating = Array.from({ length: 41 }, (_, at) => ({ 1: eventId(at), 3: { 1: 1, 2: 't' }, 5: `s${at % 2}` }));
 
 it.each<[string, string, Fields[]]>([
-  ['filter.prefix', 'Streams/Read', [{ 1: { 2: { 2: {} }, 5: 1, 7: { 1: { 2: ['a', '.'.repeat(2000)] } } } }]],
+  ['filter.prefix', 'Streams/Read', [{ 1: { 2: { 2: {} }, 5: 1, 7: { 1: { 2: ['a', '.'.repeat(70_000)] } } } }]],
   ['properties: are too large', RECORDS, withProperty({ 3: '\0'.repeat(70_000) })],
   ['content_type', 'Streams/Append', setMetadata('{}', 'x'.repeat(129))],
   ['without a final message', 'Streams/BatchAppend', Array.from({ length: 1025 }, (_, at) => incomplete(at))],

@@ -1,12 +1,16 @@
 // Every method of the compatible API, called by users with few rights; and the Users service.
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { status as Code } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
 import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
 import { RULES } from '../../../src/grpc/kurrent/rules.ts';
-import { PersistentSubscriptionsService } from '../../../src/wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
+import {
+  GetInfoResp,
+  PersistentSubscriptionsService,
+} from '../../../src/wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import { headers, login } from '../../support/kurrent/raw-streams.ts';
-import { callMethod, encodeFields, sampleCalls } from '../../support/kurrent/sample-calls.ts';
+import { callMethod, callPath, encodeFields, sampleCalls } from '../../support/kurrent/sample-calls.ts';
 import type { Called, Fields } from '../../support/kurrent/sample-calls.ts';
 import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
 import { ROOT } from '../../tooling/source-tree.ts';
@@ -75,7 +79,7 @@ it('a check needs the right to read its stream, whether or not its ACL is loaded
   }
 });
 
-it('an ACL hides events from readers and consumers of a category', async () => {
+it('an ACL hides events from readers and consumers of a category, whose user GetInfo shows', async () => {
   const { call, admin, client } = await scene();
   await admin.setStreamMetadata('own-secret', { acl: { read: ['admin'] } });
   for (const stream of ['own-secret', 'own-1']) await admin.append(stream, [{ type: 't' }]);
@@ -92,6 +96,11 @@ it('an ACL hides events from readers and consumers of a category', async () => {
     login(CONSUMER),
   );
   consumer.write(calls['PersistentSubscriptions/Read']?.[0] ?? {});
+  await once(consumer, 'readable');
+  const { answers } = await call(OWNER, 'PersistentSubscriptions/GetInfo', calls['PersistentSubscriptions/GetInfo']);
+  expect(GetInfoResp.decode(Buffer.concat(answers)).subscriptionInfo?.connections).toMatchObject([
+    { username: 'consumer' },
+  ]);
   // The hidden event is the older one.
   expect(await consumer.find((text: string) => /own-(secret|1)/.test(text))).toContain('own-1');
 });
@@ -124,4 +133,27 @@ it('users are those of our own API', async () => {
     encodeFields({ 1: { 1: 'ann', 2: 'ann', 3: ['reader', '$ops'] } }),
   ]);
   expect(await Array.fromAsync(service.as({ username: 'ann', password: 'password 3' }).readAll())).toEqual([]);
+});
+
+it('a user can be disabled and enabled', async () => {
+  const { call } = await scene();
+  const owner = [{ 1: { 1: 'owner' } }];
+  expect((await call(ADMIN, 'Users/Disable')).code).toBe(Code.NOT_FOUND);
+  await call(ADMIN, 'Users/Disable', owner);
+  expect((await call(OWNER, 'Streams/Read')).code).toBe(Code.UNAUTHENTICATED);
+  const details = encodeFields({ 1: { 1: 'owner', 2: 'owner', 3: 'owner', 5: 1 } });
+  expect((await call(ADMIN, 'Users/Details', owner)).answers).toEqual([details]);
+  await call(ADMIN, 'Users/Enable', owner);
+  expect((await call(OWNER, 'Streams/Read')).code).toBe(Code.OK);
+});
+
+it('the other services of the announced version fail, and give no empty answer', async () => {
+  const { client } = await scene();
+  for (const path of [
+    '/kurrentdb.protocol.v2.indexes.IndexesService/List',
+    '/event_store.client.monitoring.Monitoring/Stats',
+    '/arrow.flight.protocol.FlightService/GetFlightInfo',
+  ]) {
+    expect((await callPath(client, path, [Buffer.alloc(0)], login(ADMIN))).code).toBe(Code.UNIMPLEMENTED);
+  }
 });

@@ -14,6 +14,7 @@ import {
   RemoveUserRequest,
   SetRoleRequest,
   SetUserRequest,
+  SwitchUserRequest,
 } from '../../../src/wire/gen/graveyar/v1/access.ts';
 import { ClusterService } from '../../../src/wire/gen/graveyar/v1/cluster.ts';
 import { ConsumerGroupsService } from '../../../src/wire/gen/graveyar/v1/consumer_groups.ts';
@@ -116,6 +117,8 @@ const ACCESS: Record<keyof typeof AccessService, string> = {
   changePassword: 'a a a a a a a a',
   signIn: 'a a a a a a a a',
   signOut: 'a a a a a a a a',
+  disableUser: 'd d d d d d d a',
+  enableUser: 'd d d d d d d a',
   removeUser: 'd d d d d d d a',
   listUsers: 'd d d d d d d a',
   setRole: 'd d d d d d d a',
@@ -178,6 +181,8 @@ const REQUESTS: Record<keyof typeof EventStoreService, (streamId: string) => Uin
 /** Requests whose content decides whether the administrator's call succeeds. Others are empty. */
 const ACCESS_REQUESTS: Partial<Record<keyof typeof AccessService, Uint8Array>> = {
   setUser: SetUserRequest.encode({ name: 'new', password: undefined, roles: undefined }).finish(),
+  disableUser: SwitchUserRequest.encode({ name: 'new' }).finish(),
+  enableUser: SwitchUserRequest.encode({ name: 'new' }).finish(),
   removeUser: RemoveUserRequest.encode({ name: 'new' }).finish(),
   setRole: SetRoleRequest.encode({ name: 'new', grants: [] }).finish(),
   createToken: CreateTokenRequest.encode({ user: 'admin', description: '', validMillis: 0 }).finish(),

@@ -45,6 +45,8 @@ const BODIES: Readonly<Record<string, object>> = {
   '/groups/{group}/parked/replay': { selection: { ids: [1] } },
   '/groups/{group}/parked/discard': { selection: { ids: [1] } },
   '/groups/{name}/webhook': { webhook: { requestsMax: 1, overlapMillis: 1 } },
+  '/users/{name}/disable': {},
+  '/users/{name}/enable': {},
   '/sign-in': {},
   '/sign-out': {},
   '/projections': { name: 'p', script: 'fromStream("s").when({ t() {} })' },

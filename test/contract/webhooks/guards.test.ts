@@ -169,7 +169,11 @@ describe('the owner of a webhook', () => {
     await create({}, {}, service.as({ username: 'shop', password: 'password 1' }));
     await client.setStreamMetadata('s', { acl: { read: ['monitor'] } });
     await client.access.setUser('shop', { roles: ['shop', 'monitor'] });
+    await client.access.disableUser('shop');
     await append('s', 'new role');
+    await stalled('is disabled');
+    expect(receiver.types()).toEqual([]);
+    await client.access.enableUser('shop');
     await settled();
     expect(receiver.types()).toEqual(['new role']);
     await client.access.removeUser('shop');

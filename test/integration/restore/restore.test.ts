@@ -162,6 +162,27 @@ it('lists what stays taken away, and who can sign in', async () => {
   ]);
 });
 
+it('keeps a user disabled who was disabled at either moment', async () => {
+  const store = await ArchivedStore.open();
+  const ann = { name: 'ann', roles: ['admin', 'reader'], password: null };
+  const bob = { ...ann, name: 'bob' };
+  for (const value of [
+    ann,
+    { ...bob, disabled: true },
+    { ...ann, disabled: true },
+    { ...bob, roles: ['admin'] },
+  ] as const) {
+    await store.change({ kind: 'user', value });
+  }
+  await store.backUp();
+  const { report } = await restoreInMemory(store.archive, { position: 2 });
+  expect(report.restrictions.map(({ kind, name }) => `${kind} ${name}`)).toEqual([
+    'user-disabled ann',
+    'roles-taken bob',
+  ]);
+  expect(report.administrators).toEqual([]);
+});
+
 it('keeps the ancestors of its parent, even if it ends before their fork', async () => {
   const first = await ArchivedStore.open();
   for (let i = 0; i < 4; i += 1) await first.append(['a', 1]);

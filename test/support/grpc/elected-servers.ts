@@ -53,6 +53,7 @@ export async function server(given?: EventPipeline, options: Partial<GrpcServerO
     remove: notExpected,
     replace: notExpected,
     requestLeadership: () => undefined,
+    reclaim: () => undefined,
     setPriority: () => undefined,
     transferLeadership: notExpected,
     erasure: notExpected,

@@ -12,6 +12,7 @@ import { defined } from '../../../lib/assert.ts';
 import type { CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
+import { reportAppend } from '../surprises.ts';
 import { streamPart } from './stream-part.ts';
 
 /**
@@ -22,6 +23,8 @@ export type AppendOutcome =
   | { readonly kind: 'appended'; readonly revision: number | null; readonly position: number | null }
   /** Nothing was appended. `revision` is the stream's last one; null when it does not exist. */
   | { readonly kind: 'conflict'; readonly revision: number | null };
+
+const LOCAL = { kind: 'local' } as const;
 
 /** An append as it was requested, not validated. */
 export type RequestedAppend = Pick<StreamAppend, 'streamId' | 'expectedVersion' | 'events'>;
@@ -39,12 +42,20 @@ export async function runAppend(
   const pipeline = parts.pipelineOf(call);
   // Reading needs a permission that appending does not. What the caller learns here, it would also
   // learn from a wrong expected version.
-  const last = (): Promise<number | null> => lastRevision(parts.pipeline, streamId, signal);
+  const last = (): Promise<number | null> => headRevision(parts.pipeline, streamId, signal);
   if (events.length === 0) {
     validateStreamId(streamId, () => 'stream_identifier');
-    const revision = await lastRevision(pipeline, streamId, signal);
-    if (!holdsForReadable(expectedVersion, revision)) return { kind: 'conflict', revision };
-    return { kind: 'appended', revision, position: null };
+    const revision = (await lastRevision(pipeline, streamId, signal)) ?? (await last());
+    if (holdsForReadable(expectedVersion, revision)) return { kind: 'appended', revision, position: null };
+    // A deleted stream still matches its last revision.
+    const document = await parts.pipeline.metadata(streamId, LOCAL, signal);
+    const holds =
+      document?.deleted === true &&
+      expectedVersion.kind === 'revision' &&
+      expectedVersion.revision === document.removedBelow - 1;
+    return holds
+      ? { kind: 'appended', revision: expectedVersion.revision, position: null }
+      : { kind: 'conflict', revision };
   }
   try {
     const part = streamPart(streamId, expectedVersion, events);
@@ -52,6 +63,7 @@ export async function runAppend(
     const result = defined(results[0], 'a result for the one stream of an append');
     if (result.duplicate && (await isRepeatedElsewhere(parts.pipeline, part, result, signal)))
       return { kind: 'conflict', revision: await last() };
+    if (result.duplicate || part.change !== undefined) await reportAppend(parts, [part], results, signal);
     const position = (await positionsOf(parts, null)).write(result.lastPosition);
     return { kind: 'appended', revision: result.lastRevision, position };
   } catch (error) {
@@ -60,6 +72,7 @@ export async function runAppend(
     if (error.is('EVENT_ID_CONFLICT')) return { kind: 'conflict', revision: await last() };
     if (!error.is('STREAM_TOMBSTONED') || subjectOf(streamId) === null) throw error;
     // Clients may set the metadata of a tombstoned stream, but can never read it.
+    parts.warn('metadata was not stored, because its stream is tombstoned', error.details);
     return { kind: 'appended', revision: null, position: null };
   }
 }
@@ -86,6 +99,17 @@ export async function lastRevision(
   signal: AbortSignal,
 ): Promise<number | null> {
   return (await lastBatch(pipeline, streamId, null, signal))?.lastRevision ?? null;
+}
+
+/** Like {@link lastRevision}, but also for a stream whose events are all truncated or expired. */
+async function headRevision(pipeline: CallerPipeline, streamId: string, signal: AbortSignal): Promise<number | null> {
+  const readable = await lastRevision(pipeline, streamId, signal);
+  if (readable !== null || (await pipeline.metadata(streamId, LOCAL, signal))?.deleted !== false) return readable;
+  const { streams } = await pipeline.listStreams(
+    { prefix: streamId, after: null, limit: 1, consistency: LOCAL },
+    signal,
+  );
+  return streams[0]?.streamId === streamId ? streams[0].lastRevision : null;
 }
 
 /** The last event up to a revision; null: up to the end. */

@@ -24,6 +24,7 @@ import type { UUID } from '../../../wire/gen/bigint/kurrent/v1/shared.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
+import { reportAbsent } from '../surprises.ts';
 import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import type { EventForm } from '../read/links.ts';
 import { readUuid } from '../values/uuid.ts';
@@ -93,6 +94,7 @@ class ConsumerCall extends ConsumingCall {
       const target = readTarget(options.streamOption, options.groupName);
       const name = await groupName(this.groups, target);
       await this.authorize(name);
+      reportAbsent(this.#parts, target.stream);
       const positions = await positionsOf(this.#parts, this.signal);
       const consumer = await this.#joinGroup(name, target);
       const { definition } = consumer;
@@ -141,6 +143,10 @@ class ConsumerCall extends ConsumingCall {
     this.#expire(consumer);
     for (const dispatched of deliveries) {
       const { id, message } = await encodeDelivery(dispatched, form, pipeline, this.signal);
+      if (this.#held.has(id)) {
+        const fields = { group: nameOf(target), id };
+        this.#parts.warn('a consumer holds two events with one id, and its first answer will settle the older', fields);
+      }
       this.#held.add(id, dispatched.delivery, dispatched.dueAt);
       await this.sendFlushed(message);
     }

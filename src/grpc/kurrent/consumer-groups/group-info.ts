@@ -28,7 +28,7 @@ export function subscriptionInfo(
     status: stall === null ? 'Live' : `Stalled (${stall.reason}): ${stall.message}`,
     connections: consumers.map((consumer) => ({
       from: '',
-      username: '',
+      username: consumer.user,
       averageItemsPerSecond: 0,
       totalItems: 0n,
       countSinceLastMeasurement: 0n,
@@ -43,7 +43,7 @@ export function subscriptionInfo(
     lastCheckpointedEventPosition: place(doneUntil(status, lastPlace)),
     lastKnownEventPosition: place(lastPlace),
     resolveLinkTos: settings.resolveLinks,
-    startFrom: startInEffect(definition, positions),
+    startFrom: annotatedStart(definition, 'givenStart') ?? startInEffect(definition, positions),
     messageTimeoutMilliseconds: settings.messageTimeoutMillis,
     extraStatistics: settings.extraStatistics,
     maxRetryCount: settings.maxRetryCount,
@@ -78,7 +78,7 @@ export function startInEffect(definition: GroupDefinition, positions: Positions)
   const { name, source, startsAfter = null } = definition;
   const { stream } = targetOf(name, source);
   const first = startsAfter === null ? 'start' : named(stream, startsAfter + 1, positions);
-  return annotatedStart(definition) ?? printFirst(stream, first);
+  return annotatedStart(definition, 'startFrom') ?? printFirst(stream, first);
 }
 
 /** Where a consumer group begins: with this revision or client's position from 0, inclusive. */

@@ -18,11 +18,12 @@ import { decodeRequest } from '../../../wire/request-reader.ts';
 import { readPosition } from '../values/position.ts';
 import type { Positions } from '../values/position.ts';
 import { derivedFilter } from '../../../domain/query/derived-stream.ts';
+import { readIndex } from '../read/indexes.ts';
 import { readFilter } from '../read/read-filter.ts';
 import { readStreamName } from '../values/stream-name.ts';
 import { printFirst, startInEffect } from './group-info.ts';
 import type { FirstPlace } from './group-info.ts';
-import { givenSettings, readSettings, toGroupSettings, writeAnnotation } from './group-settings.ts';
+import { givenSettings, readSettings, toGroupSettings, withGivenStart, writeAnnotation } from './group-settings.ts';
 import type { SubscriptionSettings } from './group-settings.ts';
 import { ALL, checkTarget, nameOf } from './group-target.ts';
 import type { GroupTarget } from './group-target.ts';
@@ -81,7 +82,8 @@ export function redefinition(
     const update = { settings, annotation: writeAnnotation(given, moves ? asked : before) };
     if (moves) return { ...update, start: startInStore(startAt(first, definition.source), positions) };
     const isSame = isDeepStrictEqual(givenSettings({ ...definition, ...update }), givenSettings(definition));
-    return isSame ? { settings } : update;
+    const annotation = withGivenStart(isSame ? (definition.annotation ?? '') : update.annotation, asked);
+    return { settings, annotation, keepsConsumers: isSame && isDeepStrictEqual(settings, definition.settings) };
   };
 }
 
@@ -143,5 +145,6 @@ export function startInStore(start: GroupStart, positions: Positions): GroupStar
 
 function filterOf(option: CreateOptions['streamOption']): Extract<GroupSource, { kind: 'all' }>['filter'] {
   const filter = option?.$case === 'all' ? option.all.filterOption : undefined;
-  return filter?.$case === 'filter' ? readFilter(filter.filter.filter) : null;
+  if (filter?.$case !== 'filter') return null;
+  return readIndex(filter.filter.filter)?.exact ?? readFilter(filter.filter.filter);
 }

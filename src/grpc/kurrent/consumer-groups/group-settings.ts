@@ -125,12 +125,17 @@ export function writeAnnotation(settings: SubscriptionSettings, startFrom: strin
   return JSON.stringify({ ...settings, startFrom });
 }
 
+/** Adds the start that an update has given, but that has not taken effect. GetInfo shows it. */
+export function withGivenStart(annotation: string, givenStart: string): string {
+  return JSON.stringify({ ...parseObject(annotation), givenStart });
+}
+
 /**
- * Returns the `startFrom` of the annotation, or null if another client has created the consumer
- * group.
+ * Returns a start in the annotation, or null if it has none: another client may have created the
+ * consumer group.
  */
-export function annotatedStart({ annotation = '' }: GroupDefinition): string | null {
-  const startFrom = parseObject(annotation)?.['startFrom'];
+export function annotatedStart({ annotation = '' }: GroupDefinition, key: 'startFrom' | 'givenStart'): string | null {
+  const startFrom = parseObject(annotation)?.[key];
   return typeof startFrom === 'string' ? startFrom : null;
 }
 

@@ -19,6 +19,11 @@ export class HeldEvents {
     return this.#held.size;
   }
 
+  /** Whether an event with this id is held. */
+  has(id: string): boolean {
+    return this.#deliveries.has(id);
+  }
+
   /** Records a delivery of the event `id`. */
   add(id: string, delivery: number, dueAt: number): void {
     this.#held.set(delivery, { id, dueAt });

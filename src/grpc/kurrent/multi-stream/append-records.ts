@@ -20,6 +20,7 @@ import type { AppendRecord, ConsistencyCheck } from '../../../wire/gen/bigint/ku
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
+import { reportAppend } from '../surprises.ts';
 import type { Positions } from '../values/position.ts';
 import { recordConverter, toExpectedVersion } from './record.ts';
 import { repetitionConflict } from './repetition.ts';
@@ -27,7 +28,8 @@ import { repetitionConflict } from './repetition.ts';
 const ANY = { kind: 'any' } as const;
 
 /** Creates the calls of AppendRecords. */
-export function appendRecordsMethod({ pipeline, pipelineOf }: StoreParts): CallFactory {
+export function appendRecordsMethod(parts: StoreParts): CallFactory {
+  const { pipeline, pipelineOf } = parts;
   return unary({
     read: readAppend,
     run: async (append, signal, call) => {
@@ -37,6 +39,7 @@ export function appendRecordsMethod({ pipeline, pipelineOf }: StoreParts): CallF
       // The last result of each stream.
       const byStream = new Map(results.map((result, at) => [answered[at]?.streamId ?? '', result]));
       if (isRepeated) await checkRepetition(pipeline, append, byStream, signal);
+      await reportAppend(parts, answered, results, signal);
       return responseOf(append, byStream, await positionsOf({ pipeline }, null));
     },
     encode: (response) => AppendRecordsResponse.encode(response).finish(),

@@ -17,6 +17,7 @@ import type { Positions } from '../values/position.ts';
 import { writeStreamName } from '../values/stream-name.ts';
 import { answer, EventAnswers } from './event-answers.ts';
 import type { Answers } from './event-answers.ts';
+import { inIndex } from './indexes.ts';
 import { resolvedEvent } from './links.ts';
 import type { ReadRequest } from './read-request.ts';
 
@@ -34,12 +35,17 @@ export async function* readAnswers(
   const answers = new EventAnswers(pipeline, request, signal);
   if (request.kind === 'all') {
     if (request.read === null) return;
-    for await (const batch of untilEnd(pipeline.readAll(inStore(request.read, request.positions), signal)))
-      yield* answers.encode(batch);
+    const { index } = request;
+    const all = inStore(request.read, request.positions);
+    const batches =
+      index === null
+        ? pipeline.readAll(all, signal)
+        : inIndex(index, pipeline.readAll({ ...all, limit: null }, signal), all.limit ?? Infinity);
+    for await (const batch of untilEnd(batches, parts.warn)) yield* answers.encode(batch);
     return;
   }
   if (request.kind === 'derived') {
-    yield* derivedAnswers(pipeline, request, answers, signal);
+    yield* derivedAnswers({ pipeline, warn: parts.warn }, request, answers, signal);
     return;
   }
   const { read, wantsLastRevision } = request;
@@ -86,7 +92,7 @@ function withoutDeletion(event: RecordedEvent): RecordedEvent {
 
 /** Such a stream exists once the caller can see an event of it. */
 async function* derivedAnswers(
-  pipeline: CallerPipeline,
+  { pipeline, warn }: Pick<StoreParts, 'warn'> & { readonly pipeline: CallerPipeline },
   { read, filter, wantsLastRevision, positions }: Request<'derived'>,
   answers: EventAnswers,
   signal: AbortSignal,
@@ -94,9 +100,10 @@ async function* derivedAnswers(
   const { direction, limit, consistency, fromRevision } = read;
   const from = fromRevision === null ? null : ({ kind: 'position', position: Math.max(0, fromRevision - 1) } as const);
   let exists = false;
-  if (direction === 'forwards' || fromRevision !== 0) {
+  // There is nothing after the end, or before the first link.
+  if (fromRevision !== (direction === 'forwards' ? Number.MAX_SAFE_INTEGER : 0)) {
     const all = inStore({ direction, from, limit, filter, consistency }, positions);
-    for await (const batch of untilEnd(pipeline.readAll(all, signal))) {
+    for await (const batch of untilEnd(pipeline.readAll(all, signal), warn)) {
       exists = true;
       yield* answers.encode(batch);
     }
@@ -122,11 +129,15 @@ function inStore(read: AllRead, positions: Positions): AllRead {
   return { ...read, from: { kind: 'position', position: Math.max(0, position) } };
 }
 
-async function* untilEnd(batches: AsyncIterable<EventBatch>): AsyncGenerator<EventBatch, void, undefined> {
+async function* untilEnd(
+  batches: AsyncIterable<EventBatch>,
+  warn: StoreParts['warn'],
+): AsyncGenerator<EventBatch, void, undefined> {
   try {
     yield* batches;
   } catch (error) {
     if (!isStoreError(error) || !error.is('BEYOND_END')) throw error;
+    warn('a read got no events, because its position is beyond the end; it may be from another store', error.details);
   }
 }
 

@@ -8,6 +8,7 @@ import { ServerCall } from '../../calls/server-call.ts';
 import type { CallFactory } from '../../calls/unary-call.ts';
 import { checkLeader } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
+import { reportAbsent } from '../surprises.ts';
 import { readAnswers } from './finite-read.ts';
 import { LostCheckpoints } from './lost-checkpoints.ts';
 import { readReadRequest } from './read-request.ts';
@@ -52,6 +53,8 @@ class ReadCall extends ServerCall {
       const request = readReadRequest(message);
       this.#isSubscription = request.kind === 'subscription';
       checkLeader(this.#parts, this);
+      const source = request.kind === 'subscription' ? request.target : request.read;
+      if (source !== null && 'streamId' in source) reportAbsent(this.#parts, source.streamId);
       const answers =
         request.kind === 'subscription'
           ? subscriptionAnswers(this.#parts, this.#lost, request, this.signal, this)

@@ -30,6 +30,6 @@ export function readFilter(option: FilterOptions['filter']): Filter {
 function anyPrefix(prefixes: readonly string[]): string {
   // Escaping millions of characters would exhaust the heap.
   const length = prefixes.reduce((sum, prefix) => sum + prefix.length + 1, 0);
-  validateCount(length, 0, limits.regexBytes, 'characters in total', () => `${PATH}.prefix`);
+  validateCount(length, 0, limits.nameListBytes, 'characters in total', () => `${PATH}.prefix`);
   return anyPrefixPattern(prefixes);
 }

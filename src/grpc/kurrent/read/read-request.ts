@@ -9,6 +9,8 @@ import type { ReadReq_Options as Options } from '../../../wire/gen/bigint/kurren
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import { readPosition } from '../values/position.ts';
 import { readStreamName } from '../values/stream-name.ts';
+import { readIndex } from './indexes.ts';
+import type { Index } from './indexes.ts';
 import { readFilter } from './read-filter.ts';
 import { readDerivedFilter } from '../../../domain/query/derived-stream.ts';
 import type { EventForm } from './links.ts';
@@ -17,6 +19,8 @@ import type { EventForm } from './links.ts';
 interface ReadForm extends Omit<EventForm, 'positions'> {
   /** Whether the client understands the last revision of a stream at the end of a read. */
   readonly wantsLastRevision: boolean;
+  /** If the client has named an index, the request's filter finds only its candidates. */
+  readonly index: Index | null;
 }
 
 /** The positions in this request are the client's positions, counted from 0. */
@@ -43,7 +47,9 @@ export function readReadRequest(message: Uint8Array): ReadRequest {
   const { countOption, streamOption } = options;
   const stream = streamOption.$case === 'stream' ? streamOf(streamOption.stream).streamId : '';
   const derived = readDerivedFilter(stream);
+  const index = options.filterOption?.$case === 'filter' ? readIndex(options.filterOption.filter.filter) : null;
   const form: ReadForm = {
+    index,
     derived: derived === null ? null : stream,
     structured: options.uuidOption?.content?.$case === 'structured',
     resolveLinks: options.resolveLinks,
@@ -58,7 +64,7 @@ export function readReadRequest(message: Uint8Array): ReadRequest {
   if (countOption.$case === 'subscription') {
     if (direction === 'backwards')
       throw invalidArgument('options.read_direction', 'a subscription cannot go backwards');
-    return { ...form, kind: 'subscription', target: toTarget(options, derived) };
+    return { ...form, kind: 'subscription', target: toTarget(options, derived, index) };
   }
   const limit = Number(countOption.count);
   if (streamOption.$case === 'stream') {
@@ -66,8 +72,8 @@ export function readReadRequest(message: Uint8Array): ReadRequest {
     const read = { streamId, direction, fromRevision: fromRevision(revision, direction), limit, consistency } as const;
     return derived === null ? { ...form, kind: 'stream', read } : { ...form, kind: 'derived', read, filter: derived };
   }
-  const filter = filterOf(options);
-  const read = { direction, limit, filter, includeSystem: true, consistency } as const;
+  const filter = filterOf(options, index);
+  const read = { direction, limit, filter, includeSystem: index === null, consistency } as const;
   const from = fromPosition(positionOf(streamOption.all), direction);
   return { ...form, kind: 'all', read: from === 'nothing' ? null : { ...read, from } };
 }
@@ -124,7 +130,7 @@ function fromPosition(
 }
 
 /** Subscriptions begin after the given revision or position. */
-function toTarget(options: Options, derived: Filter | null): SubscriptionTarget {
+function toTarget(options: Options, derived: Filter | null, index: Index | null): SubscriptionTarget {
   const { streamOption } = options;
   if (streamOption?.$case === 'stream') {
     const { streamId, revision } = streamOf(streamOption.stream);
@@ -133,7 +139,13 @@ function toTarget(options: Options, derived: Filter | null): SubscriptionTarget 
   }
   const all = streamOption?.$case === 'all' ? positionOf(streamOption.all) : 'start';
   const checkpointEvery = intervalOf(options);
-  return { kind: 'all', filter: filterOf(options), includeSystem: true, start: startAfter(all), checkpointEvery };
+  return {
+    kind: 'all',
+    filter: filterOf(options, index),
+    includeSystem: index === null,
+    start: startAfter(all),
+    checkpointEvery,
+  };
 }
 
 function startAfter(place: number | 'start' | 'end'): SubscriptionStart {
@@ -141,7 +153,8 @@ function startAfter(place: number | 'start' | 'end'): SubscriptionStart {
   return place === 'start' || place < 0 ? { kind: 'beginning' } : { kind: 'after', value: place };
 }
 
-function filterOf({ filterOption }: Options): Filter | null {
+function filterOf({ filterOption }: Options, index: Index | null): Filter | null {
+  if (index !== null) return index.candidates;
   return filterOption?.$case === 'filter' ? { ...readFilter(filterOption.filter.filter), showsTombstones: true } : null;
 }
 

@@ -13,6 +13,7 @@ import { wirePosition } from '../values/position.ts';
 import type { Positions } from '../values/position.ts';
 import { answer, EventAnswers } from './event-answers.ts';
 import type { Answers } from './event-answers.ts';
+import { indexFilter } from './indexes.ts';
 import type { LostCheckpoints } from './lost-checkpoints.ts';
 import type { ReadRequest } from './read-request.ts';
 
@@ -41,12 +42,20 @@ export async function* subscriptionAnswers(
   const start = kind === 'all' && named.kind === 'after' ? { ...named, value: positions.seen(named.value) } : named;
   // Clients expect to receive their own appends before the caught-up message.
   const target = { ...request.target, start, linearizable: true };
+  const filter = asked.index === null ? null : indexFilter(asked.index);
   try {
     for await (const message of pipeline.subscribe(target, signal)) {
       // This check waits for the confirmation, because the pipeline must check the caller's rights
       // first.
       if (message.kind === 'confirmed' && target.kind !== 'all') lost.admit(target.streamId, start);
-      yield* answers.encode(message);
+      if (filter === null || message.kind !== 'events') {
+        yield* answers.encode(message);
+        continue;
+      }
+      // Filtering empties a batch, which other subscriptions may share.
+      const batch = await filter.matching({ ...message.batch });
+      if (batch !== null) yield* answers.encode({ kind: 'events', batch });
+      yield* answers.encode({ kind: 'checkpoint', position: message.batch.lastPosition });
     }
   } catch (error) {
     if (isStoreError(error) && error.is('BEYOND_END') && positions.isForked && error.details.streamId !== null) {

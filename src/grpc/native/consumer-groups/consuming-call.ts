@@ -71,6 +71,7 @@ export abstract class ConsumingCall extends RequestStreamCall {
     };
     this.signal.addEventListener('abort', leave, { once: true });
     this.consumer = consumer;
+    consumer.user = this.admitted?.caller?.user ?? '';
     void deliver();
     if (this.#halfClosed) this.#leave(consumer);
     return !this.#halfClosed;

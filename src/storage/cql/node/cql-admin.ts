@@ -55,7 +55,7 @@ export class CqlAdmin implements ClusterAdmin {
       .map((node) => ({
         ...memberOf(node, leaderId, election.isAlive(node.id)),
         version: node.id === id ? BUILD_VERSION : undefined,
-        reclaimRemaining: node.id === id ? store.reclaimRemaining : 0,
+        reclaimRemaining: node.id === id ? (store.reclaimer?.remaining ?? 0) : 0,
         cannotRun: featuresAbove(node.level ?? UNREPORTED_LEVEL),
       }));
     return {
@@ -134,6 +134,12 @@ export class CqlAdmin implements ClusterAdmin {
 
   requestLeadership(): void {
     this.#parts.store.takeOver();
+  }
+
+  reclaim(): void {
+    const { reclaimer } = this.#parts.store;
+    if (reclaimer === null) throw notLeader(this.leader());
+    reclaimer.request();
   }
 
   setPriority(): never {

@@ -55,9 +55,9 @@ export class CqlLeadership {
     return this.#term?.isOver === false;
   }
 
-  /** Positions that the reclaimer's current pass still has to look at. */
-  get reclaimRemaining(): number {
-    return this.leads ? (this.#reclaimer?.remaining ?? 0) : 0;
+  /** It is null unless this node leads. */
+  get reclaimer(): Pick<Reclaimer, 'remaining' | 'request'> | null {
+    return this.leads ? this.#reclaimer : null;
   }
 
   /** The metrics of the newest term's reclaimer. After the term, only its counters are left. */

@@ -208,9 +208,9 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     return Math.max(await ask(() => readErased(tables.state)), this.#leadership.term?.state.erasedThrough ?? 0);
   }
 
-  /** See `CqlLeadership`. */
-  get reclaimRemaining(): number {
-    return this.#leadership.reclaimRemaining;
+  /** It is null unless this node leads. */
+  get reclaimer(): CqlLeadership['reclaimer'] {
+    return this.#leadership.reclaimer;
   }
 
   async commit(group: EncodedGroup, epoch: number): Promise<CommitOutcome> {

@@ -45,7 +45,7 @@ export function Users(): VNode {
               rows={access.users}
               keyOf={({ name }) => name}
               columns={[
-                ['Name', ({ name }) => <Text of={name} />, 'lead'],
+                ['Name', ({ name, disabled }) => <Text of={disabled ? `${name} (disabled)` : name} />, 'lead'],
                 ['Roles', ({ roles }) => <Chips names={roles} />],
                 ['Password', ({ hasPassword }) => (hasPassword ? 'set' : 'none')],
                 ['Actions', actions, 'actions'],

@@ -160,4 +160,5 @@ export interface User {
   readonly name: string;
   readonly roles: readonly string[];
   readonly hasPassword: boolean;
+  readonly disabled?: boolean;
 }

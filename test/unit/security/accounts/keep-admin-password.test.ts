@@ -83,6 +83,15 @@ it.each([
   expect([await has('password 1'), directory.user('admin')?.roles]).toEqual([true, roles]);
 });
 
+it('leaves a disabled administrator disabled, whom only a reset enables', async () => {
+  const { accounts, directory, look, has } = await scene('password 2');
+  await accounts.setDisabled({ name: 'admin', disabled: true }, null, signal);
+  await look();
+  expect([await has('password 2'), directory.enabledUser('admin')]).toEqual([true, null]);
+  await accounts.resetAdmin({ name: 'admin', password: null }, () => undefined, signal);
+  expect(directory.enabledUser('admin')).not.toBeNull();
+});
+
 it('keeps the last password while the file has a short one, and warns once', async () => {
   const { world, look, has } = await scene('1234567');
   await look();

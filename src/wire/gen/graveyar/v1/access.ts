@@ -46,6 +46,8 @@ export interface User {
   roles: string[];
   /** Whether the user can sign in with a password. */
   hasPassword: boolean;
+  /** Set only if the user is disabled. */
+  disabled?: boolean | undefined;
 }
 
 /** What the holders of a role may do. */
@@ -115,6 +117,16 @@ export interface ChangePasswordRequest {
 
 /** Response of ChangePassword. */
 export interface ChangePasswordResponse {
+}
+
+/** Request of DisableUser and EnableUser. */
+export interface SwitchUserRequest {
+  /** The user, who must exist. */
+  name: string;
+}
+
+/** Response of DisableUser and EnableUser. */
+export interface SwitchUserResponse {
 }
 
 /** Request of RemoveUser. */
@@ -274,7 +286,7 @@ export const RoleNames: MessageFns<RoleNames> = {
 };
 
 function createBaseUser(): User {
-  return { name: "", roles: [], hasPassword: false };
+  return { name: "", roles: [], hasPassword: false, disabled: undefined };
 }
 
 export const User: MessageFns<User> = {
@@ -287,6 +299,9 @@ export const User: MessageFns<User> = {
     }
     if (message.hasPassword !== false) {
       writer.uint32(24).bool(message.hasPassword);
+    }
+    if (message.disabled !== undefined) {
+      writer.uint32(32).bool(message.disabled);
     }
     return writer;
   },
@@ -326,6 +341,14 @@ export const User: MessageFns<User> = {
             }
 
             message.hasPassword = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.disabled = reader.bool();
             continue;
           }
         }
@@ -735,6 +758,87 @@ export const ChangePasswordResponse: MessageFns<ChangePasswordResponse> = {
     try {
       const end = length === undefined ? reader.len : reader.pos + length;
       const message = createBaseChangePasswordResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSwitchUserRequest(): SwitchUserRequest {
+  return { name: "" };
+}
+
+export const SwitchUserRequest: MessageFns<SwitchUserRequest> = {
+  encode(message: SwitchUserRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SwitchUserRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSwitchUserRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSwitchUserResponse(): SwitchUserResponse {
+  return {};
+}
+
+export const SwitchUserResponse: MessageFns<SwitchUserResponse> = {
+  encode(_: SwitchUserResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SwitchUserResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSwitchUserResponse();
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
@@ -1645,6 +1749,29 @@ export const AccessService = {
       Buffer.from(ChangePasswordResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ChangePasswordResponse => ChangePasswordResponse.decode(value),
   },
+  /**
+   * Refuses all credentials of a user, and ends its running calls. The user keeps its password, roles
+   * and tokens. Fails with MEMBER_OUTDATED while a member runs a release before 0.4.0.
+   */
+  disableUser: {
+    path: "/graveyar.v1.Access/DisableUser" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SwitchUserRequest): Buffer => Buffer.from(SwitchUserRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SwitchUserRequest => SwitchUserRequest.decode(value),
+    responseSerialize: (value: SwitchUserResponse): Buffer => Buffer.from(SwitchUserResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SwitchUserResponse => SwitchUserResponse.decode(value),
+  },
+  /** Undoes DisableUser. */
+  enableUser: {
+    path: "/graveyar.v1.Access/EnableUser" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SwitchUserRequest): Buffer => Buffer.from(SwitchUserRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SwitchUserRequest => SwitchUserRequest.decode(value),
+    responseSerialize: (value: SwitchUserResponse): Buffer => Buffer.from(SwitchUserResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SwitchUserResponse => SwitchUserResponse.decode(value),
+  },
   /** Removes a user, and revokes its tokens. Succeeds for an unknown name. */
   removeUser: {
     path: "/graveyar.v1.Access/RemoveUser" as const,
@@ -1759,6 +1886,13 @@ export interface AccessServer extends UntypedServiceImplementation {
    * UNAUTHENTICATED.
    */
   changePassword: handleUnaryCall<ChangePasswordRequest, ChangePasswordResponse>;
+  /**
+   * Refuses all credentials of a user, and ends its running calls. The user keeps its password, roles
+   * and tokens. Fails with MEMBER_OUTDATED while a member runs a release before 0.4.0.
+   */
+  disableUser: handleUnaryCall<SwitchUserRequest, SwitchUserResponse>;
+  /** Undoes DisableUser. */
+  enableUser: handleUnaryCall<SwitchUserRequest, SwitchUserResponse>;
   /** Removes a user, and revokes its tokens. Succeeds for an unknown name. */
   removeUser: handleUnaryCall<RemoveUserRequest, RemoveUserResponse>;
   /** Lists all users, sorted by name. Never contains passwords. */
@@ -1820,6 +1954,41 @@ export interface AccessClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ChangePasswordResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Refuses all credentials of a user, and ends its running calls. The user keeps its password, roles
+   * and tokens. Fails with MEMBER_OUTDATED while a member runs a release before 0.4.0.
+   */
+  disableUser(
+    request: SwitchUserRequest,
+    callback: (error: ServiceError | null, response: SwitchUserResponse) => void,
+  ): ClientUnaryCall;
+  disableUser(
+    request: SwitchUserRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SwitchUserResponse) => void,
+  ): ClientUnaryCall;
+  disableUser(
+    request: SwitchUserRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SwitchUserResponse) => void,
+  ): ClientUnaryCall;
+  /** Undoes DisableUser. */
+  enableUser(
+    request: SwitchUserRequest,
+    callback: (error: ServiceError | null, response: SwitchUserResponse) => void,
+  ): ClientUnaryCall;
+  enableUser(
+    request: SwitchUserRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SwitchUserResponse) => void,
+  ): ClientUnaryCall;
+  enableUser(
+    request: SwitchUserRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SwitchUserResponse) => void,
   ): ClientUnaryCall;
   /** Removes a user, and revokes its tokens. Succeeds for an unknown name. */
   removeUser(

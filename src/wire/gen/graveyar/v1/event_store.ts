@@ -360,13 +360,14 @@ export interface Filter {
     | //
     /**
      * Events whose type contains a match of this RE2 expression (anchor it with ^ and $). 1 to
-     * 1,024 bytes. Runs in linear time. To exclude types, begin it with ^(?!a|b).
+     * 1,024 bytes. Runs in linear time. To exclude types, begin it with ^(?!a|b). A list of plain
+     * names, such as ^(a|b)$, may have 64 KiB.
      */
     { $case: "typeRegex"; typeRegex: string }
     | //
     /**
      * Events whose stream id contains a match of this RE2 expression. 1 to 1,024 bytes. Runs in
-     * linear time. To exclude streams, begin it with ^(?!a|b).
+     * linear time. To exclude streams, begin it with ^(?!a|b). A list of plain names may have 64 KiB.
      */
     { $case: "streamRegex"; streamRegex: string }
     | //

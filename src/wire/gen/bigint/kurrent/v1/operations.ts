@@ -30,6 +30,11 @@ export interface SetNodePriorityReq {
   priority: number;
 }
 
+/** Field 2 is the result, whose default means "started". */
+export interface StartedScavenge {
+  id: string;
+}
+
 function createBaseSetNodePriorityReq(): SetNodePriorityReq {
   return { priority: 0 };
 }
@@ -76,8 +81,64 @@ export const SetNodePriorityReq: MessageFns<SetNodePriorityReq> = {
   },
 };
 
+function createBaseStartedScavenge(): StartedScavenge {
+  return { id: "" };
+}
+
+export const StartedScavenge: MessageFns<StartedScavenge> = {
+  encode(message: StartedScavenge, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== "") {
+      writer.uint32(10).string(message.id);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StartedScavenge {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStartedScavenge();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 export type OperationsService = typeof OperationsService;
 export const OperationsService = {
+  /** The request's options name threads and chunks, which this store does not have. */
+  startScavenge: {
+    path: "/event_store.client.operations.Operations/StartScavenge" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
+    requestDeserialize: (value: Buffer): Empty => Empty.decode(value),
+    responseSerialize: (value: StartedScavenge): Buffer => Buffer.from(StartedScavenge.encode(value).finish()),
+    responseDeserialize: (value: Buffer): StartedScavenge => StartedScavenge.decode(value),
+  },
   resignNode: {
     path: "/event_store.client.operations.Operations/ResignNode" as const,
     requestStream: false as const,
@@ -108,12 +169,30 @@ export const OperationsService = {
 } as const;
 
 export interface OperationsServer extends UntypedServiceImplementation {
+  /** The request's options name threads and chunks, which this store does not have. */
+  startScavenge: handleUnaryCall<Empty, StartedScavenge>;
   resignNode: handleUnaryCall<Empty, Empty>;
   setNodePriority: handleUnaryCall<SetNodePriorityReq, Empty>;
   restartPersistentSubscriptions: handleUnaryCall<Empty, Empty>;
 }
 
 export interface OperationsClient extends Client {
+  /** The request's options name threads and chunks, which this store does not have. */
+  startScavenge(
+    request: Empty,
+    callback: (error: ServiceError | null, response: StartedScavenge) => void,
+  ): ClientUnaryCall;
+  startScavenge(
+    request: Empty,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: StartedScavenge) => void,
+  ): ClientUnaryCall;
+  startScavenge(
+    request: Empty,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: StartedScavenge) => void,
+  ): ClientUnaryCall;
   resignNode(request: Empty, callback: (error: ServiceError | null, response: Empty) => void): ClientUnaryCall;
   resignNode(
     request: Empty,

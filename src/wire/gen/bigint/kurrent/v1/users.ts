@@ -57,6 +57,7 @@ export interface AccountResponse_Account {
   name: string;
   fullName: string;
   groups: string[];
+  disabled: boolean;
 }
 
 function createBaseAccountRequest(): AccountRequest {
@@ -334,7 +335,7 @@ export const AccountResponse: MessageFns<AccountResponse> = {
 };
 
 function createBaseAccountResponse_Account(): AccountResponse_Account {
-  return { name: "", fullName: "", groups: [] };
+  return { name: "", fullName: "", groups: [], disabled: false };
 }
 
 export const AccountResponse_Account: MessageFns<AccountResponse_Account> = {
@@ -347,6 +348,9 @@ export const AccountResponse_Account: MessageFns<AccountResponse_Account> = {
     }
     for (const v of message.groups) {
       writer.uint32(26).string(v!);
+    }
+    if (message.disabled !== false) {
+      writer.uint32(40).bool(message.disabled);
     }
     return writer;
   },
@@ -386,6 +390,14 @@ export const AccountResponse_Account: MessageFns<AccountResponse_Account> = {
             }
 
             message.groups.push(reader.string());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.disabled = reader.bool();
             continue;
           }
         }
@@ -430,6 +442,24 @@ export const UsersService = {
     responseSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
     responseDeserialize: (value: Buffer): Empty => Empty.decode(value),
   },
+  disable: {
+    path: "/event_store.client.users.Users/Disable" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AccountRequest): Buffer => Buffer.from(AccountRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AccountRequest => AccountRequest.decode(value),
+    responseSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Empty => Empty.decode(value),
+  },
+  enable: {
+    path: "/event_store.client.users.Users/Enable" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: AccountRequest): Buffer => Buffer.from(AccountRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): AccountRequest => AccountRequest.decode(value),
+    responseSerialize: (value: Empty): Buffer => Buffer.from(Empty.encode(value).finish()),
+    responseDeserialize: (value: Buffer): Empty => Empty.decode(value),
+  },
   resetPassword: {
     path: "/event_store.client.users.Users/ResetPassword" as const,
     requestStream: false as const,
@@ -464,6 +494,8 @@ export interface UsersServer extends UntypedServiceImplementation {
   create: handleUnaryCall<AccountRequest, Empty>;
   update: handleUnaryCall<AccountRequest, Empty>;
   delete: handleUnaryCall<AccountRequest, Empty>;
+  disable: handleUnaryCall<AccountRequest, Empty>;
+  enable: handleUnaryCall<AccountRequest, Empty>;
   resetPassword: handleUnaryCall<AccountRequest, Empty>;
   changePassword: handleUnaryCall<PasswordChangeRequest, Empty>;
   details: handleServerStreamingCall<AccountRequest, AccountResponse>;
@@ -501,6 +533,30 @@ export interface UsersClient extends Client {
     callback: (error: ServiceError | null, response: Empty) => void,
   ): ClientUnaryCall;
   delete(
+    request: AccountRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  disable(request: AccountRequest, callback: (error: ServiceError | null, response: Empty) => void): ClientUnaryCall;
+  disable(
+    request: AccountRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  disable(
+    request: AccountRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  enable(request: AccountRequest, callback: (error: ServiceError | null, response: Empty) => void): ClientUnaryCall;
+  enable(
+    request: AccountRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: Empty) => void,
+  ): ClientUnaryCall;
+  enable(
     request: AccountRequest,
     metadata: Metadata,
     options: Partial<CallOptions>,

@@ -130,6 +130,9 @@ async fn users(client: operations::Client) -> Result<()> {
     client.reset_user_password("ann", "password 2", options).await?;
     client.change_user_password("ann", "password 2", "password 3", options).await?;
     assert_eq!(client.user_details("ann", options).await?.next().await?.unwrap().groups, ["$ops"]);
+    client.disable_user("ann", options).await?;
+    assert!(client.user_details("ann", options).await?.next().await?.unwrap().disabled);
+    client.enable_user("ann", options).await?;
     client.delete_user("ann", options).await?;
     println!("users");
     Ok(())
@@ -139,7 +142,7 @@ async fn operations(client: operations::Client) -> Result<()> {
     let options = &Default::default();
     assert_eq!(client.server_version().await?.version().major(), 26);
     client.restart_persistent_subscriptions(options).await?;
-    assert!(matches!(client.start_scavenge(1, 0, options).await, Err(Error::UnsupportedFeature)));
+    client.start_scavenge(1, 0, options).await?;
     println!("operations");
     Ok(())
 }

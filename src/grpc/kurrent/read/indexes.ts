@@ -1,0 +1,69 @@
+/**
+ * KurrentDB's built-in indexes, which clients name as the only stream prefix of a filter on `$all`.
+ * Here they are filtered reads. Unlike `$ce-` and `$et-`, they have no event whose type or stream
+ * begins with `$`, and a stream without a `-` belongs to the category of its own name.
+ */
+import { status as Code } from '@grpc/grpc-js';
+import { literalPattern } from '../../../domain/query/filter.ts';
+import type { Filter } from '../../../domain/query/filter.ts';
+import { validateFilter } from '../../../domain/validate/validate-query.ts';
+import { invalidArgument } from '../../../domain/validate/validate-text.ts';
+import { yieldToEventLoop } from '../../../lib/clock.ts';
+import type { EventBatch } from '../../../pipeline/event-pipeline.ts';
+import { BatchFilter } from '../../../pipeline/search/batch-filter.ts';
+import type { ReadReq_Options_FilterOptions as FilterOptions } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
+import { CompatibleError } from '../compatible-error.ts';
+
+const PATH = 'options.filter';
+const NO_DOLLAR = '^[^$]';
+const ORDINARY_STREAMS: Filter = { kind: 'stream-regex', pattern: NO_DOLLAR };
+
+export interface Index {
+  /** Finds at least the events of the index, with an index of the store. */
+  readonly candidates: Filter | null;
+  /** Matches exactly the category or the type. */
+  readonly exact: Filter;
+}
+
+/** Returns the index that a filter names, or null. Throws if there is no such index. */
+export function readIndex(option: FilterOptions['filter']): Index | null {
+  if (option?.$case !== 'streamIdentifier' || option.streamIdentifier.regex !== '') return null;
+  const { prefix: prefixes } = option.streamIdentifier;
+  const name = prefixes.find((prefix) => prefix.startsWith('$idx-'));
+  if (name === undefined) return null;
+  if (prefixes.length > 1) throw invalidArgument(PATH, 'has an index and other prefixes', 'one index alone');
+  if (name === '$idx-all') return { candidates: null, exact: ORDINARY_STREAMS };
+  const [, kind, key] = /^\$idx-(ce|et)-(.+)$/su.exec(name) ?? [];
+  if (key === undefined) {
+    throw new CompatibleError(Code.NOT_FOUND, `Index '${name}' not found.`, 'index-not-found', { 'index-name': name });
+  }
+  const candidates: Filter =
+    kind === 'ce'
+      ? { kind: 'stream-prefix', prefix: key }
+      : { kind: 'query', query: { items: [{ types: [key], tags: [] }] } };
+  validateFilter(candidates, PATH);
+  const pattern = `^${literalPattern(key)}-|^${literalPattern(key)}$`;
+  return { candidates, exact: kind === 'ce' ? { kind: 'stream-regex', pattern } : candidates };
+}
+
+/** Returns what picks the events of the index from batches of its candidates. */
+export function indexFilter({ exact }: Index): BatchFilter {
+  const conditions = [exact, ORDINARY_STREAMS, { kind: 'type-regex', pattern: NO_DOLLAR } as const];
+  return new BatchFilter({ kind: 'search', conditions }, yieldToEventLoop);
+}
+
+/** Yields the first `limit` events of the index. */
+export async function* inIndex(
+  index: Index,
+  candidates: AsyncIterable<EventBatch>,
+  limit: number,
+): AsyncGenerator<EventBatch> {
+  const filter = indexFilter(index);
+  let left = limit;
+  for await (const batch of candidates) {
+    const found = await filter.matching(batch, left);
+    if (found !== null) yield found;
+    left -= found?.count ?? 0;
+    if (left === 0) return;
+  }
+}

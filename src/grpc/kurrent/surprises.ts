@@ -1,0 +1,69 @@
+/**
+ * Tells the operator of calls that succeed, but do not do what their clients may expect. Releases
+ * have accepted these calls, so they cannot be refused, and the protocol has no warnings.
+ *
+ * Invariant: a report never changes the answer to a call, and logs no content of an event.
+ */
+import type { AppendResult, StreamAppend } from '../../domain/append.ts';
+import { isStoreError } from '../../domain/errors.ts';
+import { readMetadataRules, subjectOf } from '../../domain/removal/stream-metadata.ts';
+import { eventsIn } from '../../pipeline/system/append-erasure.ts';
+import type { StoreParts } from './parts.ts';
+
+/** KurrentDB writes or serves these streams, and this store does not. */
+const ABSENT = /^\$(?:persistentsubscription-|scavenges|stats-|idx-|connectors)/u;
+
+/** Reports a read of, or a subscription to, a stream that stays empty here. */
+export function reportAbsent({ warn }: StoreParts, streamId: string): void {
+  if (ABSENT.test(streamId)) warn('a client reads a stream that only KurrentDB has, and gets no events', { streamId });
+}
+
+/** Reports the parts of an answered append that have not taken effect as they were sent. */
+export async function reportAppend(
+  parts: StoreParts,
+  streams: readonly StreamAppend[],
+  results: readonly AppendResult[],
+  signal: AbortSignal,
+): Promise<void> {
+  try {
+    for (const [at, part] of streams.entries()) {
+      const result = results[at];
+      if (result?.duplicate === true) await reportReusedId(parts, part, result, signal);
+      else if (part.change === 'set') await reportTruncation(parts, part, signal);
+    }
+  } catch (error) {
+    if (!isStoreError(error) || signal.aborted) throw error;
+    parts.warn('cannot compare an append with what is stored', { reason: error.message });
+  }
+}
+
+/** Metadata is not compared, because the tracing of an SDK changes it for each attempt. */
+async function reportReusedId(
+  { pipeline, warn }: StoreParts,
+  { streamId, events }: StreamAppend,
+  { firstRevision: fromRevision }: AppendResult,
+  signal: AbortSignal,
+): Promise<void> {
+  const consistency = { kind: 'linearizable' } as const;
+  const read = { streamId, direction: 'forwards', fromRevision, limit: events.length, consistency } as const;
+  for await (const { id, type, data, revision, erased } of eventsIn(pipeline.readStream(read, signal))) {
+    const sent = events[revision - fromRevision];
+    if (erased || sent?.id !== id || (sent.type === type && Buffer.compare(sent.data, data) === 0)) continue;
+    warn('an event was not stored, because a different event of its stream has its id', { streamId, id, revision });
+    return;
+  }
+}
+
+async function reportTruncation(
+  { pipeline, warn }: StoreParts,
+  part: StreamAppend,
+  signal: AbortSignal,
+): Promise<void> {
+  const streamId = subjectOf(part.streamId) ?? '';
+  const { truncateBefore: asked, deletes, maxCount } = readMetadataRules(part.events[0]?.data ?? new Uint8Array(0));
+  if (asked === null || deletes) return;
+  const inEffect = (await pipeline.metadata(streamId, { kind: 'local' }, signal))?.removedBelow ?? asked;
+  const fields = { streamId, asked, inEffect };
+  if (asked > inEffect) warn('$tb is beyond the end of its stream, and will not hide later events', fields);
+  if (asked < inEffect && maxCount === null) warn('a lower $tb brings no events back', fields);
+}

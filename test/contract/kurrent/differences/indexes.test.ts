@@ -1,0 +1,94 @@
+// KurrentDB's indexes, and filters that list many names, through a published SDK.
+import {
+  END,
+  eventTypeFilter,
+  KurrentDBClient,
+  persistentSubscriptionToAllSettingsFromDefaults,
+  START,
+  streamNameFilter,
+} from '@kurrent/kurrentdb-client';
+import type { Filter } from '@kurrent/kurrentdb-client';
+import { expect, it, onTestFinished } from 'vitest';
+import { compatibleService } from '../../../support/kurrent/compatible-service.ts';
+
+const index = (...prefixes: string[]): Filter => streamNameFilter({ prefixes });
+const SETTINGS = persistentSubscriptionToAllSettingsFromDefaults({ startFrom: START });
+
+async function scene() {
+  const service = await compatibleService();
+  const client = KurrentDBClient.connectionString(`kurrentdb://${service.address}?tls=false`);
+  onTestFinished(() => client.dispose());
+  return { client, own: service.client() };
+}
+
+async function take(
+  events: AsyncIterable<{ event?: { streamId: string; type: string } }>,
+  count = Infinity,
+): Promise<string[]> {
+  const taken: string[] = [];
+  for await (const { event } of events) if (taken.push([event?.streamId, event?.type].join(' ')) === count) break;
+  return taken;
+}
+
+it.each([
+  ['$idx-ce-box', ['box-1 sent', 'box lost', 'box-2-b sent']],
+  ['$idx-et-sent', ['box-1 sent', 'box-2-b sent']],
+  ['$idx-all', ['boxes-1 sent-back', 'box-1 sent', 'box lost', 'box-2-b sent']],
+])('%s can be read, followed and consumed', async (name, expected) => {
+  const { client, own } = await scene();
+  const filter = index(name);
+  const live = [0, 1]
+    .map(() => client.subscribeToAll({ filter }))
+    .map((subscription) => ({
+      isLive: new Promise((resolve) => subscription.once('caughtUp', resolve)),
+      events: take(subscription, expected.length),
+    }));
+  for (const { isLive } of live) await isLive;
+  for (const line of ['boxes-1 sent-back', 'box-1 sent', 'box-1 $>', '$own sent', 'box lost', 'box-2-b sent']) {
+    const [streamId = '', type = ''] = line.split(' ');
+    await own.append(streamId, [{ type }]);
+  }
+  await client.tombstoneStream('box-3');
+  for (const { events } of live) expect(await events).toEqual(expected);
+  expect(await take(client.subscribeToAll({ filter }), expected.length)).toEqual(expected);
+  expect(await take(client.readAll({ filter }))).toEqual(expected);
+  expect(await take(client.readAll({ filter, maxCount: 2 }))).toEqual(expected.slice(0, 2));
+  expect(await take(client.readAll({ filter, direction: 'backwards', fromPosition: END }))).toEqual(
+    expected.toReversed(),
+  );
+  await client.createPersistentSubscriptionToAll('g', SETTINGS, { filter });
+  expect(await take(client.subscribeToPersistentSubscriptionToAll('g'), 1)).toEqual(expected.slice(0, 1));
+});
+
+it.each([
+  [index('$idx-user-heavy'), "Index '$idx-user-heavy' not found."],
+  [index('$idx-ce-'), 'not found'],
+  [index('box', '$idx-all'), 'one index alone'],
+  [eventTypeFilter({ regex: 'a+|'.repeat(500) }), 'only a list of plain names'],
+])('a filter that cannot work is an error: %#', async (filter, message) => {
+  const { client } = await scene();
+  await expect(take(client.readAll({ filter }))).rejects.toThrow();
+  await expect(take(client.subscribeToAll({ filter }))).rejects.toThrow(message);
+  await expect(client.createPersistentSubscriptionToAll('g', SETTINGS, { filter })).rejects.toThrow();
+});
+
+const TYPES = Array.from(
+  { length: 500 },
+  (_, at) => `shop.part${(at * 7919) % 500}.domainmodel:${'Thing'.repeat(15)}.Done`,
+);
+
+it.each([eventTypeFilter({ prefixes: TYPES }), eventTypeFilter({ regex: `^${TYPES.join('|')}$` })])(
+  'a filter lists 500 types: %#',
+  async (filter) => {
+    const { client, own } = await scene();
+    await own.append(
+      's',
+      TYPES.flatMap((type) => [{ type: type.slice(0, -1) }, { type }]),
+    );
+    const expected = TYPES.map((type) => `s ${type}`);
+    expect(await take(client.readAll({ filter }))).toEqual(expected);
+    expect(await take(client.subscribeToAll({ filter }), 500)).toEqual(expected);
+    await client.createPersistentSubscriptionToAll('g', SETTINGS, { filter });
+    expect(await take(client.subscribeToPersistentSubscriptionToAll('g', { bufferSize: 500 }), 500)).toEqual(expected);
+  },
+);

@@ -1,9 +1,12 @@
 // Runs the programs of docs/applications/python-and-go.md as the page shows them.
-import { readFileSync, writeFileSync } from 'node:fs';
+import { spawn } from 'node:child_process';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, expect, it } from 'vitest';
+import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { startTestStore } from '../../src/testing/index.ts';
 import { codeBlocks } from '../docs/markdown.ts';
+import { eventually } from '../support/eventually.ts';
+import { startCluster } from '../support/processes/cluster-processes.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { ROOT } from '../tooling/source-tree.ts';
 import { BUILD_MILLIS, installPython, PROGRAMS, run } from './sdk-programs.ts';
@@ -30,6 +33,59 @@ it.each([
     await expect(start(path)).rejects.toThrow(conflict);
     const events = await store.client.readStream(`orders-${extension}`).toArray();
     expect(events.map(({ type }) => type)).toEqual(['order-placed', 'order-paid']);
+  },
+  BUILD_MILLIS,
+);
+
+it.each([
+  { language: 'python', file: 'main.py', build: '', program: ['python3', 'main.py'] },
+  { language: 'go', file: 'main.go', build: 'go build -buildvcs=false', program: ['./school'] },
+])(
+  'the generated client in $language enrols on a condition, and consumes, through failovers',
+  async ({ language, file, build, program }) => {
+    const cwd = join(directory.path, language);
+    cpSync(`${ROOT}/proto`, join(cwd, 'proto'), { recursive: true });
+    const at = blocks.findLastIndex((block) => block.language === language);
+    const variables = [
+      `PYTHONPATH=${await installPython()}`,
+      `GOBIN=${cwd}/bin`,
+      `PATH=${cwd}/bin:${process.env['PATH'] ?? ''}`,
+    ];
+    const shell = (script: string) => run(cwd, ['env', ...variables, 'sh', '-ec', script]);
+    // The Python package contains the compiler.
+    await shell(`protoc() { python3 -m grpc_tools.protoc "$@"; }\n${blocks[at - 1]?.text ?? ''}`);
+    writeFileSync(join(cwd, file), blocks[at]?.text ?? '');
+    await shell(build);
+
+    const cluster = await startCluster(join(cwd, 'cluster'), 3);
+    onTestFinished(() => cluster.stop());
+    const client = cluster.client();
+    const enrolled = { type: 'enrolled', tags: ['course:7'] };
+    await client.append(
+      'earlier',
+      Array.from({ length: 29 }, () => enrolled),
+    );
+    const first = await cluster.leader();
+    const addresses = [...new Set([first, ...cluster.nodes])].map(({ address }) => address);
+    await first.kill();
+    let output = '';
+    // Three programs compete for the last place.
+    for (let started = 0; started < 3; started++) {
+      const child = spawn('env', [...variables, ...program, ...addresses], { cwd });
+      onTestFinished(() => void child.kill());
+      for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (output += String(text)));
+    }
+    const printed = (text: RegExp) => expect.poll(() => output, { timeout: 60_000 }).toMatch(text);
+    await printed(/welcome, student-1/);
+    await printed(/the course is full.*the course is full/s);
+    expect(await client.readStream('student-1').toArray()).toHaveLength(1);
+
+    await first.start();
+    await cluster.client({ discover: false }, [first]).readStream('student-1').toArray();
+    await (await cluster.leader()).kill();
+    await client.append('student-2', [{ type: 'enrolled' }]);
+    await printed(/welcome, student-2/);
+    await eventually('all acknowledgements', async () => (await client.groups.get('welcome')).lagEvents === 0);
   },
   BUILD_MILLIS,
 );

@@ -219,6 +219,10 @@ export const settings = {
     "how much memory the server may use; if not set, the container's limit or the machine's memory",
     { min: 256 * MiB, max: 1024 * GiB },
   ),
+  eventCacheSize: optionalSizeSetting(
+    'memory for the cache of events; if not set, what the other parts leave of the memory limit, or at most 128MiB without a limit',
+    { min: 64 * KiB, max: 512 * GiB },
+  ),
   workers: integerOrAutoSetting(
     'number of threads that serve client connections; with 0, the main thread serves them; auto means the number of available cores minus 2, but at most 4, and at most one for each 768MiB of memory',
     { min: 0, max: 64 },

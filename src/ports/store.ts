@@ -92,8 +92,8 @@ export interface Store extends StoreReads {
    */
   commit(group: EncodedGroup, epoch: number): Promise<CommitOutcome>;
 
-  /** Keeps streams that are loaded often in memory from now on, within a budget of their own. */
-  cacheStreams(budget: ByteBudget): void;
+  /** Keeps events that are read often in memory from now on, within a budget of their own. */
+  cacheEvents(budget: ByteBudget): CacheCounts;
 
   /** Keeps the data that loads fetch within a budget of its own from now on. */
   limitLoads(budget: ByteBudget): void;
@@ -111,4 +111,10 @@ export interface Store extends StoreReads {
    * Finishes the commits in flight, makes the state durable and releases all resources. Idempotent.
    */
   close(): Promise<void>;
+}
+
+/** How many records or pages reads have found in the cache of events, and how many they fetched. */
+export interface CacheCounts {
+  readonly hits: number;
+  readonly misses: number;
 }

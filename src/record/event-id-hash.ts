@@ -75,6 +75,13 @@ export function hashText(value: string, hash: EventIdHash): void {
   hash.low = finish(low ^ value.length);
 }
 
+/** Writes the hash of two safe integers into `hash`. */
+export function hashNumbers(a: number, b: number, hash: EventIdHash): void {
+  const upper = ((a / TWO_32) << 11) ^ (b / TWO_32);
+  hash.high = finish(mix(mix(mix(HIGH_SEED, a | 0), b | 0), upper));
+  hash.low = finish(mix(mix(mix(LOW_SEED, b | 0), a | 0), upper));
+}
+
 /** The value of four digits. */
 function half(bytes: Uint8Array, at: number): number {
   return (

@@ -5,6 +5,7 @@
  * one entry for a page of small records instead of one for each record, and the type and tag
  * indexes refer to pages. Layout: docs/internals/FORMAT.md, "Keys". Knows nothing of engines.
  */
+import { Buffer } from 'node:buffer';
 import { readU32, readU64 } from '../lib/big-endian.ts';
 import type { EncodedGroup, ItemGroup } from './group.ts';
 import { RECORD_LENGTH_SIZE, splitItems } from './group.ts';
@@ -62,15 +63,29 @@ export function itemsOfPage(bytes: Uint8Array): PageItem[] {
   return splitItems(bytes, 0);
 }
 
+/** Returns whether the page begins at this position, and the lengths of its items add up. */
+export function isPageAt(bytes: Uint8Array, position: number): boolean {
+  let at = 0;
+  while (at < bytes.length) at += RECORD_LENGTH_SIZE + readU32(bytes, at);
+  return at === bytes.length && readU64(bytes, RECORD_LENGTH_SIZE + POSITION_AT) === position;
+}
+
 /**
- * Returns the item of a page that begins at this position, without decoding the others. Returns
- * null if there is none. Throws STORAGE_CORRUPT.
+ * Returns a copy of the item of a page that begins at this position, without decoding the others.
+ * Returns null if there is none. Throws STORAGE_CORRUPT.
  */
 export function itemOfPage(bytes: Uint8Array, position: number): PageItem | null {
   for (let start = RECORD_LENGTH_SIZE; start < bytes.length;) {
     const end = start + readU32(bytes, start - RECORD_LENGTH_SIZE);
-    if (readU64(bytes, start + POSITION_AT) === position) return decodeItem(bytes.subarray(start, end));
+    if (readU64(bytes, start + POSITION_AT) === position) return decodeItem(copyOf(bytes.subarray(start, end)));
     start = end + RECORD_LENGTH_SIZE;
   }
   return null;
+}
+
+/** Copies an item, because a view would keep its whole page in memory. */
+export function copyOf(bytes: Uint8Array): Uint8Array {
+  const copy = Buffer.allocUnsafe(bytes.length);
+  copy.set(bytes);
+  return copy;
 }

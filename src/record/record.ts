@@ -111,11 +111,16 @@ export function writeRecord(target: Buffer, at: number, plan: RecordPlan): void 
   assert(offset === at + plan.length, () => `a record planned with ${plan.length} bytes took ${offset - at}`);
 }
 
+/** Returns the offset of the first event of the record that begins at `at`. */
+export function eventsStartAt(bytes: Uint8Array, at: number): number {
+  return at + STREAM_ID + readU16(bytes, at + STREAM_ID_LENGTH) + OFFSET_SIZE * readU32(bytes, at + COUNT);
+}
+
 /** What the encoder of a record knows, so that it need not be decoded again. */
 export interface RecordHints {
-  readonly streamId: string;
+  readonly streamId: string | undefined;
   /** The high and the low half of each event id's hash, as signed integers. */
-  readonly idHashes: readonly number[];
+  readonly idHashes?: readonly number[];
 }
 
 /** A record's bytes as a {@link StoredAppend}. */

@@ -7,6 +7,7 @@
  * millions of removed events cost a few bytes.
  */
 import type { EventId } from '../domain/event.ts';
+import { limits } from '../domain/limits.ts';
 import { assert } from '../lib/assert.ts';
 import { readU16, readU32, readU64, writeU64 } from '../lib/big-endian.ts';
 import { corruption } from './corruption.ts';
@@ -16,6 +17,9 @@ import { readUtf8 } from './utf8.ts';
 
 /** What a page holds. Its items account for every position. */
 export type PageItem = StoredRecord | RecordStub | RemovedRange;
+
+/** A record of a stream, or what is left of it. */
+export type StreamItem = StoredRecord | RecordStub;
 
 const STUB_VERSION = 2;
 const RANGE_VERSION = 3;
@@ -96,9 +100,22 @@ export class RemovedRange {
   }
 }
 
-/** Decodes one item of a page. Throws STORAGE_CORRUPT. */
-export function decodeItem(bytes: Uint8Array): PageItem {
-  if (bytes[0] === RECORD_VERSION) return new StoredRecord(bytes);
+/**
+ * Reads from the header at `at` which revisions an item has. Returns null for a removed range, and
+ * for a count that only damage explains.
+ */
+export function streamPartAt(
+  bytes: Uint8Array,
+  at: number,
+): Pick<StreamItem, 'streamNumber' | 'firstRevision' | 'count'> | null {
+  const count = readU32(bytes, at + 4);
+  if (bytes[at] === RANGE_VERSION || count > limits.eventsPerAppend) return null;
+  return { streamNumber: readU64(bytes, at + 32), firstRevision: readU64(bytes, at + 16), count };
+}
+
+/** Decodes one item of a page. A known stream id is not decoded again. Throws STORAGE_CORRUPT. */
+export function decodeItem(bytes: Uint8Array, streamId?: string): PageItem {
+  if (bytes[0] === RECORD_VERSION) return new StoredRecord(bytes, { streamId });
   if (bytes.length >= RANGE_BYTES && bytes[0] === RANGE_VERSION) return new RemovedRange(bytes);
   return bytes.length > RECORD_HEADER_BYTES && bytes[0] === STUB_VERSION
     ? new RecordStub(bytes)

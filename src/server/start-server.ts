@@ -3,6 +3,8 @@
  * port in this order, and stops them in reverse. If a step fails, it stops what was already
  * started.
  */
+import { formatSize } from '../config/size.ts';
+import { MiB } from '../lib/sizes.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { hasPeerPort } from '../config/advertised.ts';
 import type { Settings } from '../config/settings.ts';
@@ -26,6 +28,7 @@ import { createCallMetrics } from '../telemetry/metrics/call-metrics.ts';
 import { createClusterMetrics } from '../telemetry/metrics/cluster-metrics.ts';
 import { createGroupMetrics } from '../telemetry/metrics/consumer-group-metrics.ts';
 import type { LogFields, Logger } from '../telemetry/logger.ts';
+import { createCacheMetrics } from '../telemetry/metrics/memory-metrics.ts';
 import { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
 import { createPipelineMetrics } from '../telemetry/metrics/pipeline-metrics.ts';
 import { createProjectionMetrics } from '../telemetry/metrics/projection-metrics.ts';
@@ -45,7 +48,7 @@ import { collectBuffers } from './resources/collect-buffers.ts';
 import { watchStalls } from '../telemetry/stall-watch.ts';
 import { openMemoryAccounts, reportMemory } from './resources/memory-accounts.ts';
 import type { MemoryAccounts } from './resources/memory-accounts.ts';
-import { availableMemory, planMemory } from './resources/memory-plan.ts';
+import { availableMemory, isMemoryLimited, planMemory } from './resources/memory-plan.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
 import { startMonitoring } from './monitoring-server.ts';
 import { readAdminPassword } from './access/admin-password.ts';
@@ -213,7 +216,7 @@ function openPipeline(
 ): ComposedPipeline {
   const { node, contact, registry, memory, accounts } = parts;
   const { group } = DEFAULT_APPEND_OPTIONS;
-  node.store.cacheStreams(accounts.hotStreams);
+  createCacheMetrics(registry, node.store.cacheEvents(accounts.eventCache));
   node.store.limitLoads(accounts.loads);
   return createPipeline(node.store, {
     storeReads: meterReads(node.store, accounts.responses, clock),
@@ -329,11 +332,18 @@ function grpcServer(
   });
 }
 
-/** Plans the memory. Throws when it is too small for the workers. */
-function shareMemory({ memoryLimit, workers, archiveTo }: Settings): MemoryPlan {
+/** Plans the memory. Throws when it is too small for the workers or for the cache. */
+function shareMemory({ memoryLimit, eventCacheSize, workers, archiveTo }: Settings): MemoryPlan {
   const total = memoryLimit ?? availableMemory();
   const target = archiveTo?.toLowerCase().startsWith('s3:') === true ? 's3' : 'directory';
-  return planMemory(total, countWorkers(workers, total), archiveTo === null ? null : target);
+  // A limit above the container's or the machine's memory must not let the cache outgrow that.
+  const isGiven = memoryLimit === null ? isMemoryLimited(null) : memoryLimit <= availableMemory();
+  const cache = eventCacheSize ?? (isGiven ? 'rest' : 'modest');
+  const plan = planMemory(total, countWorkers(workers, total), archiveTo === null ? null : target, cache);
+  if (eventCacheSize === null || plan.eventCache === eventCacheSize) return plan;
+  const largest = formatSize(Math.floor(plan.eventCache / MiB) * MiB);
+  const problem = `${formatSize(eventCacheSize)} leaves too little memory to the rest of the server`;
+  throw new CommandFailure(`--event-cache-size: ${problem}; use at most ${largest}, or more memory`, EXIT.usage);
 }
 
 /** Plans the file descriptors. Throws when the limit on open files is too low to serve. */

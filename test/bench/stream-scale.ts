@@ -112,7 +112,7 @@ async function measure(path: string, streams: number): Promise<Costs> {
   const restartMillis = Math.round(performance.now() - began);
   await untilCompacted(state);
   const store = MemoryStore.over(state);
-  store.cacheStreams(new ByteBudget('hot-streams', memory.hotStreams));
+  store.cacheEvents(new ByteBudget('hot-streams', memory.eventCache));
   const pipeline = createPipeline(store, {
     storeReads: meterReads(store, new ByteBudget('responses', memory.responses), systemClock),
   });

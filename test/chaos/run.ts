@@ -100,6 +100,8 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
   const target = targetOf(options);
   const flags = [
     ...FLAGS,
+    // So small a cache evicts all the time.
+    '--event-cache-size=64KiB',
     ...(options.peerTls === true ? await peerTlsFlags(options) : []),
     ...(target === null ? [] : ['--archive-to', target]),
   ];

@@ -220,8 +220,10 @@ class ChunkScan {
   #takeWhole(append: StoredAppend): boolean {
     const { filter, direction, includeSystem } = this.#plan;
     const needsReversing = direction === 'backwards' && append.count > 1;
-    if (filter !== null || needsReversing || append.count >= this.#remaining) return false;
+    const needsRanges = filter !== null && (filter.scope !== 'query' || append.count > 1);
+    if (needsRanges || needsReversing || append.count >= this.#remaining) return false;
     if (append.isSystem && !includeSystem) return true;
+    if (filter !== null && selectRanges(append, 0, 1, filter).length === 0) return false;
     const [from, to] = this.#bounds(append);
     if (from > 0 || to < append.count || !this.#builder.addWhole(append)) return false;
     this.#remaining -= append.count;

@@ -15,7 +15,7 @@ import type { MemoryPlan } from './memory-plan.ts';
 export interface MemoryAccounts {
   readonly requests: ByteBudget;
   readonly responses: ByteBudget;
-  readonly hotStreams: ByteBudget;
+  readonly eventCache: ByteBudget;
   readonly loads: ByteBudget;
   readonly snapshots: ByteBudget;
   readonly consumerGroups: ByteBudget;
@@ -60,7 +60,7 @@ const PROJECTIONS_PART = 3 / 4;
 
 /** Creates the accounts. */
 export function openMemoryAccounts(
-  plan: Pick<MemoryPlan, 'requests' | 'responses' | 'hotStreams' | 'loads' | 'snapshots' | 'consumerGroups'>,
+  plan: Pick<MemoryPlan, 'requests' | 'responses' | 'eventCache' | 'loads' | 'snapshots' | 'consumerGroups'>,
   { logger, clock }: { readonly logger: Logger; readonly clock: Clock },
 ): MemoryAccounts {
   const loggedAt = new Map<string, number>();
@@ -81,7 +81,8 @@ export function openMemoryAccounts(
     requests,
     responses,
     projections,
-    hotStreams: new ByteBudget('hot-streams', plan.hotStreams),
+    // Dashboards know the account by this name.
+    eventCache: new ByteBudget('hot-streams', plan.eventCache),
     loads: new ByteBudget('loads', plan.loads),
     snapshots: new ByteBudget('snapshots', plan.snapshots),
     consumerGroups: new ByteBudget('consumer-groups', plan.consumerGroups),

@@ -43,8 +43,8 @@ export interface MemoryPlan {
    * Data held by reads and catching-up subscriptions, and responses that clients have not yet read.
    */
   readonly responses: number;
-  /** Records of streams that are loaded often. */
-  readonly hotStreams: number;
+  /** The cache of events. */
+  readonly eventCache: number;
   /** Pages that loads are fetching from the engine. */
   readonly loads: number;
   /** Data that clients with a wide HTTP/2 window have sent, and that no call has read yet. */
@@ -102,6 +102,10 @@ const CALL_BYTES = 16 * 1024;
 /** The young generation has this part of the memory. */
 const YOUNG_PART = 1 / 32;
 const SEMI_SPACE_MAX = 64 * MiB;
+/** The cache leaves this part to what no account counts, such as the allocator's waste. */
+const UNPLANNED_PART = 0.05;
+/** The operating system needs memory too, to cache the indexes. */
+const CACHE_PART_MAX = 1 / 2;
 
 /**
  * Returns the bytes that this process may use: the container's limit (cgroup v1 or v2), or the
@@ -118,13 +122,34 @@ export function isMemoryLimited(setting: number | null): boolean {
   return (setting ?? availableMemory()) < totalmem();
 }
 
-/** Divides `total` bytes. From about 4 GiB on, most parts have as much as they can use. */
-export function planMemory(total: number, workers = 0, target: keyof typeof TARGET_BYTES | null = null): MemoryPlan {
+/**
+ * Divides `total` bytes. From about 4 GiB on, most parts have as much as they can use. The cache of
+ * events gets a modest share, or the rest, or a number of bytes. If these exceed the rest, the
+ * other parts shrink. The plan has a smaller cache than that if they would get too little.
+ */
+export function planMemory(
+  total: number,
+  workers = 0,
+  target: keyof typeof TARGET_BYTES | null = null,
+  cache: 'modest' | 'rest' | number = 'modest',
+): MemoryPlan {
   const archives = target !== null;
   const fixed = AT_REST + workers * WORKER_BYTES + (archives ? TARGET_BYTES[target] : 0);
   const spare = Math.max(total - fixed, MEMORY_LIMIT_MIN - AT_REST);
   const archive = archives ? Math.floor(Math.min(64 * MiB, spare / 10)) : 0;
   const free = spare - archive;
+  const plan = divide(free, { total, workers, archive });
+  if (cache === 'modest') return plan;
+  const room = roomForCache(plan, free);
+  const largest = Math.max(room, Math.floor(Math.min(free / 2, free - (MEMORY_LIMIT_MIN - AT_REST))));
+  const eventCache = cache === 'rest' ? room : Math.min(cache, largest);
+  return { ...(eventCache <= room ? plan : divide(free - eventCache * (1 + YOUNG_PART), plan)), eventCache };
+}
+
+function divide(
+  free: number,
+  { total, workers, archive }: Pick<MemoryPlan, 'total' | 'workers' | 'archive'>,
+): MemoryPlan {
   const share = (percent: number, max: number): number => Math.floor(Math.min(max, (free * percent) / 100));
   const tableIndexes = Math.max(share(4, 64 * MiB), Math.floor((free - SPARE_FROM) / 5));
   const plan: MemoryPlan = {
@@ -133,7 +158,7 @@ export function planMemory(total: number, workers = 0, target: keyof typeof TARG
     requestBytesMax: Math.min(limits.requestBytes, Math.floor(total / 14)),
     requests: share(21, 2_048 * MiB),
     responses: share(11, 1_024 * MiB),
-    hotStreams: share(2, 128 * MiB),
+    eventCache: share(2, 128 * MiB),
     loads: share(1, 32 * MiB),
     windows: share(2, 192 * MiB),
     appends: share(8, 256 * MiB),
@@ -154,4 +179,14 @@ export function planMemory(total: number, workers = 0, target: keyof typeof TARG
   };
   assert(plan.requestBytesMax >= limits.eventBytes + MiB, 'the largest event fits into a request');
   return plan;
+}
+
+/** Returns the largest cache that takes nothing from the other parts of a plan. */
+function roomForCache(plan: MemoryPlan, free: number): number {
+  const clients = plan.requests + plan.responses + plan.windows + plan.calls * CALL_BYTES;
+  const events = plan.appends + plan.loads + plan.subscriptions + plan.consumerGroups;
+  const storage = WRITE_BUFFERS * plan.writeBuffer + plan.tableIndexes + plan.idFilters + plan.erasures;
+  const heap = (plan.workers + 1) * plan.garbage + 2 * plan.semiSpace;
+  const left = free * (1 - UNPLANNED_PART) - clients - events - storage - heap - plan.replication - plan.snapshots;
+  return Math.floor(Math.max(plan.eventCache, Math.min(left, plan.total * CACHE_PART_MAX)));
 }

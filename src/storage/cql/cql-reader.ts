@@ -73,7 +73,7 @@ export class CqlReader implements KeyValueReader {
     return row.size > INLINE_PAGE_BYTES ? EMPTY : this.#parts.pages.bytes(row);
   }
 
-  async #scanPages({ gte, lt }: KeyRange, options: Required<ScanOptions>): Promise<KeyValueEntry[]> {
+  async #scanPages({ gte, lt }: KeyRange, options: Required<Omit<ScanOptions, 'packed'>>): Promise<KeyValueEntry[]> {
     const { pages } = this.#parts;
     assert(lt[0] === keyKinds.page, 'a scan of pages ends at a position');
     const range = {

@@ -133,7 +133,7 @@ export class FollowedState {
     for (const { position } of erasures) this.#parts.pages.recent.dropBelow(position);
     const ofStreams = items.flatMap((item) => (item instanceof RemovedRange ? [] : item));
     this.#heads.take(new Map(ofStreams.map((item) => [item.streamId, headAfter(item)])));
-    this.reads.loads.take(appends, erasures);
+    this.reads.take(appends);
     this.#lastCreatedAt = Math.max(this.#lastCreatedAt, last.createdAt);
     this.#end.advance(last.firstPosition + last.count);
     return appends;

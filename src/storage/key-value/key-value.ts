@@ -21,6 +21,8 @@ export interface ScanOptions {
   /** Start at the end of the range. */
   readonly reverse?: boolean;
   readonly keysOnly?: boolean;
+  /** As the form `packed` of {@link KeyValueReader.getMany}. */
+  readonly packed?: boolean;
 }
 
 /** Reads of one state. Each call sees at least all writes that settled before it. */

@@ -16,6 +16,7 @@
  */
 import { decodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
+import { hashText } from '../../record/event-id-hash.ts';
 import type { KeyValue, KeyValueEntry, KeyValueReader, WriteBatch } from '../key-value/key-value.ts';
 import { erasureKey, keyAfter, kindRange, metaKeys, positionOfKey, readTextKey } from './keys.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
@@ -46,6 +47,8 @@ interface Interval {
 }
 
 const SCAN_LIMIT = 1024;
+/** Streams share this many groups, by the hash of their ids. */
+const STREAM_GROUPS = 16_384;
 
 export class Erasures {
   /** Applied since the round began. */
@@ -58,6 +61,8 @@ export class Erasures {
   /** The position of the newest erasure, and of the newest one in the round. */
   #newest = -1;
   #newestInRound = -1;
+  /** For each group of streams, the position after its newest erasure. */
+  readonly #ends = new Map<number, number>();
 
   private constructor(through: number) {
     this.#through = through;
@@ -110,7 +115,16 @@ export class Erasures {
     for (const { position, streamId, ranges } of applied) {
       this.#waiting.add(streamId, ranges);
       this.#newest = Math.max(this.#newest, position);
+      this.#ends.set(groupOf(streamId), this.#newest + 1);
     }
+  }
+
+  /**
+   * A copy of the stream's records is as good as the engine's if {@link through} had reached this
+   * number before the copy was fetched.
+   */
+  cleanFrom(streamId: string): number {
+    return this.#ends.size === 0 ? 0 : Math.min(this.#through, this.#ends.get(groupOf(streamId)) ?? 0);
   }
 
   /** Whether the revision of the stream is erased; null if none of the stream is. */
@@ -176,6 +190,12 @@ export class Erasures {
     this.#round = new ErasedRevisions();
     this.#through = end;
   }
+}
+
+function groupOf(streamId: string): number {
+  const hash = { high: 0, low: 0 };
+  hashText(streamId, hash);
+  return hash.low % STREAM_GROUPS;
 }
 
 /** The stored entries of erasures, in chunks. */

@@ -385,7 +385,7 @@ export class EventState {
     this.#recentHeads.take(heads);
     this.#retentions.take(retentions);
     this.#erasures.take(erasures);
-    this.reads.loads.take(appends, erasures);
+    this.reads.take(appends);
     this.#confState = confState;
     this.#allowsEmptyRuns ||= eventIds.hasEmptyRuns;
     eventIds.done();

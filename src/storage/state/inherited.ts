@@ -9,9 +9,8 @@ import { StoredRecord } from '../../record/record.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import { listStreams } from './read/list-streams.ts';
 import { readStreamBackwards, readStreamForwards } from './read/read-stream.ts';
-import type { FoundStream } from './read/read-stream.ts';
 import { itemWith } from './state-view.ts';
-import type { StateView } from './state-view.ts';
+import type { FoundStream, StateView } from './state-view.ts';
 
 const HEADS_AT_ONCE = 1024;
 

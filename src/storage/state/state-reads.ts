@@ -19,6 +19,7 @@ import type {
   StreamPart,
   StreamSummary,
 } from '../../ports/store-reads.ts';
+import type { CacheCounts } from '../../ports/store.ts';
 import type { EventReads } from './read/event-reads.ts';
 import type { EventState } from './event-state.ts';
 import type { PageItem } from '../../record/removed-records.ts';
@@ -95,8 +96,8 @@ export abstract class StateReads<S extends ReadableState = EventState> {
     this.state.reads.loadReader.budget = budget;
   }
 
-  cacheStreams(budget: ByteBudget): void {
-    this.state.reads.loads.cacheWithin(budget);
+  cacheEvents(budget: ByteBudget): CacheCounts {
+    return this.state.reads.cacheWithin(budget);
   }
 
   get removals(): number {

@@ -23,6 +23,12 @@ export interface TagKeys {
   haveText: boolean;
 }
 
+/** A stream with events. */
+export interface FoundStream {
+  readonly streamId: string;
+  readonly head: StreamHead;
+}
+
 export interface StateView {
   readonly keyValue: KeyValueReader;
   /** Every position below this exists. */

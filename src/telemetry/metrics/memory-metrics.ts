@@ -1,7 +1,7 @@
 /**
  * Metrics of the process's memory budget: the usage and the limit of each account.
  */
-import { Gauge } from 'prom-client';
+import { Counter, Gauge } from 'prom-client';
 import { METRIC_PREFIX } from './metrics-registry.ts';
 import type { MetricsRegistry } from './metrics-registry.ts';
 
@@ -26,4 +26,23 @@ export function createMemoryMetrics({ registry }: MetricsRegistry, accounts: rea
     });
   gauge('memory_used_bytes', 'Memory that an account uses.', ({ used }) => used());
   gauge('memory_limit_bytes', 'Memory that an account may use.', ({ limit }) => limit);
+}
+
+/** Registers the counters of the cache of events. They are read at each scrape. */
+export function createCacheMetrics(
+  { registry }: MetricsRegistry,
+  counts: Readonly<Record<'hits' | 'misses', number>>,
+): void {
+  const counter = (name: keyof typeof counts, help: string): Counter =>
+    new Counter({
+      name: `${METRIC_PREFIX}event_cache_${name}_total`,
+      help,
+      registers: [registry],
+      collect() {
+        this.reset();
+        this.inc(counts[name]);
+      },
+    });
+  counter('hits', 'Appends or pages that reads by stream, tag or type found in the cache of events.');
+  counter('misses', 'Appends or pages that such reads fetched from the engine instead.');
 }

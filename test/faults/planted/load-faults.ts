@@ -17,15 +17,22 @@ export const LOAD_FAULTS: readonly PlantedFault[] = [
   {
     name: 'erased-content-stays-cached',
     mistake: 'an erasure leaves the stream in the cache, which serves it once the erasure is carried out',
-    find: 'for (const { streamId } of erased) this.#drop(streamId);',
+    find: ' || this.#records.stamp(slot) < cleanFrom',
     replace: '',
     caughtBy: ON_ONE_NODE,
   },
   {
-    name: 'cached-during-erasure',
-    mistake: 'a load caches records whose erasure is pending',
-    find: ' && erased.of(streamId) === null;',
-    replace: ';',
+    name: 'erased-content-stays-in-a-page',
+    mistake: 'a read by a tag takes a cached page from before an erasure',
+    find: 'if (stamp < this.#erasures.through && records.some(isStale)) return null;',
+    replace: '',
+    caughtBy: ON_ONE_NODE,
+  },
+  {
+    name: 'cached-list-misses-an-append',
+    mistake: 'a cached list of the pages with a tag is used after an append with that tag',
+    find: ' || this.#lists.stamp(slot) < wordEnd',
+    replace: '',
     caughtBy: ON_ONE_NODE,
   },
   {

@@ -2,6 +2,7 @@
 // reclaiming and failovers.
 import { randomInt } from 'node:crypto';
 import { expect, it } from 'vitest';
+import { runCachedReads } from '../../support/pipeline/cache-runs.ts';
 import { runLoads } from '../../support/pipeline/load-runs.ts';
 import { cqlNodes, raftMembers, reclaimingNode } from '../../support/pipeline/load-subjects.ts';
 import { runs } from '../../support/runs.ts';
@@ -13,5 +14,15 @@ it.each([
 ])('loads equal the model on %s', async (_, open, seeds) => {
   for (let run = 0; run < runs(seeds); run += 1) {
     await expect(runLoads(open, randomInt(2 ** 31))).resolves.toBeUndefined();
+  }
+});
+
+it.each([
+  ['one node that reclaims', reclaimingNode, 4],
+  ['three members', raftMembers, 1],
+  ['two nodes over a CQL database', cqlNodes, 1],
+])('cached reads equal a scan on %s', async (_, open, seeds) => {
+  for (let run = 0; run < runs(seeds); run += 1) {
+    await expect(runCachedReads(open, randomInt(2 ** 31))).resolves.toBeUndefined();
   }
 });

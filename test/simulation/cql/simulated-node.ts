@@ -75,7 +75,7 @@ export class SimulatedNode {
     this.store = store;
     this.admin = new CqlAdmin({ store, election, clock, id: this.id });
     store.failed.catch(this.#world.violated);
-    store.cacheStreams(new ByteBudget('hot-streams', 256 * 1024));
+    store.cacheEvents(new ByteBudget('hot-streams', 256 * 1024));
     this.pipeline = createPipeline(store, {
       clock,
       append: { group: { appendsMax: 4, eventsMax: 20, bytesMax: 1024 * 1024 } },

@@ -220,7 +220,7 @@ export class NodeProcess extends SimulatedProcess {
       // A quarantined member shows nothing.
       if (this.alive() && node.admin.status().quarantine === null) this.#world.violated(error);
     });
-    node.store.cacheStreams(new ByteBudget('hot-streams', 256 * 1024));
+    node.store.cacheEvents(new ByteBudget('hot-streams', 256 * 1024));
     this.pipeline = createPipeline(node.store, {
       clock: this.clock,
       contact: this.#contact,

@@ -38,7 +38,7 @@ export class RemovingNode {
     const node = { id: ++ids, name, endpoint: name };
     const times = { leaseMillis: 200_000, answerMillis: 200_000, followMillis: 2 };
     const { store, election } = await openCqlStore(tables, { node, ...times, ...EAGER, ...own });
-    store.cacheStreams(new ByteBudget('hot-streams', 1024 * 1024));
+    store.cacheEvents(new ByteBudget('hot-streams', 1024 * 1024));
     const opened = new RemovingNode(store, new CqlAdmin({ store, election, clock: systemClock, id: node.id }));
     onTestFinished(() => opened.close());
     await opened.admin.waitForLeader(signal);
@@ -66,7 +66,7 @@ export class RemovingNode {
     return eventually('the erasure', async () => (await this.admin.erasure(position, signal)).done);
   }
 
-  /** The data of a stream's events, through the cache of hot streams. */
+  /** The data of a stream's events, through the cache of events. */
   async texts(streamId: string, kind: 'local' | 'linearizable' = 'linearizable'): Promise<string[]> {
     const read = { streamId, direction: 'forwards', fromRevision: null, limit: null, consistency: { kind } } as const;
     return (await collectEvents(this.pipeline.readStream(read, signal))).map(({ data }) =>

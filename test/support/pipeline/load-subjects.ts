@@ -1,6 +1,6 @@
 /**
  * Stores for runs of loads: one node that reclaims, a Raft cluster, and nodes over a CQL database.
- * All are in memory, and have a cache of hot streams that is too small for a run.
+ * All are in memory, and have a cache of events that is too small for a run.
  */
 import { defined } from '../../../src/lib/assert.ts';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
@@ -30,19 +30,19 @@ export interface LoadSubject {
 const { signal } = new AbortController();
 const CACHE_BYTES = 64 * 1024;
 
-function pipelineOf(store: Store, options: PipelineOptions = {}): ComposedPipeline {
-  store.cacheStreams(new ByteBudget('hot-streams', CACHE_BYTES));
+function pipelineOf(store: Store, cacheBytes: number, options: PipelineOptions = {}): ComposedPipeline {
+  store.cacheEvents(new ByteBudget('hot-streams', cacheBytes));
   return createPipeline(store, { read: { consistencyWaitMillis: 200_000 }, ...options });
 }
 
 /** Its stream index is packed after a few writes. */
-export async function reclaimingNode(): Promise<LoadSubject> {
+export async function reclaimingNode(cacheBytes = CACHE_BYTES): Promise<LoadSubject> {
   const clock = new ManualClock();
   const limits = { bytes: 4096, streams: 100, writes: 8, packEntries: 32 };
   const keyValue = await StreamRuns.open(new MemoryKeyValue(), 'memory', limits);
   const state = await EventState.open(keyValue, undefined, undefined, { clock });
   const store = MemoryStore.over(state);
-  const pipeline = pipelineOf(store, { clock });
+  const pipeline = pipelineOf(store, cacheBytes, { clock });
   const reclaimer = reclaimerOf(state, clock);
   return {
     clock,
@@ -53,9 +53,9 @@ export async function reclaimingNode(): Promise<LoadSubject> {
   };
 }
 
-export async function raftMembers(): Promise<LoadSubject> {
+export async function raftMembers(cacheBytes = CACHE_BYTES): Promise<LoadSubject> {
   const cluster = await MemoryCluster.start(['a', 'b', 'c']);
-  const pipelines = new Map([...cluster.members].map(([name, { node }]) => [name, pipelineOf(node.store)]));
+  const pipelines = new Map([...cluster.members].map(([name, { node }]) => [name, pipelineOf(node.store, cacheBytes)]));
   return {
     clock: null,
     leader: async () => defined(pipelines.get((await cluster.leader()).name), 'the leader'),
@@ -65,7 +65,7 @@ export async function raftMembers(): Promise<LoadSubject> {
       await pipelines.get(name)?.stop();
       await cluster.crash(name);
       await cluster.leader();
-      pipelines.set(name, pipelineOf((await cluster.open(name)).node.store));
+      pipelines.set(name, pipelineOf((await cluster.open(name)).node.store, cacheBytes));
     },
     close: async () => {
       for (const pipeline of pipelines.values()) await pipeline.stop();
@@ -75,12 +75,12 @@ export async function raftMembers(): Promise<LoadSubject> {
 }
 
 /** A new node replaces the leader; the follower keeps its memory. */
-export async function cqlNodes(): Promise<LoadSubject> {
+export async function cqlNodes(cacheBytes = CACHE_BYTES): Promise<LoadSubject> {
   const tables = memoryTables();
   let ids = 0;
   const open = async (): Promise<{ readonly store: Store; readonly pipeline: ComposedPipeline }> => {
     const store = await openPatientStore(tables, ++ids, EAGER);
-    return { store, pipeline: pipelineOf(store) };
+    return { store, pipeline: pipelineOf(store, cacheBytes) };
   };
   let leader = await open();
   await leader.store.grant(signal);

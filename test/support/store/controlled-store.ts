@@ -216,7 +216,7 @@ export class ControlledStore implements Store {
     // This store fetches no pages.
   }
 
-  cacheStreams(): void {
+  cacheEvents(): never {
     throw UNUSED;
   }
 

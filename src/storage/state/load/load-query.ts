@@ -1,73 +1,106 @@
 /**
- * Loads the few appends that match a query: a scan of the index, then one multi-get for the pages.
- * Contract: `Store.loadQuery`.
+ * Loads the few appends that match a query: it scans the indexes of the rarest parts, and fetches
+ * the pages that they have in common. Contract: `Store.loadQuery`.
+ *
+ * Invariant: what it remembers of frequent tags and types changes only which indexes it scans.
  */
 import { CompiledQuery } from '../../../domain/query/compiled-query.ts';
-import type { Query } from '../../../domain/query/query.ts';
-import { fitsIntoLoad, isShortQuery } from '../../../ports/store-reads.ts';
+import type { Query, QueryItem } from '../../../domain/query/query.ts';
+import { fitsIntoLoad, isShortQuery, LOAD_EVENTS_MAX } from '../../../ports/store-reads.ts';
 import type { ReadDirection } from '../../../ports/store-reads.ts';
-import { recordsIn } from '../../../record/removed-records.ts';
+import { hashText } from '../../../record/event-id-hash.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
-import { rankOf } from '../read/page-source.ts';
-import { querySource } from '../read/read-query.ts';
-import { itemsAt } from '../state-view.ts';
+import type { Marks } from '../cache/tables.ts';
+import { typeKey } from '../keys.ts';
+import { IndexSource, rankOf, UnionSource } from '../read/page-source.ts';
+import type { PageSource } from '../read/page-source.ts';
+import { tagSource } from '../read/tag-source.ts';
 import type { StateView } from '../state-view.ts';
-import { loadPages } from './load-records.ts';
+import type { RecordLoader } from './load-records.ts';
+import { QuerySieve } from './query-sieve.ts';
 
-/** The first two batches of an index have 80 pages. */
-const BATCHES_MAX = 2;
-const PAGES_MAX = 80;
+const PAGES_MAX = LOAD_EVENTS_MAX;
+/** Fetching so few pages costs less than the scan of another index. */
+const FEW_PAGES = 8;
+
+export interface QueryParts {
+  readonly view: StateView;
+  readonly loader: RecordLoader;
+  /** The tags and types that had too many pages for an earlier load. */
+  readonly frequent: Marks;
+}
+
+/** The positions first <= position <= last. */
+type Span = readonly [first: number, last: number];
 
 /**
  * Returns the visible appends with a match, in the direction. Returns null if they do not fit into
  * a load.
  */
 export async function loadQuery(
-  view: StateView,
+  parts: QueryParts,
   query: Query,
   from: number,
   direction: ReadDirection,
 ): Promise<readonly StoredAppend[] | null> {
   if (!isShortQuery(query)) return null;
+  const { view, loader } = parts;
   const forwards = direction === 'forwards';
   const [first, last] = forwards ? [from, view.end - 1] : [0, Math.min(from, view.end - 1)];
   if (first > last) return [];
-  const positions = await findPages(view, query, first, last);
-  const pages = positions === null ? null : await loadPages(view.keyValue, positions);
-  if (pages === null) return null;
-  const items = [...pages].flatMap(([position, page]) => itemsAt(position, page));
+  const lists = await Promise.all(query.items.map((item) => pagesOfItem(parts, item, [first, last])));
+  if (!lists.every((list) => list !== null)) return null;
+  const positions = [...new Set(lists.flat())].sort((a, b) => a - b);
+  const records = positions.length > PAGES_MAX ? null : await loader.ofPages(positions, new QuerySieve(query));
+  if (records === null) return null;
   const compiled = new CompiledQuery(query);
-  // This filter runs before the retentions are looked up, because most records of a page belong to
-  // other streams.
-  const found = recordsIn(items).filter(
+  const found = records.filter(
     (one) => one.firstPosition <= last && one.firstPosition + one.count > first && hasMatch(compiled, one),
   );
   return fitsIntoLoad(found) ? view.visible(forwards ? found : found.reverse()) : null;
 }
 
-/**
- * Returns the pages that may have a match at first <= position <= last, ascending. Returns null if
- * there are too many. Unless `first` is 0 it scans backwards, which finds the page of `first`
- * without a scan of its own.
- */
-async function findPages(view: StateView, query: Query, first: number, last: number): Promise<number[] | null> {
-  const direction = first === 0 && last === view.end - 1 ? 'forwards' : 'backwards';
-  // Types are frequent, so their index would cost a scan and rule out little.
-  const items = query.items.map((item) => (item.tags.length === 0 ? item : { tags: item.tags, types: [] }));
-  const source = querySource(view, { items }, direction);
+/** Returns the pages that may have a match in the span, or null if there are too many. */
+async function pagesOfItem(
+  { view, loader, frequent }: QueryParts,
+  { types, tags }: QueryItem,
+  span: Span,
+): Promise<number[] | null> {
+  // A scan backwards finds the page of the first position without a scan of its own.
+  const direction = span[0] === 0 && span[1] === view.end - 1 ? 'forwards' : 'backwards';
+  const indexes = { ...view, cachedList: loader.cachedList, firstBatch: span[0] === 0 ? PAGES_MAX + 1 : undefined };
+  const termOf = (name: string, source: PageSource) => {
+    const hash = { high: 0, low: 0 };
+    hashText(name, hash);
+    return { source, hash, isFrequent: frequent.has(hash.high, hash.low) };
+  };
+  const terms = tags.map((tag) => termOf(tag, tagSource(indexes, direction, tag)));
+  if (types.length > 0) {
+    const sources = types.map((type) => new IndexSource(indexes, direction, type, typeKey));
+    terms.push(termOf(JSON.stringify(types), new UnionSource(sources)));
+  }
+  let pages: number[] | null = null;
+  for (const { source, hash, isFrequent } of terms.sort((a, b) => Number(a.isFrequent) - Number(b.isFrequent))) {
+    if (pages !== null && (isFrequent || pages.length <= FEW_PAGES)) break;
+    const listed = await listPages(source, direction, span);
+    if (listed === null) frequent.mark(hash.high, hash.low);
+    else pages = listed.filter((position) => pages?.includes(position) !== false);
+  }
+  return pages;
+}
+
+async function listPages(source: PageSource, direction: ReadDirection, [first, last]: Span): Promise<number[] | null> {
   const positions: number[] = [];
-  let next: number | null = direction === 'forwards' ? 0 : rankOf(direction, last);
-  for (let batches = 0; next !== null; batches += 1) {
-    if (batches === BATCHES_MAX) return null;
+  for (let next: number | null = direction === 'forwards' ? 0 : rankOf(direction, last); next !== null;) {
     const batch = await source.read(next);
     for (const rank of batch.ranks) {
       const position = rankOf(direction, rank);
       if (positions.push(position) > PAGES_MAX) return null;
-      if (direction === 'backwards' && position <= first) return positions.reverse();
+      if (direction === 'backwards' && position <= first) return positions;
     }
     next = batch.next;
   }
-  return direction === 'forwards' ? positions : positions.reverse();
+  return positions;
 }
 
 function hasMatch(query: CompiledQuery, append: StoredAppend): boolean {

@@ -1,20 +1,22 @@
 /**
- * Fetches a few records of a stream with two multi-gets: one for the stream index, one for the
- * pages. It asks for the key of each revision, because gets can be shared and a scan cannot.
+ * Fetches the scattered records of one read, for loads and for the chunks of streaming reads. The
+ * cache answers what it can. The other pages are fetched together, and offered to the cache.
  *
  * It handles only the common case. A large record, a page that is being reclaimed, and damage give
- * null: the streaming read (`../read/read-stream.ts`) tells them apart.
+ * null: the reads in `../read` tell them apart.
  */
-import type { StreamHead } from '../../../domain/append.ts';
-import { defined } from '../../../lib/assert.ts';
-import type { KeyValueReader } from '../../key-value/key-value.ts';
-import { itemOfPage } from '../../../record/page.ts';
-import { StoredRecord } from '../../../record/record.ts';
+import { itemOfPage, isPageAt } from '../../../record/page.ts';
+import type { StoredRecord } from '../../../record/record.ts';
 import { RemovedRange } from '../../../record/removed-records.ts';
-import { pageKey, readStreamIndexKey, streamIndexKey } from '../keys.ts';
-import { PACK_ENTRIES_MAX, PLACE_BYTES } from '../stream-runs/pack.ts';
-import { decodePlace } from '../values.ts';
+import type { PageItem, StreamItem } from '../../../record/removed-records.ts';
+import type { KeyValueReader } from '../../key-value/key-value.ts';
+import type { Allowance, EventCache, PageList } from '../cache/event-cache.ts';
+import { pageKey, positionOfKey } from '../keys.ts';
+import { itemsAt } from '../state-view.ts';
+import type { FoundStream } from '../state-view.ts';
 import type { RecordPlace } from '../values.ts';
+import { findPlaces, LOW_REVISIONS } from './find-places.ts';
+import type { QuerySieve } from './query-sieve.ts';
 
 /** The revisions first <= revision <= last of a stream. The range is never empty. */
 export interface Revisions {
@@ -22,89 +24,128 @@ export interface Revisions {
   readonly last: number;
 }
 
-/** Returns the records that have these revisions, oldest first, except those that are reclaimed. */
-export async function loadRecords(
-  reader: KeyValueReader,
-  { streamNumber }: StreamHead,
-  wanted: Revisions,
-): Promise<StoredRecord[] | null> {
-  const places = (await getPlaces(reader, streamNumber, wanted)) ?? (await scanPlaces(reader, streamNumber, wanted));
-  if (places === null) return null;
-  const positions = places.map(({ pagePosition }) => pagePosition).filter((one, i, all) => one !== all[i - 1]);
-  const pages = await loadPages(reader, positions);
-  if (pages === null) return null;
-  const records: StoredRecord[] = [];
-  for (const { firstPosition, pagePosition } of places) {
-    const item = itemOfPage(defined(pages.get(pagePosition), 'a page'), firstPosition);
-    if (item === null || item instanceof RemovedRange || item.streamNumber !== streamNumber) return null;
-    if (item instanceof StoredRecord) records.push(item);
-  }
-  return records;
-}
+/** One multi-get fetches the pages of at most this many records. */
+const RECORDS_AT_ONCE = 128;
 
-/**
- * Returns the bytes of the pages by position, in order. Returns null if a page is missing or large.
- */
-export async function loadPages(
-  reader: KeyValueReader,
-  positions: readonly number[],
-): Promise<ReadonlyMap<number, Uint8Array> | null> {
-  const values = positions.length === 0 ? [] : await reader.getMany(positions.map(pageKey));
-  const pages = new Map<number, Uint8Array>();
-  for (const [i, position] of positions.entries()) {
-    const value = values[i] ?? null;
-    if (value === null || value.length === 0) return null;
-    pages.set(position, value);
-  }
-  return pages;
-}
+/** Each read makes its own loader, after its view and before it fetches any record. */
+export class RecordLoader {
+  readonly #reader: KeyValueReader;
+  readonly #cache: EventCache | null;
+  readonly #allowance: Allowance;
 
-/**
- * Begins early enough to find the pack of the first revision, if its appends had one event each.
- */
-async function getPlaces(reader: KeyValueReader, stream: number, wanted: Revisions): Promise<RecordPlace[] | null> {
-  const from = Math.max(0, wanted.first - (PACK_ENTRIES_MAX - 1));
-  const keys: Uint8Array[] = [];
-  for (let revision = from; revision <= wanted.last; revision += 1) keys.push(streamIndexKey(stream, revision));
-  const places = new Places(wanted);
-  for (const [i, pack] of (await reader.getMany(keys, 'packed')).entries()) {
-    if (pack !== null) places.add(from + i, pack);
-  }
-  return places.complete;
-}
-
-async function scanPlaces(reader: KeyValueReader, stream: number, wanted: Revisions): Promise<RecordPlace[] | null> {
-  const range = { gte: streamIndexKey(stream, 0), lt: streamIndexKey(stream, wanted.last + 1) };
-  const entries = await reader.scan(range, { limit: wanted.last - wanted.first + 1, reverse: true });
-  const places = new Places(wanted);
-  for (const { key, value } of entries.reverse()) places.add(readStreamIndexKey(key).firstRevision, value);
-  return places.complete;
-}
-
-/** Collects the places of the wanted revisions from ascending packs, which may overlap. */
-class Places {
-  readonly #found: RecordPlace[] = [];
-  readonly #last: number;
-  #next: number;
-
-  constructor({ first, last }: Revisions) {
-    this.#next = first;
-    this.#last = last;
+  constructor(reader: KeyValueReader, cache: EventCache | null) {
+    this.#reader = reader;
+    this.#cache = cache;
+    this.#allowance = cache?.allowance() ?? { stamp: 0, bytes: 0 };
   }
 
-  /** The places of all wanted revisions, or null if a revision is missing. */
-  get complete(): RecordPlace[] | null {
-    return this.#next > this.#last ? this.#found : null;
-  }
-
-  add(firstRevision: number, pack: Uint8Array): void {
-    let revision = firstRevision;
-    for (let at = 0; at < pack.length && revision <= this.#next && this.#next <= this.#last; at += PLACE_BYTES) {
-      const place = decodePlace(pack.length === PLACE_BYTES ? pack : pack.subarray(at, at + PLACE_BYTES));
-      revision += place.count;
-      if (revision <= this.#next) continue;
-      this.#found.push(place);
-      this.#next = revision;
+  /** Returns the items with these revisions, oldest first. Returns null beyond `bytesMax`. */
+  async ofStream(stream: FoundStream, wanted: Revisions, bytesMax: number): Promise<StreamItem[] | null> {
+    const { streamNumber, lastRevision } = stream.head;
+    const items = this.#cache?.items(stream.streamId, streamNumber, wanted.first, wanted.last, bytesMax) ?? [];
+    if (bytesOf(items) > bytesMax) return null;
+    const missing = missingIn(items, wanted);
+    if (missing.length === 0) return items;
+    if (wanted.first === lastRevision && lastRevision >= LOW_REVISIONS) return this.#newest(stream);
+    const places = await findPlaces(this.#reader, streamNumber, missing);
+    if (places === null) return null;
+    for (let at = 0; at < places.length; at += RECORDS_AT_ONCE) {
+      const fetched = await this.#fetch(streamNumber, places.slice(at, at + RECORDS_AT_ONCE));
+      if (fetched === null) return null;
+      items.push(...fetched);
+      if (bytesOf(items) > bytesMax) return null;
     }
+    items.sort((a, b) => a.firstRevision - b.firstRevision);
+    return isWhole(items, wanted) ? items : null;
   }
+
+  /** Returns the records that the sieve selects from the pages, in the order of the pages. */
+  async ofPages(positions: readonly number[], sieve: QuerySieve): Promise<StoredRecord[] | null> {
+    const cached = positions.map((position) => this.#cache?.select(position, sieve.select) ?? null);
+    const missing = positions.filter((_, i) => cached[i] === null);
+    const pages = missing.length === 0 ? [] : (await this.#reader.getMany(missing.map(pageKey))).reverse();
+    if (pages.includes(null)) this.#cache?.dropLists();
+    const records: StoredRecord[] = [];
+    for (const [i, position] of positions.entries()) {
+      let selected = cached[i] ?? null;
+      if (selected === null) {
+        const page = pages.pop() ?? null;
+        if (page === null || page.length === 0 || !isPageAt(page, position)) return null;
+        selected = sieve.select(page);
+        this.#cache?.offer(this.#allowance, position, page);
+      }
+      for (const record of selected) records.push(record);
+    }
+    return records;
+  }
+
+  /** See `IndexView`. */
+  readonly cachedList = async (word: string, key: Uint8Array, scan: () => Promise<PageList>): Promise<PageList> => {
+    const cached = this.#cache?.list(word, key) ?? null;
+    if (cached !== null) return cached;
+    const list = await scan();
+    this.#cache?.offerList(this.#allowance, key, list);
+    return list;
+  };
+
+  async #fetch(streamNumber: number, places: readonly RecordPlace[]): Promise<StreamItem[] | null> {
+    const positions = places.map(({ pagePosition }) => pagePosition).filter((one, i, all) => one !== all[i - 1]);
+    const pages = await this.#reader.getMany(positions.map(pageKey));
+    const items: StreamItem[] = [];
+    for (const [i, position] of positions.entries()) {
+      const page = pages[i] ?? null;
+      if (page === null) return null;
+      const before = items.length;
+      for (let place = places[before]; place?.pagePosition === position; place = places[items.length]) {
+        const item = itemOfPage(page, place.firstPosition);
+        if (!isOfStream(item, streamNumber)) return null;
+        items.push(item);
+      }
+      this.#cache?.offer(this.#allowance, position, page, items.slice(before));
+    }
+    return items;
+  }
+
+  /** The head has the position of the last event, so its page is found without the index. */
+  async #newest({ head }: FoundStream): Promise<StreamItem[] | null> {
+    const range = { gte: pageKey(0), lt: pageKey(head.lastPosition + 1) };
+    const [page] = await this.#reader.scan(range, { limit: 1, reverse: true });
+    if (page === undefined || page.value.length === 0) return null;
+    const position = positionOfKey(page.key);
+    const item = itemsAt(position, page.value).find((one) => one.firstPosition + one.count === head.lastPosition + 1);
+    if (!isOfStream(item, head.streamNumber)) return null;
+    this.#cache?.offer(this.#allowance, position, page.value, [item]);
+    return [item];
+  }
+}
+
+/** Returns the size of the items. */
+export function bytesOf(items: readonly { readonly bytes: Uint8Array }[]): number {
+  return items.reduce((sum, { bytes }) => sum + bytes.length, 0);
+}
+
+function isOfStream(item: PageItem | null | undefined, streamNumber: number): item is StreamItem {
+  return item != null && !(item instanceof RemovedRange) && item.streamNumber === streamNumber;
+}
+
+/** Returns the wanted revisions that the ascending items lack. */
+function missingIn(items: readonly StreamItem[], { first, last }: Revisions): number[] {
+  const missing: number[] = [];
+  let next = first;
+  for (const { firstRevision, count } of items) {
+    while (next < firstRevision) missing.push(next++);
+    next = firstRevision + count;
+  }
+  while (next <= last) missing.push(next++);
+  return missing;
+}
+
+/** Returns whether the ascending items have each wanted revision once. The index may be damaged. */
+function isWhole(items: readonly StreamItem[], { first, last }: Revisions): boolean {
+  let next = Math.min(first, items[0]?.firstRevision ?? first);
+  for (const { firstRevision, count } of items) {
+    if (firstRevision !== next) return false;
+    next += count;
+  }
+  return next > last;
 }

@@ -1,6 +1,6 @@
 /**
- * Loads a short part of a stream in at most three multi-gets, which concurrent loads share: head
- * and retention, stream index, pages. Memory answers what it can. Contract: `Store.loadStream`.
+ * Loads a short part of a stream in three steps: head and retention, stream index, pages.
+ * Memory answers what it can. Contract: `Store.loadStream`.
  *
  * Invariant: the head and the retention of a load are taken at the same moment, and decide what it
  * shows, whether its records come from memory or from the engine.
@@ -11,19 +11,16 @@ import { streamExists } from '../../../domain/removal/retention.ts';
 import type { Retention } from '../../../domain/removal/retention.ts';
 import { subjectOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
 import { defined } from '../../../lib/assert.ts';
-import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
-import { fitsIntoLoad, LOAD_EVENTS_MAX } from '../../../ports/store-reads.ts';
+import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../../ports/store-reads.ts';
 import type { StreamLoad, StreamPart } from '../../../ports/store-reads.ts';
+import { recordsIn } from '../../../record/removed-records.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
-import type { StoredAppend } from '../../../record/stored-append.ts';
 import type { Erasures } from '../erasures.ts';
 import type { RecentHeads } from '../recent-heads.ts';
 import type { Retentions } from '../retentions.ts';
 import { readHeads } from '../state-view.ts';
 import type { StateView } from '../state-view.ts';
-import { HotStreams } from './hot-streams.ts';
-import { loadRecords } from './load-records.ts';
-import type { Revisions } from './load-records.ts';
+import type { RecordLoader, Revisions } from './load-records.ts';
 
 /** What a state keeps in memory. It updates all of it with each write, in the same turn. */
 export interface StateMemory {
@@ -36,6 +33,7 @@ export interface LoadParts extends StateMemory {
   /** Concurrent lookups through this reader share a multi-get. */
   readonly reader: KeyValueReader;
   readonly view: () => StateView;
+  readonly loader: () => RecordLoader;
   readonly untilVisible: (position: number) => Promise<void>;
   /** The first revision that the retention keeps now. */
   readonly firstKept: (retention: Retention, lastRevision: number) => number;
@@ -45,22 +43,9 @@ const MISSING: StreamPart = { lastRevision: -1, appends: [] };
 
 export class StreamLoads {
   readonly #parts: LoadParts;
-  #hot: HotStreams | null = null;
 
   constructor(parts: LoadParts) {
     this.#parts = parts;
-  }
-
-  /** See `Store.cacheStreams`. */
-  cacheWithin(budget: ByteBudget): void {
-    this.#hot ??= new HotStreams(budget);
-  }
-
-  /**
-   * Call this with each write, in the turn of the event loop in which the write becomes visible.
-   */
-  take(appends: readonly StoredAppend[], erased: readonly { readonly streamId: string }[]): void {
-    this.#hot?.take(appends, erased);
   }
 
   load(load: StreamLoad): Promise<StreamPart | null> {
@@ -80,7 +65,7 @@ export class StreamLoads {
 
   async #load(load: StreamLoad): Promise<StreamPart | null> {
     const { streamId, direction } = load;
-    const { heads, retentions, erasures, reader } = this.#parts;
+    const { heads, retentions } = this.#parts;
     let head: StreamHead | null | undefined = heads.get(streamId);
     let retention = retentions.known(streamId);
     if (head === undefined || retention === undefined) {
@@ -95,13 +80,9 @@ export class StreamLoads {
     if (wanted.first > wanted.last) return { lastRevision, appends: [] };
     if (wanted.last - wanted.first >= LOAD_EVENTS_MAX) return null;
     const view = this.#parts.view();
-    const erased = erasures.forRead();
-    const cached = this.#hot?.get(streamId, wanted) ?? null;
-    const records = cached ?? (await loadRecords(reader, head, wanted));
-    if (records === null || !fitsIntoLoad(records)) return null;
-    const mayCache = cached === null && wanted.last === lastRevision && erased.of(streamId) === null;
-    if (mayCache) this.#hot?.offer(streamId, wanted, records);
-    const appends = await view.visible(records, head);
+    const items = await this.#parts.loader().ofStream({ streamId, head }, wanted, LOAD_BYTES_MAX);
+    if (items === null) return null;
+    const appends = await view.visible(recordsIn(items), head);
     if (direction === 'backwards') return { lastRevision, appends: appends.toReversed() };
     // Events that turn out to be removed do not count towards the limit.
     const fallsShort = wanted.last < lastRevision && (appends[0]?.firstRevision ?? Infinity) > wanted.first;

@@ -10,7 +10,12 @@ const LIMIT_MAX = 256;
 const GROWTH = 4;
 
 export class ChunkSize {
+  readonly #max: number;
   #limit = FIRST_LIMIT;
+
+  constructor(max = LIMIT_MAX) {
+    this.#max = max;
+  }
 
   get limit(): number {
     return this.#limit;
@@ -19,6 +24,6 @@ export class ChunkSize {
   /** Adjusts the limit after a chunk: `entries` (at least 1) took `bytes`. */
   learn(entries: number, bytes: number): void {
     const fitting = Math.floor((TARGET_BYTES * entries) / Math.max(bytes, 1));
-    this.#limit = Math.max(1, Math.min(fitting, this.#limit * GROWTH, LIMIT_MAX));
+    this.#limit = Math.max(1, Math.min(fitting, this.#limit * GROWTH, this.#max));
   }
 }

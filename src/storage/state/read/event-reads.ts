@@ -19,6 +19,7 @@ import {
 } from '../../../domain/removal/stream-metadata.ts';
 import { defined } from '../../../lib/assert.ts';
 import type { Clock } from '../../../lib/clock.ts';
+import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
 import type {
   EndsListing,
   NeedsSystem,
@@ -30,12 +31,16 @@ import type { KeyValueReader } from '../../key-value/key-value.ts';
 import { recordsIn } from '../../../record/removed-records.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
+import { EventCache } from '../cache/event-cache.ts';
+import { Marks } from '../cache/tables.ts';
 import type { ErasedForRead, Erasures } from '../erasures.ts';
 import { inheritedBackwards, InheritedStreams, isInheritedAt } from '../inherited.ts';
 import { BudgetedPages } from '../load/budgeted-pages.ts';
 import { loadQuery } from '../load/load-query.ts';
+import { RecordLoader } from '../load/load-records.ts';
 import { StreamLoads } from '../load/stream-loads.ts';
 import type { StateMemory } from '../load/stream-loads.ts';
+import type { RecentHeads } from '../recent-heads.ts';
 import { EmptyRanges } from './empty-ranges.ts';
 import { listStreams } from './list-streams.ts';
 import { newestMetadata } from './newest-metadata.ts';
@@ -44,7 +49,7 @@ import { readAllBackwards, readAllForwards } from './read-all.ts';
 import { readPrefix } from './read-prefix.ts';
 import { readQuery } from './read-query.ts';
 import { readRecords } from './read-records.ts';
-import { placeOf, readStreamBackwards, readStreamForwards } from './read-stream.ts';
+import { placeOf, readRevisions } from './read-stream.ts';
 import type { Retentions } from '../retentions.ts';
 import { readHeads } from '../state-view.ts';
 import type { StateView } from '../state-view.ts';
@@ -57,6 +62,8 @@ const RANGE_END = '\u{10ffff}\u{10ffff}';
 
 /** Stream heads that a listing reads at once, at least as many as a page of it has. */
 const HEADS_AT_ONCE = 1024;
+/** Loads remember about this many frequent tags and types. */
+const FREQUENT_WORDS = 4096;
 
 /** Access to the applied state. */
 export interface AppliedReader {
@@ -83,9 +90,13 @@ export class EventReads {
   readonly #clock: Clock;
   readonly #inherited: InheritedStreams;
   readonly #empty = new EmptyRanges();
+  readonly #heads: RecentHeads;
+  readonly #frequent = new Marks(FREQUENT_WORDS);
+  #cache: EventCache | null = null;
 
   constructor(applied: AppliedReader, memory: StateMemory, clock: Clock) {
     this.#applied = applied;
+    this.#heads = memory.heads;
     this.#retentions = memory.retentions;
     this.#erasures = memory.erasures;
     this.#clock = clock;
@@ -95,9 +106,20 @@ export class EventReads {
       ...memory,
       reader: this.loadReader,
       view: () => applied.view(),
+      loader: () => new RecordLoader(this.loadReader, this.#cache),
       untilVisible: (position) => applied.untilVisible(position),
       firstKept: (retention, lastRevision) => visibleFrom(retention, lastRevision, this.#nowMicros()).revision,
     });
+  }
+
+  /** See `Store.cacheEvents`. */
+  cacheWithin(budget: ByteBudget): EventCache {
+    return (this.#cache ??= new EventCache(budget, this.#erasures, this.#applied.view().end));
+  }
+
+  /** Call this with each write, in the turn of the event loop in which it becomes visible. */
+  take(appends: readonly StoredAppend[]): void {
+    this.#cache?.take(appends);
   }
 
   get removals(): number {
@@ -149,14 +171,17 @@ export class EventReads {
     const kept = visibleFrom(retention, head.lastRevision, this.#nowMicros()).revision;
     const inherits = isSystemStream(streamId) && (await isInheritedAt(view, head.streamNumber));
     const first = inherits ? 0 : kept;
+    const loader = new RecordLoader(view.keyValue, this.#cache);
     if (direction === 'forwards') {
-      for await (const chunk of readStreamForwards(view, stream, Math.max(from, first)))
+      const wanted = { first: Math.max(from, first), last: head.lastRevision };
+      for await (const chunk of readRevisions(view, loader, stream, wanted, true))
         yield await view.visible(chunk, head);
       return;
     }
     if (from < first) return;
     let next = from;
-    for await (const chunk of readStreamBackwards(view, stream, from)) {
+    const wanted = { first, last: Math.min(from, head.lastRevision) };
+    for await (const chunk of readRevisions(view, loader, stream, wanted, false)) {
       const shown = await view.visible(chunk, head);
       yield shown;
       next = (shown.at(-1)?.firstRevision ?? next + 1) - 1;
@@ -167,11 +192,13 @@ export class EventReads {
   }
 
   readQuery(query: Query, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]> {
-    return readQuery(this.#applied.view(), query, from, direction);
+    const view = this.#applied.view();
+    return readQuery(view, new RecordLoader(view.keyValue, this.#cache), query, from, direction);
   }
 
   loadQuery(query: Query, from: number, direction: ReadDirection): Promise<readonly StoredAppend[] | null> {
-    return loadQuery(this.#batchingView(), query, from, direction);
+    const loader = new RecordLoader(this.loadReader, this.#cache);
+    return loadQuery({ view: this.#batchingView(), loader, frequent: this.#frequent }, query, from, direction);
   }
 
   positionAtTime(micros: number): Promise<number> {
@@ -209,7 +236,7 @@ export class EventReads {
     // Each check of an ACL comes here, and most streams have no metadata.
     if ((await this.#retentionOf(streamId)) === KEEP_ALL) return null;
     await this.#assertNoTombstone(streamId);
-    const newest = await newestMetadata(this.#batchingView(), metadataStreamOf(streamId));
+    const newest = await newestMetadata(this.#batchingView(), metadataStreamOf(streamId), this.#cache);
     if (newest === null) return null;
     await this.#applied.untilVisible(newest.firstPosition);
     const subject = await this.#head(streamId);
@@ -286,7 +313,7 @@ export class EventReads {
   /** The head of a stream; null if the stream does not exist or is deleted. */
   async #liveHead(streamId: string): Promise<StreamHead | null> {
     await this.#assertNoTombstone(subjectOf(streamId) ?? streamId);
-    const head = await this.#head(streamId);
+    const head = this.#heads.get(streamId) ?? (await this.#head(streamId));
     if (head === null) return null;
     const retention = await this.#retentionOf(streamId);
     return streamExists(retention, head.lastRevision) ? head : null;

@@ -11,8 +11,7 @@ import type { QueryItem } from '../../../domain/query/query.ts';
 import type { ReadDirection } from '../../../ports/store-reads.ts';
 import { typeKey } from '../keys.ts';
 import { IndexSource, UnionSource } from './page-source.ts';
-import type { PageBatch, PageSource } from './page-source.ts';
-import type { StateView } from '../state-view.ts';
+import type { IndexView, PageBatch, PageSource } from './page-source.ts';
 import { tagSource } from './tag-source.ts';
 import type { FilteringSource } from './tag-source.ts';
 
@@ -38,12 +37,10 @@ interface Term {
 }
 
 /** The pages that may match `item`, which must have at least one type or tag. */
-export function itemSource(view: StateView, direction: ReadDirection, item: QueryItem): PageSource {
+export function itemSource(view: IndexView, direction: ReadDirection, item: QueryItem): PageSource {
   const tags = [...new Set(item.tags)].slice(0, TAGS_MAX);
   const terms = tags.map((tag) => wordTerm(tagSource(view, direction, tag)));
-  const types = [...new Set(item.types)].map(
-    (type) => new IndexSource(view, direction, (position) => typeKey(type, position)),
-  );
+  const types = [...new Set(item.types)].map((type) => new IndexSource(view, direction, type, typeKey));
   const [only] = types;
   if (types.length === 1 && only !== undefined) terms.push(wordTerm(only));
   else if (types.length > 0 && (tags.length === 0 || types.length <= TYPES_MAX)) terms.push(anyTerm(types));

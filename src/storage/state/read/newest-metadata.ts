@@ -3,7 +3,8 @@
  */
 import { corruption } from '../../../record/corruption.ts';
 import { StoredRecord } from '../../../record/record.ts';
-import { loadRecords } from '../load/load-records.ts';
+import type { EventCache } from '../cache/event-cache.ts';
+import { RecordLoader } from '../load/load-records.ts';
 import { readHeads, itemWith } from '../state-view.ts';
 import type { StateView } from '../state-view.ts';
 
@@ -11,12 +12,18 @@ import type { StateView } from '../state-view.ts';
  * Returns the newest record of the metadata stream; null if the store has written none. Throws
  * STORAGE_CORRUPT.
  */
-export async function newestMetadata(view: StateView, metadataStreamId: string): Promise<StoredRecord | null> {
+export async function newestMetadata(
+  view: StateView,
+  metadataStreamId: string,
+  cache: EventCache | null = null,
+): Promise<StoredRecord | null> {
+  const loader = new RecordLoader(view.keyValue, cache);
   for (let before = -1; ;) {
     const [head = null] = await readHeads(view.keyValue, [metadataStreamId]);
     if (head === null) return null;
     const { lastPosition, lastRevision } = head;
-    const loaded = await loadRecords(view.keyValue, head, { first: lastRevision, last: lastRevision });
+    const wanted = { first: lastRevision, last: lastRevision };
+    const loaded = await loader.ofStream({ streamId: metadataStreamId, head }, wanted, Infinity);
     const newest = loaded?.[0] ?? (await itemWith(view, lastPosition));
     if (newest instanceof StoredRecord) return newest.isSystem ? newest : null;
     if (lastPosition === before) {

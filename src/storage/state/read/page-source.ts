@@ -7,6 +7,7 @@
  * batch.
  */
 import type { ReadDirection } from '../../../ports/store-reads.ts';
+import type { PageList } from '../cache/event-cache.ts';
 import { keyAfter, positionOfKey } from '../keys.ts';
 import type { StateView } from '../state-view.ts';
 
@@ -33,22 +34,38 @@ export function rankOf(direction: ReadDirection, position: number): number {
   return direction === 'forwards' || position === 0 ? position : -position;
 }
 
+/** A view for reads of the indexes. */
+export interface IndexView extends StateView {
+  /** Answers a scan forwards from a key of the word's index, from the cache if it can. */
+  readonly cachedList: (word: string, key: Uint8Array, scan: () => Promise<PageList>) => Promise<PageList>;
+  /** How many pages the first scan of an index asks for. */
+  readonly firstBatch?: number | undefined;
+}
+
 /** The pages of one type or tag that begin below the view's end. */
 export class IndexSource implements PageSource {
-  readonly #view: StateView;
+  readonly #view: IndexView;
   readonly #direction: ReadDirection;
+  readonly #word: string;
   readonly #keyOf: (position: number) => Uint8Array;
-  #limit = FIRST_BATCH;
+  #limit: number;
 
   /** `keyOf` returns the index key of a page position. */
-  constructor(view: StateView, direction: ReadDirection, keyOf: (position: number) => Uint8Array) {
+  constructor(
+    view: IndexView,
+    direction: ReadDirection,
+    word: string,
+    keyOf: (word: string, position: number) => Uint8Array,
+  ) {
     this.#view = view;
     this.#direction = direction;
-    this.#keyOf = keyOf;
+    this.#word = word;
+    this.#keyOf = (position) => keyOf(word, position);
+    this.#limit = view.firstBatch ?? FIRST_BATCH;
   }
 
   async read(rank: number): Promise<PageBatch> {
-    const { keyValue, end } = this.#view;
+    const { keyValue, end, tagKeys, cachedList } = this.#view;
     const reverse = this.#direction === 'backwards';
     const from = rankOf(this.#direction, rank);
     if (reverse ? from < 0 : from >= end) return { ranks: [], next: null };
@@ -57,10 +74,15 @@ export class IndexSource implements PageSource {
       : { gte: this.#keyOf(from), lt: this.#keyOf(end) };
     const limit = this.#limit;
     this.#limit = Math.min(limit * 4, BATCH_MAX);
-    const entries = await keyValue.scan(range, { limit, reverse, keysOnly: true });
-    const ranks = entries.map(({ key }) => rankOf(this.#direction, positionOfKey(key)));
+    const scan = async (): Promise<PageList> => {
+      const entries = await keyValue.scan(range, { limit, reverse, keysOnly: true });
+      return { positions: entries.map(({ key }) => positionOfKey(key)), end: entries.length < limit ? end : null };
+    };
+    // While tags are being hashed, an index gets entries without an append.
+    const list = await (reverse || tagKeys.haveText ? scan() : cachedList(this.#word, range.gte, scan));
+    const ranks = list.positions.filter((position) => position < end).map((one) => rankOf(this.#direction, one));
     const last = ranks.at(-1);
-    return { ranks, next: entries.length < limit || last === undefined ? null : last + 1 };
+    return { ranks, next: list.end !== null || last === undefined ? null : last + 1 };
   }
 
   /** Returns the pages that have the type or tag. */

@@ -8,41 +8,52 @@ import type { ReadDirection } from '../../../ports/store-reads.ts';
 import { pageKey } from '../keys.ts';
 import { recordsIn } from '../../../record/removed-records.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
+import { bytesOf } from '../load/load-records.ts';
+import type { RecordLoader } from '../load/load-records.ts';
+import { QuerySieve } from '../load/query-sieve.ts';
 import { ChunkSize } from './chunk-size.ts';
 import { itemSource } from './item-source.ts';
 import { rankOf, UnionSource } from './page-source.ts';
-import type { PageSource } from './page-source.ts';
+import type { IndexView, PageSource } from './page-source.ts';
 import { itemsInPages, pageWith } from '../state-view.ts';
 import type { StateView } from '../state-view.ts';
 
 /**
- * Yields the appends of all pages that may contain a match, in chunks, starting at the append that
+ * Yields at least the appends that contain a match, in chunks, starting at the append that
  * contains `from` or the nearest one in the direction. Chunks may be empty, so that a reader can
  * stop while nothing is found.
  */
 export function readQuery(
   view: StateView,
+  loader: RecordLoader,
   query: Query,
   from: number,
   direction: ReadDirection,
 ): AsyncGenerator<readonly StoredAppend[]> {
-  return readPages(view, querySource(view, query, direction), from, direction);
+  const sieve = new QuerySieve(query);
+  const source = querySource({ ...view, cachedList: loader.cachedList }, query, direction);
+  return readPages(view, source, from, direction, (pages) => loader.ofPages(pages, sieve));
 }
 
 /** Returns the pages that may contain a match. */
-export function querySource(view: StateView, query: Query, direction: ReadDirection): PageSource {
+function querySource(view: IndexView, query: Query, direction: ReadDirection): PageSource {
   const items = query.items.map((item) => itemSource(view, direction, item));
   const [only] = items;
   return items.length === 1 && only !== undefined ? only : new UnionSource(items);
 }
 
-/** Like {@link readQuery}, for the pages of any source. */
+/**
+ * Like {@link readQuery}, for the pages of any source. `select` picks records from ascending pages.
+ * Without it, and once it has returned null, the read yields all records of the pages.
+ */
 export async function* readPages(
   view: StateView,
   source: PageSource,
   from: number,
   direction: ReadDirection,
+  select?: (positions: readonly number[]) => Promise<StoredAppend[] | null>,
 ): AsyncGenerator<readonly StoredAppend[]> {
+  let selects = true;
   const reverse = direction === 'backwards';
   if (reverse ? view.end === 0 : from >= view.end) return;
   const inRange = ({ firstPosition, count }: StoredAppend): boolean =>
@@ -57,6 +68,13 @@ export async function* readPages(
     for (let at = 0; at < batch.ranks.length;) {
       const positions = batch.ranks.slice(at, at + size.limit).map((rank) => rankOf(direction, rank));
       at += positions.length;
+      const selected = selects ? await select?.(reverse ? positions.toReversed() : positions) : null;
+      if (selected != null) {
+        yield (await view.visible(reverse ? selected.reverse() : selected)).filter(inRange);
+        size.learn(positions.length, bytesOf(selected));
+        continue;
+      }
+      selects = false;
       let bytes = 0;
       const values = await view.keyValue.getMany(positions.map(pageKey));
       const pages = positions.map((position, i) => ({ position, value: values[i] ?? null }));

@@ -11,22 +11,20 @@ import type { KeyValueEntry } from '../../key-value/key-value.ts';
 import { keyAfter, pageKey, readStreamIndexKey, streamIndexKey } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
 import { StoredRecord } from '../../../record/record.ts';
-import { RemovedRange } from '../../../record/removed-records.ts';
-import type { PageItem, RecordStub } from '../../../record/removed-records.ts';
+import { recordsIn, RemovedRange } from '../../../record/removed-records.ts';
+import type { PageItem, StreamItem } from '../../../record/removed-records.ts';
+import { bytesOf } from '../load/load-records.ts';
+import type { RecordLoader, Revisions } from '../load/load-records.ts';
 import { decodePlace } from '../values.ts';
 import type { RecordPlace } from '../values.ts';
 import { ChunkSize } from './chunk-size.ts';
 import { currentItems, itemsAt, rechecked } from '../state-view.ts';
-import type { StateView } from '../state-view.ts';
+import type { FoundStream, StateView } from '../state-view.ts';
 
-/** A record of the stream, or what is left of it. */
-type StreamItem = StoredRecord | RecordStub;
-
-/** A stream with events. */
-export interface FoundStream {
-  readonly streamId: string;
-  readonly head: StreamHead;
-}
+/** Beyond this size, a chunk is left to the read that can divide it. */
+const CHUNK_BYTES_MAX = 2 * 1024 * 1024;
+/** A chunk holds only records, not their pages, so it may have many. */
+const CHUNK_REVISIONS_MAX = 1024;
 
 /**
  * Locates the record that contains a revision, removed or not. Null if the stream has no such
@@ -46,6 +44,36 @@ export async function placeOf(
   }
   await assertForgotten(view, stream, revision);
   return null;
+}
+
+/**
+ * Reads at least the wanted revisions through the loader. From the first chunk that the loader
+ * cannot fetch, it goes on as {@link readStreamForwards} or {@link readStreamBackwards}.
+ */
+export async function* readRevisions(
+  view: StateView,
+  loader: RecordLoader,
+  stream: FoundStream,
+  { first, last }: Revisions,
+  forwards: boolean,
+): AsyncGenerator<readonly StoredRecord[]> {
+  const size = new ChunkSize(CHUNK_REVISIONS_MAX);
+  for (let next = forwards ? first : last; first <= next && next <= last;) {
+    const wanted = forwards
+      ? { first: next, last: Math.min(last, next + size.limit - 1) }
+      : { first: Math.max(first, next - size.limit + 1), last: next };
+    const items = (await loader.ofStream(stream, wanted, CHUNK_BYTES_MAX)) ?? [];
+    const final = (forwards ? items : items.reverse()).at(-1);
+    if (final === undefined) {
+      yield* (forwards ? readStreamForwards : readStreamBackwards)(view, stream, next);
+      return;
+    }
+    const records = recordsIn(items);
+    yield records;
+    if (!forwards && records.length < items.length) return;
+    size.learn(size.limit, bytesOf(items));
+    next = forwards ? final.firstRevision + final.count : final.firstRevision - 1;
+  }
 }
 
 /**

@@ -5,8 +5,7 @@
 import type { ReadDirection } from '../../../ports/store-reads.ts';
 import { tagKey, textTagKey } from '../keys.ts';
 import { IndexSource, unite } from './page-source.ts';
-import type { PageBatch, PageSource } from './page-source.ts';
-import type { StateView } from '../state-view.ts';
+import type { IndexView, PageBatch, PageSource } from './page-source.ts';
 
 /** A source that can also tell which of given pages it has. */
 export interface FilteringSource extends PageSource {
@@ -14,10 +13,10 @@ export interface FilteringSource extends PageSource {
 }
 
 /** The pages that may have an event with this tag. */
-export function tagSource(view: StateView, direction: ReadDirection, tag: string): FilteringSource {
-  const hashed = new IndexSource(view, direction, (position) => tagKey(tag, position));
+export function tagSource(view: IndexView, direction: ReadDirection, tag: string): FilteringSource {
+  const hashed = new IndexSource(view, direction, tag, tagKey);
   if (!view.tagKeys.haveText) return hashed;
-  return new MovingSource(new IndexSource(view, direction, (position) => textTagKey(tag, position)), hashed);
+  return new MovingSource(new IndexSource(view, direction, tag, textTagKey), hashed);
 }
 
 /**

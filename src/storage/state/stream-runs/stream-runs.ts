@@ -179,7 +179,8 @@ export class StreamRuns implements KeyValue {
   async #scanBoth(range: KeyRange, options: ScanOptions): Promise<KeyValueEntry[]> {
     const inIndex = isOfIndex(range.gte);
     const recent = inIndex ? this.#run.scanIndex(range, options) : this.#run.scanHeads(range, options);
-    const entries = mergeEntries(recent, await (inIndex ? this.#packs : this.#engine).scan(range, options), options);
+    const stored = inIndex && options.packed !== true ? this.#packs : this.#engine;
+    const entries = mergeEntries(recent, await stored.scan(range, options), options);
     return options.keysOnly === true ? entries.map(({ key }) => ({ key, value: NOTHING })) : entries;
   }
 

@@ -124,15 +124,12 @@ describe('a load', () => {
     expect(await collectEvents(reads.readStream(whole('x'), signal))).toHaveLength(count);
   });
 
-  it.each([
-    [1, 0],
-    [10, 1],
-  ])('finds a revision inside a pack of appends with %i events, with %i scans', async (count, scanCount) => {
+  it.each([1, 10])('finds a revision inside a pack of appends with %i events', async (count) => {
     const append = { streamId: 'x', events: Array.from({ length: count }, () => ({})) };
     const { reads, scans } = await open((writer) => writer.write(...Array.from({ length: 64 }, () => append)));
     const loaded = await reads.loadStream(whole('x', { direction: 'backwards', limit: 2 }), signal);
     expect(loaded).toMatchObject({ lastRevision: 64 * count - 1, batch: { count: 2, lastRevision: 64 * count - 2 } });
-    expect(scans).toHaveBeenCalledTimes(scanCount);
+    expect(scans).toHaveBeenCalledTimes(2);
   });
 
   it.each([
@@ -202,23 +199,6 @@ describe('the condition after a load by its query', () => {
 });
 
 describe('memory', () => {
-  it('has a stream from its second load on, and stays within its budget', async () => {
-    const { store, reads, gets } = await open();
-    const budget = new ByteBudget('hot-streams', 20_000);
-    store.cacheStreams(budget);
-    await reads.loadStream(whole('s0'), signal);
-    expect(budget.used).toBe(0);
-    const second = await reads.loadStream(whole('s0'), signal);
-    gets.mockClear();
-    expect(await reads.loadStream(whole('s0'), signal)).toEqual(second);
-    expect(gets).not.toHaveBeenCalled();
-    for (const id of STREAMS.flatMap((one) => [one, one, one])) {
-      await reads.loadStream(whole(id), signal);
-      expect(budget.used).toBeLessThanOrEqual(budget.limit);
-    }
-    expect(budget.used).toBeGreaterThan(budget.limit / 3);
-  });
-
   it.each([
     [6 * INLINE_PAGE_BYTES, 6],
     [6 * INLINE_PAGE_BYTES - 1, 3],

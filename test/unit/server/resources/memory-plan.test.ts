@@ -16,12 +16,27 @@ const AT_REST = 150 * MiB;
 const CALL_BYTES = 16 * 1024;
 
 describe('the memory plan', () => {
-  it.each([256, 512, 1_024, 2_048, 4_096, 8_192, 16_384, 262_144])('divides %i MiB, and no more', (size) => {
-    const plan = planMemory(size * MiB);
+  const SIZES = [256, 512, 1_024, 2_048, 4_096, 8_192, 16_384, 262_144];
+  const CASES = SIZES.flatMap((size) => (['modest', 'rest', Infinity] as const).map((cache) => [size, cache] as const));
+
+  it.each(SIZES)('shrinks no part of %i MiB for the cache', (size) => {
+    const [modest, grown] = [planMemory(size * MiB), planMemory(size * MiB, 0, null, 'rest')];
+    expect({ ...grown, eventCache: 0 }).toEqual({ ...modest, eventCache: 0 });
+    expect(grown.eventCache).toBeGreaterThanOrEqual(size < 8_192 ? modest.eventCache : grown.total / 6);
+    expect(modest.eventCache).toBeLessThanOrEqual(128 * MiB);
+  });
+
+  it('gives the cache a chosen size, up to half of the free memory', () => {
+    const sizes = [1, 432, 433].map((size) => planMemory(1_024 * MiB, 0, null, size * MiB).eventCache / MiB);
+    expect(sizes).toEqual([1, 432, 432]);
+  });
+
+  it.each(CASES)('divides %i MiB with the cache %s, and no more', (size, cache) => {
+    const plan = planMemory(size * MiB, 0, null, cache);
     const { requests, responses, appends, subscriptions, replication, snapshots, idFilters, garbage } = plan;
     const { writeBuffer, calls, erasures, consumerGroups, semiSpace, windows } = plan;
     const events = [requests, responses, appends, subscriptions, consumerGroups, replication, plan.loads];
-    const shares = [...events, snapshots, idFilters, erasures, garbage, windows, plan.tableIndexes, plan.hotStreams];
+    const shares = [...events, snapshots, idFilters, erasures, garbage, windows, plan.tableIndexes, plan.eventCache];
     const sum = shares.reduce((all, share) => all + share, WRITE_BUFFERS * writeBuffer + calls * CALL_BYTES);
     expect(AT_REST + sum + 2 * semiSpace).toBeLessThan(plan.total);
   });

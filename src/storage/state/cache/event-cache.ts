@@ -1,0 +1,239 @@
+/**
+ * The cache of events. It finds records by stream and revision, pages by position, and the lists of
+ * pages that scans of a type or tag have found. Must not know heads or retentions: each read works
+ * out anew which events it may show.
+ *
+ * Invariants: what it returns is a copy, and has no content that an erasure has taken out of the
+ * engine. For that, each entry is stamped with `Erasures.through` from before it was fetched. Reads
+ * leave out the content of pending erasures themselves, as they do for what the engine returns.
+ */
+import { Buffer } from 'node:buffer';
+import { readU32, readU64, writeU64 } from '../../../lib/big-endian.ts';
+import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
+import type { CacheCounts } from '../../../ports/store.ts';
+import { checksum } from '../../../record/checksum.ts';
+import { RECORD_LENGTH_SIZE } from '../../../record/group.ts';
+import { copyOf, INLINE_PAGE_BYTES, isPageAt } from '../../../record/page.ts';
+import type { StoredRecord } from '../../../record/record.ts';
+import { decodeItem, RemovedRange, streamPartAt } from '../../../record/removed-records.ts';
+import type { StreamItem } from '../../../record/removed-records.ts';
+import type { StoredAppend } from '../../../record/stored-append.ts';
+import type { Erasures } from '../erasures.ts';
+import { Ring } from './ring.ts';
+import { Marks, Offsets } from './tables.ts';
+import { WordEnds } from './word-ends.ts';
+
+/** The tables have one slot for each so many bytes of the cache. */
+const BYTES_PER = { record: 256, page: 1024, list: 4096, mark: 2048, word: 4096 };
+/** A record is found by its first revision, and by those that are multiples of this. */
+const STRIDE = 16;
+/** After a hit, new appends of the stream are added up to the next multiple of this revision. */
+const FOLLOWED_REVISIONS = 32;
+/** One read may fill this part of the cache. It is less than the old part of the ring. */
+const READ_PART = 1 / 8;
+/** No stream has these numbers, so the keys of pages and lists can begin with them. */
+const PAGE = -1;
+const LIST = -2;
+const POSITION_BYTES = 8;
+
+/** What one read may add to the cache. */
+export interface Allowance {
+  readonly stamp: number;
+  bytes: number;
+}
+
+/** The pages that a scan forwards from a key of an index has found. */
+export interface PageList {
+  readonly positions: readonly number[];
+  /** The number of events when the scan reached the end of the index. Null if it stopped before. */
+  readonly end: number | null;
+}
+
+export class EventCache implements CacheCounts {
+  hits = 0;
+  misses = 0;
+  readonly #budget: ByteBudget;
+  readonly #erasures: Erasures;
+  readonly #ring: Ring;
+  readonly #records: Offsets;
+  readonly #pages: Offsets;
+  readonly #lists: Offsets;
+  readonly #wordEnds: WordEnds;
+  /** It is part of the keys of lists, so that raising it drops them all. */
+  #listsVersion = 0;
+  /** What reads have missed lately, and the streams whose appends are added. */
+  readonly #wanted: Marks;
+
+  /** The cache must be the only user of the budget. `end` is the number of events so far. */
+  constructor(budget: ByteBudget, erasures: Erasures, end: number) {
+    this.#budget = budget;
+    this.#erasures = erasures;
+    this.#records = new Offsets(budget.limit / BYTES_PER.record);
+    this.#pages = new Offsets(budget.limit / BYTES_PER.page);
+    this.#wanted = new Marks(budget.limit / BYTES_PER.mark);
+    this.#lists = new Offsets(budget.limit / BYTES_PER.list);
+    this.#wordEnds = new WordEnds(budget.limit / BYTES_PER.word, end);
+    for (const { bytes } of [this.#records, this.#pages, this.#lists, this.#wanted, this.#wordEnds])
+      budget.charge(bytes);
+    this.#ring = new Ring(Math.max(0, budget.limit - budget.used));
+  }
+
+  /** Call it before the read fetches anything. */
+  allowance(): Allowance {
+    return { stamp: this.#erasures.through, bytes: this.#budget.limit * READ_PART };
+  }
+
+  /**
+   * Returns the cached items that have revisions from `first` to `last`, oldest first. It stops
+   * once they exceed `bytesMax`.
+   */
+  items(streamId: string, streamNumber: number, first: number, last: number, bytesMax: number): StreamItem[] {
+    const cleanFrom = this.#erasures.cleanFrom(streamId);
+    const found: StreamItem[] = [];
+    let revision = first;
+    while (revision % STRIDE !== 0 && this.#records.find(streamNumber, revision) === -1) revision -= 1;
+    for (let bytes = 0; revision <= last && bytes <= bytesMax;) {
+      const item = this.#item(streamId, streamNumber, revision, cleanFrom);
+      revision = item === null ? revision + 1 : item.firstRevision + item.count;
+      if (item === null || revision <= first) continue;
+      found.push(item);
+      bytes += item.bytes.length;
+    }
+    this.hits += found.length;
+    if (found.length > 0) this.#wanted.mark(streamNumber, followedKey(last + 1));
+    return found;
+  }
+
+  /** Returns the copies that `select` makes of a page's records, or null if it is not cached. */
+  select(position: number, select: (page: Uint8Array) => StoredRecord[]): StoredRecord[] | null {
+    const slot = this.#pages.find(PAGE, position);
+    const page = slot === -1 ? null : this.#ring.get(this.#pages.offset(slot));
+    if (page === null || !isPageAt(page, position)) return null;
+    const stamp = this.#pages.stamp(slot);
+    const records = select(page);
+    const isStale = ({ streamId }: StoredRecord): boolean => stamp < this.#erasures.cleanFrom(streamId);
+    if (stamp < this.#erasures.through && records.some(isStale)) return null;
+    if (this.#ring.isOld(this.#pages.offset(slot))) this.#addPage(position, copyOf(page), stamp);
+    this.hits += 1;
+    return records;
+  }
+
+  /**
+   * Offers a page that a read has fetched, for the sake of `items` or of the whole page. Free
+   * memory takes any page. A full cache takes only what was wanted, and only the second time.
+   */
+  offer(allowance: Allowance, position: number, page: Uint8Array, items?: readonly StreamItem[]): void {
+    this.misses += items?.length ?? 1;
+    if (allowance.bytes <= 0) return;
+    const { isFull } = this.#ring;
+    const isWhole =
+      items === undefined
+        ? !isFull || this.#wanted.mark(PAGE, position)
+        : !isFull && this.#pages.find(PAGE, position) === -1;
+    if (isWhole && isPageAt(page, position)) {
+      allowance.bytes -= page.length;
+      this.#addPage(position, page, allowance.stamp);
+      return;
+    }
+    for (const { streamNumber, firstRevision, bytes } of items ?? []) {
+      if (isFull && !this.#wanted.mark(streamNumber, firstRevision)) continue;
+      allowance.bytes -= bytes.length;
+      this.#addItem(bytes, allowance.stamp);
+    }
+  }
+
+  /**
+   * Returns the list that begins at this key of the word's index, unless a later event may have the
+   * word. The list may name pages that no longer have it.
+   */
+  list(word: string, key: Uint8Array): PageList | null {
+    const wordEnd = this.#wordEnds.of(word);
+    const slot = this.#lists.find(this.#listsVersion, checksum(key));
+    if (slot === -1 || this.#lists.stamp(slot) < wordEnd) return null;
+    const [offset, end] = [this.#lists.offset(slot), this.#lists.stamp(slot)];
+    const entry = this.#ring.get(offset);
+    if (entry === null || Buffer.compare(entry.subarray(0, key.length), key) !== 0) return null;
+    const positions: number[] = [];
+    for (let at = key.length; at < entry.length; at += POSITION_BYTES) positions.push(readU64(entry, at));
+    if (this.#ring.isOld(offset)) this.#addList(key, copyOf(entry), end);
+    return { positions, end: end === Infinity ? null : end };
+  }
+
+  /** Offers a list, like {@link offer}. */
+  offerList(allowance: Allowance, key: Uint8Array, { positions, end }: PageList): void {
+    if (allowance.bytes <= 0 || (this.#ring.isFull && !this.#wanted.mark(LIST, checksum(key)))) return;
+    const entry = Buffer.concat([key], key.length + POSITION_BYTES * positions.length);
+    for (const [i, position] of positions.entries()) writeU64(entry, key.length + POSITION_BYTES * i, position);
+    allowance.bytes -= entry.length;
+    this.#addList(key, entry, end ?? Infinity);
+  }
+
+  /** Call it when a listed page is gone, because each search for such a page is slow. */
+  dropLists(): void {
+    this.#listsVersion += 1;
+  }
+
+  /** Follows a write of the state. It adds the appends of streams that are being read. */
+  take(appends: readonly StoredAppend[]): void {
+    this.#wordEnds.take(appends);
+    for (const { streamNumber, firstRevision, bytes } of appends) {
+      if (bytes.length > INLINE_PAGE_BYTES || !this.#wanted.has(streamNumber, followedKey(firstRevision))) continue;
+      this.#addItem(bytes, this.#erasures.through);
+    }
+  }
+
+  #item(streamId: string, streamNumber: number, revision: number, cleanFrom: number): StreamItem | null {
+    const slot = this.#records.find(streamNumber, revision);
+    if (slot === -1 || this.#records.stamp(slot) < cleanFrom) return null;
+    const offset = this.#records.offset(slot);
+    const bytes = this.#ring.get(offset);
+    if (bytes === null) return null;
+    const item = decodeItem(copyOf(bytes), streamId);
+    if (item instanceof RemovedRange || item.streamNumber !== streamNumber) return null;
+    if (revision < item.firstRevision || revision >= item.firstRevision + item.count) return null;
+    if (this.#ring.isOld(offset)) this.#addItem(item.bytes, this.#records.stamp(slot));
+    return item;
+  }
+
+  #addPage(position: number, page: Uint8Array, stamp: number): void {
+    const offset = this.#add(page);
+    if (offset === null) return;
+    this.#pages.set(PAGE, position, offset, stamp);
+    for (let at = RECORD_LENGTH_SIZE; at < page.length;) {
+      this.#register(page, at, offset + at, stamp);
+      at += readU32(page, at - RECORD_LENGTH_SIZE) + RECORD_LENGTH_SIZE;
+    }
+  }
+
+  #addList(key: Uint8Array, entry: Uint8Array, end: number): void {
+    const offset = this.#add(entry);
+    if (offset !== null) this.#lists.set(this.#listsVersion, checksum(key), offset, end);
+  }
+
+  #addItem(bytes: Uint8Array, stamp: number): void {
+    const offset = this.#add(bytes);
+    if (offset !== null) this.#register(bytes, 0, offset, stamp);
+  }
+
+  #add(bytes: Uint8Array): number | null {
+    const before = this.#ring.usedBytes;
+    const offset = this.#ring.add(bytes);
+    this.#budget.charge(this.#ring.usedBytes - before);
+    return offset;
+  }
+
+  /** Lets reads of its stream find the item that begins at `at`. */
+  #register(bytes: Uint8Array, at: number, offset: number, stamp: number): void {
+    const part = streamPartAt(bytes, at);
+    if (part === null) return;
+    const end = part.firstRevision + part.count;
+    for (let revision = part.firstRevision; revision < end; revision += STRIDE - (revision % STRIDE)) {
+      this.#records.set(part.streamNumber, revision, offset, stamp);
+    }
+  }
+}
+
+/** The key is negative, so that it differs from every revision. */
+function followedKey(revision: number): number {
+  return -1 - Math.floor(revision / FOLLOWED_REVISIONS);
+}

@@ -1,0 +1,96 @@
+/**
+ * Hash tables of a fixed size, in typed arrays. A key is two safe integers. The tables forget keys,
+ * and may mistake one key for another, so their answers are only hints.
+ */
+import { hashNumbers } from '../../../record/event-id-hash.ts';
+
+/** The fingerprints of a bucket fill one line of the processor's cache. */
+const BUCKET_SLOTS = 16;
+const NEIGHBOURS = 32;
+
+const hash = { high: 0, low: 0 };
+
+/** A set of recent keys. A new key replaces an arbitrary one. */
+export class Marks {
+  readonly #fingerprints: Int32Array;
+
+  constructor(size: number) {
+    this.#fingerprints = new Int32Array(Math.ceil(size));
+  }
+
+  get bytes(): number {
+    return this.#fingerprints.byteLength;
+  }
+
+  has(a: number, b: number): boolean {
+    hashNumbers(a, b, hash);
+    return this.#fingerprints[(hash.high >>> 1) % this.#fingerprints.length] === (hash.low | 1);
+  }
+
+  /** Adds the key, and returns whether it was there before. */
+  mark(a: number, b: number): boolean {
+    const had = this.has(a, b);
+    this.#fingerprints[(hash.high >>> 1) % this.#fingerprints.length] = hash.low | 1;
+    return had;
+  }
+}
+
+/** Maps keys to an offset above 0 and a stamp. A full bucket forgets its lowest offset. */
+export class Offsets {
+  readonly #buckets: number;
+  readonly #fingerprints: Int32Array;
+  readonly #values: Float64Array;
+
+  constructor(size: number) {
+    this.#buckets = Math.ceil(size / BUCKET_SLOTS);
+    this.#fingerprints = new Int32Array(this.#buckets * BUCKET_SLOTS);
+    this.#values = new Float64Array(2 * this.#fingerprints.length);
+  }
+
+  get bytes(): number {
+    return this.#fingerprints.byteLength + this.#values.byteLength;
+  }
+
+  /** Returns the slot of the key, or -1. */
+  find(a: number, b: number): number {
+    const first = this.#firstSlot(a, b);
+    const fingerprint = hash.low | 1;
+    for (let slot = first; slot < first + BUCKET_SLOTS; slot += 1) {
+      if (this.#fingerprints[slot] === fingerprint) return slot;
+    }
+    return -1;
+  }
+
+  offset(slot: number): number {
+    return this.#values[2 * slot] ?? 0;
+  }
+
+  stamp(slot: number): number {
+    return this.#values[2 * slot + 1] ?? 0;
+  }
+
+  set(a: number, b: number, offset: number, stamp: number): void {
+    const found = this.find(a, b);
+    const slot = found === -1 ? this.#oldestFrom(this.#firstSlot(a, b)) : found;
+    this.#fingerprints[slot] = hash.low | 1;
+    this.#values[2 * slot] = offset;
+    this.#values[2 * slot + 1] = stamp;
+  }
+
+  /** Consecutive keys have consecutive buckets, which the processor fetches ahead. */
+  #firstSlot(a: number, b: number): number {
+    const step = b & (NEIGHBOURS - 1);
+    hashNumbers(a, b - step, hash);
+    hash.low ^= step << 1;
+    return (((hash.high >>> 2) + step) % this.#buckets) * BUCKET_SLOTS;
+  }
+
+  #oldestFrom(first: number): number {
+    let oldest = first;
+    for (let slot = first; slot < first + BUCKET_SLOTS; slot += 1) {
+      if (this.#fingerprints[slot] === 0) return slot;
+      if (this.offset(slot) < this.offset(oldest)) oldest = slot;
+    }
+    return oldest;
+  }
+}

@@ -1,0 +1,109 @@
+// What the cache of events takes, what it keeps, and what reads still ask of the engine.
+import { expect, it, vi } from 'vitest';
+import { ByteBudget } from '../../../../src/lib/flow/byte-budget.ts';
+import { KiB, MiB } from '../../../../src/lib/sizes.ts';
+import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
+import { Ring } from '../../../../src/storage/state/cache/ring.ts';
+import { EventState } from '../../../../src/storage/state/event-state.ts';
+import { keyKinds } from '../../../../src/storage/state/keys.ts';
+import { MemoryStore } from '../../../support/store/memory-store.ts';
+import { StoreWriter } from '../../../support/store/store-writer.ts';
+
+const ORDERS = Array.from({ length: 200 }, (_, n) => `order-${n}`);
+const appendTo = (streamId: string) => ({
+  streamId,
+  events: [{ type: 'step', tags: [streamId, 'shop'], data: new Uint8Array(200) }],
+});
+
+/** Each order has five events, which lie between the 1,000 of the stream `long`. */
+async function open(cacheBytes: number) {
+  const engine = new MemoryKeyValue();
+  const store = MemoryStore.over(await EventState.open(engine));
+  const budget = new ByteBudget('hot-streams', cacheBytes);
+  const counts = store.cacheEvents(budget);
+  const writer = new StoreWriter(store);
+  for (let n = 0; n < 5; n++) await writer.write(...ORDERS.flatMap((id) => [appendTo(id), appendTo('long')]));
+  const [gets, scans] = [vi.spyOn(engine, 'getMany'), vi.spyOn(engine, 'scan')];
+  /** The kind of key of each call that the read makes to the engine. */
+  const asked = async (read: () => Promise<unknown>) => {
+    for (const spy of [gets, scans]) spy.mockClear();
+    await read();
+    return [...scans.mock.calls.map(([{ gte }]) => gte[0]), ...gets.mock.calls.map(([keys]) => keys[0]?.[0])];
+  };
+  const load = (streamId: string, limit: number | null = null) =>
+    asked(() => store.loadStream({ streamId, direction: 'backwards', fromRevision: null, limit }));
+  return { store, writer, budget, counts, asked, load };
+}
+
+it('serves a long stream from its first read on, in both directions and in parts', async () => {
+  const { store, counts, asked, load } = await open(16 * MiB);
+  const first = (await Array.fromAsync(store.readStream('long', 0, 'forwards'))).flat();
+  expect([first.length, counts.hits + counts.misses]).toEqual([1000, 1000]);
+  expect(await asked(() => Array.fromAsync(store.readStream('long', 3, 'forwards')))).toEqual([]);
+  expect(await asked(() => Array.fromAsync(store.readStream('long', 777, 'backwards')))).toEqual([]);
+  expect(await load('long', 20)).toEqual([]);
+});
+
+it('finds the last event without the index', async () => {
+  expect(await (await open(MiB)).load('long', 1)).toEqual([keyKinds.page]);
+});
+
+it('lets the rarest part lead a query, and asks its index only after an append with it', async () => {
+  const { store, writer, asked } = await open(MiB);
+  const query = () => store.loadQuery({ items: [{ types: ['step'], tags: ['shop', 'order-7'] }] }, 0, 'forwards');
+  expect(await query()).toHaveLength(5);
+  await writer.write(appendTo('order-8'));
+  expect(await asked(query)).toEqual([]);
+  await writer.write(appendTo('order-7'));
+  expect(await asked(query)).toEqual([keyKinds.tag, keyKinds.page]);
+  await writer.write({
+    streamId: 'many',
+    events: Array.from({ length: 513 }, () => ({ type: 'step', tags: ['shop', 'order-7'] })),
+  });
+  // The large append is found, and does not fit into a load.
+  expect(await query()).toBeNull();
+});
+
+it('takes the appends of a stream only while it is read', async () => {
+  const { writer, load, budget } = await open(MiB);
+  for (let n = 0; n < 2; n++) await load('order-7');
+  for (let n = 0; n < 40; n++) {
+    await writer.write(appendTo('order-7'));
+    expect(await load('order-7')).toEqual([]);
+  }
+  for (let n = 0; n < 32; n++) await writer.write(appendTo('order-7'));
+  const { used } = budget;
+  await writer.write(appendTo('order-7'));
+  expect(budget.used).toBe(used);
+});
+
+it('stays within its budget, and keeps what commands use through scans', async () => {
+  const { store, load, budget } = await open(256 * KiB);
+  for (const id of ORDERS) await load(id);
+  expect(budget.used).toBe(budget.limit);
+  for (let n = 0; n < 3; n++) await load('order-7');
+  const query = { items: [{ types: ['step'], tags: [] }] };
+  for (let round = 0; round < 10; round++) {
+    for (const scan of [
+      store.records(0),
+      store.readAll(0, 'forwards'),
+      store.readQuery(query, 0, 'forwards'),
+      store.readStream('long', 0, 'forwards'),
+    ]) {
+      await Array.fromAsync<unknown>(scan);
+      expect(await load('order-7')).toEqual([]);
+    }
+  }
+  expect(budget.used).toBe(budget.limit);
+});
+
+it('the ring has an entry until its first byte is overwritten, across segments', () => {
+  const ring = new Ring(66 * MiB);
+  const entry = new Uint8Array(11 * MiB - 4);
+  const offsets = [1, 2, 3, 4, 5, 6].map((mark) => ring.add(entry.fill(mark, -1)) ?? NaN);
+  const marks = () => offsets.map((offset) => ring.get(offset)?.at(-1));
+  expect(marks()).toEqual([1, 2, 3, 4, 5, 6]);
+  ring.add(new Uint8Array(1));
+  expect(marks()).toEqual([undefined, 2, 3, 4, 5, 6]);
+  expect([6, 7].map((length) => new Ring(10).add(new Uint8Array(length)))).toEqual([4, null]);
+});

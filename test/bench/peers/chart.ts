@@ -18,9 +18,9 @@ const BARS = [
   ['etcd', 'unary calls, 64 in flight', '64 unary appends at a time'],
   ['PostgreSQL', 'one server, 64 in flight', '64 appends at a time'],
   ['PostgreSQL', 'one server, 1 in flight', 'one append at a time'],
-  ['PostgreSQL', 'load of a hot stream, 64 in flight', '64 hot loads at a time'],
-  ['PostgreSQL', 'load, 64 in flight', '64 cold loads at a time'],
-  ['PostgreSQL', 'load, 1 in flight', 'one cold load at a time'],
+  ['PostgreSQL', 'a stream of 30, warm, 16 in flight', '16 loads of 30 cached events'],
+  ['PostgreSQL', 'a stream of 990, warm, 16 in flight', '16 loads of 990 cached events'],
+  ['PostgreSQL', 'a stream of 30, cold, 16 in flight', '16 loads of 30 uncached events'],
 ] as const;
 /** The bars begin at a ratio of 1. The scale is logarithmic, so a half is as long as a double. */
 const EQUAL_X = 440;

@@ -4,7 +4,7 @@
  * Prints the median round of each comparison. A ratio above 1 means that we are better.
  *
  * npm run bench -- peers [--of appends|loads|latency] [--only TEXT]… [--seconds 2] [--rounds 3]
- *   [--steady-seconds 60] [--warm-up 10] [--streams 1000000] [--json]
+ *   [--steady-seconds 60] [--warm-up 10] [--streams 24000] [--json]
  */
 import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -35,7 +35,7 @@ const { values } = parseArgs({
   },
 });
 /** After another load, caches fill and V8 compiles again for about two seconds. */
-const timing = { millis: Number(values.seconds) * 1000, warmUpMillis: 3_000 };
+const timing = { millis: Number(values.seconds) * 1000, warmUpMillis: Math.min(3, Number(values['warm-up'])) * 1000 };
 /** Calls at a fixed rate are measured once, for long enough to meet rare background work. */
 const steadyMillis = Number(values['steady-seconds']) * 1000;
 const isSteady = ({ shape, halfOf }: Case): boolean => shape.perSecond !== undefined || halfOf !== undefined;

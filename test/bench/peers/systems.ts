@@ -4,6 +4,8 @@
 import { startMembers } from '../three-members.ts';
 import { startEtcd } from './etcd.ts';
 import { goSdk, ourSdk, wire } from './clients.ts';
+import { SHAPES } from './loading/data.ts';
+import type { ShopRead } from './loading/data.ts';
 import * as ours from './loading/our-loads.ts';
 import { startOne } from './loading/our-stores.ts';
 import * as theirs from './loading/their-loads.ts';
@@ -22,7 +24,9 @@ export const SYSTEMS = {
   one: () => startOurs(1),
   umadb: startUmaDb,
   postgres: startEventTable,
-  'filled one': startOne,
+  'filled one': (directory) => startOne(directory, 'all'),
+  'small cache': (directory) => startOne(directory, 'tenth'),
+  'no cache': (directory) => startOne(directory, 'none'),
   'filled postgres': theirs.startFilledPostgres,
 } satisfies Record<string, (directory: string) => Promise<RunningPeer>>;
 
@@ -94,22 +98,29 @@ const APPENDS: readonly Comparison[] = [
   ]),
 ];
 
-const load = casesOf('filled one', ours.load);
 const command = casesOf('filled one', ours.loadAndAppend);
-const select = casesOf('filled postgres', theirs.select);
-const selectAndInsert = casesOf('filled postgres', theirs.selectAndInsert);
-const [hot, selectHot] = [casesOf('filled one', ours.loadHot), casesOf('filled postgres', theirs.selectHot)];
 const keptState = casesOf('filled one', ours.commandWithKeptState);
+const selectAndInsert = casesOf('filled postgres', theirs.selectAndInsert);
+const load = casesOf('filled one', ours.load(SHAPES['a stream of 30']));
+const select = casesOf('filled postgres', theirs.select(SHAPES['a stream of 30']));
+
+/** PostgreSQL has the whole store in memory in each of these. */
+function pairsOf([name, shape]: [string, () => ShopRead]): Comparison[] {
+  const own = ours.load(shape);
+  const other = casesOf('filled postgres', theirs.select(shape));
+  return [
+    ...[1, 16].map((inFlight) => pair(`${name}, warm`, casesOf('filled one', own)(inFlight), other(inFlight))),
+    pair(`${name}, a tenth cached`, casesOf('small cache', own)(16), other(16)),
+    pair(`${name}, cold`, casesOf('no cache', own)(16), other(16)),
+  ];
+}
 
 const LOADS: readonly Comparison[] = [
-  ...[64, 1].flatMap((inFlight) => [
-    pair('load', load(inFlight), select(inFlight)),
-    pair('load, then append', command(inFlight), selectAndInsert(inFlight)),
-    pair('load of a hot stream', hot(inFlight), selectHot(inFlight)),
-    pair('command with kept state', keptState(inFlight), selectAndInsert(inFlight)),
-  ]),
-  pair('plain ReadStream', casesOf('filled one', ours.readStream)(64), select(64)),
-  pair('KurrentDB API', casesOf('filled one', ours.readKurrent)(64), select(64)),
+  ...Object.entries(SHAPES).flatMap(pairsOf),
+  ...[1, 16].map((inFlight) => pair('load, then append', command(inFlight), selectAndInsert(inFlight))),
+  pair('command with kept state', keptState(16), selectAndInsert(16)),
+  pair('plain ReadStream', casesOf('filled one', ours.readStream)(16), select(16)),
+  pair('KurrentDB API', casesOf('filled one', ours.readKurrent)(16), select(16)),
 ];
 
 /** Both systems get calls at the same rate. `inFlight` is then the most that the other one gets. */

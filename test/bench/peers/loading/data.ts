@@ -1,43 +1,85 @@
 /**
- * The data of the comparison of loads: streams of five events that lie far apart, each tagged with
- * its stream. Filling takes minutes, so the filled directories are kept in the temporary one.
+ * The data of the comparison of loads: a shop whose streams are interleaved, so that the events of
+ * a stream lie far apart. Filling takes minutes, so the filled directories are kept in the
+ * temporary one.
  */
 import { execFile } from 'node:child_process';
+import { randomInt, randomUUID } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-export const EVENTS_EACH = 5;
-export const HOT_STREAMS = 1_000;
-/** `npm run bench -- peers --streams N` sets it before any system starts. */
-export const size = { streams: 1_000_000 };
+export const ORDER_EVENTS = 30;
+export const ACCOUNT_EVENTS = 990;
+const ORDERS_PER_ACCOUNT = 80;
+const TENANTS = 20;
+/** The number of orders. `npm run bench -- peers --streams N` sets it before any system starts. */
+export const size = { streams: 24_000 };
 
-export const streamOf = (number: number): string => `order-${number}`;
-/** One of the first `among` streams. */
-export const anyStream = (among = size.streams): string => streamOf(Math.floor(Math.random() * among));
+export interface ShopEvent {
+  readonly stream: string;
+  readonly revision: number;
+  readonly type: string;
+  readonly tags: readonly string[];
+  readonly data: object;
+  readonly metadata: object;
+}
 
-/**
- * Calls `write` with all events in order, as lists of their streams, `inFlight` lists at a time.
- */
-export async function writeAll(
-  listLength: number,
-  inFlight: number,
-  write: (streams: string[]) => Promise<unknown>,
-): Promise<void> {
-  for (let round = 1; round <= EVENTS_EACH; round++) {
-    console.error(`filling: event ${round} of ${EVENTS_EACH} of each stream`);
-    let next = 0;
-    const writer = async (): Promise<void> => {
-      while (next < size.streams) {
-        const first = next;
-        next = Math.min(size.streams, next + listLength);
-        await write(Array.from({ length: next - first }, (_, at) => streamOf(first + at)));
+export const accountCount = (): number => Math.ceil(size.streams / ORDERS_PER_ACCOUNT);
+/** About one event in a hundred is a refund. */
+export const refundCount = (): number => ORDER_EVENTS * accountCount();
+export const tagsOf = (order: number): string[] => [`tenant:${order % TENANTS}`, `customer:${order}`];
+
+/** Commands lengthen their streams, so they have every fifth order, and reads have the others. */
+export const anyOrderOfCommands = (): number => 5 * randomInt(Math.floor(size.streams / 5));
+export const anyOrder = (): number => anyOrderOfCommands() + randomInt(1, 5);
+export const anyAccount = (): string => `account-${randomInt(accountCount())}`;
+
+/** Returns an event with about 250 bytes of JSON. */
+export function shopEvent(stream: string, revision: number, type: string, tags: readonly string[] = []): ShopEvent {
+  const lines = [1, 2].map((line) => ({ line, article: randomInt(100_000), amount: randomInt(50_000) / 100 }));
+  const address = { street: `${randomInt(200)} Harbour Road`, city: 'Rotterdam' };
+  const data = { receipt: randomUUID(), time: new Date().toISOString(), lines, address };
+  return { stream, revision, type, tags, data, metadata: { correlationId: randomUUID() } };
+}
+
+/** Yields all events in order, in short lists. */
+export function* shopEvents(): Generator<readonly ShopEvent[]> {
+  const accounts = accountCount();
+  let bookings = 0;
+  for (let step = 0; step < ORDER_EVENTS; step++) {
+    console.error(`filling: event ${step + 1} of ${ORDER_EVENTS} of each order`);
+    for (let first = 0; first < size.streams; first += ORDERS_PER_ACCOUNT) {
+      const list = [shopEvent(`refund-${step}-${first}`, 0, 'refunded')];
+      for (let order = first; order < first + ORDERS_PER_ACCOUNT; order++) {
+        list.push(shopEvent(`order-${order}`, step, `step-${step % 10}`, tagsOf(order)));
+        if (order - first >= ACCOUNT_EVENTS / ORDER_EVENTS) continue;
+        list.push(shopEvent(`account-${bookings % accounts}`, Math.floor(bookings / accounts), 'booked'));
+        bookings += 1;
       }
-    };
-    await Promise.all(Array.from({ length: inFlight }, writer));
+      yield list;
+    }
   }
 }
+
+/** What a read selects, and how many events it must find. */
+export interface ShopRead {
+  readonly stream?: string;
+  readonly isLastOnly?: boolean;
+  readonly type?: string;
+  readonly tags?: readonly string[];
+  readonly count: number;
+}
+
+export const SHAPES = {
+  'a stream of 30': () => ({ stream: `order-${anyOrder()}`, count: ORDER_EVENTS }),
+  'a stream of 990': () => ({ stream: anyAccount(), count: ACCOUNT_EVENTS }),
+  'the last event': () => ({ stream: `order-${anyOrder()}`, isLastOnly: true, count: 1 }),
+  'one tag': () => ({ tags: tagsOf(anyOrder()).slice(1), count: ORDER_EVENTS }),
+  'a type and two tags': () => ({ type: 'step-3', tags: tagsOf(anyOrder()), count: 3 }),
+  'a rare type': () => ({ type: 'refunded', count: refundCount() }),
+} satisfies Record<string, () => ShopRead>;
 
 /**
  * Copies the filled data of a system into `directory`. `fill` makes it once, and stops its server.
@@ -48,7 +90,7 @@ export async function copyFilled(
   fill: (directory: string) => Promise<void>,
 ): Promise<void> {
   // PostgreSQL's user cannot reach a cache in the home directory.
-  const kept = join(tmpdir(), `graveyar-filled-${system}-${size.streams}`);
+  const kept = join(tmpdir(), `graveyar-filled-shop-${system}-${size.streams}`);
   if (!existsSync(kept)) {
     rmSync(`${kept}.partial`, { recursive: true, force: true });
     mkdirSync(`${kept}.partial`);
@@ -61,8 +103,8 @@ export async function copyFilled(
 }
 
 /** The last of the events of a load. Throws if some are missing. */
-export function checked<T>(events: readonly T[]): T {
+export function checked<T>(events: readonly T[], count = ORDER_EVENTS): T {
   const last = events.at(-1);
-  if (last === undefined || events.length < EVENTS_EACH) throw new Error(`a load found ${events.length} events`);
+  if (last === undefined || events.length < count) throw new Error(`a load found ${events.length} events`);
   return last;
 }

@@ -1,5 +1,5 @@
 /**
- * How applications load from our stores. Every client decodes all events.
+ * How applications load from our stores. Every client parses the data of all events.
  */
 import { Client, credentials } from '@grpc/grpc-js';
 import { GraveyarClient, WrongExpectedVersionError } from '../../../../src/client/index.ts';
@@ -9,7 +9,8 @@ import { encodeFields, pathOf } from '../../../support/kurrent/sample-calls.ts';
 import { repeatCall } from '../clients.ts';
 import type { Load } from '../measure.ts';
 import { PAYLOAD } from '../prepared-requests.ts';
-import { anyStream, checked, HOT_STREAMS } from './data.ts';
+import { anyOrder, anyOrderOfCommands, checked, ORDER_EVENTS, shopEvent, tagsOf } from './data.ts';
+import type { ShopRead } from './data.ts';
 
 function withSdk(prepare: (client: GraveyarClient) => () => Promise<unknown>): Load {
   return async (address, shape, window) => {
@@ -43,19 +44,31 @@ function ignoreConflict(error: unknown): void {
   if (!(error instanceof WrongExpectedVersionError)) throw error;
 }
 
-const newEvents = (stream: string) => [{ type: 'bench', data: PAYLOAD, tags: [stream] }];
+/** Returns the revision of the last event. */
+async function read(client: GraveyarClient, { stream, isLastOnly, type, tags = [], count }: ShopRead): Promise<number> {
+  const query = { items: [{ types: type === undefined ? [] : [type], tags }] };
+  const reading =
+    stream === undefined
+      ? client.readAll({ filter: { kind: 'query', query } })
+      : client.readStream(stream, isLastOnly === true ? { direction: 'backwards', limit: 1 } : {});
+  const events = await reading.toArray();
+  for (const event of events) event.json();
+  return checked(events, count).revision;
+}
 
-export const load = withSdk((client) => async () => checked(await client.readStream(anyStream()).toArray()));
-
-export const loadHot = withSdk(
-  (client) => async () => checked(await client.readStream(anyStream(HOT_STREAMS)).toArray()),
-);
+export const load = (shape: () => ShopRead): Load => withSdk((client) => () => read(client, shape()));
 
 export const loadAndAppend = withSdk((client) => async () => {
-  const stream = anyStream();
-  const { revision } = checked(await client.readStream(stream).toArray());
-  await client.append(stream, newEvents(stream), { expectedVersion: revision }).catch(ignoreConflict);
+  const order = anyOrderOfCommands();
+  const stream = `order-${order}`;
+  const expectedVersion = await read(client, { stream, count: ORDER_EVENTS });
+  const { type, tags, data, metadata } = shopEvent(stream, expectedVersion + 1, 'noted', tagsOf(order));
+  await client.append(stream, [{ type, tags, data, metadata }], { expectedVersion }).catch(ignoreConflict);
 });
+
+const anyStream = (): string => `order-${anyOrder()}`;
+const decoder = new TextDecoder();
+const parsed = (data?: Uint8Array): unknown => JSON.parse(decoder.decode(data));
 
 /** The SDK keeps the state of these streams. They are others, because they grow long. */
 const KEPT_STREAMS = 5_000;
@@ -79,11 +92,13 @@ export const readStream = withGrpc((client) => {
   const defaults = ReadStreamRequest.decode(Buffer.alloc(0));
   return async () => {
     const request = ReadStreamRequest.encode({ ...defaults, streamId: anyStream() }).finish();
-    checked((await messagesOf(client, path, request, responseDeserialize)).flatMap(({ events }) => events));
+    const messages = await messagesOf(client, path, request, responseDeserialize);
+    checked(messages.flatMap(({ events }) => events.map(({ data }) => parsed(data))));
   };
 });
 
 export const readKurrent = withGrpc((client) => async () => {
   const request = encodeFields({ 1: { 1: { 1: { 3: anyStream() }, 3: {} }, 5: 4_096, 8: {}, 9: { 2: {} } } });
-  checked(await messagesOf(client, pathOf('Streams/Read'), request, (bytes) => ReadResp.decode(bytes)));
+  const messages = await messagesOf(client, pathOf('Streams/Read'), request, (bytes) => ReadResp.decode(bytes));
+  checked(messages.flatMap(({ content }) => (content?.$case === 'event' ? [parsed(content.event.event?.data)] : [])));
 });

@@ -1,35 +1,49 @@
 /**
  * The filled store of PostgreSQL, and how applications load from it.
  */
-import { randomUUID } from 'node:crypto';
 import pg from 'pg';
 import { repeatCall } from '../clients.ts';
 import type { Load } from '../measure.ts';
 import type { RunningPeer } from '../../../support/processes/peer-process.ts';
-import { poolOf } from '../../../support/processes/postgres.ts';
-import { startEventTable } from '../postgres.ts';
-import { PAYLOAD } from '../prepared-requests.ts';
-import { anyStream, checked, copyFilled, EVENTS_EACH, HOT_STREAMS, size } from './data.ts';
+import { poolOf, startPostgres } from '../../../support/processes/postgres.ts';
+import { anyOrderOfCommands, checked, copyFilled, ORDER_EVENTS, shopEvent, shopEvents, tagsOf } from './data.ts';
+import type { ShopRead } from './data.ts';
 
-const FILL = `insert into events (stream, revision, id, type, data)
-  select 'order-' || n % $1, n / $1, gen_random_uuid(), 'bench', $2 from generate_series(0, $1 * ${EVENTS_EACH} - 1) n`;
-const SELECT = 'select position, revision, id, type, data, created from events where stream = $1 order by revision';
-const INSERT = "insert into events (stream, revision, id, type, data) values ($1, $2, $3, 'bench', $4)";
+const TABLE = `create table events (position bigserial primary key, stream text, revision bigint,
+  id uuid default gen_random_uuid(), type text, tags text[], data json, metadata json, created timestamptz default now())`;
+const COLUMNS = 'stream, revision, type, tags, data, metadata';
+const FILL = `insert into events (${COLUMNS}) select ${COLUMNS} from json_populate_recordset(null::events, $1)`;
+const INSERT = `insert into events (${COLUMNS}) values ($1, $2, $3, $4, $5, $6)`;
+/** The settings suit a store in memory. A pending list would slow down the reads by tag. */
+const AFTER_FILL = [
+  'create unique index on events (stream, revision)',
+  'create unique index on events (id)',
+  'create index on events (type, position)',
+  'create index on events using gin (tags) with (fastupdate = off)',
+  'alter system set random_page_cost = 1.1',
+  'alter system set jit = off',
+  "alter system set shared_buffers = '2GB'",
+  'vacuum analyze',
+  'checkpoint',
+];
+/** Our SDK parses metadata and times only on demand, so `pg` leaves them as text too. */
+const SELECT =
+  'select position, stream, revision, id, type, tags, data, metadata::text, created::text from events where';
 const UNIQUE_VIOLATION = '23505';
 
 export async function startFilledPostgres(directory: string): Promise<RunningPeer> {
   await copyFilled('postgres', directory, async (own) => {
-    const server = await startEventTable(own);
+    const server = await startPostgres(own, TABLE);
     const pool = poolOf(server.address, 1);
     try {
-      await pool.query(FILL.replaceAll('$1', String(size.streams)).replace('$2', '$1'), [PAYLOAD]);
-      for (const statement of ['vacuum analyze', 'checkpoint']) await pool.query(statement);
+      for (const list of shopEvents()) await pool.query(FILL, [JSON.stringify(list)]);
+      for (const statement of AFTER_FILL) await pool.query(statement);
     } finally {
       await pool.end();
       await server.end();
     }
   });
-  return startEventTable(directory);
+  return startPostgres(directory);
 }
 
 /** Prepared statements, on as many connections as there are calls in flight. */
@@ -40,18 +54,30 @@ function withPool(call: (pool: pg.Pool) => Promise<unknown>): Load {
   };
 }
 
-async function lastRevision(pool: pg.Pool, stream: string): Promise<number> {
-  const { rows } = await pool.query<{ revision: string }>({ name: 'select', text: SELECT, values: [stream] });
-  return Number(checked(rows).revision);
+/** The expressions on `position` and `type` keep the planner from choosing a slower index. */
+function statementOf({ stream, isLastOnly, type, tags }: ShopRead): [where: string, ...values: unknown[]] {
+  if (isLastOnly === true) return ['stream = $1 order by revision desc limit 1', stream];
+  if (stream !== undefined) return ['stream = $1 order by revision', stream];
+  if (tags === undefined) return ['type = $1 order by position', type];
+  if (type === undefined) return ['tags @> $1 order by position + 0', tags];
+  return ["tags @> $1 and type || '' = $2 order by position + 0", tags, type];
 }
 
-export const select = withPool((pool) => lastRevision(pool, anyStream()));
+/** Returns the revision of the last event. */
+async function read(pool: pg.Pool, wanted: ShopRead): Promise<number> {
+  const [where, ...values] = statementOf(wanted);
+  const { rows } = await pool.query<{ revision: string }>({ name: where, text: `${SELECT} ${where}`, values });
+  return Number(checked(rows, wanted.count).revision);
+}
 
-export const selectHot = withPool((pool) => lastRevision(pool, anyStream(HOT_STREAMS)));
+export const select = (shape: () => ShopRead): Load => withPool((pool) => read(pool, shape()));
 
 export const selectAndInsert = withPool(async (pool) => {
-  const stream = anyStream();
-  const values = [stream, (await lastRevision(pool, stream)) + 1, randomUUID(), PAYLOAD];
+  const order = anyOrderOfCommands();
+  const stream = `order-${order}`;
+  const revision = (await read(pool, { stream, count: ORDER_EVENTS })) + 1;
+  const { type, tags, data, metadata } = shopEvent(stream, revision, 'noted', tagsOf(order));
+  const values = [stream, revision, type, tags, data, metadata];
   await pool.query({ name: 'insert', text: INSERT, values }).catch((error: unknown) => {
     if (!(error instanceof pg.DatabaseError && error.code === UNIQUE_VIOLATION)) throw error;
   });

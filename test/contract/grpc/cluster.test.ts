@@ -70,6 +70,7 @@ async function leaderOf(
     },
     replace: (oldId, newId) => note('replace', oldId, newId),
     requestLeadership: () => undefined,
+    reclaim: () => undefined,
     setPriority: () => undefined,
     transferLeadership: async (id) => {
       await note('transfer', id);

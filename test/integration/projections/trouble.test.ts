@@ -137,6 +137,10 @@ it("runs with its owner's current rights", async () => {
   expect(await collected(admin, 'shop-p', 'shop-1')).toEqual([1, 2]);
   expect(await texts(admin, 'shop-out')).toEqual(['{"v":1}', '{"v":2}']);
 
+  await admin.access.disableUser('ann');
+  expect((await inStatus(admin, 'shop-p', 'blocked')).error).toContain('is disabled');
+  await admin.access.enableUser('ann');
+  await inStatus(admin, 'shop-p', 'running');
   await admin.access.removeUser('ann');
   expect((await inStatus(admin, 'shop-p', 'blocked')).error).toContain('was removed');
   await admin.eraseEvents('shop-1', [1], { reason: 'request' });

@@ -25,10 +25,16 @@ export interface SweepParts extends WriteParts {
 }
 
 /**
- * Sweeps take only this part of the memory for erasures. A member carries out all pending erasures
- * together, so this bounds the work for which the erasure of a user waits.
+ * A member carries out all pending erasures in one round, for which the erasure of a user waits. So
+ * sweeps work in bursts, and a burst begins only below this part of the memory for erasures.
  */
-const ERASURE_SHARE = 1 / 128;
+const BEGIN_SHARE = 1 / 128;
+/**
+ * A burst ends at this part, or after this time. Each round compacts whole files, so it should have
+ * as many erasures as the machine can do quickly.
+ */
+const END_SHARE = 1 / 16;
+const BURST_MILLIS = 3000;
 const PAUSE_MILLIS = 200;
 const TASK = 'erase the old states of a server projection';
 
@@ -36,6 +42,7 @@ export class Sweeps {
   readonly #parts: SweepParts;
   readonly #running = new Map<string, StoredProjection>();
   readonly #turns = new ConcurrencyLimit(1);
+  #burstEnd = -Infinity;
 
   constructor(parts: SweepParts) {
     this.#parts = parts;
@@ -83,7 +90,10 @@ export class Sweeps {
     signal.throwIfAborted();
     const next = await removals.next();
     if (next.done === true) return true;
-    while (store.refuseErasure(ERASURE_SHARE) !== null) await delay(clock, PAUSE_MILLIS, signal);
+    if (clock.monotonicMillis() >= this.#burstEnd || store.refuseErasure(END_SHARE) !== null) {
+      while (store.refuseErasure(BEGIN_SHARE) !== null) await delay(clock, PAUSE_MILLIS, signal);
+      this.#burstEnd = clock.monotonicMillis() + BURST_MILLIS;
+    }
     if (next.value.length > 0) await progress.commit({}, next.value);
     return false;
   }

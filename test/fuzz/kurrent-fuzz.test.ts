@@ -72,6 +72,8 @@ describe(`the compatible API with invalid input (seed ${seed})`, () => {
       );
       // Clients expect INTERNAL for invalid settings.
       if (metadata.get('exception')[0] === 'persistent-subscription-failed') return;
+      // They expect UNKNOWN for the deletion of a running projection.
+      if (method === 'Projections/Delete' && details.startsWith('disable the projection')) return;
       expect(EXPECTED, `${method}: ${details}: ${requests.map((one) => one.toString('hex')).join(' ')}`).toContain(
         code,
       );

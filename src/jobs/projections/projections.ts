@@ -28,6 +28,7 @@ import { RecentAppends } from './recent-appends.ts';
 import { skipping } from './records.ts';
 import type { Checkpoint, Definition, Extent } from './records.ts';
 import type { Runner } from './runner.ts';
+import { stateJson } from './sandbox/script.ts';
 import { Sandbox } from './sandbox/sandbox.ts';
 import { ErasedState, StateCache } from './states.ts';
 import { describe } from './status.ts';
@@ -230,7 +231,7 @@ export class Projections {
         const { state, result } =
           runner.states.cached(partition) ?? (await this.#stateReads.run(() => runner.states.read(partition)));
         const wasReset = runner.checkpoint.clearing !== null || runner.checkpoint.emptyAt !== emptyAt;
-        if (!wasReset) return { state, result, position: end === 0 ? null : end - 1 };
+        if (!wasReset) return { state: state && stateJson(state), result, position: end === 0 ? null : end - 1 };
       } catch (error) {
         if (!(error instanceof ErasedState)) throw error;
         await until(directory, runner, call, () => mayBeRebuilt(runner, checkpoint, error));

@@ -225,11 +225,13 @@ export class Round implements Reading {
   async #delete({ input, below }: Deletion): Promise<boolean> {
     const { feed, rights, checkpoint } = this.#parts;
     const { streamId } = input;
-    const { keepsDeleted, handlesDeleted } = feed.script.definition;
+    const { keepsDeleted, handlesDeleted, kurrentRules } = feed.script.definition;
     if (keepsDeleted && !handlesDeleted) return true;
     await this.#host.states([streamId]);
     const before = this.#stateOf(streamId);
-    if (before.state === null || before.from >= below) return true;
+    // KurrentDB begins a partition for `$deleted`. A partition that was removed must not come back.
+    const begins = kurrentRules && before === NEVER_STORED && !streamId.startsWith(SYSTEM_PREFIX);
+    if ((before.state === null && !begins) || before.from >= below) return true;
     const { skippedDeletion } = checkpoint;
     const isSkipped = skippedDeletion?.streamId === streamId && skippedDeletion.revision === input.revision;
     if (handlesDeleted && !isSkipped && (await rights.visible([input])).length > 0) {

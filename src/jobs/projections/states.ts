@@ -13,7 +13,7 @@ import { ANY } from './records.ts';
 import { newestEvent } from './store-events.ts';
 
 export interface PartitionState {
-  /** JSON. It is null after the partition was removed. */
+  /** As in a step of the script. It is null after the partition was removed. */
   readonly state: string | null;
   /** JSON. It is also null if `filterBy` has refused the state. */
   readonly result: string | null;

@@ -46,6 +46,42 @@ it('keeps the shared state and the warnings for the next leader, and is named by
   expect(await client.serverProjections.get('p')).toMatchObject({ kurrentRules: true, warnings: [] });
 });
 
+it('keeps a Set for the next leader, and shows only JSON to readers and to the default rules', async () => {
+  await using scene = await Scene.open();
+  const first = await scene.lead();
+  const script = 'fromStream("in").when({ added(s, e) { s.all = [...(s.seen ??= new Set()).add(e.data.v)] } })';
+  await first.client.serverProjections.create('p', script, KURRENT);
+  await add(first.client, 'in', 1, 2);
+  await collected(first.client, 'p');
+  await first.job.close();
+  const { client } = await scene.lead();
+  await add(client, 'in', 1, 3);
+  expect(await collected(client, 'p')).toEqual([1, 2, 3]);
+  await client.serverProjections.update('p', { script: collecting('fromStream("in")'), kurrentRules: false });
+  await add(client, 'in', 4);
+  expect(await collected(client, 'p')).toEqual([1, 2, 3, 4]);
+});
+
+it('runs $deleted once for a stream without a state', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  const script =
+    'fromAll().foreachStream().when({ $init: () => ({ all: [] }), other() {}, $deleted(s) { s.all.push(0) } })';
+  await client.serverProjections.create('theirs', script, KURRENT);
+  await client.serverProjections.create('ours', script);
+  for (const streamId of ['in', '$mine']) {
+    await add(client, streamId, 1);
+    await client.deleteStream(streamId);
+  }
+  expect(await collected(client, 'theirs', 'in')).toEqual([0]);
+  await client.setStreamMetadata('in', { maxCount: 9 });
+  expect(await collected(client, 'theirs', 'in')).toEqual([0]);
+  expect([await collected(client, 'theirs', '$mine'), await collected(client, 'ours', 'in')]).toEqual([
+    undefined,
+    undefined,
+  ]);
+});
+
 it('warns of events that only KurrentDB has', async () => {
   await using scene = await Scene.open();
   const { client } = await scene.lead();

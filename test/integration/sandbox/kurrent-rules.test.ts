@@ -29,6 +29,7 @@ async function results(text: string, events: readonly Given[], kurrentRules: boo
 
 const LINK = { streamId: 'links', type: '$>', data: '0@order-1' };
 const ONE = any('return 1');
+const EACH = 'fromAll().foreachStream()';
 const keyed = (key: string) => any('return 1', `fromAll().partitionBy(() => ${key})`);
 
 it.each<[rule: string, script: string, kurrent: string, own: string, events?: Given[]]>([
@@ -56,6 +57,21 @@ it.each<[rule: string, script: string, kurrent: string, own: string, events?: Gi
     [{}, LINK],
   ],
   ['a stored event', any('return "tags" in { ...e }'), 'false', 'true'],
+  [
+    'the listed fields of an event',
+    any('return ["body" in { ...e }, e.data && "body" in { ...e }, JSON.stringify(e).includes(`"metadata"`)]'),
+    '[false,true,false]',
+    '[true,true,true]',
+  ],
+  [
+    'the name of the time zone',
+    any('return [String(new Date(0)).slice(33), new Date(0).toTimeString().length, String(new Date(NaN))]'),
+    '[" (Coordinated Universal Time)",46,"Invalid Date"]',
+    '["",17,"Invalid Date"]',
+  ],
+  ['the clock at the top level', `const now = new Date(); ${any('return now.getFullYear()')}`, '2026', 'refused'],
+  ['a handler for links', 'fromStream("links").when({ "$>": () => 2, A: () => 1 })', '1', 'refused', [{}, LINK]],
+  ['a Map or Set', any('return [new Map([[1, 2]]), new Set([1])]'), '[{},{}]', 'fault'],
   ['streams with $', ONE, '', '1', [{ streamId: '$mine' }]],
   ['links without $any', 'options({ $includeLinks: true }); fromAll().when({ A: () => 1 })', '1', '1 1', [{}, LINK]],
   ['$init with null', 'fromAll().when({ $init: () => null, A: (s) => [s] })', '[null]', '[{}]'],
@@ -124,6 +140,28 @@ describe("under KurrentDB's rules, a script", () => {
     await expect(fold(text.replace('$created', '$deleted'))).rejects.toThrow('cannot be used with shared state');
   });
 
+  it.each([
+    [any('s.n += 1'), '{"n":null}'],
+    [any('s.a ??= s.b = []; s.a.push(1)'), '{"b":[1,1,1],"a":[1,1,1]}'],
+    [any('s.a ??= [undefined, 2n, new Date(7)]; s.a[3] = typeof s.a[0] + s.a[1] ** 2n + +s.a[2]'), 'undefined47'],
+    [any('s.m ??= new Map([[1, new Set()]]); s.n = s.m.get(1).add(e.position).size'), '{"m":{},"n":3}'],
+    [`${any('s.n = (s.n ?? 0) + 1')}.transformBy((s) => (s.n *= 10))`, '1110'],
+    [`${any('(s.all ??= new Set()).add(e.position)')}.transformBy((s) => [s.all.size])`, '[1]'],
+    [any('s.first ??= e'), '"body":{},"data":{},"metadata":null,"linkMetadata":null}'],
+  ])('without partitions keeps what JSON loses, however batches fall: %s', async (text, result) => {
+    for (const batch of [undefined, 1]) {
+      const { steps, warnings } = await fold(text, [{}, {}, {}], batch);
+      expect(steps[2]?.result).toContain(result);
+      expect(warnings).not.toContain('memory');
+    }
+  });
+
+  it('is warned of a link to a removed event, if it has $any', async () => {
+    const scripts = ['$any', 'A'].map((name) => `fromStream("links").when({ ${name}() {} })`);
+    const outcomes = await Promise.all(scripts.map((text) => fold(text, [LINK])));
+    expect(outcomes).toMatchObject([{ warnings: ['dead-link'] }, { warnings: [] }]);
+  });
+
   it('has a limit for its shared state', async () => {
     const events = [0, 1].map((more) => ({ data: String(scriptLimits.stateBytes + more) }));
     const { fault } = await fold(`options({ biState: true }); ${any('s[1] = "x".repeat(e.data - 2)')}`, events);
@@ -145,9 +183,17 @@ describe("under KurrentDB's rules, a script", () => {
     ['memory', `n = 0; ${any('emit("a", "A", [++n])', 'fromCategory("order")')}`],
     ['memory', `const next = ((n) => () => ++n)(0); ${keyed('next()')}`],
     ['memory', `let n = 0; ${any('while (n === 1); n++')}`],
-    ['memory', any('s.n += 1')],
-    ['memory', any('s.a ??= s.b = []; s.a.push(1)')],
-    ['memory', `${any('')}.transformBy((s) => { s.shown = true; return s })`],
+    ['memory', any('s.n += 1', EACH)],
+    ['memory', any('s.a ??= s.b = []; s.a.push(1)', EACH)],
+    ['memory', any('s.a ??= new (class { b() {} })(); s.b = typeof s.a.b')],
+    ['', any('s.n += 1; s.text = "x".repeat(99_900)')],
+    ['memory', any('s.n += 1; s.text = "x".repeat(100_000)')],
+    ['collection', any('s.seen = new Set()')],
+    ['top-level-clock', 'fromStream("day-" + new Date().getDate())'],
+    ['link-handler', 'fromAll().when({ "$>"() {} })'],
+    ['link-streams', 'fromStream("$streams")'],
+    ['event-field', any('e.data = [e.data]')],
+    ['memory', `${any('', EACH)}.transformBy((s) => { s.shown = true; return s })`],
     ['', `var i, limit = 3; ${any('for (i = 0, j = 0; i < limit; i++) s.n = ++j')}`],
     ['', any('s.a = e.position || undefined; s.b = Math.random(); linkTo("a", e)')],
     ['', `let big; ${any('big = new Uint8Array(2e7)')}`],

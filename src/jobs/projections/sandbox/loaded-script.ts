@@ -93,7 +93,10 @@ export class LoadedScript implements Script {
       if (bytes > BATCH_BYTES) return { events, consumed: index, fault: null };
       if (!this.#selection.has(input)) continue;
       const event = input.type === LINK_TYPE ? await this.#selection.follow(input, host) : input;
-      if (event === null) continue;
+      if (event === null) {
+        if (this.definition.kurrentRules && this.definition.types === null) this.warnings.add('dead-link');
+        continue;
+      }
       events.push(this.#selection.toSent(event, input, index));
       bytes += event.data.length + event.metadata.length + input.metadata.length;
     }

@@ -20,7 +20,7 @@ import { isSameOutcome, isTrialDue } from './kurrent/memory-trial.ts';
 import type { Outcome } from './kurrent/memory-trial.ts';
 import { kurrentTopLevel } from './kurrent/top-level.ts';
 import type { Request, SentEvent } from './messages.ts';
-import { scriptLimits } from './script.ts';
+import { scriptLimits, stateJson } from './script.ts';
 import type { Emitted, ScriptFault, Step } from './script.ts';
 import type { ScriptWarning } from './warnings.ts';
 
@@ -89,6 +89,7 @@ export class Machine {
     this.#vm = vm;
     // QuickJS has read the clock during its start, which is no fault of the script.
     this.#usage = new Usage();
+    this.warnings.clear();
     const program = vm.evalCode(guestProgram(code, this.#kurrentRules), 'sandbox');
     this.#guest = vm.callFunction(program, vm.undefined, this.#hostObject());
     this.#lines = code.split('\n').length;
@@ -109,7 +110,9 @@ export class Machine {
   handle(event: SentEvent, states: Request['states'], sharedPartition: string | null): Step {
     const before = states.get(event.partition) ?? null;
     const sharedBefore = sharedPartition === null ? null : (states.get(sharedPartition) ?? null);
-    const [state = '', result = state, shared = ''] = this.#run('handle', event, [before, sharedBefore]).split('\n');
+    // An update may have changed the rules, or begun to share the state.
+    const given = [this.#kurrentRules ? before : before && stateJson(before), sharedBefore && stateJson(sharedBefore)];
+    const [state = '', result = state, shared = ''] = this.#run('handle', event, given).split('\n');
     validateText(state, 1, scriptLimits.stateBytes, () => 'the state');
     if (result !== state) validateText(result, 0, scriptLimits.stateBytes, () => 'the result');
     const { index, partition } = event;
@@ -281,8 +284,9 @@ export class Machine {
   }
 
   #writeTime(address: number): number {
-    const micros = this.#eventFor('the current time')?.createdAt ?? 0;
-    if (this.#kurrentRules && this.#usage.event !== null) this.warnings.add('clock');
+    const event = this.#kurrentRules ? this.#usage.event : this.#eventFor('the current time');
+    const micros = event?.createdAt ?? 0;
+    if (this.#kurrentRules) this.warnings.add(event === null ? 'top-level-clock' : 'clock');
     new DataView(this.#memory.buffer).setBigUint64(address, BigInt(micros) * 1000n, true);
     return 0;
   }

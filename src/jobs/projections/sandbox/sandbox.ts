@@ -65,7 +65,11 @@ export class Sandbox {
         .replace(/^\uFEFF/, '')
         .replace(/^#!/, '//')
         .replace(/\r\n?/g, '\n');
-      const { values, fault } = await this.#thread.ask({
+      const {
+        values,
+        fault,
+        warnings = [],
+      } = await this.#thread.ask({
         task: 'load',
         scriptId,
         code: given,
@@ -78,7 +82,7 @@ export class Sandbox {
       const { code, calls } = defined(values[0], 'a loaded script');
       const definition = read(calls, code);
       const { sharedPartition } = definition;
-      return new LoadedScript(
+      const script = new LoadedScript(
         definition,
         (request) => {
           const answer = this.#thread.ask({ ...request, scriptId, code, kurrentRules, sharedPartition });
@@ -88,6 +92,8 @@ export class Sandbox {
         },
         close,
       );
+      for (const warning of warnings) script.warnings.add(warning);
+      return script;
     } catch (error) {
       close();
       throw error;

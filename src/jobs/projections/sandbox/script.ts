@@ -25,6 +25,8 @@ export const scriptLimits = {
   dataBytes: 4 * MiB,
   /** A state or a result, as JSON. */
   stateBytes: 1 * MiB,
+  /** A state with a snapshot. Both and the result fit `stateBytes`, at 3 bytes a character. */
+  snapshotCharacters: 100_000,
   /** The events and links that one event causes. */
   emittedEvents: 1000,
   /** Their streams. A transaction also needs room for the state, results and checkpoint. */
@@ -82,7 +84,7 @@ export interface Step {
   /** The event's index in the batch. */
   readonly index: number;
   readonly partition: string;
-  /** The state after the event, as JSON. */
+  /** The state after the event. {@link stateJson} returns its JSON. */
   readonly state: string;
   /** Whether it differs from the state before. A partition's first state always does. */
   readonly isChanged: boolean;
@@ -136,6 +138,12 @@ export interface Script {
   fold(inputs: readonly ScriptInput[], host: FoldHost): Promise<Folded>;
   /** Frees the script's memory. The thread ends with the last script. */
   close(): void;
+}
+
+/** Returns the JSON of a state. Under KurrentDB's rules, a tab and a snapshot may follow it. */
+export function stateJson(state: string): string {
+  const end = state.indexOf('\t');
+  return end < 0 ? state : state.slice(0, end);
 }
 
 /** Returns the fault as one line of text. */

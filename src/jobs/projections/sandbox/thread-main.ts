@@ -58,7 +58,7 @@ async function run({ task, scriptId, code, kurrentRules, sharedPartition, events
       const state = states.get(event.partition) ?? null;
       if (event.mustBeJson === true && !isJsonText(event.data ?? '')) values.push(null);
       else if (task === 'partition') values.push(machine.partition(event));
-      else if (event.kind === 'deletion' && state === null) values.push(null);
+      else if (event.kind === 'deletion' && state === null && !kurrentRules) values.push(null);
       else {
         const step = machine.handle(event, states, sharedPartition);
         states.set(event.partition, step.state);

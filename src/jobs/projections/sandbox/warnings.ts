@@ -16,6 +16,15 @@ const TEXTS = {
   'own-output':
     'the script emits events that it also selects; KurrentDB passes them to the script, and this store does not; handle them in a second projection',
   clock: 'the script reads the clock, which shows the time of the event here, and the current time in KurrentDB',
+  'top-level-clock':
+    'the top level reads the clock, which shows the year 1970 while the script chooses its source, event types and options; do not derive them from the time',
+  collection:
+    'a Map or Set appears as {}, and keeps its entries only in a small state without partitions; KurrentDB loses them at a restart; use an object or an array',
+  'dead-link':
+    'a link to a removed or unreadable event has reached no handler; KurrentDB may pass it to $any, without type and data',
+  'link-handler':
+    'the handler "$>" gets only links that other links point to; every other link is replaced by its event',
+  'link-streams': '$streams lacks the streams that begin with a link or a removed event, which KurrentDB lists',
   date: 'a Date is stored as text here, and as {} in KurrentDB; call toISOString()',
   'event-field': 'the script assigns to a field of the event, which works here and has no effect in KurrentDB',
   'copy-to': 'copyTo() copies the event here, and does nothing in current versions of KurrentDB',

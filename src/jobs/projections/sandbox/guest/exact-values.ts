@@ -8,17 +8,28 @@ export interface ExactValues {
   readonly parse: (text: string, hasLongNumbers: boolean) => unknown;
   /** Throws for what JSON would empty, such as a Map or NaN. `name` names the value in errors. */
   readonly stringify: (value: unknown, name: string) => string;
+  /** Under KurrentDB's rules: whether the last `stringify` may have lost a value or an identity. */
+  readonly wasLossy: () => boolean;
 }
 
 /**
  * `mostLength`: longer JSON exceeds every limit, and is not copied out of QuickJS. Under
- * KurrentDB's rules, NaN and Infinity become null.
+ * KurrentDB's rules, NaN and Infinity become null, and a Map or Set becomes `{}`.
  */
-export function exactValues(mostLength: number, kurrentRules: boolean, warn: (warning: 'date') => void): ExactValues {
+export function exactValues(
+  mostLength: number,
+  kurrentRules: boolean,
+  warn: (warning: 'date' | 'collection') => void,
+): ExactValues {
   const { stringify, rawJSON } = JSON as JSON & { rawJSON: (text: string) => unknown };
   const safe = Number.MAX_SAFE_INTEGER;
   const tag = Symbol.toStringTag;
+  const listFields = Symbol.for('listFields');
   let subject = '';
+  let isLossy = false;
+  const seen = new Set<object>();
+  /** Bounds the memory of `seen`. */
+  const MOST_SEEN = 25_000;
 
   function revive(_: string, value: unknown, context?: { readonly source: string }): unknown {
     if (typeof value !== 'number' || Math.abs(value) <= safe || context === undefined) return value;
@@ -30,23 +41,38 @@ export function exactValues(mostLength: number, kurrentRules: boolean, warn: (wa
   }
 
   function replace(this: Record<string, unknown>, key: string, value: unknown): unknown {
-    if (kurrentRules && typeof value === 'string' && this[key] instanceof Date) warn('date');
+    if (kurrentRules && (value === undefined || value !== this[key])) {
+      isLossy = true;
+      if (this[key] instanceof Date) warn('date');
+    }
     if (typeof value === 'number') {
       if (value <= safe && value >= -safe) return value;
       // With an exponent, a large number does not come back as a BigInt.
       if (Number.isFinite(value)) return rawJSON(value.toExponential());
+      isLossy = true;
       return kurrentRules ? null : refuse(key, String(value));
     }
-    if (typeof value === 'object' && value !== null && tag in value)
-      refuse(key, `a ${String(Reflect.get(value, tag))}`);
+    if (typeof value === 'object' && value !== null) {
+      if (kurrentRules) {
+        // See `kurrentEvent`.
+        (value as { [listFields]?: () => void })[listFields]?.();
+        isLossy ||= tag in value || seen.has(value) || seen.add(value).size > MOST_SEEN;
+      }
+      if (!(tag in value)) return value;
+      if (kurrentRules && (value instanceof Map || value instanceof Set)) warn('collection');
+      else refuse(key, `a ${String(Reflect.get(value, tag))}`);
+    }
     return typeof value === 'bigint' ? rawJSON(String(value)) : value;
   }
 
   return {
     parse: (text, hasLongNumbers) => JSON.parse(text, hasLongNumbers ? revive : undefined) as unknown,
+    wasLossy: () => isLossy,
     stringify(value, name) {
+      isLossy = false;
       subject = name;
       const text: unknown = stringify(value, replace);
+      seen.clear();
       if (typeof text !== 'string') return refuse('', typeof value);
       if (text.length > mostLength) throw new Error(`${name} is too large: it has ${text.length} characters`);
       return text;

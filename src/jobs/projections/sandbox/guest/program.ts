@@ -2,8 +2,9 @@
  * Joins the functions that run inside QuickJS into the text of one program.
  */
 import { MiB } from '../../../../lib/sizes.ts';
-import { kurrentFunctions, lastMatch } from '../kurrent/guest-globals.ts';
-import { kurrentEvent, kurrentHandling } from '../kurrent/guest-handling.ts';
+import { kurrentFunctions, lastMatch, zoneName } from '../kurrent/guest-globals.ts';
+import { kurrentEvent, kurrentHandling, kurrentResult } from '../kurrent/guest-handling.ts';
+import { snapshots } from '../kurrent/guest-snapshots.ts';
 import { MORE_DECLARATIONS } from '../kurrent/top-level.ts';
 import { scriptLimits } from '../script.ts';
 import { readOffsets, stringifyBigInts } from './built-ins.ts';
@@ -23,14 +24,16 @@ export function guestProgram(code: string, kurrentRules: boolean): string {
     (${String(readOffsets)})();
     (${String(stringifyBigInts)})();
     ${kurrentRules ? `(${String(kurrentFunctions)})(write, host.warn);` : ''}
+    ${kurrentRules ? `(${String(zoneName)})();` : ''}
     ${kurrentRules && /\bRegExp\.\$\d/.test(code) ? `(${String(lastMatch)})();` : ''}
     const guest = (${String(kurrentRules ? kurrentHandling : handling)})({
       ...values,
+      ${kurrentRules ? `...(${String(snapshots)})(values, ${scriptLimits.snapshotCharacters}),` : ''}
       warn: host.warn,
       ...(${String(eventData)})(values, '${tooLarge}'),
       declare: (${String(declarations)})(${kurrentRules ? JSON.stringify(MORE_DECLARATIONS) : ''}),
       ...(${String(lockDown)})(),
-    }, ${kurrentRules ? String(kurrentEvent) : ''});
+    }, ${kurrentRules ? [kurrentEvent, kurrentResult].map(String).join() : ''});
     for (const name in guest) guest[name] = (${String(withPlainErrors)})(guest[name]);
     return guest;
   }`;

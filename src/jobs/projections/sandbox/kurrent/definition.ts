@@ -2,6 +2,7 @@
  * The definition of a script under KurrentDB's rules. It restates the calls in our own terms, and
  * warns of what cannot work alike. Pure.
  */
+import { LINK_TYPE } from '../../../../domain/query/derived-stream.ts';
 import { invalidArgument } from '../../../../domain/validate/validate-text.ts';
 import { definitionOf } from '../definition.ts';
 import type { Call } from '../definition.ts';
@@ -27,7 +28,7 @@ export function readKurrentDefinition(loadedText: string, code: string): ScriptD
   const { calls, handlers, sharesState } = JSON.parse(loadedText) as Loaded;
   const has = (pattern: RegExp): boolean => calls.some(([name]) => pattern.test(name));
   const types = handlers.filter((name) => !SPECIAL_HANDLER.test(name));
-  const when = handlers.filter((name) => name !== '$initShared' && name !== '$created');
+  const when = handlers.filter((name) => !['$initShared', '$created', LINK_TYPE].includes(name));
   // Without a handler for events, the data of each event becomes the state.
   if (types.length === 0) when.push('$any');
   const streams = calls.filter(([name]) => NAMED_SOURCE.test(name)).flatMap(streamsOf);
@@ -46,6 +47,8 @@ export function readKurrentDefinition(loadedText: string, code: string): ScriptD
     'any-first': handlers.includes('$any') && handlers.indexOf('$any') < handlers.indexOf(types.at(-1) ?? ''),
     links: includesLinks && own.source === null,
     'link-metadata': code.includes('linkMetadata') && reads(/^\$(?:ce|et)-/),
+    'link-handler': types.includes(LINK_TYPE),
+    'link-streams': reads(/^\$streams$/),
     category: reads(/^\$ce-.*-/),
     'stream-list': reads(/^\$category-/),
     'system-events': reads(/^\$(?:ce|et)-\$/) || types.some((type) => /^\$(?:metadata|stream)/.test(type)),
@@ -56,6 +59,7 @@ export function readKurrentDefinition(loadedText: string, code: string): ScriptD
     ...own,
     kurrentRules: true,
     source: has(/^from/) ? own.source : { streams: [], filters: [] },
+    types: own.types && types,
     includesLinks,
     outputsResults: own.outputsResults || own.transforms,
     repeatsResults: false,

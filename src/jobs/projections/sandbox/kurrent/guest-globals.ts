@@ -22,6 +22,16 @@ export function kurrentFunctions(write: Write, warn: (warning: ScriptWarning) =>
   Object.assign(globalThis, { linkStreamTo, copyTo });
 }
 
+/** Ends the text of a date with the name of the time zone, which QuickJS leaves out. */
+export function zoneName(): void {
+  for (const method of ['toString', 'toTimeString'] as const) {
+    const plain = Reflect.get(Date.prototype, method);
+    Date.prototype[method] = function (this: Date) {
+      return plain.call(this).replace('GMT+0000', '$& (Coordinated Universal Time)');
+    };
+  }
+}
+
 /** Defines `RegExp.$1` to `RegExp.$9`. It slows every match, so only their users get them. */
 export function lastMatch(): void {
   const exec = Reflect.get(RegExp.prototype, 'exec');

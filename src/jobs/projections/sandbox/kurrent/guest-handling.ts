@@ -5,6 +5,7 @@
 import type { Callback, Declared } from '../guest/declarations.ts';
 import type { GuestEvent } from '../guest/event-data.ts';
 import type { Guest, GuestParts, Header } from '../guest/handling.ts';
+import type { Snapshots } from './guest-snapshots.ts';
 
 /** One run of the top level. */
 interface Run extends Declared {
@@ -12,18 +13,21 @@ interface Run extends Declared {
   readonly sharesState: boolean;
   readonly isTrial?: true;
   readonly category: string | null;
-  /** The state that the last event has left. `key` has its partition and its JSON. */
+  /** The state that the last event has left. `key` has its partition and its stored text. */
   last?: { readonly key: string; readonly state: unknown };
 }
 
-/** Returns the event with KurrentDB's fields, in their order. */
+/**
+ * Returns the event with KurrentDB's fields, in their order. As there, a parsed field is enumerable
+ * only after the script has read it, or has put the whole event into a state or an emitted event.
+ */
 export function kurrentEvent(
-  { parseIfValid, withData }: GuestParts,
+  { parseIfValid, withData, warn }: GuestParts,
   { category }: Run,
   header: Header,
   data: string | null,
 ): GuestEvent {
-  const event = {
+  const event: GuestEvent = {
     partition: header[9],
     created: `${header[5].slice(0, -1).padEnd(27, '0')}Z`,
     bodyRaw: data === '' ? null : data,
@@ -35,21 +39,58 @@ export function kurrentEvent(
     isJson: false,
     category,
     sequenceNumber: header[2],
-    body: undefined,
-    data: undefined,
-    metadata: parseIfValid(header[7], header[11]) ?? null,
-    linkMetadata: parseIfValid(header[8], header[11]) ?? null,
   };
   // Scripts store whole events, so the fields that KurrentDB lacks are not enumerable.
   Object.defineProperties(event, {
     position: { value: header[3], writable: true },
     tags: { value: header[6], writable: true },
+    [Symbol.for('listFields')]: { value: () => [event['body'], event['metadata'], event['linkMetadata']] },
   });
-  return withData(event, header[10], header[11]);
+  function onDemand(names: readonly string[], read: () => unknown): void {
+    let value: unknown;
+    const field = {
+      configurable: true,
+      get: () => (value === undefined ? list(read()) : value),
+      set(given: unknown) {
+        if (given !== value) warn('event-field');
+        list(given);
+      },
+    };
+    function list(given: unknown): unknown {
+      value = given;
+      for (const name of names) Reflect.defineProperty(event, name, { enumerable: given !== undefined });
+      return given;
+    }
+    for (const name of names) Object.defineProperty(event, name, field);
+  }
+  const parsed = withData({ bodyRaw: event.bodyRaw }, header[10], header[11]);
+  onDemand(['body', 'data'], () => parsed['body']);
+  onDemand(['metadata'], () => parseIfValid(header[7], header[11]) ?? null);
+  onDemand(['linkMetadata'], () => parseIfValid(header[8], header[11]) ?? null);
+  if (header[10] === 'too large') return withData(event, header[10], header[11]);
+  event['isJson'] = parsed['isJson'] === true;
+  return event;
+}
+
+/** Returns the JSON of the transformed state, or "" if there is no result. */
+export function kurrentResult({ stringify }: GuestParts, { calls }: Run, state: unknown): string {
+  let result = state;
+  for (const [name, [callback]] of calls) {
+    if (name !== 'transformBy' && name !== 'filterBy') continue;
+    const returned = (callback as Callback)(result);
+    if (name === 'transformBy') result = returned;
+    else if (returned !== true) return '';
+    if (result === null || result === undefined) return '';
+  }
+  return stringify(result, 'the result');
 }
 
 /** Only this guest has the calls of a trial; see `memory-trial.ts`. */
-export function kurrentHandling(parts: GuestParts, eventOf: typeof kurrentEvent): Guest {
+export function kurrentHandling(
+  parts: GuestParts & Snapshots,
+  eventOf: typeof kurrentEvent,
+  resultOf: typeof kurrentResult,
+): Guest {
   const { parse, stringify, declare, seal, takeAdditions } = parts;
   let script = (): void => undefined;
   let trial: { readonly run: Run; readonly putBack: (() => void) | null } | null = null;
@@ -90,11 +131,13 @@ export function kurrentHandling(parts: GuestParts, eventOf: typeof kurrentEvent)
       text !== null ? parse(text, header[11]) : has(init) ? handlers[init]?.() : {};
     const event = eventOf(parts, run, header, data);
 
+    const hasSnapshots = header[9] === '' && !sharesState && run.partitionBy === undefined;
+    const [oldJson = null, snapshot, oldResult] = ownText?.split('\t', hasSnapshots ? 3 : 1) ?? [];
     let state = run.last?.state;
     if (run.last?.key !== `${header[9]}\n${ownText}\n${sharedText ?? ''}`) {
       // A partition whose state has become null begins anew.
       const isNew = ownText === null || (ownText === 'null' && header[9] !== '');
-      state = restore(isNew ? null : ownText, '$init');
+      state = snapshot === undefined ? restore(isNew ? null : oldJson, '$init') : parts.fromSnapshot(snapshot);
       if (sharesState) state = [state, restore(sharedText, '$initShared')];
       if (isNew && has('$created') && header[10] !== 'deletion') handlers['$created']?.(state, event);
     }
@@ -112,21 +155,12 @@ export function kurrentHandling(parts: GuestParts, eventOf: typeof kurrentEvent)
     const [own = null, shared = null] = sharesState && Array.isArray(state) ? (state as unknown[]) : [state];
     const ownJson = stringify(own, 'the state');
     const sharedJson = shared === null ? '' : stringify(shared, 'the shared state');
-    run.last = { key: `${header[9]}\n${ownJson}\n${sharedJson || (sharedText ?? '')}`, state };
-    const result = run.transforms ? resultOf(run, state) : own === null ? '' : ownJson;
-    return `${ownJson}\n${result}\n${sharedJson}`;
-  }
-
-  function resultOf({ calls }: Run, state: unknown): string {
-    let result = state;
-    for (const [name, [callback]] of calls) {
-      if (name !== 'transformBy' && name !== 'filterBy') continue;
-      const returned = (callback as Callback)(result);
-      if (name === 'transformBy') result = returned;
-      else if (returned !== true) return '';
-      if (result === null || result === undefined) return '';
-    }
-    return stringify(result, 'the result');
+    // KurrentDB transforms a state only if its JSON has changed, which matters with a snapshot.
+    const kept = ownJson === oldJson ? oldResult : undefined;
+    const result = run.transforms ? (kept ?? resultOf(parts, run, state)) : own === null ? '' : ownJson;
+    const stored = hasSnapshots ? parts.withSnapshot(ownJson, state, run.transforms ? result : null) : ownJson;
+    run.last = { key: `${header[9]}\n${stored}\n${sharedJson || (sharedText ?? '')}`, state };
+    return `${stored}\n${result}\n${sharedJson}`;
   }
 
   function inTrial(use: (run: Run) => string): string {

@@ -6,6 +6,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { isJsonText } from '../../../../lib/text/json-scanner.ts';
+import { stateJson } from '../script.ts';
 import type { Emitted } from '../script.ts';
 
 /** What the guest has returned for an event, and what the script has emitted. */
@@ -22,8 +23,9 @@ export function isTrialDue(calls: number, millis: number): boolean {
 /** Compares two outcomes. The order of the members of an object does not count. */
 export function isSameOutcome(first: Outcome, second: Outcome): boolean {
   const valuesOf = ([text, emitted]: Outcome): unknown[] =>
-    [...text.split('\n'), ...emitted.flatMap((one) => [one.streamId, one.type, one.data, one.metadata])].map((part) =>
-      isJsonText(part) ? (JSON.parse(part) as unknown) : part,
-    );
+    [
+      ...text.split('\n').map(stateJson),
+      ...emitted.flatMap((one) => [one.streamId, one.type, one.data, one.metadata]),
+    ].map((part) => (isJsonText(part) ? (JSON.parse(part) as unknown) : part));
   return isDeepStrictEqual(first, second) || isDeepStrictEqual(valuesOf(first), valuesOf(second));
 }

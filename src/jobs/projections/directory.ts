@@ -144,15 +144,18 @@ export class Directory implements JobInstance {
   /** Only deleted projections are named if the event at the position is no erasure. */
   async reachOf(position: number, signal: AbortSignal): Promise<ErasureReach> {
     const abandoned = await this.#abandoned(signal);
-    const { sweeps } = this.parts;
-    const erasure = this.#runners.size + sweeps.running.length === 0 ? null : await this.#erasureAt(position);
+    const { store, sweeps } = this.parts;
+    const isInUse = this.#runners.size + sweeps.running.length > 0;
+    // The erased states of a deleted projection may still be on the disks.
+    const wasEverUsed = isInUse || (await namesEverUsed(store).next()).done !== true;
+    const erasure = wasEverUsed ? await this.#erasureAt(position) : null;
     if (erasure === null) return { holding: [], sweeping: [], pending: [], abandoned, position };
     const subjects = [...this.runners, ...sweeps.running.map((sweep) => ({ ...sweep, feed: null, problem: null }))];
     const found = { ...reachOf(erasure, subjects, abandoned), abandoned };
     // The position must stand still, or a wait would never end while others go on erasing.
     const known = this.#reaches.get(position);
     if (known !== undefined && isDeepStrictEqual(known, { ...found, position: known.position })) return known;
-    const newest = await this.parts.store.stream(ERASURES_STREAM);
+    const newest = await store.stream(ERASURES_STREAM);
     const reach = { ...found, position: newest?.lastPosition ?? position };
     dropOldest(this.#reaches.set(position, reach), REACHES_MAX);
     return reach;

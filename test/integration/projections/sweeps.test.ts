@@ -4,6 +4,7 @@ import { leftBy } from '../../../src/client/erasure.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { tooManyErasures } from '../../../src/domain/removal/erasure-limit.ts';
+import { ERASURES_STREAM } from '../../../src/domain/removal/erasure.ts';
 import { erasurePart } from '../../../src/jobs/projections/erasing/clearing.ts';
 import { Sweeps } from '../../../src/jobs/projections/erasing/sweeps.ts';
 import { readProjections } from '../../../src/jobs/projections/records.ts';
@@ -78,6 +79,27 @@ it.each(['reset', 'delete'] as const)('is named after a %s, until the next leade
   release();
   await expect.poll(() => job.reachOf(position, signal)).toMatchObject({ holding: [], sweeping: [] });
   expect(await scene.holds('Ann Smith')).toBe(false);
+});
+
+it.each([1, FEW + 1])('lets an erasure wait for the %i states of the last deleted projection', async (partitions) => {
+  await using scene = await Scene.open();
+  const { client, job } = await fold(scene, partitions);
+  const position = await client.eraseEvents('in', [0], { reason: 'request' });
+  await client.serverProjections.delete('p');
+  await swept(scene);
+  await job.close();
+  const next = await scene.lead();
+  const newest = await scene.store.stream(ERASURES_STREAM);
+  expect(await next.job.reachOf(position, signal)).toMatchObject({ holding: [], position: newest?.lastPosition });
+});
+
+it('lets an erasure wait for no later erasure in a store that never had a projection', async () => {
+  await using scene = await Scene.open();
+  const { client, job } = await scene.lead();
+  await add(client, 'in', 1, 2);
+  const position = await client.eraseEvents('in', [0], { reason: 'request' });
+  await client.eraseEvents('in', [1], { reason: 'request' });
+  expect(await job.reachOf(position, signal)).toMatchObject({ position });
 });
 
 it('plans no more sweeps than there can be projections', async () => {

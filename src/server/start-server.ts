@@ -336,10 +336,11 @@ function grpcServer(
 function shareMemory({ memoryLimit, eventCacheSize, workers, archiveTo }: Settings): MemoryPlan {
   const total = memoryLimit ?? availableMemory();
   const target = archiveTo?.toLowerCase().startsWith('s3:') === true ? 's3' : 'directory';
+  const others = [countWorkers(workers, total), archiveTo === null ? null : target] as const;
   // A limit above the container's or the machine's memory must not let the cache outgrow that.
-  const isGiven = memoryLimit === null ? isMemoryLimited(null) : memoryLimit <= availableMemory();
-  const cache = eventCacheSize ?? (isGiven ? 'rest' : 'modest');
-  const plan = planMemory(total, countWorkers(workers, total), archiveTo === null ? null : target, cache);
+  const real = Math.min(total, availableMemory());
+  const usual = planMemory(real, ...others, memoryLimit !== null || isMemoryLimited(null) ? 'rest' : 'modest');
+  const plan = planMemory(total, ...others, eventCacheSize ?? usual.eventCache);
   if (eventCacheSize === null || plan.eventCache === eventCacheSize) return plan;
   const largest = formatSize(Math.floor(plan.eventCache / MiB) * MiB);
   const problem = `${formatSize(eventCacheSize)} leaves too little memory to the rest of the server`;

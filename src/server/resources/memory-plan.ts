@@ -106,6 +106,8 @@ const SEMI_SPACE_MAX = 64 * MiB;
 const UNPLANNED_PART = 0.05;
 /** The operating system needs memory too, to cache the indexes. */
 const CACHE_PART_MAX = 1 / 2;
+/** A busy server needs this much, however small its accounts are. */
+const WITHOUT_CACHE = 512 * MiB;
 
 /**
  * Returns the bytes that this process may use: the container's limit (cgroup v1 or v2), or the
@@ -141,7 +143,7 @@ export function planMemory(
   const plan = divide(free, { total, workers, archive });
   if (cache === 'modest') return plan;
   const room = roomForCache(plan, free);
-  const largest = Math.max(room, Math.floor(Math.min(free / 2, free - (MEMORY_LIMIT_MIN - AT_REST))));
+  const largest = Math.max(room, Math.floor((AT_REST + free - WITHOUT_CACHE) * CACHE_PART_MAX));
   const eventCache = cache === 'rest' ? room : Math.min(cache, largest);
   return { ...(eventCache <= room ? plan : divide(free - eventCache * (1 + YOUNG_PART), plan)), eventCache };
 }

@@ -19,6 +19,7 @@ import { decodeItem, RemovedRange, streamPartAt } from '../../../record/removed-
 import type { StreamItem } from '../../../record/removed-records.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import type { Erasures } from '../erasures.ts';
+import type { FoundStream } from '../state-view.ts';
 import { Ring } from './ring.ts';
 import { Marks, Offsets } from './tables.ts';
 import { WordEnds } from './word-ends.ts';
@@ -39,6 +40,8 @@ const POSITION_BYTES = 8;
 /** What one read may add to the cache. */
 export interface Allowance {
   readonly stamp: number;
+  /** If it is false, the read gets only free memory. */
+  readonly mayEvict: boolean;
   bytes: number;
 }
 
@@ -50,6 +53,7 @@ export interface PageList {
 }
 
 export class EventCache implements CacheCounts {
+  /** The readers count, because they drop what does not fit into a load. */
   hits = 0;
   misses = 0;
   readonly #budget: ByteBudget;
@@ -79,33 +83,34 @@ export class EventCache implements CacheCounts {
   }
 
   /** Call it before the read fetches anything. */
-  allowance(): Allowance {
-    return { stamp: this.#erasures.through, bytes: this.#budget.limit * READ_PART };
+  allowance(mayEvict: boolean): Allowance {
+    return { stamp: this.#erasures.through, mayEvict, bytes: this.#budget.limit * READ_PART };
   }
 
   /**
    * Returns the cached items that have revisions from `first` to `last`, oldest first. It stops
    * once they exceed `bytesMax`.
    */
-  items(streamId: string, streamNumber: number, first: number, last: number, bytesMax: number): StreamItem[] {
+  items(allowance: Allowance, stream: FoundStream, first: number, last: number, bytesMax: number): StreamItem[] {
+    const { streamId } = stream;
+    const { streamNumber } = stream.head;
     const cleanFrom = this.#erasures.cleanFrom(streamId);
     const found: StreamItem[] = [];
     let revision = first;
     while (revision % STRIDE !== 0 && this.#records.find(streamNumber, revision) === -1) revision -= 1;
     for (let bytes = 0; revision <= last && bytes <= bytesMax;) {
-      const item = this.#item(streamId, streamNumber, revision, cleanFrom);
+      const item = this.#item(allowance, streamId, streamNumber, revision, cleanFrom);
       revision = item === null ? revision + 1 : item.firstRevision + item.count;
       if (item === null || revision <= first) continue;
       found.push(item);
       bytes += item.bytes.length;
     }
-    this.hits += found.length;
     if (found.length > 0) this.#wanted.mark(streamNumber, followedKey(last + 1));
     return found;
   }
 
   /** Returns the copies that `select` makes of a page's records, or null if it is not cached. */
-  select(position: number, select: (page: Uint8Array) => StoredRecord[]): StoredRecord[] | null {
+  select(allowance: Allowance, position: number, select: (page: Uint8Array) => StoredRecord[]): StoredRecord[] | null {
     const slot = this.#pages.find(PAGE, position);
     const page = slot === -1 ? null : this.#ring.get(this.#pages.offset(slot));
     if (page === null || !isPageAt(page, position)) return null;
@@ -113,8 +118,7 @@ export class EventCache implements CacheCounts {
     const records = select(page);
     const isStale = ({ streamId }: StoredRecord): boolean => stamp < this.#erasures.cleanFrom(streamId);
     if (stamp < this.#erasures.through && records.some(isStale)) return null;
-    if (this.#ring.isOld(this.#pages.offset(slot))) this.#addPage(position, copyOf(page), stamp);
-    this.hits += 1;
+    if (this.#renews(allowance, this.#pages.offset(slot), page)) this.#addPage(position, copyOf(page), stamp);
     return records;
   }
 
@@ -123,8 +127,7 @@ export class EventCache implements CacheCounts {
    * memory takes any page. A full cache takes only what was wanted, and only the second time.
    */
   offer(allowance: Allowance, position: number, page: Uint8Array, items?: readonly StreamItem[]): void {
-    this.misses += items?.length ?? 1;
-    if (allowance.bytes <= 0) return;
+    if (!this.#allows(allowance)) return;
     const { isFull } = this.#ring;
     const isWhole =
       items === undefined
@@ -146,7 +149,7 @@ export class EventCache implements CacheCounts {
    * Returns the list that begins at this key of the word's index, unless a later event may have the
    * word. The list may name pages that no longer have it.
    */
-  list(word: string, key: Uint8Array): PageList | null {
+  list(allowance: Allowance, word: string, key: Uint8Array): PageList | null {
     const wordEnd = this.#wordEnds.of(word);
     const slot = this.#lists.find(this.#listsVersion, checksum(key));
     if (slot === -1 || this.#lists.stamp(slot) < wordEnd) return null;
@@ -155,13 +158,13 @@ export class EventCache implements CacheCounts {
     if (entry === null || Buffer.compare(entry.subarray(0, key.length), key) !== 0) return null;
     const positions: number[] = [];
     for (let at = key.length; at < entry.length; at += POSITION_BYTES) positions.push(readU64(entry, at));
-    if (this.#ring.isOld(offset)) this.#addList(key, copyOf(entry), end);
+    if (this.#renews(allowance, offset, entry)) this.#addList(key, copyOf(entry), end);
     return { positions, end: end === Infinity ? null : end };
   }
 
   /** Offers a list, like {@link offer}. */
   offerList(allowance: Allowance, key: Uint8Array, { positions, end }: PageList): void {
-    if (allowance.bytes <= 0 || (this.#ring.isFull && !this.#wanted.mark(LIST, checksum(key)))) return;
+    if (!this.#allows(allowance) || (this.#ring.isFull && !this.#wanted.mark(LIST, checksum(key)))) return;
     const entry = Buffer.concat([key], key.length + POSITION_BYTES * positions.length);
     for (const [i, position] of positions.entries()) writeU64(entry, key.length + POSITION_BYTES * i, position);
     allowance.bytes -= entry.length;
@@ -182,7 +185,24 @@ export class EventCache implements CacheCounts {
     }
   }
 
-  #item(streamId: string, streamNumber: number, revision: number, cleanFrom: number): StreamItem | null {
+  /** Returns whether a hit is to be added again, before it is overwritten, and charges for that. */
+  #renews(allowance: Allowance, offset: number, entry: Uint8Array): boolean {
+    if (!this.#ring.isOld(offset) || !this.#allows(allowance)) return false;
+    allowance.bytes -= entry.length;
+    return true;
+  }
+
+  #allows({ bytes, mayEvict }: Allowance): boolean {
+    return bytes > 0 && (mayEvict || !this.#ring.isFull);
+  }
+
+  #item(
+    allowance: Allowance,
+    streamId: string,
+    streamNumber: number,
+    revision: number,
+    cleanFrom: number,
+  ): StreamItem | null {
     const slot = this.#records.find(streamNumber, revision);
     if (slot === -1 || this.#records.stamp(slot) < cleanFrom) return null;
     const offset = this.#records.offset(slot);
@@ -191,7 +211,7 @@ export class EventCache implements CacheCounts {
     const item = decodeItem(copyOf(bytes), streamId);
     if (item instanceof RemovedRange || item.streamNumber !== streamNumber) return null;
     if (revision < item.firstRevision || revision >= item.firstRevision + item.count) return null;
-    if (this.#ring.isOld(offset)) this.#addItem(item.bytes, this.#records.stamp(slot));
+    if (this.#renews(allowance, offset, bytes)) this.#addItem(item.bytes, this.#records.stamp(slot));
     return item;
   }
 

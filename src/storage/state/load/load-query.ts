@@ -6,7 +6,7 @@
  */
 import { CompiledQuery } from '../../../domain/query/compiled-query.ts';
 import type { Query, QueryItem } from '../../../domain/query/query.ts';
-import { fitsIntoLoad, isShortQuery, LOAD_EVENTS_MAX } from '../../../ports/store-reads.ts';
+import { fitsIntoLoad, isShortQuery, LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../../ports/store-reads.ts';
 import type { ReadDirection } from '../../../ports/store-reads.ts';
 import { hashText } from '../../../record/event-id-hash.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
@@ -51,7 +51,8 @@ export async function loadQuery(
   const lists = await Promise.all(query.items.map((item) => pagesOfItem(parts, item, [first, last])));
   if (!lists.every((list) => list !== null)) return null;
   const positions = [...new Set(lists.flat())].sort((a, b) => a - b);
-  const records = positions.length > PAGES_MAX ? null : await loader.ofPages(positions, new QuerySieve(query));
+  if (positions.length > PAGES_MAX) return null;
+  const records = await loader.ofPages(positions, new QuerySieve(query), LOAD_BYTES_MAX);
   if (records === null) return null;
   const compiled = new CompiledQuery(query);
   const found = records.filter(

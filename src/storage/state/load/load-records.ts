@@ -33,35 +33,61 @@ export class RecordLoader {
   readonly #cache: EventCache | null;
   readonly #allowance: Allowance;
 
-  constructor(reader: KeyValueReader, cache: EventCache | null) {
+  /**
+   * Set `mayEvict` to false for a streaming read that begins in the middle. It is likely a part of
+   * a scan, and what it reads ahead is read again by the next part, which would look like use.
+   */
+  constructor(reader: KeyValueReader, cache: EventCache | null, mayEvict = true) {
     this.#reader = reader;
     this.#cache = cache;
-    this.#allowance = cache?.allowance() ?? { stamp: 0, bytes: 0 };
+    this.#allowance = cache?.allowance(mayEvict) ?? { stamp: 0, mayEvict, bytes: 0 };
+  }
+
+  /** Adds to the metrics of the cache. A read calls it for what it fetches without the loader. */
+  count(hits: number, misses: number): void {
+    if (this.#cache === null) return;
+    this.#cache.hits += hits;
+    this.#cache.misses += misses;
   }
 
   /** Returns the items with these revisions, oldest first. Returns null beyond `bytesMax`. */
   async ofStream(stream: FoundStream, wanted: Revisions, bytesMax: number): Promise<StreamItem[] | null> {
     const { streamNumber, lastRevision } = stream.head;
-    const items = this.#cache?.items(stream.streamId, streamNumber, wanted.first, wanted.last, bytesMax) ?? [];
+    const items = this.#cache?.items(this.#allowance, stream, wanted.first, wanted.last, bytesMax) ?? [];
     if (bytesOf(items) > bytesMax) return null;
     const missing = missingIn(items, wanted);
-    if (missing.length === 0) return items;
+    const hits = items.length;
+    if (missing.length === 0) {
+      this.count(hits, 0);
+      return items;
+    }
     if (wanted.first === lastRevision && lastRevision >= LOW_REVISIONS) return this.#newest(stream);
     const places = await findPlaces(this.#reader, streamNumber, missing);
     if (places === null) return null;
     for (let at = 0; at < places.length; at += RECORDS_AT_ONCE) {
-      const fetched = await this.#fetch(streamNumber, places.slice(at, at + RECORDS_AT_ONCE));
+      const fetched = await this.#fetch(
+        streamNumber,
+        places.slice(at, at + RECORDS_AT_ONCE),
+        bytesMax - bytesOf(items),
+      );
       if (fetched === null) return null;
       items.push(...fetched);
-      if (bytesOf(items) > bytesMax) return null;
     }
+    this.count(hits, places.length);
     items.sort((a, b) => a.firstRevision - b.firstRevision);
     return isWhole(items, wanted) ? items : null;
   }
 
-  /** Returns the records that the sieve selects from the pages, in the order of the pages. */
-  async ofPages(positions: readonly number[], sieve: QuerySieve): Promise<StoredRecord[] | null> {
-    const cached = positions.map((position) => this.#cache?.select(position, sieve.select) ?? null);
+  /** Returns what the sieve selects from the pages, in their order, or null beyond `bytesMax`. */
+  async ofPages(positions: readonly number[], sieve: QuerySieve, bytesMax = Infinity): Promise<StoredRecord[] | null> {
+    let bytes = 0;
+    const cached: (StoredRecord[] | null)[] = [];
+    for (const position of positions) {
+      const selected = this.#cache?.select(this.#allowance, position, sieve.select) ?? null;
+      cached.push(selected);
+      bytes += bytesOf(selected ?? []);
+      if (bytes > bytesMax) return null;
+    }
     const missing = positions.filter((_, i) => cached[i] === null);
     const pages = missing.length === 0 ? [] : (await this.#reader.getMany(missing.map(pageKey))).reverse();
     if (pages.includes(null)) this.#cache?.dropLists();
@@ -72,26 +98,30 @@ export class RecordLoader {
         const page = pages.pop() ?? null;
         if (page === null || page.length === 0 || !isPageAt(page, position)) return null;
         selected = sieve.select(page);
+        bytes += bytesOf(selected);
+        if (bytes > bytesMax) return null;
         this.#cache?.offer(this.#allowance, position, page);
       }
       for (const record of selected) records.push(record);
     }
+    this.count(positions.length - missing.length, missing.length);
     return records;
   }
 
   /** See `IndexView`. */
   readonly cachedList = async (word: string, key: Uint8Array, scan: () => Promise<PageList>): Promise<PageList> => {
-    const cached = this.#cache?.list(word, key) ?? null;
+    const cached = this.#cache?.list(this.#allowance, word, key) ?? null;
     if (cached !== null) return cached;
     const list = await scan();
     this.#cache?.offerList(this.#allowance, key, list);
     return list;
   };
 
-  async #fetch(streamNumber: number, places: readonly RecordPlace[]): Promise<StreamItem[] | null> {
+  async #fetch(streamNumber: number, places: readonly RecordPlace[], bytesMax: number): Promise<StreamItem[] | null> {
     const positions = places.map(({ pagePosition }) => pagePosition).filter((one, i, all) => one !== all[i - 1]);
     const pages = await this.#reader.getMany(positions.map(pageKey));
     const items: StreamItem[] = [];
+    const offers: [position: number, page: Uint8Array, items: StreamItem[]][] = [];
     for (const [i, position] of positions.entries()) {
       const page = pages[i] ?? null;
       if (page === null) return null;
@@ -101,8 +131,11 @@ export class RecordLoader {
         if (!isOfStream(item, streamNumber)) return null;
         items.push(item);
       }
-      this.#cache?.offer(this.#allowance, position, page, items.slice(before));
+      offers.push([position, page, items.slice(before)]);
     }
+    // What is too large will be fetched again, which must not count as its second use.
+    if (bytesOf(items) > bytesMax) return null;
+    for (const offer of offers) this.#cache?.offer(this.#allowance, ...offer);
     return items;
   }
 
@@ -115,6 +148,7 @@ export class RecordLoader {
     const item = itemsAt(position, page.value).find((one) => one.firstPosition + one.count === head.lastPosition + 1);
     if (!isOfStream(item, head.streamNumber)) return null;
     this.#cache?.offer(this.#allowance, position, page.value, [item]);
+    this.count(0, 1);
     return [item];
   }
 }

@@ -171,7 +171,7 @@ export class EventReads {
     const kept = visibleFrom(retention, head.lastRevision, this.#nowMicros()).revision;
     const inherits = isSystemStream(streamId) && (await isInheritedAt(view, head.streamNumber));
     const first = inherits ? 0 : kept;
-    const loader = new RecordLoader(view.keyValue, this.#cache);
+    const loader = new RecordLoader(view.keyValue, this.#cache, from <= first || from >= head.lastRevision);
     if (direction === 'forwards') {
       const wanted = { first: Math.max(from, first), last: head.lastRevision };
       for await (const chunk of readRevisions(view, loader, stream, wanted, true))
@@ -193,7 +193,8 @@ export class EventReads {
 
   readQuery(query: Query, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]> {
     const view = this.#applied.view();
-    return readQuery(view, new RecordLoader(view.keyValue, this.#cache), query, from, direction);
+    const loader = new RecordLoader(view.keyValue, this.#cache, from === 0 || from >= view.end - 1);
+    return readQuery(view, loader, query, from, direction);
   }
 
   loadQuery(query: Query, from: number, direction: ReadDirection): Promise<readonly StoredAppend[] | null> {

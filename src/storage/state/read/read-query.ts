@@ -32,7 +32,13 @@ export function readQuery(
 ): AsyncGenerator<readonly StoredAppend[]> {
   const sieve = new QuerySieve(query);
   const source = querySource({ ...view, cachedList: loader.cachedList }, query, direction);
-  return readPages(view, source, from, direction, (pages) => loader.ofPages(pages, sieve));
+  let isPlain = true;
+  return readPages(view, source, from, direction, async (pages) => {
+    const selected = isPlain ? await loader.ofPages(pages, sieve) : null;
+    isPlain = selected !== null;
+    if (!isPlain) loader.count(0, pages.length);
+    return selected;
+  });
 }
 
 /** Returns the pages that may contain a match. */
@@ -44,7 +50,7 @@ function querySource(view: IndexView, query: Query, direction: ReadDirection): P
 
 /**
  * Like {@link readQuery}, for the pages of any source. `select` picks records from ascending pages.
- * Without it, and once it has returned null, the read yields all records of the pages.
+ * Without it, and where it returns null, the read yields all records of the pages.
  */
 export async function* readPages(
   view: StateView,
@@ -53,7 +59,6 @@ export async function* readPages(
   direction: ReadDirection,
   select?: (positions: readonly number[]) => Promise<StoredAppend[] | null>,
 ): AsyncGenerator<readonly StoredAppend[]> {
-  let selects = true;
   const reverse = direction === 'backwards';
   if (reverse ? view.end === 0 : from >= view.end) return;
   const inRange = ({ firstPosition, count }: StoredAppend): boolean =>
@@ -68,13 +73,12 @@ export async function* readPages(
     for (let at = 0; at < batch.ranks.length;) {
       const positions = batch.ranks.slice(at, at + size.limit).map((rank) => rankOf(direction, rank));
       at += positions.length;
-      const selected = selects ? await select?.(reverse ? positions.toReversed() : positions) : null;
+      const selected = await select?.(reverse ? positions.toReversed() : positions);
       if (selected != null) {
         yield (await view.visible(reverse ? selected.reverse() : selected)).filter(inRange);
         size.learn(positions.length, bytesOf(selected));
         continue;
       }
-      selects = false;
       let bytes = 0;
       const values = await view.keyValue.getMany(positions.map(pageKey));
       const pages = positions.map((position, i) => ({ position, value: values[i] ?? null }));

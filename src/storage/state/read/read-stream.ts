@@ -65,7 +65,10 @@ export async function* readRevisions(
     const items = (await loader.ofStream(stream, wanted, CHUNK_BYTES_MAX)) ?? [];
     const final = (forwards ? items : items.reverse()).at(-1);
     if (final === undefined) {
-      yield* (forwards ? readStreamForwards : readStreamBackwards)(view, stream, next);
+      for await (const chunk of (forwards ? readStreamForwards : readStreamBackwards)(view, stream, next)) {
+        loader.count(0, chunk.length);
+        yield chunk;
+      }
       return;
     }
     const records = recordsIn(items);

@@ -26,9 +26,9 @@ describe('the memory plan', () => {
     expect(modest.eventCache).toBeLessThanOrEqual(128 * MiB);
   });
 
-  it('gives the cache a chosen size, up to half of the free memory', () => {
-    const sizes = [1, 432, 433].map((size) => planMemory(1_024 * MiB, 0, null, size * MiB).eventCache / MiB);
-    expect(sizes).toEqual([1, 432, 432]);
+  it('gives the cache a chosen size, up to half of the memory beyond 512 MiB', () => {
+    const sizes = [1, 256, 257].map((size) => planMemory(1_024 * MiB, 0, null, size * MiB).eventCache / MiB);
+    expect(sizes).toEqual([1, 256, 256]);
   });
 
   it.each(CASES)('divides %i MiB with the cache %s, and no more', (size, cache) => {

@@ -97,6 +97,31 @@ it('stays within its budget, and keeps what commands use through scans', async (
   expect(budget.used).toBe(budget.limit);
 });
 
+it('keeps what commands use while a scan reads in overlapping parts', async () => {
+  const { store, load } = await open(128 * KiB);
+  for (const id of [...ORDERS, 'order-7', 'order-7', 'order-7']) await load(id);
+  const query = { items: [{ types: ['step'], tags: [] }] };
+  for (let from = 1; from < 1000; from += 5) {
+    for (const part of [store.readStream('long', from, 'forwards'), store.readQuery(query, from, 'forwards')]) {
+      await part[Symbol.asyncIterator]().next();
+    }
+  }
+  expect(await load('order-7')).toEqual([]);
+});
+
+it.each([4 * KiB, 40 * KiB])(
+  'counts one miss for each append of %i bytes that a load leaves to a read',
+  async (bytes) => {
+    const { store, writer, load, counts } = await open(16 * MiB);
+    await writer.write(
+      ...Array.from({ length: 40 }, () => ({ streamId: 'x', events: [{ data: new Uint8Array(bytes) }] })),
+    );
+    await load('x');
+    await Array.fromAsync(store.readStream('x', 0, 'forwards'));
+    expect(counts).toMatchObject({ hits: 0, misses: 40 });
+  },
+);
+
 it('the ring has an entry until its first byte is overwritten, across segments', () => {
   const ring = new Ring(66 * MiB);
   const entry = new Uint8Array(11 * MiB - 4);

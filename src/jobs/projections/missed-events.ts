@@ -22,6 +22,8 @@ export interface Reading {
   readonly storeEnd: number;
   /** The positions of the events that it has found in the store. */
   readonly found: ReadonlySet<number>;
+  /** Whether a link from after the creation or last reset has led to no event. */
+  readonly hasDeadLink: boolean;
 }
 
 type Missed = Pick<Checkpoint, 'missedAt' | 'unsure'>;
@@ -29,6 +31,7 @@ type Missed = Pick<Checkpoint, 'missedAt' | 'unsure'>;
 /** Returns the members of the checkpoint that follows the round. */
 export async function findMissed(store: StoreReads, feed: Feed, before: Checkpoint, round: Reading): Promise<Missed> {
   let { missedAt, unsure } = before;
+  if (round.hasDeadLink) missedAt = round.end - 1;
   // Among the events from before its beginning, a removed one does not show when it was removed.
   if (before.end < before.emptyAt) unsure = { below: before.emptyAt, until: store.appliedEnd };
   const from = Math.max(before.end, before.emptyAt);

@@ -58,6 +58,7 @@ export class Round implements Reading {
   readonly transaction = new Transaction();
   end: number;
   storeEnd = 0;
+  hasDeadLink = false;
   readonly found = new Set<number>();
   handledEvents = 0;
   /** These two are as in the checkpoint, for this round alone. */
@@ -280,6 +281,7 @@ export class Round implements Reading {
       const event = isSystemStream(streamId) ? null : await eventFrom(store, streamId, revision);
       const isFound = event?.revision === revision && !ancestorsOf(event).includes(definition.name);
       const [visible = null] = isFound ? await rights.visible([event]) : [];
+      this.hasDeadLink ||= event?.revision !== revision && this.end >= this.#parts.checkpoint.emptyAt;
       this.isMixed ||= isFound;
       this.hasPassedOver ||= visible === null;
       if (visible !== null) this.#noteAuthor(visible);

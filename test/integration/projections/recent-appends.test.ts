@@ -161,3 +161,17 @@ it('gets a state that is not cached with a load, which concurrent reads share', 
   expect(await collected(client, 'p')).toEqual([1, 2, 3, 4]);
   expect(readStream).not.toHaveBeenCalled();
 });
+
+it('warns of a new link whose target is removed, but not of an old one', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  const link = () => client.append('links', [{ type: '$>', data: '0@s-1' }]);
+  const warnings = () => collected(client, 'p').then(async () => (await client.serverProjections.get('p')).warnings);
+  await add(client, 's-1', 1);
+  await client.deleteStream('s-1');
+  await link();
+  await client.serverProjections.create('p', collecting('fromStream("links")'));
+  expect(await warnings()).toEqual([]);
+  await link();
+  expect(await warnings()).toEqual(WARNED);
+});

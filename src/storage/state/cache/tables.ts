@@ -10,12 +10,12 @@ const NEIGHBOURS = 32;
 
 const hash = { high: 0, low: 0 };
 
-/** A set of recent keys. A new key replaces an arbitrary one. */
+/** A set of recent keys. A full bucket forgets its oldest one. */
 export class Marks {
   readonly #fingerprints: Int32Array;
 
   constructor(size: number) {
-    this.#fingerprints = new Int32Array(Math.ceil(size));
+    this.#fingerprints = new Int32Array(Math.ceil(size / BUCKET_SLOTS) * BUCKET_SLOTS);
   }
 
   get bytes(): number {
@@ -23,15 +23,21 @@ export class Marks {
   }
 
   has(a: number, b: number): boolean {
-    hashNumbers(a, b, hash);
-    return this.#fingerprints[(hash.high >>> 1) % this.#fingerprints.length] === (hash.low | 1);
+    return findHashed(this.#fingerprints, this.#firstSlot(a, b)) !== -1;
   }
 
   /** Adds the key, and returns whether it was there before. */
   mark(a: number, b: number): boolean {
-    const had = this.has(a, b);
-    this.#fingerprints[(hash.high >>> 1) % this.#fingerprints.length] = hash.low | 1;
-    return had;
+    const first = this.#firstSlot(a, b);
+    if (findHashed(this.#fingerprints, first) !== -1) return true;
+    this.#fingerprints.copyWithin(first + 1, first, first + BUCKET_SLOTS - 1);
+    this.#fingerprints[first] = hash.low | 1;
+    return false;
+  }
+
+  #firstSlot(a: number, b: number): number {
+    hashNumbers(a, b, hash);
+    return ((hash.high >>> 1) % this.#fingerprints.length) & -BUCKET_SLOTS;
   }
 }
 
@@ -53,12 +59,7 @@ export class Offsets {
 
   /** Returns the slot of the key, or -1. */
   find(a: number, b: number): number {
-    const first = this.#firstSlot(a, b);
-    const fingerprint = hash.low | 1;
-    for (let slot = first; slot < first + BUCKET_SLOTS; slot += 1) {
-      if (this.#fingerprints[slot] === fingerprint) return slot;
-    }
-    return -1;
+    return findHashed(this.#fingerprints, this.#firstSlot(a, b));
   }
 
   offset(slot: number): number {
@@ -93,4 +94,13 @@ export class Offsets {
     }
     return oldest;
   }
+}
+
+/** Returns the slot of the key that was hashed last, in the bucket from `first` on, or -1. */
+function findHashed(fingerprints: Int32Array, first: number): number {
+  const fingerprint = hash.low | 1;
+  for (let slot = first; slot < first + BUCKET_SLOTS; slot += 1) {
+    if (fingerprints[slot] === fingerprint) return slot;
+  }
+  return -1;
 }

@@ -34,7 +34,7 @@ export class RecordLoader {
   readonly #allowance: Allowance;
 
   /**
-   * Set `mayEvict` to false for a streaming read that begins in the middle. It is likely a part of
+   * Set `mayEvict` to false for a read in the middle of a stream or query. It is likely a part of
    * a scan, and what it reads ahead is read again by the next part, which would look like use.
    */
   constructor(reader: KeyValueReader, cache: EventCache | null, mayEvict = true) {

@@ -33,7 +33,7 @@ export interface LoadParts extends StateMemory {
   /** Concurrent lookups through this reader share a multi-get. */
   readonly reader: KeyValueReader;
   readonly view: () => StateView;
-  readonly loader: () => RecordLoader;
+  readonly loader: (mayEvict: boolean) => RecordLoader;
   readonly untilVisible: (position: number) => Promise<void>;
   /** The first revision that the retention keeps now. */
   readonly firstKept: (retention: Retention, lastRevision: number) => number;
@@ -80,7 +80,8 @@ export class StreamLoads {
     if (wanted.first > wanted.last) return { lastRevision, appends: [] };
     if (wanted.last - wanted.first >= LOAD_EVENTS_MAX) return null;
     const view = this.#parts.view();
-    const items = await this.#parts.loader().ofStream({ streamId, head }, wanted, LOAD_BYTES_MAX);
+    const loader = this.#parts.loader(wanted.first === 0 || wanted.last === lastRevision);
+    const items = await loader.ofStream({ streamId, head }, wanted, LOAD_BYTES_MAX);
     if (items === null) return null;
     const appends = await view.visible(recordsIn(items), head);
     if (direction === 'backwards') return { lastRevision, appends: appends.toReversed() };

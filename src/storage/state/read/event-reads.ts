@@ -106,7 +106,7 @@ export class EventReads {
       ...memory,
       reader: this.loadReader,
       view: () => applied.view(),
-      loader: () => new RecordLoader(this.loadReader, this.#cache),
+      loader: (mayEvict) => new RecordLoader(this.loadReader, this.#cache, mayEvict),
       untilVisible: (position) => applied.untilVisible(position),
       firstKept: (retention, lastRevision) => visibleFrom(retention, lastRevision, this.#nowMicros()).revision,
     });

@@ -102,6 +102,7 @@ it('keeps what commands use while a scan reads in overlapping parts', async () =
   for (const id of [...ORDERS, 'order-7', 'order-7', 'order-7']) await load(id);
   const query = { items: [{ types: ['step'], tags: [] }] };
   for (let from = 1; from < 1000; from += 5) {
+    await store.loadStream({ streamId: 'long', direction: 'forwards', fromRevision: from, limit: 10 });
     for (const part of [store.readStream('long', from, 'forwards'), store.readQuery(query, from, 'forwards')]) {
       await part[Symbol.asyncIterator]().next();
     }
@@ -121,6 +122,13 @@ it.each([4 * KiB, 40 * KiB])(
     expect(counts).toMatchObject({ hits: 0, misses: 40 });
   },
 );
+
+it('takes all of a hot stream into a full cache', async () => {
+  const { load } = await open(512 * KiB);
+  for (const id of ORDERS) await load(id);
+  for (let n = 0; n < 4; n++) await load('long', 128);
+  expect(await load('long', 128)).toEqual([]);
+});
 
 it('the ring has an entry until its first byte is overwritten, across segments', () => {
   const ring = new Ring(66 * MiB);

@@ -108,10 +108,14 @@ const select = casesOf('filled postgres', theirs.select(SHAPES['a stream of 30']
 function pairsOf([name, shape]: [string, () => ShopRead]): Comparison[] {
   const own = ours.load(shape);
   const other = casesOf('filled postgres', theirs.select(shape));
+  // Sixteen reads of thousands of events would outlast a measurement.
+  const most = name === 'a rare type' ? 1 : 16;
   return [
-    ...[1, 16].map((inFlight) => pair(`${name}, warm`, casesOf('filled one', own)(inFlight), other(inFlight))),
-    pair(`${name}, a tenth cached`, casesOf('small cache', own)(16), other(16)),
-    pair(`${name}, cold`, casesOf('no cache', own)(16), other(16)),
+    ...[...new Set([1, most])].map((inFlight) =>
+      pair(`${name}, warm`, casesOf('filled one', own)(inFlight), other(inFlight)),
+    ),
+    pair(`${name}, a tenth cached`, casesOf('small cache', own)(most), other(most)),
+    pair(`${name}, cold`, casesOf('no cache', own)(most), other(most)),
   ];
 }
 

@@ -48,7 +48,7 @@ import { collectBuffers } from './resources/collect-buffers.ts';
 import { watchStalls } from '../telemetry/stall-watch.ts';
 import { openMemoryAccounts, reportMemory } from './resources/memory-accounts.ts';
 import type { MemoryAccounts } from './resources/memory-accounts.ts';
-import { availableMemory, isMemoryLimited, planMemory } from './resources/memory-plan.ts';
+import { availableMemory, isMemoryLimited, MEMORY_LIMIT_MIN, planMemory } from './resources/memory-plan.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
 import { startMonitoring } from './monitoring-server.ts';
 import { readAdminPassword } from './access/admin-password.ts';
@@ -338,7 +338,7 @@ function shareMemory({ memoryLimit, eventCacheSize, workers, archiveTo }: Settin
   const target = archiveTo?.toLowerCase().startsWith('s3:') === true ? 's3' : 'directory';
   const others = [countWorkers(workers, total), archiveTo === null ? null : target] as const;
   // A limit above the container's or the machine's memory must not let the cache outgrow that.
-  const real = Math.min(total, availableMemory());
+  const real = Math.min(total, Math.max(availableMemory(), MEMORY_LIMIT_MIN));
   const usual = planMemory(real, ...others, memoryLimit !== null || isMemoryLimited(null) ? 'rest' : 'modest');
   const plan = planMemory(total, ...others, eventCacheSize ?? usual.eventCache);
   if (eventCacheSize === null || plan.eventCache === eventCacheSize) return plan;

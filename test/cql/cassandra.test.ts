@@ -1,4 +1,4 @@
-// The engine on a real Cassandra: all contract suites. `test/cluster/cassandra.test.ts` has
+// The engine on a real Cassandra: all contract suites. `test/cluster/cassandra.system.test.ts` has
 // the short form, which is part of every test run.
 import { randomUUID } from 'node:crypto';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';

@@ -14,7 +14,7 @@ describe('files', () => {
   it('have kebab-case names, none of them a catch-all', () => {
     const odd = sources
       .map(({ path }) => path)
-      .filter((path) => !/^[a-z0-9]+(-[a-z0-9]+)*(\.[a-z]+(-[a-z]+)*){0,2}\.tsx?$/.test(path.split('/').at(-1) ?? ''));
+      .filter((path) => !/^[a-z0-9]+(-[a-z0-9]+)*(\.[a-z]+(-[a-z]+)*){0,3}\.tsx?$/.test(path.split('/').at(-1) ?? ''));
     expect(odd).toEqual([]);
     const catchAll = /(^|[/-])(utils?|helpers?|misc|common)([/.-]|$)/;
     expect(files.filter((path) => catchAll.test(path) && !isGenerated(path))).toEqual([]);

@@ -48,7 +48,8 @@ it('append to several streams, or to none', async () => {
   expect(await eventsOf(client.readStream('a'))).toHaveLength(2);
 });
 
-// Not in one-store.test.ts: the two SDKs for Node share globals, and this one breaks the other.
+// Not in one-store.slow.test.ts: the two SDKs for Node share globals, and this one breaks the
+// other.
 it('expected versions and repetitions follow the table', async () => {
   const sdk = await loadSdk('@kurrent/kurrentdb-client');
   const protocol = sessionProtocol(sdk, sdkClient(sdk, (await compatibleService()).address));

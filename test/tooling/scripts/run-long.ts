@@ -48,7 +48,7 @@ const PARTS: Readonly<Record<string, Part>> = {
   kurrent: { needs: ['root', 'python', 'go', 'rust', 'java', 'maven'], steps: [tests('test/kurrent/')] },
   system: {
     needs: FOR_SYSTEM,
-    steps: [() => test(['extended']), () => test(['system'], ['test/page/page', 'test/package/install'])],
+    steps: [() => test(['long']), () => test(['system'], ['test/page/page', 'test/package/install'])],
   },
   pods: { needs: FOR_PODS, steps: [script('e2e:kubernetes')] },
 };

@@ -14,7 +14,7 @@ They mount small file systems, create network namespaces and run pods.`;
 
 /** Needs only Node, and downloads nothing. */
 async function runQuick(filter: readonly string[]): Promise<Step[]> {
-  if (filter.length > 0) return [await test(['unit', 'contract', 'quick', 'slow', 'waiting'], filter)];
+  if (filter.length > 0) return [await test(['unit', 'contract', 'quick', 'slow'], filter)];
   const checks = await Promise.all([
     check('format', 'oxfmt', ['--check']),
     check('lint and types', 'npm', ['run', '--silent', 'lint']),
@@ -31,7 +31,7 @@ async function runSystem(filter: readonly string[]): Promise<Step[]> {
   if (filter.length > 0) return [await test(['*'], filter)];
   return [
     await check('programs of Kubernetes', 'node', ['test/tooling/kubernetes/prepare.ts']),
-    await test(['slow', 'waiting', 'workers', 'system']),
+    await test(['slow', 'workers', 'system']),
     await test(['e2e']),
   ];
 }

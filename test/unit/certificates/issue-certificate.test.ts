@@ -1,5 +1,5 @@
-// Certificates as Node's own crypto reads them. `test/cli/security/certs.test.ts` has openssl judge
-// them.
+// Certificates as Node's own crypto reads them. `test/cli/security/certs.system.test.ts` has
+// openssl judge them.
 import { X509Certificate } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { factsOf, validityProblem } from '../../../src/certificates/certificate-facts.ts';

@@ -18,6 +18,7 @@ async function runQuick(filter: readonly string[]): Promise<Step[]> {
   const checks = await Promise.all([
     check('format', 'oxfmt', ['--check']),
     check('lint and types', 'npm', ['run', '--silent', 'lint']),
+    check('proto files', 'buf', ['lint', 'proto']),
     check('generated code', 'node', ['src/build/generate-code.ts', '--check']),
   ]);
   // These files start few processes and often wait for timers, so two cores carry a third worker.

@@ -2,22 +2,13 @@
  * Users, roles and tokens. Any member can answer. All methods but `changePassword` need the action
  * `users`.
  */
-import {
-  AccessService,
+import { AccessService } from '../wire/gen/graveyar/v1/access.ts';
+import type {
   ChangePasswordRequest,
   CreateTokenRequest,
-  CreateTokenResponse,
-  ListRolesResponse,
-  ListTokensResponse,
-  ListUsersResponse,
-  RemoveRoleRequest,
-  RemoveUserRequest,
-  RevokeTokenRequest,
-  SetRoleRequest,
   SetUserRequest,
-  SwitchUserRequest,
+  Token as TokenMessage,
 } from '../wire/gen/graveyar/v1/access.ts';
-import type { Token as TokenMessage } from '../wire/gen/graveyar/v1/access.ts';
 import { checkList, checkObject, checkOptionalWhole, checkSecret, checkText } from './arguments.ts';
 import type { Caller } from './connection/caller.ts';
 import type { CallOptions } from './client-options.ts';
@@ -79,9 +70,6 @@ export interface TokenOptions extends CallOptions {
   readonly validMillis?: number;
 }
 
-const nothing = (): Uint8Array => new Uint8Array(0);
-const ignored = (): void => undefined;
-
 /** Manages who may use the store. Use {@link GraveyarClient.access}. */
 export class AccessClient {
   readonly #caller: Caller;
@@ -91,16 +79,13 @@ export class AccessClient {
   }
 
   /** Creates a user, or changes its password and roles. New roles must exist. */
-  setUser(name: string, options: SetUserOptions = {}): Promise<void> {
-    const request = (): Uint8Array => {
-      const { password, roles } = options;
-      return SetUserRequest.encode({
-        name: checkText(name, 'name'),
-        password: password === undefined ? undefined : checkSecret(password, 'password'),
-        roles: roles === undefined ? undefined : { names: checkList(roles, 'roles', checkText) },
-      }).finish();
-    };
-    return this.#caller.unary(AccessService.setUser.path, request, ignored, options);
+  async setUser(name: string, options: SetUserOptions = {}): Promise<void> {
+    const request = (): SetUserRequest => ({
+      name: checkText(name, 'name'),
+      password: options.password === undefined ? undefined : checkSecret(options.password, 'password'),
+      roles: options.roles === undefined ? undefined : { names: checkList(options.roles, 'roles', checkText) },
+    });
+    await this.#caller.call(AccessService.setUser, request, options);
   }
 
   /**
@@ -109,88 +94,75 @@ export class AccessClient {
    * change may have taken effect after an error with an unknown outcome, or after an
    * UnauthenticatedError although the old password was right. Try the new password then.
    */
-  changePassword(current: string, next: string, options: CallOptions & { readonly user?: string } = {}): Promise<void> {
-    const request = (): Uint8Array =>
-      ChangePasswordRequest.encode({
-        name: checkText(options.user ?? '', 'user'),
-        currentPassword: checkSecret(current, 'current'),
-        newPassword: checkSecret(next, 'next'),
-      }).finish();
-    return this.#caller.unary(AccessService.changePassword.path, request, ignored, options);
+  async changePassword(
+    current: string,
+    next: string,
+    options: CallOptions & { readonly user?: string } = {},
+  ): Promise<void> {
+    const request = (): ChangePasswordRequest => ({
+      name: checkText(options.user ?? '', 'user'),
+      currentPassword: checkSecret(current, 'current'),
+      newPassword: checkSecret(next, 'next'),
+    });
+    await this.#caller.call(AccessService.changePassword, request, options);
   }
 
   /** Refuses all credentials of a user, and ends its running calls. */
-  disableUser(name: string, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array => SwitchUserRequest.encode({ name: checkText(name, 'name') }).finish();
-    return this.#caller.unary(AccessService.disableUser.path, request, ignored, options);
+  async disableUser(name: string, options: CallOptions = {}): Promise<void> {
+    await this.#caller.call(AccessService.disableUser, { name: checkText(name, 'name') }, options);
   }
 
   /** Lets a disabled user work again, with the password, roles and tokens that it has kept. */
-  enableUser(name: string, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array => SwitchUserRequest.encode({ name: checkText(name, 'name') }).finish();
-    return this.#caller.unary(AccessService.enableUser.path, request, ignored, options);
+  async enableUser(name: string, options: CallOptions = {}): Promise<void> {
+    await this.#caller.call(AccessService.enableUser, { name: checkText(name, 'name') }, options);
   }
 
   /** Removes a user, and revokes its tokens. */
-  removeUser(name: string, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array => RemoveUserRequest.encode({ name: checkText(name, 'name') }).finish();
-    return this.#caller.unary(AccessService.removeUser.path, request, ignored, options);
+  async removeUser(name: string, options: CallOptions = {}): Promise<void> {
+    await this.#caller.call(AccessService.removeUser, { name: checkText(name, 'name') }, options);
   }
 
   /** All users, sorted by name. */
-  users(options: CallOptions = {}): Promise<readonly User[]> {
-    const decode = (answer: Uint8Array): readonly User[] => ListUsersResponse.decode(answer).users;
-    return this.#caller.unary(AccessService.listUsers.path, nothing, decode, options);
+  async users(options: CallOptions = {}): Promise<readonly User[]> {
+    return (await this.#caller.call(AccessService.listUsers, {}, options)).users;
   }
 
   /** Creates a role, or replaces its grants. */
-  setRole(name: string, grants: readonly Grant[], options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array =>
-      SetRoleRequest.encode({
-        name: checkText(name, 'name'),
-        grants: checkList(grants, 'grants', grantMessage),
-      }).finish();
-    return this.#caller.unary(AccessService.setRole.path, request, ignored, options);
+  async setRole(name: string, grants: readonly Grant[], options: CallOptions = {}): Promise<void> {
+    const request = { name: checkText(name, 'name'), grants: checkList(grants, 'grants', grantMessage) };
+    await this.#caller.call(AccessService.setRole, request, options);
   }
 
   /** Removes a role. Its holders lose what it grants. */
-  removeRole(name: string, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array => RemoveRoleRequest.encode({ name: checkText(name, 'name') }).finish();
-    return this.#caller.unary(AccessService.removeRole.path, request, ignored, options);
+  async removeRole(name: string, options: CallOptions = {}): Promise<void> {
+    await this.#caller.call(AccessService.removeRole, { name: checkText(name, 'name') }, options);
   }
 
   /** All roles, the built-in ones first. */
-  roles(options: CallOptions = {}): Promise<readonly Role[]> {
-    const decode = (answer: Uint8Array): readonly Role[] => ListRolesResponse.decode(answer).roles;
-    return this.#caller.unary(AccessService.listRoles.path, nothing, decode, options);
+  async roles(options: CallOptions = {}): Promise<readonly Role[]> {
+    return (await this.#caller.call(AccessService.listRoles, {}, options)).roles;
   }
 
   /** Creates a token that authenticates as the user. */
-  createToken(user: string, options: TokenOptions = {}): Promise<NewToken> {
-    const request = (): Uint8Array =>
-      CreateTokenRequest.encode({
-        user: checkText(user, 'user'),
-        description: checkText(options.description ?? '', 'description'),
-        validMillis: checkOptionalWhole(options.validMillis, 'validMillis', 1) ?? 0,
-      }).finish();
-    const decode = (answer: Uint8Array): NewToken => {
-      const { secret, token } = CreateTokenResponse.decode(answer);
-      if (token === undefined) throw malformed();
-      return { secret, ...tokenOf(token) };
-    };
-    return this.#caller.unary(AccessService.createToken.path, request, decode, options);
+  async createToken(user: string, options: TokenOptions = {}): Promise<NewToken> {
+    const request = (): CreateTokenRequest => ({
+      user: checkText(user, 'user'),
+      description: checkText(options.description ?? '', 'description'),
+      validMillis: checkOptionalWhole(options.validMillis, 'validMillis', 1) ?? 0,
+    });
+    const { secret, token } = await this.#caller.call(AccessService.createToken, request, options);
+    if (token === undefined) throw malformed();
+    return { secret, ...tokenOf(token) };
   }
 
   /** Revokes a token. */
-  revokeToken(id: string, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array => RevokeTokenRequest.encode({ id: checkText(id, 'id') }).finish();
-    return this.#caller.unary(AccessService.revokeToken.path, request, ignored, options);
+  async revokeToken(id: string, options: CallOptions = {}): Promise<void> {
+    await this.#caller.call(AccessService.revokeToken, { id: checkText(id, 'id') }, options);
   }
 
   /** The valid tokens of all users. */
-  tokens(options: CallOptions = {}): Promise<readonly Token[]> {
-    const decode = (answer: Uint8Array): readonly Token[] => ListTokensResponse.decode(answer).tokens.map(tokenOf);
-    return this.#caller.unary(AccessService.listTokens.path, nothing, decode, options);
+  async tokens(options: CallOptions = {}): Promise<readonly Token[]> {
+    return (await this.#caller.call(AccessService.listTokens, {}, options)).tokens.map(tokenOf);
   }
 }
 

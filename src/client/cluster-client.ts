@@ -2,26 +2,12 @@
  * Cluster administration: the members, their state, and membership changes. Any member can answer.
  */
 import {
-  AddLearnerRequest,
-  AddLearnerResponse,
-  BootstrapRequest,
-  DiscardRequest,
-  HealRequest,
-  GetErasureRequest,
-  GetErasureResponse,
   ClusterService,
-  ClusterStatusResponse,
-  InviteRequest,
-  InviteResponse,
-  ListMembersResponse,
-  PromoteRequest,
   ReadRecordsRequest,
   ReadRecordsResponse,
-  RemoveRequest,
-  ReplaceRequest,
-  TransferLeadershipRequest,
   WatchResponse,
 } from '../wire/gen/graveyar/v1/cluster.ts';
+import type { AddLearnerRequest, GetErasureResponse, InviteRequest } from '../wire/gen/graveyar/v1/cluster.ts';
 import { asNumber, checkOptionalWhole, checkText, checkWhole } from './arguments.ts';
 import type { Caller } from './connection/caller.ts';
 import type { CallOptions } from './client-options.ts';
@@ -84,9 +70,6 @@ export interface Invitation {
 /** Names a method that only the command line uses: records are no part of the SDK. */
 export const READ_RECORDS = Symbol('readRecords');
 
-const nothing = new Uint8Array(0);
-const ignored = (): void => undefined;
-
 /** The cluster of one client. Use {@link GraveyarClient.cluster}. */
 export class ClusterClient {
   readonly #caller: Caller;
@@ -96,33 +79,25 @@ export class ClusterClient {
   }
 
   /** The state of whichever member answers. */
-  status(options: CallOptions = {}): Promise<ClusterState> {
-    const { path } = ClusterService.status;
-    return this.#caller.unary(
-      path,
-      () => nothing,
-      (answer) => stateOf(ClusterStatusResponse.decode(answer).state),
-      options,
-    );
+  async status(options: CallOptions = {}): Promise<ClusterState> {
+    return stateOf((await this.#caller.call(ClusterService.status, {}, options)).state);
   }
 
   /**
    * The members as the leader sees them. Users without the action `cluster-read` get only ids,
    * names, client addresses, roles and health.
    */
-  members(options: CallOptions = {}): Promise<readonly ClusterMember[]> {
-    const { path } = ClusterService.listMembers;
-    const decode = (answer: Uint8Array): ClusterMember[] => ListMembersResponse.decode(answer).members.map(memberOf);
-    return this.#caller.unary(path, () => nothing, decode, options);
+  async members(options: CallOptions = {}): Promise<readonly ClusterMember[]> {
+    return (await this.#caller.call(ClusterService.listMembers, {}, options)).members.map(memberOf);
   }
 
   /**
    * The progress of an erasure: `position` is what `eraseEvents` or `eraseStream` returned. Rejects
    * with {@link BeyondEndError} when no event has this position.
    */
-  erasure(position: number, options: CallOptions = {}): Promise<ErasureProgress> {
-    const request = (): Uint8Array => GetErasureRequest.encode({ position: checkWhole(position, 'position') }).finish();
-    return this.#caller.unary(ClusterService.getErasure.path, request, erasureOf, options);
+  async erasure(position: number, options: CallOptions = {}): Promise<ErasureProgress> {
+    const request = { position: checkWhole(position, 'position') };
+    return erasureOf(await this.#caller.call(ClusterService.getErasure, request, options));
   }
 
   /**
@@ -130,10 +105,9 @@ export class ClusterClient {
    * the id `memberId` and belong to no cluster. Use a client with the address of that member only.
    * Idempotent.
    */
-  bootstrap(clusterId: string, memberId: number, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array =>
-      BootstrapRequest.encode({ clusterId: checkText(clusterId, 'clusterId'), memberId: checkId(memberId) }).finish();
-    return this.#caller.unary(ClusterService.bootstrap.path, request, ignored, options);
+  async bootstrap(clusterId: string, memberId: number, options: CallOptions = {}): Promise<void> {
+    const request = { clusterId: checkText(clusterId, 'clusterId'), memberId: checkId(memberId) };
+    await this.#caller.call(ClusterService.bootstrap, request, options);
   }
 
   /**
@@ -148,8 +122,8 @@ export class ClusterClient {
    * Begins to replace the key by which members recognise each other. It completes by itself when
    * all members have the new key; until then both are valid. Safe to repeat.
    */
-  rotateKey(options: CallOptions = {}): Promise<void> {
-    return this.#caller.unary(ClusterService.rotateKey.path, () => nothing, ignored, options);
+  async rotateKey(options: CallOptions = {}): Promise<void> {
+    await this.#caller.call(ClusterService.rotateKey, {}, options);
   }
 
   /**
@@ -157,78 +131,66 @@ export class ClusterClient {
    * waits to be added. Refused unless the member is quarantined. Use a client with the address of
    * that member only, and `discover: false`.
    */
-  discard(memberId: number, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array => DiscardRequest.encode({ memberId: checkId(memberId) }).finish();
-    return this.#caller.unary(ClusterService.discard.path, request, ignored, options);
+  async discard(memberId: number, options: CallOptions = {}): Promise<void> {
+    await this.#caller.call(ClusterService.discard, { memberId: checkId(memberId) }, options);
   }
 
   /**
    * Asks the leader to make a quarantined member discard its data and rejoin. Resolves when the new
    * member is a learner; it replaces the old voter once it has caught up. Safe to retry.
    */
-  heal(memberId: number, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array => HealRequest.encode({ memberId: checkId(memberId) }).finish();
-    return this.#caller.unary(ClusterService.heal.path, request, ignored, options);
+  async heal(memberId: number, options: CallOptions = {}): Promise<void> {
+    await this.#caller.call(ClusterService.heal, { memberId: checkId(memberId) }, options);
   }
 
   /** Adds the member at a peer address as a learner. With `memberId`, only if it has that id. */
-  addLearner(peerAddress: string, options: AddLearnerOptions = {}): Promise<ClusterMember> {
-    const request = (): Uint8Array =>
-      AddLearnerRequest.encode({
-        peerAddress: checkText(peerAddress, 'peerAddress'),
-        memberId: checkOptionalWhole(asNumber(options.memberId), 'memberId', 1),
-      }).finish();
-    const decode = (answer: Uint8Array): ClusterMember => {
-      const { member } = AddLearnerResponse.decode(answer);
-      if (member === undefined) throw malformed();
-      return memberOf(member);
-    };
-    return this.#caller.unary(ClusterService.addLearner.path, request, decode, options);
+  async addLearner(peerAddress: string, options: AddLearnerOptions = {}): Promise<ClusterMember> {
+    const request = (): AddLearnerRequest => ({
+      peerAddress: checkText(peerAddress, 'peerAddress'),
+      memberId: checkOptionalWhole(asNumber(options.memberId), 'memberId', 1),
+    });
+    const { member } = await this.#caller.call(ClusterService.addLearner, request, options);
+    if (member === undefined) throw malformed();
+    return memberOf(member);
   }
 
   /**
    * Creates an invitation for one new process (`graveyar serve --join-token-file …`). It is
    * valid for an hour by default, for a week at most. Only this answer contains the token.
    */
-  invite(options: InviteOptions = {}): Promise<Invitation> {
-    const request = (): Uint8Array =>
-      InviteRequest.encode({ validMillis: checkOptionalWhole(options.validMillis, 'validMillis', 1) ?? 0 }).finish();
-    const decode = (answer: Uint8Array): Invitation => {
-      const { token, expiresAt } = InviteResponse.decode(answer);
-      return { token, expiresAt: new Date(expiresAt / 1000) };
-    };
-    return this.#caller.unary(ClusterService.invite.path, request, decode, options);
+  async invite(options: InviteOptions = {}): Promise<Invitation> {
+    const request = (): InviteRequest => ({
+      validMillis: checkOptionalWhole(options.validMillis, 'validMillis', 1) ?? 0,
+    });
+    const { token, expiresAt } = await this.#caller.call(ClusterService.invite, request, options);
+    return { token, expiresAt: new Date(expiresAt / 1000) };
   }
 
   /** Makes a learner a voter. Refused until it has caught up. */
-  promote(memberId: number, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array => PromoteRequest.encode({ memberId: checkId(memberId) }).finish();
-    return this.#caller.unary(ClusterService.promote.path, request, ignored, options);
+  async promote(memberId: number, options: CallOptions = {}): Promise<void> {
+    await this.#caller.call(ClusterService.promote, { memberId: checkId(memberId) }, options);
   }
 
   /**
    * Removes a member. Succeeds for an unknown id, because the member may have been removed already.
    */
-  remove(memberId: number, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array => RemoveRequest.encode({ memberId: checkId(memberId) }).finish();
-    return this.#caller.unary(ClusterService.remove.path, request, ignored, options);
+  async remove(memberId: number, options: CallOptions = {}): Promise<void> {
+    await this.#caller.call(ClusterService.remove, { memberId: checkId(memberId) }, options);
   }
 
   /** Removes a voter and promotes a learner that has caught up, in one atomic change. */
-  replace(oldMemberId: number, newMemberId: number, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array =>
-      ReplaceRequest.encode({
-        oldMemberId: checkId(oldMemberId, 'oldMemberId'),
-        newMemberId: checkId(newMemberId, 'newMemberId'),
-      }).finish();
-    return this.#caller.unary(ClusterService.replace.path, request, ignored, options);
+  async replace(oldMemberId: number, newMemberId: number, options: CallOptions = {}): Promise<void> {
+    const request = {
+      oldMemberId: checkId(oldMemberId, 'oldMemberId'),
+      newMemberId: checkId(newMemberId, 'newMemberId'),
+    };
+    await this.#caller.call(ClusterService.replace, request, options);
   }
 
   /** Transfers leadership to a voter. Null: to the most up-to-date one. */
-  transferLeadership(memberId: number | null, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array =>
-      TransferLeadershipRequest.encode({ memberId: memberId === null ? undefined : checkId(memberId) }).finish();
-    return this.#caller.unary(ClusterService.transferLeadership.path, request, ignored, options);
+  async transferLeadership(memberId: number | null, options: CallOptions = {}): Promise<void> {
+    const request = { memberId: memberId === null ? undefined : checkId(memberId) };
+    await this.#caller.call(ClusterService.transferLeadership, request, options);
   }
 
   /**
@@ -236,7 +198,7 @@ export class ClusterClient {
    * becomes unavailable.
    */
   async *watch(options: CallOptions = {}): AsyncGenerator<ClusterState, void, undefined> {
-    for await (const message of this.#caller.stream(ClusterService.watch.path, nothing, options)) {
+    for await (const message of this.#caller.stream(ClusterService.watch.path, new Uint8Array(0), options)) {
       yield stateOf(WatchResponse.decode(message).state);
     }
   }
@@ -262,7 +224,7 @@ export class ClusterClient {
   }
 }
 
-function erasureOf(answer: Uint8Array): ErasureProgress {
+function erasureOf(answer: GetErasureResponse): ErasureProgress {
   const {
     archive,
     caveat,
@@ -271,7 +233,7 @@ function erasureOf(answer: Uint8Array): ErasureProgress {
     pendingProjections,
     deletedProjections,
     ...always
-  } = GetErasureResponse.decode(answer);
+  } = answer;
   const rest = {
     ...always,
     ...(caveat === '' ? {} : { caveat }),

@@ -2,7 +2,7 @@
  * Erasing events: the requests, and waiting until all members have carried out an erasure.
  */
 import type { Clock } from '../lib/clock.ts';
-import { EraseEventsRequest, EraseStreamRequest } from '../wire/gen/graveyar/v1/event_store.ts';
+import type { EraseEventsRequest, EraseStreamRequest } from '../wire/gen/graveyar/v1/event_store.ts';
 import type { ChangeOptions } from './append/append-options.ts';
 import { removalId } from './append/removal-id.ts';
 import { checkBoolean, checkList, checkText, checkWhole, invalid } from './arguments.ts';
@@ -44,28 +44,28 @@ export interface UntilErasedOptions extends CallOptions {
 /** Time between two questions about the progress. */
 const POLL_MILLIS = 500;
 
-/** Encodes an EraseEventsRequest. Every attempt sends the same id, so retries erase once. */
-export function encodeEraseEvents(
+/** Builds an EraseEventsRequest. Every attempt sends the same id, so retries erase once. */
+export function eraseEventsRequest(
   streamId: string,
   revisions: readonly Revisions[] | 'all',
   options: EraseOptions,
-): Uint8Array {
-  return EraseEventsRequest.encode({
+): EraseEventsRequest {
+  return {
     ...commonFields(streamId, options),
     ranges: revisions === 'all' ? [] : checkList(revisions, 'revisions', toRange),
     all: revisions === 'all',
     id: removalId(options.erasureId, 'erasureId', { streamId, revisions }),
-  }).finish();
+  };
 }
 
-/** Encodes an EraseStreamRequest likewise. */
-export function encodeEraseStream(streamId: string, options: EraseStreamOptions): Uint8Array {
+/** Builds an EraseStreamRequest likewise. */
+export function eraseStreamRequest(streamId: string, options: EraseStreamOptions): EraseStreamRequest {
   const tombstone = checkBoolean(options.tombstone ?? false, 'tombstone');
-  return EraseStreamRequest.encode({
+  return {
     ...commonFields(streamId, options),
     tombstone,
     id: removalId(options.erasureId, 'erasureId', { streamId, tombstone }),
-  }).finish();
+  };
 }
 
 /**

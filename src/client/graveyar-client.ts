@@ -2,18 +2,8 @@
  * The client that applications use. The other files of this folder are its parts.
  */
 import type { AppendResult } from '../domain/append.ts';
-import {
-  AppendTransactionRequest,
-  DeleteStreamResponse,
-  EraseEventsResponse,
-  EraseStreamResponse,
-  EventStoreService,
-  GetStreamMetadataRequest,
-  ListStreamsRequest,
-  ListStreamsResponse,
-  SetStreamMetadataResponse,
-} from '../wire/gen/graveyar/v1/event_store.ts';
-import type { StreamInfo } from '../wire/gen/graveyar/v1/event_store.ts';
+import { AppendTransactionRequest, EventStoreService } from '../wire/gen/graveyar/v1/event_store.ts';
+import type { GetStreamMetadataRequest, ListStreamsRequest, StreamInfo } from '../wire/gen/graveyar/v1/event_store.ts';
 import { systemClock } from '../lib/clock.ts';
 import { AccessClient } from './access-client.ts';
 import type { AppendOptions, ChangeOptions } from './append/append-options.ts';
@@ -28,7 +18,7 @@ import { ClusterClient } from './cluster-client.ts';
 import type { ErasureProgress } from './cluster-client.ts';
 import type { CallOptions, ClientOptions, ConnectionDirectory } from './client-options.ts';
 import { Endpoints } from './connection/endpoints.ts';
-import { encodeEraseEvents, encodeEraseStream, leftBy, untilErased } from './erasure.ts';
+import { eraseEventsRequest, eraseStreamRequest, leftBy, untilErased } from './erasure.ts';
 import type { EraseOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
 import { StreamNotFoundError } from './errors.ts';
 import { openTls } from './connection/open-tls.ts';
@@ -44,7 +34,7 @@ import { appendMessage } from './new-event.ts';
 import type { NewEvent } from './new-event.ts';
 import { checkStore, consistencyMessage, allRead, streamRead } from './read/read-requests.ts';
 import type { Consistency, ReadAllOptions, ReadStreamOptions } from './read/read-requests.ts';
-import { decodeMetadataState, encodeDeleteStream, encodeSetMetadata } from './stream-metadata.ts';
+import { metadataStateOf, deleteStreamRequest, setMetadataRequest } from './stream-metadata.ts';
 import type { DeleteOptions, StreamMetadata, StreamMetadataState } from './stream-metadata.ts';
 import { Subscription } from './read/subscription.ts';
 import type { SubscribeOptions } from './read/subscription.ts';
@@ -260,27 +250,23 @@ export class GraveyarClient {
    * One page of streams. `pageToken` comes from the previous page; empty or missing for the first
    * page. A page may be short or empty: only an empty `nextPageToken` ends the listing.
    */
-  listStreamsPage(options: ListStreamsOptions & { readonly pageToken?: string } = {}): Promise<StreamPage> {
-    const request = (): Uint8Array => {
-      const { prefix, pageSize, pageToken, consistency } = options;
-      return ListStreamsRequest.encode({
-        prefix: checkText(prefix ?? '', 'prefix'),
-        pageSize: checkWhole(asNumber(pageSize ?? 0), 'pageSize'),
-        pageToken: checkText(pageToken ?? '', 'pageToken'),
-        consistency: consistencyMessage(consistency),
-      }).finish();
-    };
-    const { path } = EventStoreService.listStreams;
-    return this.#caller.unary(path, request, (answer) => ListStreamsResponse.decode(answer), options);
+  async listStreamsPage(options: ListStreamsOptions & { readonly pageToken?: string } = {}): Promise<StreamPage> {
+    const request = (): ListStreamsRequest => ({
+      prefix: checkText(options.prefix ?? '', 'prefix'),
+      pageSize: checkWhole(asNumber(options.pageSize ?? 0), 'pageSize'),
+      pageToken: checkText(options.pageToken ?? '', 'pageToken'),
+      consistency: consistencyMessage(options.consistency),
+    });
+    return this.#caller.call(EventStoreService.listStreams, request, options);
   }
 
   /** A stream's retention settings and custom metadata. */
-  streamMetadata(streamId: string, options: MetadataOptions = {}): Promise<StreamMetadataState> {
-    const request = (): Uint8Array => {
-      const consistency = consistencyMessage(options.consistency);
-      return GetStreamMetadataRequest.encode({ streamId: checkText(streamId, 'streamId'), consistency }).finish();
-    };
-    return this.#caller.unary(EventStoreService.getStreamMetadata.path, request, decodeMetadataState, options);
+  async streamMetadata(streamId: string, options: MetadataOptions = {}): Promise<StreamMetadataState> {
+    const request = (): GetStreamMetadataRequest => ({
+      consistency: consistencyMessage(options.consistency),
+      streamId: checkText(streamId, 'streamId'),
+    });
+    return metadataStateOf(await this.#caller.call(EventStoreService.getStreamMetadata, request, options));
   }
 
   /**
@@ -288,11 +274,13 @@ export class GraveyarClient {
    * back. `expectedVersion` refers to the metadata: pass the `revision` from
    * {@link streamMetadata}. Resolves with the new revision.
    */
-  setStreamMetadata(streamId: string, metadata: StreamMetadata, options: SetMetadataOptions = {}): Promise<number> {
-    const request = (): Uint8Array => encodeSetMetadata(streamId, metadata, options);
-    const { path } = EventStoreService.setStreamMetadata;
-    const read = (answer: Uint8Array): number => SetStreamMetadataResponse.decode(answer).revision;
-    return this.#caller.unary(path, request, read, options, 'append');
+  async setStreamMetadata(
+    streamId: string,
+    metadata: StreamMetadata,
+    options: SetMetadataOptions = {},
+  ): Promise<number> {
+    const request = () => setMetadataRequest(streamId, metadata, options);
+    return (await this.#caller.call(EventStoreService.setStreamMetadata, request, options, 'append')).revision;
   }
 
   /**
@@ -300,11 +288,9 @@ export class GraveyarClient {
    * Deleting a deleted stream succeeds. Resolves with the position from which reads no longer see
    * the stream.
    */
-  deleteStream(streamId: string, options: DeleteOptions = {}): Promise<number> {
-    const request = (): Uint8Array => encodeDeleteStream(streamId, options);
-    const { path } = EventStoreService.deleteStream;
-    const read = (answer: Uint8Array): number => DeleteStreamResponse.decode(answer).position;
-    return this.#caller.unary(path, request, read, options, 'append');
+  async deleteStream(streamId: string, options: DeleteOptions = {}): Promise<number> {
+    const request = () => deleteStreamRequest(streamId, options);
+    return (await this.#caller.call(EventStoreService.deleteStream, request, options, 'append')).position;
   }
 
   /**
@@ -313,19 +299,15 @@ export class GraveyarClient {
    * place and time stay. Resolves with the position of the erasure: {@link untilErased} waits until
    * the content is also gone from every disk.
    */
-  eraseEvents(streamId: string, revisions: readonly Revisions[] | 'all', options: EraseOptions): Promise<number> {
-    const request = (): Uint8Array => encodeEraseEvents(streamId, revisions, options);
-    const { path } = EventStoreService.eraseEvents;
-    const read = (answer: Uint8Array): number => EraseEventsResponse.decode(answer).position;
-    return this.#caller.unary(path, request, read, options, 'append');
+  async eraseEvents(streamId: string, revisions: readonly Revisions[] | 'all', options: EraseOptions): Promise<number> {
+    const request = () => eraseEventsRequest(streamId, revisions, options);
+    return (await this.#caller.call(EventStoreService.eraseEvents, request, options, 'append')).position;
   }
 
   /** Deletes a stream and erases all its events, atomically. Otherwise like {@link eraseEvents}. */
-  eraseStream(streamId: string, options: EraseStreamOptions): Promise<number> {
-    const request = (): Uint8Array => encodeEraseStream(streamId, options);
-    const { path } = EventStoreService.eraseStream;
-    const read = (answer: Uint8Array): number => EraseStreamResponse.decode(answer).position;
-    return this.#caller.unary(path, request, read, options, 'append');
+  async eraseStream(streamId: string, options: EraseStreamOptions): Promise<number> {
+    const request = () => eraseStreamRequest(streamId, options);
+    return (await this.#caller.call(EventStoreService.eraseStream, request, options, 'append')).position;
   }
 
   /**

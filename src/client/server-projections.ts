@@ -9,7 +9,7 @@ import * as wire from '../wire/gen/graveyar/v1/projections.ts';
 import { checkBoolean, checkText, checkWhole, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import { malformed } from './cluster-state.ts';
-import type { Caller } from './connection/caller.ts';
+import type { Caller, UnaryMethod } from './connection/caller.ts';
 import { GraveyarError } from './errors.ts';
 
 /** Options of {@link ServerProjectionsClient.create}. */
@@ -131,18 +131,14 @@ export class ServerProjectionsClient {
   }
 
   /** Returns a projection with its script, status and lag. */
-  get(name: string, options: CallOptions = {}): Promise<ServerProjection> {
-    const request = (): Uint8Array => wire.GetProjectionRequest.encode({ name: checkText(name, 'name') }).finish();
-    const read = (answer: Uint8Array): ServerProjection =>
-      projectionOf(wire.GetProjectionResponse.decode(answer).projection);
-    return this.#call(SERVICE.getProjection.path, request, read, options);
+  async get(name: string, options: CallOptions = {}): Promise<ServerProjection> {
+    const { projection } = await this.#call(SERVICE.getProjection, { name: checkText(name, 'name') }, options);
+    return projectionOf(projection);
   }
 
   /** Returns the projections that the caller may read, sorted by name. */
-  list(options: CallOptions = {}): Promise<ServerProjection[]> {
-    const read = (answer: Uint8Array): ServerProjection[] =>
-      wire.ListProjectionsResponse.decode(answer).projections.map(projectionOf);
-    return this.#call(SERVICE.listProjections.path, () => new Uint8Array(0), read, options);
+  async list(options: CallOptions = {}): Promise<ServerProjection[]> {
+    return (await this.#call(SERVICE.listProjections, {}, options)).projections.map(projectionOf);
   }
 
   /**
@@ -158,44 +154,39 @@ export class ServerProjectionsClient {
   }
 
   /** Like {@link state}, but returns JSON text, in which integers beyond 2^53 keep their digits. */
-  stateJson(name: string, options: ServerProjectionStateOptions = {}): Promise<ServerProjectionState<string>> {
-    const request = (): Uint8Array => {
+  async stateJson(name: string, options: ServerProjectionStateOptions = {}): Promise<ServerProjectionState<string>> {
+    const request = (): wire.GetProjectionStateRequest => {
       if (typeof options !== 'object') throw invalid('options', 'is not an object', 'for example { partition }');
       const { partition = '', atLeast = null } = options;
-      return wire.GetProjectionStateRequest.encode({
+      return {
         name: checkText(name, 'name'),
         partition: checkText(partition, 'partition'),
         atLeast: atLeast === null || atLeast === 'end' ? undefined : checkWhole(atLeast, 'atLeast'),
         wait: atLeast === 'end',
-      }).finish();
+      };
     };
-    const read = (answer: Uint8Array): ServerProjectionState<string> => {
-      const { state, result, position = null } = wire.GetProjectionStateResponse.decode(answer);
-      return { state: textOf(state), result: textOf(result), position };
-    };
-    return this.#call(SERVICE.getProjectionState.path, request, read, options);
+    const { state, result, position = null } = await this.#call(SERVICE.getProjectionState, request, options);
+    return { state: textOf(state), result: textOf(result), position };
   }
 
   async #change<Request extends ServerProjectionChange & { readonly name: string }>(
-    method: { readonly path: string; readonly requestSerialize: (request: Request) => Uint8Array },
+    method: UnaryMethod<Request, { readonly knowsRules?: boolean }>,
     request: Request,
     options: CallOptions,
   ): Promise<void> {
-    const encode = (): Uint8Array => method.requestSerialize({ ...request, name: checkText(request.name, 'name') });
+    checkText(request.name, 'name');
+    const { knowsRules } = await this.#call(method, request, options, 'append');
     const needed = [
       ...(request.kurrentRules === true ? ["KurrentDB's rules"] : []),
       ...((request.emitFrom ?? 0) > 0 ? ['emitFrom'] : []),
     ];
-    // The responses to a creation and to an update have the same field.
-    const read = (answer: Uint8Array): boolean =>
-      needed.length === 0 || wire.CreateProjectionResponse.decode(answer).knowsRules;
-    if (await this.#call(method.path, encode, read, options, 'append')) return;
+    if (needed.length === 0 || knowsRules === true) return;
     const problem = `server projection "${request.name}" was stored without ${needed.join(' and ')}, because the leader is older than 0.4.0`;
     throw new GraveyarError('UNIMPLEMENTED', `${problem}; upgrade all members, and update the projection`, false);
   }
 
-  readonly #call: Caller['unary'] = (...call) =>
-    this.#caller.unary(...call).catch((cause: unknown) => {
+  readonly #call: Caller['call'] = (...call) =>
+    this.#caller.call(...call).catch((cause: unknown) => {
       if (!(cause instanceof GraveyarError) || cause.code !== 'UNIMPLEMENTED') throw cause;
       throw new GraveyarError(cause.code, 'server projections need 0.3.0 or later on all members', false, { cause });
     });

@@ -5,12 +5,13 @@ import { randomUUID } from 'node:crypto';
 import { ACL_LISTS } from '../domain/removal/metadata-document.ts';
 import { parseWithDigits, stringifyWithDigits } from '../lib/text/exact-json.ts';
 import { errorMessage } from '../lib/error-message.ts';
-import {
+import type {
   DeleteStreamRequest,
   GetStreamMetadataResponse,
   SetStreamMetadataRequest,
+  Roles,
+  StreamMetadata as MetadataMessage,
 } from '../wire/gen/graveyar/v1/event_store.ts';
-import type { Roles, StreamMetadata as MetadataMessage } from '../wire/gen/graveyar/v1/event_store.ts';
 import type { ChangeOptions } from './append/append-options.ts';
 import { removalId } from './append/removal-id.ts';
 import { checkBoolean, checkKeys, checkList, checkOptionalWhole, checkText } from './arguments.ts';
@@ -64,28 +65,27 @@ export interface StreamMetadataState {
   readonly deleted: boolean;
 }
 
-/** Decodes a GetStreamMetadataResponse. */
-export function decodeMetadataState(answer: Uint8Array): StreamMetadataState {
-  const { metadata, revision, deleted } = GetStreamMetadataResponse.decode(answer);
+/** Converts a GetStreamMetadataResponse. */
+export function metadataStateOf({ metadata, revision, deleted }: GetStreamMetadataResponse): StreamMetadataState {
   return { metadata: metadata === undefined ? {} : fromMessage(metadata), revision: revision ?? null, deleted };
 }
 
 /**
- * Encodes a SetStreamMetadataRequest. It generates a missing id here, so every attempt sends the
+ * Builds a SetStreamMetadataRequest. It generates a missing id here, so every attempt sends the
  * same change.
  */
-export function encodeSetMetadata(
+export function setMetadataRequest(
   streamId: string,
   metadata: StreamMetadata,
   { expectedVersion = 'any', id = randomUUID(), store }: ChangeOptions & { readonly id?: string },
-): Uint8Array {
-  return SetStreamMetadataRequest.encode({
+): SetStreamMetadataRequest {
+  return {
     streamId: checkText(streamId, 'streamId'),
     metadata: metadataMessage(metadata),
     expectedVersion: expectedMessage(expectedVersion),
     id: checkText(id, 'id'),
     store: checkStore(store),
-  }).finish();
+  };
 }
 
 /** Options of `GraveyarClient.deleteStream`. */
@@ -99,13 +99,13 @@ export interface DeleteOptions extends ChangeOptions {
   readonly deletionId?: string | undefined;
 }
 
-/** Encodes a DeleteStreamRequest. Every attempt sends the same id, so retries delete once. */
-export function encodeDeleteStream(
+/** Builds a DeleteStreamRequest. Every attempt sends the same id, so retries delete once. */
+export function deleteStreamRequest(
   streamId: string,
   { expectedVersion = 'any', tombstone = false, store, deletionId }: DeleteOptions,
-): Uint8Array {
+): DeleteStreamRequest {
   const deletion = deletionMessage({ streamId, expectedVersion, tombstone }, deletionId);
-  return DeleteStreamRequest.encode({ ...deletion, store: checkStore(store) }).finish();
+  return { ...deletion, store: checkStore(store) };
 }
 
 /** A stream to delete. */

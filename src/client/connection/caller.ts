@@ -1,6 +1,6 @@
 /**
  * Makes calls to the endpoint that {@link Endpoints} chooses, with deadline and abort signal, and
- * retries unary calls when that is safe. Messages are opaque bytes here.
+ * retries unary calls when that is safe.
  *
  * Invariant: a call is retried only after an error that allows it
  * ({@link GraveyarError.retryable}), and never after its deadline.
@@ -49,6 +49,13 @@ const CHECK_MILLIS = 2_000;
 const PATIENCE_MILLIS = 5_000;
 const nothing = (): void => undefined;
 
+/** A unary method of a generated service, such as `AccessService.removeUser`. */
+export interface UnaryMethod<Request, Response> {
+  readonly path: string;
+  readonly requestSerialize: (request: Request) => Uint8Array;
+  readonly responseDeserialize: (answer: Buffer) => Response;
+}
+
 /** An open bidirectional call. */
 export type DuplexCall = ClientDuplexStream<Buffer, Buffer>;
 
@@ -77,23 +84,24 @@ export class Caller {
   }
 
   /**
-   * Makes a unary call and returns its answer. Rejects with a GraveyarError, with the signal's
-   * reason, or with what `encode` throws.
+   * Makes a unary call and returns its answer. Rejects with a GraveyarError, or with the signal's
+   * reason. Pass a function for a request that reads `options`: it runs once, after their check.
    */
-  unary<T>(
-    path: string,
-    encode: () => Uint8Array,
-    decode: (answer: Uint8Array) => T,
+  call<Request extends object, Response>(
+    method: UnaryMethod<Request, Response>,
+    message: NoInfer<Request | (() => Request)>,
     options: CallOptions,
     purpose: Purpose = 'read',
-  ): Promise<T> {
+  ): Promise<Response> {
+    const encode = (): Uint8Array => method.requestSerialize(typeof message === 'function' ? message() : message);
     return this.#repeat(encode, options, purpose, async (client, request, deadline, authorization) => {
       const metadata = callMetadata(purpose === 'append' && this.#endpoints.requiresLeader, authorization);
-      return decode(await callOnce(client, path, request, metadata, this.#forGrpc(deadline), options.signal));
+      const answer = await callOnce(client, method.path, request, metadata, this.#forGrpc(deadline), options.signal);
+      return method.responseDeserialize(answer);
     });
   }
 
-  /** Like {@link unary}, but concurrent appends and transactions share a call. */
+  /** Like {@link call}, but concurrent appends and transactions share a call. */
   append<Result extends Written>(
     kind: AppendKind<Result>,
     encode: () => Uint8Array,
@@ -172,7 +180,7 @@ export class Caller {
 
   /**
    * Makes a server-streaming call once, without retries, and yields its messages. Pull-based: the
-   * server buffers what is not read yet, except for a few messages. Rejects like {@link unary};
+   * server buffers what is not read yet, except for a few messages. Rejects like {@link call};
    * ending the iteration cancels the call. A signal whose reason is a DeadlineExceededError marks
    * the member as too slow.
    */

@@ -6,8 +6,9 @@ import { GROUP_NUMBERS, GROUP_RANGES } from '../../domain/consumer-group.ts';
 import type { GroupNumbers, GroupSettings, GroupStats, StallReason } from '../../domain/consumer-group.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
-import { CreateGroupRequest, CreateWebhookRequest } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type {
+  CreateGroupRequest,
+  CreateWebhookRequest,
   ConsumerGroup as GroupMessage,
   GroupSettings as SettingsMessage,
 } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
@@ -60,10 +61,10 @@ export interface ConsumerGroup extends GroupStats {
 }
 
 /**
- * Encodes a CreateGroupRequest, or with a webhook a CreateWebhookRequest. Every attempt sends the
+ * Returns the messages of a new consumer group and of its webhook. Every attempt sends the
  * same id, so a retry creates nothing twice.
  */
-export function encodeCreateGroup(name: string, group: NewGroup): Uint8Array {
+export function creationMessage(name: string, group: NewGroup): CreateWebhookRequest & { group: CreateGroupRequest } {
   checkSource(group, ['after', 'store', 'settings', 'webhook'], 'group');
   checkStore(group.store);
   const message = {
@@ -74,8 +75,7 @@ export function encodeCreateGroup(name: string, group: NewGroup): Uint8Array {
     settings: settingsMessage(group.settings ?? {}),
     id: randomUUID(),
   };
-  if (group.webhook === undefined) return CreateGroupRequest.encode(message).finish();
-  return CreateWebhookRequest.encode({ group: message, webhook: webhookMessage(group.webhook) }).finish();
+  return { group: message, webhook: group.webhook === undefined ? undefined : webhookMessage(group.webhook) };
 }
 
 /** The message of settings. Those that are missing are not set. Throws InvalidArgumentError. */

@@ -3,34 +3,18 @@
  */
 import { DEFAULT_GROUP_SETTINGS, DEFAULT_WEBHOOK } from '../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../domain/consumer-group.ts';
-import {
-  ConsumerGroupsService,
-  DeleteGroupRequest,
-  GetGroupRequest,
-  GetGroupResponse,
-  ListParkedRequest,
-  ListParkedResponse,
-  ReplayParkedRequest,
-  ReplayParkedResponse,
-  ListGroupsRequest,
-  ListGroupsResponse,
-  RemoveWebhookRequest,
-  SetWebhookRequest,
-  UpdateGroupRequest,
-} from '../../wire/gen/graveyar/v1/consumer_groups.ts';
+import { ConsumerGroupsService as SERVICE } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { checkText } from '../arguments.ts';
 import type { Caller } from '../connection/caller.ts';
 import type { CallOptions } from '../client-options.ts';
 import { GraveyarError, GroupExistsError, GroupNotFoundError } from '../errors.ts';
 import { timeLeft } from '../connection/time-left.ts';
-import { encodeCreateGroup, groupOf, isSameSource, settingsMessage } from './group-messages.ts';
+import { creationMessage, groupOf, isSameSource, settingsMessage } from './group-messages.ts';
 import type { ConsumerGroup, NewGroup } from './group-messages.ts';
 import { parkedEventOf, selectionMessage } from './parked-events.ts';
 import type { ParkedEvent, ParkedSelection } from './parked-events.ts';
 import { webhookMessage } from './webhook-messages.ts';
 import type { WebhookSettings } from './webhook-messages.ts';
-
-const nothing = (): void => undefined;
 
 export class GroupsClient {
   readonly #caller: Caller;
@@ -41,9 +25,9 @@ export class GroupsClient {
 
   /** Creates a consumer group. Rejects with GroupExistsError when its name is taken. */
   async create(name: string, group: NewGroup = {}, options: CallOptions = {}): Promise<void> {
-    const request = encodeCreateGroup(name, group);
-    const { path } = ConsumerGroupsService[group.webhook === undefined ? 'createGroup' : 'createWebhook'];
-    return this.#caller.unary(path, () => request, nothing, options, 'append');
+    const request = creationMessage(name, group);
+    if (request.webhook === undefined) await this.#caller.call(SERVICE.createGroup, request.group, options, 'append');
+    else await this.#caller.call(SERVICE.createWebhook, request, options, 'append');
   }
 
   /**
@@ -56,7 +40,7 @@ export class GroupsClient {
     const left = timeLeft(this.#caller.settings.clock, options, 'the set-up of the consumer group');
     const nextCall = (): CallOptions => ({ ...options, ...left() });
     // Invalid arguments are refused whether or not the group exists.
-    encodeCreateGroup(name, group);
+    creationMessage(name, group);
     const existing = await this.#getOrCreate(name, group, nextCall);
     if (existing === null) return;
     if (!isSameSource(existing.source, group)) {
@@ -74,50 +58,40 @@ export class GroupsClient {
    * Adds a webhook to a consumer group, or changes the given settings. The caller becomes its
    * owner, and a webhook that waits after a restore resumes.
    */
-  setWebhook(name: string, settings: Partial<WebhookSettings> = {}, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array =>
-      SetWebhookRequest.encode({ name: checkText(name, 'name'), webhook: webhookMessage(settings) }).finish();
-    return this.#caller.unary(ConsumerGroupsService.setWebhook.path, request, nothing, options, 'append');
+  async setWebhook(name: string, settings: Partial<WebhookSettings> = {}, options: CallOptions = {}): Promise<void> {
+    const request = { name: checkText(name, 'name'), webhook: webhookMessage(settings) };
+    await this.#caller.call(SERVICE.setWebhook, request, options, 'append');
   }
 
   /** Removes the webhook, if there is one. The consumer group keeps its progress. */
-  removeWebhook(name: string, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array => RemoveWebhookRequest.encode({ name: checkText(name, 'name') }).finish();
-    return this.#caller.unary(ConsumerGroupsService.removeWebhook.path, request, nothing, options, 'append');
+  async removeWebhook(name: string, options: CallOptions = {}): Promise<void> {
+    await this.#caller.call(SERVICE.removeWebhook, { name: checkText(name, 'name') }, options, 'append');
   }
 
   /** Changes the given settings. If any of them changes, consumers connect again by themselves. */
-  update(name: string, settings: Partial<GroupSettings>, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array =>
-      UpdateGroupRequest.encode({ name: checkText(name, 'name'), settings: settingsMessage(settings) }).finish();
-    return this.#caller.unary(ConsumerGroupsService.updateGroup.path, request, nothing, options, 'append');
+  async update(name: string, settings: Partial<GroupSettings>, options: CallOptions = {}): Promise<void> {
+    const request = { name: checkText(name, 'name'), settings: settingsMessage(settings) };
+    await this.#caller.call(SERVICE.updateGroup, request, options, 'append');
   }
 
   /** Deletes a consumer group and its parked events. Succeeds when there is none. */
-  delete(name: string, options: CallOptions = {}): Promise<void> {
-    const request = (): Uint8Array => DeleteGroupRequest.encode({ name: checkText(name, 'name') }).finish();
-    return this.#caller.unary(ConsumerGroupsService.deleteGroup.path, request, nothing, options, 'append');
+  async delete(name: string, options: CallOptions = {}): Promise<void> {
+    await this.#caller.call(SERVICE.deleteGroup, { name: checkText(name, 'name') }, options, 'append');
   }
 
   /** A consumer group with its consumers and its lag. Rejects with GroupNotFoundError. */
-  get(name: string, options: CallOptions = {}): Promise<ConsumerGroup> {
-    const request = (): Uint8Array => GetGroupRequest.encode({ name: checkText(name, 'name') }).finish();
-    const read = (answer: Uint8Array): ConsumerGroup => {
-      const { group } = GetGroupResponse.decode(answer);
-      if (group === undefined) throw new GraveyarError('INTERNAL', 'the answer has no consumer group', false);
-      return groupOf(group);
-    };
-    return this.#caller.unary(ConsumerGroupsService.getGroup.path, request, read, options, 'append');
+  async get(name: string, options: CallOptions = {}): Promise<ConsumerGroup> {
+    const { group } = await this.#caller.call(SERVICE.getGroup, { name: checkText(name, 'name') }, options, 'append');
+    if (group === undefined) throw new GraveyarError('INTERNAL', 'the answer has no consumer group', false);
+    return groupOf(group);
   }
 
   /** All consumer groups, sorted by name. Fetches the next page when it is needed. */
   async *list(options: CallOptions = {}): AsyncGenerator<ConsumerGroup, void, undefined> {
     const left = timeLeft(this.#caller.settings.clock, options, 'the listing');
-    const { path } = ConsumerGroupsService.listGroups;
     for (let after = '', more = true; more;) {
-      const request = (): Uint8Array => ListGroupsRequest.encode({ pageSize: 0, after }).finish();
-      const read = (answer: Uint8Array): ListGroupsResponse => ListGroupsResponse.decode(answer);
-      const page = await this.#caller.unary(path, request, read, { ...options, ...left() }, 'append');
+      const request = { pageSize: 0, after };
+      const page = await this.#caller.call(SERVICE.listGroups, request, { ...options, ...left() }, 'append');
       yield* page.groups.map(groupOf);
       after = page.groups.at(-1)?.name ?? '';
       ({ more } = page);
@@ -129,13 +103,10 @@ export class GroupsClient {
    */
   async *parked(group: string, options: CallOptions = {}): AsyncGenerator<ParkedEvent, void, undefined> {
     const left = timeLeft(this.#caller.settings.clock, options, 'the listing');
-    const { path } = ConsumerGroupsService.listParked;
     let after: number | undefined;
     for (let more = true; more;) {
-      const request = (): Uint8Array =>
-        ListParkedRequest.encode({ group: checkText(group, 'group'), pageSize: 0, after }).finish();
-      const read = (answer: Uint8Array): ListParkedResponse => ListParkedResponse.decode(answer);
-      const page = await this.#caller.unary(path, request, read, { ...options, ...left() }, 'append');
+      const request = { group: checkText(group, 'group'), pageSize: 0, after };
+      const page = await this.#caller.call(SERVICE.listParked, request, { ...options, ...left() }, 'append');
       yield* page.events.map(parkedEventOf);
       after = page.events.at(-1)?.id;
       ({ more } = page);
@@ -144,12 +115,12 @@ export class GroupsClient {
 
   /** Delivers parked events again. Resolves to their number. */
   replay(group: string, selection: ParkedSelection = {}, options: CallOptions = {}): Promise<number> {
-    return this.#unpark(ConsumerGroupsService.replayParked.path, group, selection, options);
+    return this.#unpark('replayParked', group, selection, options);
   }
 
   /** Discards parked events: they count as handled. Resolves to their number. */
   discard(group: string, selection: ParkedSelection = {}, options: CallOptions = {}): Promise<number> {
-    return this.#unpark(ConsumerGroupsService.discardParked.path, group, selection, options);
+    return this.#unpark('discardParked', group, selection, options);
   }
 
   /**
@@ -172,13 +143,16 @@ export class GroupsClient {
   }
 
   /** The requests to replay and to discard are alike. */
-  async #unpark(path: string, group: string, selection: ParkedSelection, options: CallOptions): Promise<number> {
+  async #unpark(
+    method: 'replayParked' | 'discardParked',
+    group: string,
+    selection: ParkedSelection,
+    options: CallOptions,
+  ): Promise<number> {
     const selected = selectionMessage(selection);
     // The server cannot tell an empty list from a missing one, and would select all.
     if (selection.ids?.length === 0) return 0;
-    const request = (): Uint8Array =>
-      ReplayParkedRequest.encode({ group: checkText(group, 'group'), selection: selected }).finish();
-    const read = (answer: Uint8Array): number => ReplayParkedResponse.decode(answer).count;
-    return this.#caller.unary(path, request, read, options, 'append');
+    const request = { group: checkText(group, 'group'), selection: selected };
+    return (await this.#caller.call(SERVICE[method], request, options, 'append')).count;
   }
 }

@@ -1,11 +1,11 @@
 // Custom metadata is read as plain values, and its long numbers are written back with their digits.
 import { expect, it } from 'vitest';
-import { decodeMetadataState, metadataMessage } from '../../../src/client/stream-metadata.ts';
+import { metadataStateOf, metadataMessage } from '../../../src/client/stream-metadata.ts';
 import { GetStreamMetadataResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 
 function read(custom: string): Readonly<Record<string, unknown>> {
   const answer = GetStreamMetadataResponse.encode({ metadata: metadataOf(custom), revision: 0, deleted: false });
-  return decodeMetadataState(answer.finish()).metadata.custom ?? {};
+  return metadataStateOf(GetStreamMetadataResponse.decode(answer.finish())).metadata.custom ?? {};
 }
 
 const metadataOf = (custom: string) => ({ ...metadataMessage({}), custom });

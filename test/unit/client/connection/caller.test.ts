@@ -11,6 +11,8 @@ import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { NotConnected } from '../../../../src/wire/connection.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
+const METHOD = { path: '/x', requestSerialize: () => new Uint8Array(0), responseDeserialize: String };
+
 describe('an append that ends while its member is being connected', () => {
   it.each<[string, (abort: AbortSignal) => CallOptions]>([
     ['at its deadline', () => ({ deadlineMillis: 500 })],
@@ -28,8 +30,7 @@ describe('an append that ends while its member is being connected', () => {
     const attempt = Promise.withResolvers<Client>();
     endpoints.next('append').open = () => attempt.promise;
     const aborted = new AbortController();
-    const bytes = new Uint8Array(0);
-    const call = caller.unary('/x', () => bytes, String, optionsOf(aborted.signal), 'append');
+    const call = caller.call(METHOD, {}, optionsOf(aborted.signal), 'append');
     clock.advance(500);
     aborted.abort(new Error('enough'));
     await expect(call).rejects.toThrow();
@@ -54,8 +55,7 @@ describe('an append that was redirected to a leader whose name does not resolve'
     endpoints.failed(endpoints.next('append'), redirect);
     endpoints.next('append').open = () => new Promise(() => undefined);
     const aborted = new AbortController();
-    const bytes = new Uint8Array(0);
-    const call = caller.unary('/x', () => bytes, String, { signal: aborted.signal }, 'append');
+    const call = caller.call(METHOD, {}, { signal: aborted.signal }, 'append');
     clock.advance(5_000);
     await yieldToEventLoop();
     expect(endpoints.next('append').address).toBe('a.example:4000');
@@ -98,7 +98,7 @@ describe('a call whose credentials are not available yet', () => {
     const outcomes: unknown[] = [];
     const limits: CallOptions[] = [{ deadlineMillis: 500 }, { signal: aborted.signal }];
     for (const options of limits) {
-      const call = caller.unary('/x', () => new Uint8Array(0), String, options, 'append');
+      const call = caller.call(METHOD, {}, options, 'append');
       call.catch((error: unknown) => outcomes.push(error));
     }
     await yieldToEventLoop();
@@ -116,7 +116,7 @@ describe('a call whose credentials are not available yet', () => {
     const header = Promise.withResolvers<string>();
     const started = start(new ManualClock(), header.promise);
     started.open = client(true);
-    const call = started.caller.unary('/x', () => new Uint8Array(0), String, {}, 'append');
+    const call = started.caller.call(METHOD, {}, {}, 'append');
     await yieldToEventLoop();
     started.open = client(false);
     header.resolve('Bearer x');

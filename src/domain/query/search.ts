@@ -12,10 +12,10 @@ export type SearchCondition =
   | { readonly kind: 'stream-id'; readonly streamId: string }
   | { readonly kind: 'since' | 'before'; readonly micros: number }
   | { readonly kind: 'event-id'; readonly id: string }
-  | { readonly kind: 'metadata'; readonly keys: readonly string[]; readonly value: string }
+  | { readonly kind: 'data' | 'metadata'; readonly keys: readonly string[]; readonly value: string }
   | { readonly kind: 'text'; readonly text: string };
 
-/** Matches the events that meet all conditions. Only `metadata` and `text` may occur repeatedly. */
+/** Matches the events that meet all conditions. Only `data`, `metadata` and `text` may repeat. */
 export interface Search {
   readonly kind: 'search';
   readonly conditions: readonly SearchCondition[];

@@ -4,7 +4,9 @@
  */
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { Filter } from '../../domain/query/filter.ts';
-import { hasMetadataValue } from '../../domain/query/metadata-value.ts';
+import { hasFieldValue } from '../../domain/query/field-value.ts';
+import { JsonPaths } from '../../domain/query/json-paths.ts';
+import type { ScalarVisitor } from '../../domain/query/json-paths.ts';
 import type { Search, SearchCondition } from '../../domain/query/search.ts';
 import { TextFinder } from '../../domain/query/text-finder.ts';
 import { FieldCursor } from '../../lib/field-cursor.ts';
@@ -50,8 +52,10 @@ function testOf(condition: SearchCondition, field: string, pause: Pause | null):
       return { matches: (wire, start, end) => numberOf(CREATED_AT, wire, start, end) >= condition.micros, cost: 1 };
     case 'before':
       return { matches: (wire, start, end) => numberOf(CREATED_AT, wire, start, end) < condition.micros, cost: 1 };
+    case 'data':
+      return { matches: hasValue(DATA, condition.keys, condition.value), cost: JSON_COST };
     case 'metadata':
-      return { matches: hasMetadata(condition.keys, condition.value), cost: JSON_COST };
+      return { matches: hasValue(METADATA, condition.keys, condition.value), cost: JSON_COST };
     case 'text':
       return { matches: hasText(condition.text, pause), cost: 1 };
     default:
@@ -78,7 +82,7 @@ function fieldEquals(tag: number, text: string): EventTest['matches'] {
   };
 }
 
-function equals(wire: Uint8Array, { start, end }: FieldCursor, wanted: Uint8Array): boolean {
+function equals(wire: Uint8Array, { start, end }: Pick<FieldCursor, 'start' | 'end'>, wanted: Uint8Array): boolean {
   if (end - start !== wanted.length) return false;
   for (let at = start; at < end; at += 1) if (wire[at] !== wanted[at - start]) return false;
   return true;
@@ -95,15 +99,15 @@ function filterTest(condition: Filter, path: string): EventTest {
   return { matches, isOfStream, cost: 1 + filter.cost };
 }
 
-function hasMetadata(keys: readonly string[], value: string): EventTest['matches'] {
-  // Metadata is parsed only if it has the value somewhere.
-  const finder = new TextFinder(value === '' ? '""' : value);
+function hasValue(tag: number, keys: readonly string[], value: string): EventTest['matches'] {
+  const paths = new JsonPaths(keys);
+  const wanted = Buffer.from(value);
+  const isWanted: ScalarVisitor = (bytes, start, end) => equals(bytes, { start, end }, wanted);
   return (wire, start, end) => {
-    const field = fieldOf(METADATA, wire, start, end);
-    if (field === null) return false;
-    finder.begin(field.start, field.end);
-    if (finder.proceed(wire, BYTES_AT_ONCE) === false) return false;
-    return hasMetadataValue(wire.subarray(field.start, field.end), keys, value);
+    const field = fieldOf(tag, wire, start, end);
+    // Only a likely match is parsed.
+    if (field === null || !paths.some(wire, field.start, field.end, isWanted)) return false;
+    return hasFieldValue(wire.subarray(field.start, field.end), keys, value);
   };
 }
 

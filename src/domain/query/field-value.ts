@@ -1,5 +1,5 @@
 /**
- * Tests the JSON metadata of an event for a value. Pure.
+ * Tests the JSON data or metadata of an event for a value. Pure.
  *
  * Invariant: numbers are compared as they are written, so ids beyond 2^53 stay distinct.
  */
@@ -11,12 +11,12 @@ const decoder = new TextDecoder();
 const SCALARS = /"[^"\\]*(?:\\.[^"\\]*)*"|([\w.+-]+)/g;
 
 /**
- * Returns whether the metadata is a JSON object in which one of the keys has the value, or has an
+ * Returns whether the document is a JSON object in which one of the keys has the value, or has an
  * array with the value. A dot in a key is part of a name, or leads into a nested object, which
  * may be an item of an array.
  */
-export function hasMetadataValue(metadata: Uint8Array, keys: readonly string[], value: string): boolean {
-  const text = decoder.decode(metadata);
+export function hasFieldValue(document: Uint8Array, keys: readonly string[], value: string): boolean {
+  const text = decoder.decode(document);
   if (parseObject(text) === null) return false;
   const quoted = text.replace(SCALARS, (token, bare?: string) => (bare === undefined ? token : `"${bare}"`));
   return holds(JSON.parse(quoted), keys, value);

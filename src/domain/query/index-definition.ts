@@ -1,0 +1,58 @@
+/**
+ * Says which indexes a store has. Each member builds them by itself, from its stored events. Pure.
+ *
+ * Invariant: the newest event of {@link INDEXES_STREAM} has all that administrators have chosen.
+ */
+import { CAUSATION_KEYS, CORRELATION_KEYS } from './correlation-keys.ts';
+
+export const INDEXES_STREAM = '$graveyar-indexes';
+/** The data of this event is an {@link IndexChoices} as JSON. */
+export const INDEXES_EVENT_TYPE = '$indexes-changed';
+/** Each index of a field takes memory, and time for each event. */
+export const FIELD_INDEXES_MAX = 16;
+
+/** The values that an index maps to positions. */
+export interface IndexedValues {
+  readonly source: 'category' | 'event-id' | 'data' | 'metadata';
+  /** The paths in the data or the metadata, as a search names them. Other sources have none. */
+  readonly paths: readonly string[];
+  /** Only events of these types have entries. Null stands for all types. */
+  readonly types: readonly string[] | null;
+}
+
+export interface IndexDefinition extends IndexedValues {
+  readonly name: string;
+}
+
+/** Correlation and causation ids share an index, so that the metadata is read only once. */
+export const BUILT_IN_INDEXES: readonly IndexDefinition[] = [
+  { name: 'category', source: 'category', paths: [], types: null },
+  { name: 'event-id', source: 'event-id', paths: [], types: null },
+  { name: 'correlation', source: 'metadata', paths: [...CORRELATION_KEYS, ...CAUSATION_KEYS], types: null },
+];
+
+export interface IndexChoices {
+  /** Whether a built-in index is on, by its name. A missing one has the default of the engine. */
+  readonly builtIn: Readonly<Record<string, boolean>>;
+  readonly fields: readonly IndexDefinition[];
+}
+
+/** The choices of a store without an event in {@link INDEXES_STREAM}. */
+export const NO_CHOICES: IndexChoices = { builtIn: {}, fields: [] };
+
+/** Returns the indexes that a member is to have. */
+export function chosenIndexes({ builtIn, fields }: IndexChoices, isOnByDefault: boolean): IndexDefinition[] {
+  return [...BUILT_IN_INDEXES.filter(({ name }) => builtIn[name] ?? isOnByDefault), ...fields];
+}
+
+/** An index as one member has it. */
+export interface IndexStatus extends IndexDefinition {
+  /** Only a built-in index can be `off`. A `ready` index lacks at most the newest events. */
+  readonly state: 'off' | 'building' | 'paused' | 'ready';
+  /** Why the index is paused. In other states it is empty. */
+  readonly reason: string;
+  /** The index has all events below this position. */
+  readonly end: number;
+  readonly entries: number;
+  readonly bytes: number;
+}

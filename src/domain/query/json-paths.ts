@@ -1,0 +1,116 @@
+/**
+ * Finds the scalars at some paths of a JSON text, in its bytes. It takes linear time, and its memory
+ * depends only on the paths. Pure.
+ *
+ * Invariant: it finds at least the values that a search matches (`field-value.ts`). It does not
+ * validate, so it may find more in invalid JSON, in arrays of arrays, and under a repeated key.
+ */
+
+/** Receives a scalar as UTF-8, without quotes and escapes. Returns true to end the search. */
+export type ScalarVisitor = (bytes: Uint8Array, start: number, end: number) => boolean;
+
+/** A node of the trie of the paths' bytes. */
+interface PathNode {
+  readonly next: (PathNode | undefined)[];
+  isEnd: boolean;
+}
+
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
+const COLON = 0x3a;
+const DOT = 0x2e;
+const OPEN = 0x7b;
+const CLOSE = 0x7d;
+const SPACE = 0x20;
+const ASCII_END = 0x80;
+/** Marks the bytes of numbers, `true`, `false` and `null`. */
+const IS_BARE = Uint8Array.from({ length: 256 }, (_, byte) => Number(/[\w.+-]/u.test(String.fromCharCode(byte))));
+
+const encoder = new TextEncoder();
+const decoder = new TextDecoder();
+
+export class JsonPaths {
+  /** Each path begins with a dot here, so that the outermost object is entered like any other. */
+  readonly #root: PathNode = { next: [], isEnd: false };
+
+  constructor(paths: readonly string[]) {
+    for (const path of paths) {
+      let node = this.#root;
+      for (const byte of encoder.encode(`.${path}`)) node = node.next[byte] ??= { next: [], isEnd: false };
+      node.isEnd = true;
+    }
+  }
+
+  /** Visits the scalars in the range. Returns whether the visitor has ended the search. */
+  some(bytes: Uint8Array, start: number, end: number, visit: ScalarVisitor): boolean {
+    // These are the paths of the open objects, and of the current value. Objects that no path
+    // leads into are only counted.
+    const objects: PathNode[] = [];
+    let path: PathNode | undefined = this.#root;
+    let ignored = 0;
+    for (let at = start; at < end;) {
+      const first = at;
+      const byte = bytes[at++] ?? 0;
+      if (byte === QUOTE) {
+        const last = closingQuote(bytes, at, end);
+        for (at = last + 1; at < end && (bytes[at] ?? 0) <= SPACE;) at += 1;
+        if (ignored > 0) continue;
+        if (bytes[at] === COLON) path = followKey(objects[objects.length - 1]?.next[DOT], bytes, first + 1, last);
+        else if (path?.isEnd === true && visitString(bytes, first + 1, last, visit)) return true;
+      } else if (byte === OPEN) {
+        if (ignored > 0 || path?.next[DOT] === undefined) ignored += 1;
+        else {
+          objects.push(path);
+          path = undefined;
+        }
+      } else if (byte === CLOSE) {
+        if (ignored > 0) ignored -= 1;
+        else path = objects.pop();
+      } else if (IS_BARE[byte] === 1) {
+        while (at < end && IS_BARE[bytes[at] ?? 0] === 1) at += 1;
+        if (ignored === 0 && path?.isEnd === true && visit(bytes, first, at)) return true;
+      }
+    }
+    return false;
+  }
+}
+
+function closingQuote(bytes: Uint8Array, start: number, end: number): number {
+  for (let at = start; at < end; at += 1) {
+    const byte = bytes[at];
+    if (byte === QUOTE) return at;
+    if (byte === BACKSLASH) at += 1;
+  }
+  return end;
+}
+
+function followKey(from: PathNode | undefined, bytes: Uint8Array, start: number, end: number): PathNode | undefined {
+  let node = from;
+  for (let at = start; at < end && node !== undefined; at += 1) {
+    const byte = bytes[at] ?? 0;
+    if (needsDecoding(byte)) return decoded(bytes, start, end).reduce((one, next) => one?.next[next], from);
+    node = node.next[byte];
+  }
+  return node;
+}
+
+function visitString(bytes: Uint8Array, start: number, end: number, visit: ScalarVisitor): boolean {
+  let at = start;
+  while (at < end && !needsDecoding(bytes[at] ?? 0)) at += 1;
+  if (at === end) return visit(bytes, start, end);
+  const text = decoded(bytes, start, end);
+  return visit(text, 0, text.length);
+}
+
+/** Bytes beyond ASCII may be invalid UTF-8, which a search reads as U+FFFD. */
+function needsDecoding(byte: number): boolean {
+  return byte === BACKSLASH || byte >= ASCII_END;
+}
+
+const ESCAPE = /\\(?:u[\da-fA-F]{4}|["\\/bfnrt])/gu;
+
+/** The opening quote is decoded too, because the decoder would drop a leading U+FEFF. */
+function decoded(bytes: Uint8Array, start: number, end: number): Uint8Array {
+  const text = decoder.decode(bytes.subarray(start - 1, end)).slice(1);
+  return encoder.encode(text.replace(ESCAPE, (escape) => JSON.parse(`"${escape}"`) as string));
+}

@@ -1,0 +1,68 @@
+/**
+ * Works out what a filter or a search can ask of the indexes. Pure.
+ *
+ * Invariant: each lookup alone finds all matches, so the store may use any of them, or none.
+ */
+import type { Filter } from './filter.ts';
+import type { IndexedValues } from './index-definition.ts';
+import { conditionOf } from './search.ts';
+import type { Search } from './search.ts';
+
+/** Asks for the events that have one of the types, and one of the values at one of the paths. */
+export interface Lookup extends IndexedValues {
+  readonly values: readonly string[];
+}
+
+/** Each value costs a search in each run of the index. */
+const CATEGORIES_MAX = 16;
+const ANCHORED_GROUP = /^\^\((?:\?:)?([^()]*)\)(\$?)$/u;
+/** Without these characters, a pattern has no repetition, and each `|` ends an alternative. */
+const NOT_PLAIN = /[()[{?*+]|\\[\w|\\]/u;
+const CATEGORY_IN_PATTERN = /^\^((?:[^\\.^$-]|\\\.)+)(?:\\?-|\$$)/u;
+
+/** Returns whether the index has an entry for each event that the lookup asks for. */
+export function answers(index: IndexedValues, { source, paths, types }: Lookup): boolean {
+  const hasTypes = index.types === null || types?.every((type) => index.types?.includes(type)) === true;
+  return index.source === source && hasTypes && paths.every((path) => index.paths.includes(path));
+}
+
+/** Returns the lookups that are likely to find fewer events than the type and tag indexes. */
+export function lookupsOf(filter: Filter | Search | null): Lookup[] {
+  if (filter === null) return [];
+  if (filter.kind !== 'search') return categoryLookups([filter]);
+  const id = conditionOf(filter, 'event-id')?.id;
+  const byId: Lookup[] = id === undefined ? [] : [{ source: 'event-id', paths: [], types: null, values: [id] }];
+  const items = conditionOf(filter, 'query')?.query.items;
+  if (items?.every(({ tags }) => tags.length > 0) === true) return byId;
+  const types = items?.every((item) => item.types.length > 0) === true ? items.flatMap((item) => item.types) : null;
+  const byField = filter.conditions.flatMap((one): Lookup[] =>
+    one.kind === 'data' || one.kind === 'metadata'
+      ? [{ source: one.kind, paths: one.keys, types, values: [one.value] }]
+      : [],
+  );
+  return [...byId, ...byField, ...(items === undefined ? categoryLookups(filter.conditions) : [])];
+}
+
+/** Returns a lookup for the streams that meet any of the conditions, if all name categories. */
+export function anyCategoryLookup(conditions: Search['conditions']): Lookup[] {
+  const values = [...new Set(conditions.flatMap(categoriesOf))];
+  // The entries of a metadata stream have the category of its subject.
+  const areKnown = values.every((value): value is string => value !== null && !value.startsWith('$'));
+  return areKnown && values.length <= CATEGORIES_MAX ? [{ source: 'category', paths: [], types: null, values }] : [];
+}
+
+function categoryLookups(conditions: Search['conditions']): Lookup[] {
+  return conditions.flatMap((condition) => anyCategoryLookup([condition]));
+}
+
+/** A category is a stream id up to its first `-`, or the whole id. Null stands for any category. */
+function categoriesOf(condition: Search['conditions'][number]): (string | null)[] {
+  if (condition.kind === 'stream-id') return condition.streamId.split('-', 1);
+  if (condition.kind === 'stream-prefix' && condition.prefix.includes('-')) return condition.prefix.split('-', 1);
+  if (condition.kind !== 'stream-regex') return [null];
+  const [, group, end = ''] = ANCHORED_GROUP.exec(condition.pattern) ?? [];
+  const body = (group ?? condition.pattern).replaceAll(/-\.[*+]/gu, '-.');
+  if (NOT_PLAIN.test(body)) return [null];
+  const alternatives = body.split('|').map((one) => (group === undefined ? one : `^${one}${end}`));
+  return alternatives.map((one) => CATEGORY_IN_PATTERN.exec(one)?.[1]?.replaceAll('\\', '') ?? null);
+}

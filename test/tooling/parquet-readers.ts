@@ -1,5 +1,5 @@
 /**
- * DuckDB and pyarrow, from their makers' packages on PyPI, installed into the cache once.
+ * DuckDB, pyarrow and polars, from their makers' packages on PyPI, installed into the cache once.
  */
 import { execFile } from 'node:child_process';
 import { renameSync, rmSync } from 'node:fs';
@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { cacheDirectory, createOnce } from './kubernetes/go-programs.ts';
 
-const PACKAGES = ['duckdb==2.0.1', 'pyarrow==27.0.0'];
+const PACKAGES = ['duckdb==2.0.1', 'pyarrow==27.0.0', 'polars==2.2.0', 'polars-runtime-32==2.2.0'];
 const DOWNLOAD_MILLIS = 10 * 60_000;
 
 /** Returns the folder for PYTHONPATH. */

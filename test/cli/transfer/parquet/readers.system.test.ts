@@ -1,4 +1,4 @@
-// DuckDB and pyarrow read the Parquet exports of a real server and of its archive.
+// DuckDB, pyarrow and polars read the Parquet exports of a real server and of its archive.
 import { execFile } from 'node:child_process';
 import { readFile, writeFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
@@ -128,6 +128,9 @@ it('answers the queries of the manual', async () => {
   ]);
   await exported(`${cwd}/events`, ['--address', service.address]);
   const blocks = codeBlocks(await readFile(`${ROOT}/docs/applications/sql.md`, 'utf8'));
+  const polars = blocks.find(({ language }) => language === 'python')?.text ?? '';
+  const { stdout } = await promisify(execFile)('python3', ['-c', polars], { cwd, env });
+  expect(stdout).toBe("[(None, 1), ('7', 2)]\n");
   const queries = blocks.filter(({ language }) => language === 'sql').map(({ text }) => text);
   const day = (await client.readAll().toArray())[0]?.created.toISOString().slice(0, 10);
   const time: unknown = expect.stringContaining(`${day} `);

@@ -74,11 +74,11 @@ export const limits = {
   regexInstructions: 500,
   /** The conditions of one search. */
   searchConditions: 16,
-  /** The length of a text or metadata value in a search. */
+  /** The length of a text or value in a search. */
   searchTextBytes: 1024,
-  /** The alternative metadata keys in one condition of a search. */
+  /** The alternative keys in one condition of a search. */
   searchKeys: 16,
-  /** The length of a metadata key in a search. */
+  /** The length of a key in a search, or of the path of an index. */
   searchKeyBytes: 256,
   /** The reads with a search that one member runs at once, and likewise the subscriptions. */
   searches: 128,

@@ -34,7 +34,8 @@ Examples:
   graveyar read orders-1 --at-least 41     # from any member that has position 41, which append printed
   graveyar read --all --from-time 2026-01-01T00:00:00Z --type order-placed --tag vip
   graveyar read --all --backwards --text 4711 --since 2026-01-01
-  graveyar read --all --metadata correlationId,correlation_id=checkout-17
+  graveyar read --all --correlation-id checkout-17
+  graveyar read --all --data customer.id=7
   graveyar read --all --stream-prefix orders- --json | jq .data`;
 
 /** Adds the command. */

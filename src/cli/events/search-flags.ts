@@ -21,6 +21,8 @@ export interface SearchFlags extends FilterFlags {
   readonly since?: string;
   readonly before?: string;
   readonly eventId?: string;
+  readonly correlationId?: string;
+  readonly data?: readonly string[];
   readonly metadata?: readonly string[];
   readonly text?: readonly string[];
 }
@@ -41,6 +43,8 @@ export function addSearchFlags(command: Command): Command {
     .option('--since <time>', 'only events created at or after this time (ISO 8601)')
     .option('--before <time>', 'only events created before this time (ISO 8601)')
     .option('--event-id <uuid>', 'only events with this id')
+    .option('--correlation-id <id>', 'only events with this correlation id in their JSON metadata, under any usual key')
+    .option('--data <key=value>', 'like --metadata, for the JSON data: customer.id=7', listArgument)
     .option(
       '--metadata <key=value>',
       'only events with this value in their JSON metadata; separate alternative keys with commas; repeat to require all',
@@ -76,7 +80,9 @@ async function selectionInStore(flags: SearchFlags, terminal: Terminal): Promise
     since: timeOf('--since', flags.since),
     before: timeOf('--before', flags.before),
     eventId: flags.eventId,
-    metadata: flags.metadata?.map(metadataOf),
+    correlationId: flags.correlationId,
+    data: flags.data?.map((text) => matchOf('--data', text)),
+    metadata: flags.metadata?.map((text) => matchOf('--metadata', text)),
     text: flags.text,
   };
   if (own.since !== undefined && own.before !== undefined && own.since.createdAt > own.before.createdAt) {
@@ -109,8 +115,8 @@ function timeOf(flag: string, text: string | undefined): { readonly createdAt: n
   return text === undefined ? undefined : { createdAt: eventTimeOf(flag, text) };
 }
 
-function metadataOf(text: string): MetadataMatch {
+function matchOf(flag: string, text: string): MetadataMatch {
   const equals = text.indexOf('=');
-  if (equals < 1) throw new CommandFailure(`--metadata: "${text}" is not like correlationId=4711`, EXIT.usage);
+  if (equals < 1) throw new CommandFailure(`${flag}: "${text}" is not like customer.id=7`, EXIT.usage);
   return { key: text.slice(0, equals).split(/, */u), value: text.slice(equals + 1) };
 }

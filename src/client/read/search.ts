@@ -11,7 +11,7 @@ import { InvalidArgumentError } from '../errors.ts';
 import { queryMessage, timeMessage } from './request-fields.ts';
 import type { ReadTime } from './request-fields.ts';
 
-/** A value in the JSON metadata of an event. */
+/** A value in the JSON data or metadata of an event. */
 export interface MetadataMatch {
   /** The key, or its alternative spellings. A dot may lead into a nested object. */
   readonly key: string | readonly string[];
@@ -39,6 +39,10 @@ export interface Search {
   /** The event was created before this time. */
   readonly before?: ReadTime | undefined;
   readonly eventId?: string | undefined;
+  /** The metadata has this id under a usual key, such as `correlationId`. ASCII case is ignored. */
+  readonly correlationId?: string | undefined;
+  /** The data has this value, or all of these. */
+  readonly data?: MetadataMatch | readonly MetadataMatch[] | undefined;
   /** The metadata has this value, or all of these. */
   readonly metadata?: MetadataMatch | readonly MetadataMatch[] | undefined;
   /**
@@ -76,6 +80,8 @@ const CONDITIONS: Readonly<
   streamRegex: (value, field) => ({ $case: 'streamRegex', streamRegex: checkText(value, field) }),
   metadata: (value, field) =>
     oneOrMore(value, field, metadataMessage).map((metadata) => ({ $case: 'metadata', metadata })),
+  correlationId: (value, field) => ({ $case: 'correlationId', correlationId: checkText(value, field) }),
+  data: (value, field) => oneOrMore(value, field, metadataMessage).map((data) => ({ $case: 'data', data })),
   text: (value, field) => oneOrMore(value, field, checkText).map((text) => ({ $case: 'text', text })),
 };
 
@@ -92,9 +98,17 @@ export function conditionMessages(search: Search): SearchCondition[] {
 
 /** Explains how an older server refuses a search. Returns any other error unchanged. */
 export function explainOldServer(error: unknown): unknown {
+  if (!(error instanceof InvalidArgumentError)) return error;
   // This client never sends a filter without a field, so the server has dropped an unknown one.
-  if (!(error instanceof InvalidArgumentError) || !/^(all\.)?filter: (has no field|says nothing)/u.test(error.message))
-    return error;
+  if (/^(all\.)?filter\.search\.conditions\[\d+\]: has no field/u.test(error.message)) {
+    return invalid(
+      'filter',
+      'has data or correlationId, which this server does not know',
+      'a server from 0.4.0 on',
+      error,
+    );
+  }
+  if (!/^(all\.)?filter: (has no field|says nothing)/u.test(error.message)) return error;
   return invalid('filter', 'is a search, which this server does not know', 'a server from 0.3.0 on', error);
 }
 

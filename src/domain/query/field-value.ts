@@ -10,24 +10,27 @@ const decoder = new TextDecoder();
 /** Finds the strings and, in its group, the other scalars of valid JSON. */
 const SCALARS = /"[^"\\]*(?:\\.[^"\\]*)*"|([\w.+-]+)/g;
 
+/** A whole value, or a test of values. */
+export type WantedValue = string | ((value: string) => boolean);
+
 /**
  * Returns whether the document is a JSON object in which one of the keys has the value, or has an
  * array with the value. A dot in a key is part of a name, or leads into a nested object, which
  * may be an item of an array.
  */
-export function hasFieldValue(document: Uint8Array, keys: readonly string[], value: string): boolean {
+export function hasFieldValue(document: Uint8Array, keys: readonly string[], value: WantedValue): boolean {
   const text = decoder.decode(document);
   if (parseObject(text) === null) return false;
   const quoted = text.replace(SCALARS, (token, bare?: string) => (bare === undefined ? token : `"${bare}"`));
-  return holds(JSON.parse(quoted), keys, value);
+  return holds(JSON.parse(quoted), keys, typeof value === 'string' ? (one) => one === value : value);
 }
 
-function holds(object: unknown, keys: readonly string[], value: string): boolean {
+function holds(object: unknown, keys: readonly string[], isWanted: (value: string) => boolean): boolean {
   if (keys.length === 0 || typeof object !== 'object' || object === null || Array.isArray(object)) return false;
   return Object.entries(object).some(([name, member]: [string, unknown]) => {
     const items: unknown[] = Array.isArray(member) ? member : [member];
-    if (items.includes(value) && keys.includes(name)) return true;
+    if (keys.includes(name) && items.some((item) => typeof item === 'string' && isWanted(item))) return true;
     const inner = keys.filter((key) => key.startsWith(`${name}.`)).map((key) => key.slice(name.length + 1));
-    return items.some((item) => holds(item, inner, value));
+    return items.some((item) => holds(item, inner, isWanted));
   });
 }

@@ -12,7 +12,14 @@ export type SearchCondition =
   | { readonly kind: 'stream-id'; readonly streamId: string }
   | { readonly kind: 'since' | 'before'; readonly micros: number }
   | { readonly kind: 'event-id'; readonly id: string }
-  | { readonly kind: 'data' | 'metadata'; readonly keys: readonly string[]; readonly value: string }
+  | {
+      readonly kind: 'data' | 'metadata';
+      readonly keys: readonly string[];
+      readonly value: string;
+      /** Whether ASCII letters of the value match in either case, as they do in an index. */
+      readonly ignoresCase?: true;
+    }
+  | { readonly kind: 'any-value'; readonly source: 'data' | 'metadata'; readonly keys: readonly string[] }
   | { readonly kind: 'text'; readonly text: string };
 
 /** Matches the events that meet all conditions. Only `data`, `metadata` and `text` may repeat. */

@@ -4,6 +4,7 @@
  * Invariant: a condition that this release does not know is refused, never left out.
  */
 import { limits } from '../../domain/limits.ts';
+import { CORRELATION_KEYS } from '../../domain/query/correlation-keys.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import type { Search, SearchCondition } from '../../domain/query/search.ts';
 import {
@@ -22,7 +23,8 @@ import type {
 import { toFilter, toMicros } from './filter-request.ts';
 
 const CONDITIONS =
-  'stream_prefix, type_prefix, type_regex, stream_regex, query, stream_id, since, before, event_id, metadata or text';
+  'stream_prefix, type_prefix, type_regex, stream_regex, query, stream_id, since, before, event_id, correlation_id, data, metadata or text';
+const REPEATABLE: readonly SearchCondition['kind'][] = ['text', 'data', 'metadata'];
 
 /** Like {@link toFilter}, but accepts a search too. */
 export function toReadFilter(message: FilterMessage | undefined, path: string): Filter | Search | null {
@@ -32,8 +34,12 @@ export function toReadFilter(message: FilterMessage | undefined, path: string): 
   validateCount(given.length, 1, limits.searchConditions, 'conditions', () => field);
   const conditions = given.map((condition, at) => toCondition(condition, `${field}[${at}]`));
   for (const [at, { kind }] of conditions.entries()) {
-    if (kind === 'text' || kind === 'metadata' || conditions.findIndex((one) => one.kind === kind) === at) continue;
-    throw invalidArgument(`${field}[${at}]`, 'repeats a kind of condition', 'only text and metadata more than once');
+    if (REPEATABLE.includes(kind) || conditions.findIndex((one) => one.kind === kind) === at) continue;
+    throw invalidArgument(
+      `${field}[${at}]`,
+      'repeats a kind of condition',
+      'only text, data and metadata more than once',
+    );
   }
   return { kind: 'search', conditions };
 }
@@ -51,8 +57,13 @@ function toCondition({ kind }: ConditionMessage, path: string): SearchCondition 
       return { kind: 'before', micros: toMicros(kind.before.seconds, kind.before.nanos, `${path}.before`) };
     case 'eventId':
       return { kind: 'event-id', id: validateEventId(kind.eventId, () => `${path}.event_id`) };
+    case 'correlationId':
+      validateText(kind.correlationId, 1, limits.searchTextBytes, () => `${path}.correlation_id`);
+      return { kind: 'metadata', keys: CORRELATION_KEYS, value: kind.correlationId, ignoresCase: true };
+    case 'data':
+      return toFieldValue('data', kind.data, `${path}.data`);
     case 'metadata':
-      return toMetadata(kind.metadata, `${path}.metadata`);
+      return toFieldValue('metadata', kind.metadata, `${path}.metadata`);
     case 'text':
       validateText(kind.text, 1, limits.searchTextBytes, () => `${path}.text`);
       return { kind: 'text', text: kind.text };
@@ -61,10 +72,10 @@ function toCondition({ kind }: ConditionMessage, path: string): SearchCondition 
   }
 }
 
-function toMetadata({ keys, value }: MetadataValue, path: string): SearchCondition {
+function toFieldValue(kind: 'data' | 'metadata', { keys, value }: MetadataValue, path: string): SearchCondition {
   validateCount(keys.length, 1, limits.searchKeys, 'keys', () => `${path}.keys`);
   for (const [at, key] of keys.entries()) validateText(key, 1, limits.searchKeyBytes, () => `${path}.keys[${at}]`);
   if (value === undefined) throw invalidArgument(`${path}.value`, 'must be set');
   validateText(value, 0, limits.searchTextBytes, () => `${path}.value`);
-  return { kind: 'metadata', keys, value };
+  return { kind, keys, value };
 }

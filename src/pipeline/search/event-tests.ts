@@ -5,6 +5,7 @@
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import { hasFieldValue } from '../../domain/query/field-value.ts';
+import type { WantedValue } from '../../domain/query/field-value.ts';
 import { JsonPaths } from '../../domain/query/json-paths.ts';
 import type { ScalarVisitor } from '../../domain/query/json-paths.ts';
 import type { Search, SearchCondition } from '../../domain/query/search.ts';
@@ -53,9 +54,12 @@ function testOf(condition: SearchCondition, field: string, pause: Pause | null):
     case 'before':
       return { matches: (wire, start, end) => numberOf(CREATED_AT, wire, start, end) < condition.micros, cost: 1 };
     case 'data':
-      return { matches: hasValue(DATA, condition.keys, condition.value), cost: JSON_COST };
-    case 'metadata':
-      return { matches: hasValue(METADATA, condition.keys, condition.value), cost: JSON_COST };
+    case 'metadata': {
+      const { kind, keys, value, ignoresCase } = condition;
+      return { matches: hasValue(kind, keys, ignoresCase ? inAnyCase(value) : value), cost: JSON_COST };
+    }
+    case 'any-value':
+      return { matches: hasValue(condition.source, condition.keys, () => true), cost: JSON_COST };
     case 'text':
       return { matches: hasText(condition.text, pause), cost: 1 };
     default:
@@ -99,10 +103,22 @@ function filterTest(condition: Filter, path: string): EventTest {
   return { matches, isOfStream, cost: 1 + filter.cost };
 }
 
-function hasValue(tag: number, keys: readonly string[], value: string): EventTest['matches'] {
-  const paths = new JsonPaths(keys);
+function inAnyCase(value: string): WantedValue {
+  const lowered = (text: string): string => text.replace(/[A-Z]+/gu, (letters) => letters.toLowerCase());
+  const wanted = lowered(value);
+  return (one) => one.length === wanted.length && lowered(one) === wanted;
+}
+
+function scalarTest(value: WantedValue): ScalarVisitor {
+  if (typeof value !== 'string') return (bytes, start, end) => value(readUtf8(bytes, start, end));
   const wanted = Buffer.from(value);
-  const isWanted: ScalarVisitor = (bytes, start, end) => equals(bytes, { start, end }, wanted);
+  return (bytes, start, end) => equals(bytes, { start, end }, wanted);
+}
+
+function hasValue(source: 'data' | 'metadata', keys: readonly string[], value: WantedValue): EventTest['matches'] {
+  const tag = source === 'data' ? DATA : METADATA;
+  const paths = new JsonPaths(keys);
+  const isWanted = scalarTest(value);
   return (wire, start, end) => {
     const field = fieldOf(tag, wire, start, end);
     // Only a likely match is parsed.

@@ -92,6 +92,7 @@ const BOUNDS: Readonly<Record<string, Schema>> = {
   'QueryItem.tags': { maxItems: limits.queryItemTags, items: text(1, limits.tagBytes) },
   'QueryItem.types': { maxItems: limits.queryItemTypes, items: text(1, limits.eventTypeBytes) },
   'RevokeTokenRequest.id': { pattern: TOKEN_ID.source },
+  'SearchCondition.correlationId': text(1, limits.searchTextBytes),
   'SearchCondition.eventId': { pattern: `^${UUID}$` },
   'SearchCondition.text': text(1, limits.searchTextBytes),
   'SetRoleRequest.grants': { maxItems: limits.grantsPerRole },

@@ -46,8 +46,10 @@ function filterAt(path: string): Route['short'] {
     ...kinds,
     type: `${path}.query.items.types`,
     tag: `${path}.query.items.tags`,
-    ...within(condition, 'since', 'before', 'eventId', 'text'),
+    ...within(condition, 'since', 'before', 'eventId', 'correlationId', 'text'),
     stream: `${condition}.streamId`,
+    dataKey: `${condition}.data.keys`,
+    dataValue: `${condition}.data.value`,
     metadataKey: `${condition}.metadata.keys`,
     metadataValue: `${condition}.metadata.value`,
   };

@@ -27,7 +27,7 @@ async function run(
 
 it('combines all flags', async () => {
   const { address, client } = await serviceOfTest();
-  await client().append('order-4711', [{ type: 'placed', metadata: { a: 'x=1' } }]);
+  await client().append('order-4711', [{ type: 'placed', metadata: { a: 'x=1', correlation_id: 'Trip' } }]);
   await client().append('pay-1', [{ type: 'failed', data: { order: 4711 }, metadata: { b: 'x=1', n: 2 } }]);
   await client().append('ship-10', [{ id: eventId(7), type: 'placed' }]);
   for (const [flags, positions] of [
@@ -35,6 +35,8 @@ it('combines all flags', async () => {
     ['--metadata a,b=x=1', [0, 1]],
     ['--metadata a,b=x=1 --metadata n=2', [1]],
     [`--event-id ${eventId(7)} --before 2200-01-01`, [2]],
+    ['--data order=4711 --data id,order=4711', [1]],
+    ['--correlation-id TRIP', [0]],
     ['--stream pay-1', [1]],
     ['--stream-prefix pay --stream-prefix ship --type placed', [2]],
     ['--stream-prefix pay --stream-prefix ship --stream-regex 1$', [1]],
@@ -49,6 +51,8 @@ it('combines all flags', async () => {
     }
   }
   expect((await run(address, 'read --json --text 4711')).positions).toEqual([0, 1]);
+  expect((await run(address, 'read pay-1 --json --data order=4711')).positions).toEqual([1]);
+  expect((await run(address, 'read pay-1 --json --data n=2')).positions).toEqual([]);
   expect((await run(address, 'read --all --metadata a')).errors).toContain('--metadata: "a" is not like');
 });
 

@@ -384,7 +384,7 @@ export interface Filter {
 
 /** Matches an event that meets all conditions. A read with a search reports its progress. */
 export interface Search {
-  /** 1 to 16 conditions. Only text and metadata may occur more than once. */
+  /** 1 to 16 conditions. Only text, data, metadata and correlation_id may occur more than once. */
   conditions: SearchCondition[];
 }
 
@@ -431,13 +431,22 @@ export interface SearchCondition {
      * id. Ignores case, and also finds text that is written with JSON escapes. 1 to 1,024 bytes.
      */
     { $case: "text"; text: string }
+    | //
+    /** Events with this value in their data. */
+    { $case: "data"; data: MetadataValue }
+    | //
+    /**
+     * Events with this id in their metadata, under a usual key for correlation ids. Ignores the
+     * case of ASCII letters. 1 to 1,024 bytes.
+     */
+    { $case: "correlationId"; correlationId: string }
     | undefined;
 }
 
-/** Matches metadata that is a JSON object, and has the value under one of the keys. */
+/** Matches data or metadata that is a JSON object, and has the value under one of the keys. */
 export interface MetadataValue {
   /**
-   * 1 to 16 alternative keys of the metadata, each of 1 to 256 bytes. A dot is part of a name, or
+   * 1 to 16 alternative keys in the object, each of 1 to 256 bytes. A dot is part of a name, or
    * leads into a nested object.
    */
   keys: string[];
@@ -2584,6 +2593,12 @@ export const SearchCondition: MessageFns<SearchCondition> = {
       case "text":
         writer.uint32(98).string(message.kind.text);
         break;
+      case "data":
+        MetadataValue.encode(message.kind.data, writer.uint32(106).fork()).join();
+        break;
+      case "correlationId":
+        writer.uint32(114).string(message.kind.correlationId);
+        break;
     }
     return writer;
   },
@@ -2687,6 +2702,22 @@ export const SearchCondition: MessageFns<SearchCondition> = {
             }
 
             message.kind = { $case: "text", text: reader.string() };
+            continue;
+          }
+          case 13: {
+            if (tag !== 106) {
+              break;
+            }
+
+            message.kind = { $case: "data", data: MetadataValue.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 14: {
+            if (tag !== 114) {
+              break;
+            }
+
+            message.kind = { $case: "correlationId", correlationId: reader.string() };
             continue;
           }
         }

@@ -43,7 +43,7 @@ export interface ClientOptions {
   readonly tls?: ClientTls | ClientTlsFiles;
   /**
    * Called with a problem that fails no call yet: a certificate that expires within 30 days, TLS
-   * files that cannot be read again, or a projection that retries, skips or stands by.
+   * files that cannot be read again, or a read model that retries, skips or stands by.
    * Default: `process.emitWarning`.
    */
   readonly onWarning?: (message: string) => void;

@@ -87,12 +87,12 @@ export type { CommandHandler, CommandHandlerOptions, CommandOptions } from './co
 export type { CommandResult } from './commands/command-execution.ts';
 export type { Decider } from './commands/decider.ts';
 export type { QueryTarget } from './commands/query-boundary.ts';
-export type { Projection, ProjectionLag } from './projections/projection.ts';
-export type { ProjectionOptions, Removal } from './projections/definition.ts';
-export type { Checkpoint, ReadModelDatabase } from './projections/database.ts';
-export { memoryDatabase } from './projections/database.ts';
-export { postgresDatabase } from './projections/postgres-database.ts';
-export { sqliteDatabase } from './projections/sqlite-database.ts';
+export type { ReadModel, ReadModelLag } from './read-models/read-model.ts';
+export type { ReadModelOptions, Removal } from './read-models/definition.ts';
+export type { Checkpoint, ReadModelDatabase } from './read-models/database.ts';
+export { memoryDatabase } from './read-models/database.ts';
+export { postgresDatabase } from './read-models/postgres-database.ts';
+export { sqliteDatabase } from './read-models/sqlite-database.ts';
 export type {
   NewServerProjection,
   ServerProjectionChange,
@@ -101,3 +101,7 @@ export type {
   ServerProjectionStateOptions,
 } from './server-projections.ts';
 export type { ServerProjection, ServerProjectionFault, ServerProjectionStatus } from '../domain/server-projection.ts';
+
+// Earlier releases called a read model a projection.
+export type { ReadModel as Projection, ReadModelLag as ProjectionLag } from './read-models/read-model.ts';
+export type { ReadModelOptions as ProjectionOptions } from './read-models/definition.ts';

@@ -31,7 +31,7 @@ const OTHER_ADVICE = {
   UNREADABLE_EVENT:
     'The named event has invalid JSON, fails its [schema or upcast](../applications/sdk.md#validate-and-upcast), or is [erased](../applications/commands.md#removed-events). Let your code accept it.',
   PROJECTION_FAILED:
-    'A projection could not apply the named event. Correct the handler, or [skip the event](../applications/read-models.md#skip-bad-events).',
+    'A read model could not apply the named event. Correct the handler, or [skip the event](../applications/read-models.md#skip-bad-events).',
   PROJECTION_CONFLICT:
     'The read model has a higher version or another filter. [Raise the version](../applications/read-models.md#change-a-read-model), or use another name.',
   INTERNAL: "The server failed unexpectedly, or sent an invalid answer. Look at the server's log, and report the bug.",

@@ -32,7 +32,7 @@ import type { ReadTime } from './request-fields.ts';
 import { conditionMessages } from './search.ts';
 import type { Search, SearchProgress } from './search.ts';
 
-/** What a read or subscription can select. Consumer groups and projections take only a `Filter`. */
+/** What a read or subscription can select. Consumer groups and read models take only a `Filter`. */
 export type ReadFilter = Filter | Search;
 
 /**

@@ -12,9 +12,9 @@ import type { Decider } from '../commands/decider.ts';
 import type { Delivery } from '../consumer-groups/delivery.ts';
 import type { ConsumeOptions, Handler, Worker } from '../consumer-groups/worker.ts';
 import type { NewEvent } from '../new-event.ts';
-import { defineProjection } from '../projections/definition.ts';
-import type { ProjectionOptions } from '../projections/definition.ts';
-import { Projection } from '../projections/projection.ts';
+import { defineReadModel } from '../read-models/definition.ts';
+import type { ReadModelOptions } from '../read-models/definition.ts';
+import { ReadModel } from '../read-models/read-model.ts';
 import type { ReadAllOptions, ReadStreamOptions } from '../read/read-requests.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { SubscriptionTarget } from '../read/subscription-requests.ts';
@@ -100,11 +100,16 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
   }
 
   /** Keeps a read model up to date. Throws InvalidArgumentError for invalid options. */
-  projection<Tx>(options: ProjectionOptions<E, Tx>): Projection {
-    return new Projection(
+  readModel<Tx>(options: ReadModelOptions<E, Tx>): ReadModel {
+    return new ReadModel(
       this.#parts,
-      defineProjection(options, (event) => this.#codec.decode(event)),
+      defineReadModel(options, (event) => this.#codec.decode(event)),
     );
+  }
+
+  /** The former name of {@link readModel}. */
+  projection<Tx>(options: ReadModelOptions<E, Tx>): ReadModel {
+    return this.readModel(options);
   }
 
   /** Validates and encodes an event for an untyped call, such as the append of a session. */

@@ -78,7 +78,7 @@ const KINDS: Record<string, (client: GraveyarClient) => Step> = {
     const nothing = (): void => undefined;
     const projection = client
       .typed<Moved>()
-      .projection({ name: 'p', version: 1, database, reset: nothing, handle: nothing });
+      .readModel({ name: 'p', version: 1, database, reset: nothing, handle: nothing });
     const running = projection.run({ signal });
     onTestFinished(async () => {
       ended.abort();

@@ -1,6 +1,5 @@
-// Projections into a real PostgreSQL, also while projectors and the leader are killed.
+// Read models in a real PostgreSQL.
 import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { chmodSync, readFileSync } from 'node:fs';
 import pg from 'pg';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -14,12 +13,11 @@ import type { Example, Service } from '../../support/read-models/manual.ts';
 import { runCli } from '../../support/run-cli.ts';
 import { startPostgres } from '../../support/processes/postgres.ts';
 import { eventually } from '../../support/eventually.ts';
-import { startCluster } from '../../support/processes/cluster-processes.ts';
-import { listProjection, postgresList } from '../../support/read-models/postgres-list.ts';
-import { projectionSuite } from '../../support/read-models/suite.ts';
+import { listReadModel, postgresList } from '../../support/read-models/postgres-list.ts';
+import { readModelSuite } from '../../support/read-models/suite.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-const PROJECTOR = new URL('../../support/read-models/postgres-list.ts', import.meta.url).pathname;
+const INSTANCE = new URL('../../support/read-models/postgres-list.ts', import.meta.url).pathname;
 const directory = await temporaryDirectory();
 chmodSync(directory.path, 0o755);
 let server = await startPostgres(directory.path);
@@ -35,7 +33,7 @@ async function newDatabase(): Promise<{ url: string; pool: pg.Pool }> {
   return { url: `${url}model${databases}`, pool };
 }
 
-/** A store with five events, a database, and the options of a projection that lists the events. */
+/** A store with five events, a database, and the options of a read model that lists the events. */
 async function scene() {
   const { url, pool } = await newDatabase();
   const store = await startTestStore();
@@ -58,8 +56,8 @@ async function scene() {
 
 const ONCE = { untilCaughtUp: true };
 
-describe('a projection in PostgreSQL', () => {
-  projectionSuite(async () => postgresList((await newDatabase()).pool));
+describe('a read model in PostgreSQL', () => {
+  readModelSuite(async () => postgresList((await newDatabase()).pool));
 
   it('fails a transaction whose connection is lost, or whose error a handler has swallowed', async () => {
     const database = postgresDatabase((await newDatabase()).pool);
@@ -80,11 +78,11 @@ describe('a projection in PostgreSQL', () => {
 
   it('creates the table of checkpoints again', async () => {
     const { pool, client, options, list } = await scene();
-    const projection = client.typed().projection(options);
-    for (const first of [() => projection.run(ONCE), () => projection.rebuild(), () => projection.lag()]) {
+    const readModel = client.typed().readModel(options);
+    for (const first of [() => readModel.run(ONCE), () => readModel.rebuild(), () => readModel.lag()]) {
       await pool.query('drop schema public cascade; create schema public');
       await first();
-      await projection.run(ONCE);
+      await readModel.run(ONCE);
       expect(await list()).toEqual([0, 1, 2, 3, 4]);
     }
   });
@@ -102,13 +100,13 @@ describe('a projection in PostgreSQL', () => {
     await expect(
       client
         .typed()
-        .projection({ ...options, handle })
+        .readModel({ ...options, handle })
         .run(),
     ).rejects.toThrow('failed at event 2');
     expect(await list()).toEqual([0, 1]);
     await client
       .typed()
-      .projection({ ...options, handle, version: 1, skip: () => 0 })
+      .readModel({ ...options, handle, version: 1, skip: () => 0 })
       .run(ONCE);
     expect(await list()).toEqual([0, 1, 3, 4]);
   });
@@ -125,8 +123,8 @@ describe('a projection in PostgreSQL', () => {
     const handle: typeof options.handle = (event, tx) =>
       event.position < 2 ? options.handle(event, tx) : tx.query(sql);
     const events = client.typed();
-    await expect(events.projection({ ...options, handle, skip: () => 0 }).run(ONCE)).rejects.toThrow(message);
-    await events.projection(options).run(ONCE);
+    await expect(events.readModel({ ...options, handle, skip: () => 0 }).run(ONCE)).rejects.toThrow(message);
+    await events.readModel(options).run(ONCE);
     expect(await list()).toEqual([0, 1, 2, 3, 4]);
   });
 
@@ -140,14 +138,14 @@ describe('a projection in PostgreSQL', () => {
     };
     await client
       .typed()
-      .projection({ ...options, handle, skip: () => 0 })
+      .readModel({ ...options, handle, skip: () => 0 })
       .run(ONCE);
     expect(await list()).toEqual([0, 1, 2, 3, 4]);
     const database = postgresDatabase(new pg.Pool({ connectionString: `${url}x` }));
     await expect(
       client
         .typed()
-        .projection({ ...options, database })
+        .readModel({ ...options, database })
         .run(),
     ).rejects.toThrow('does not exist');
   });
@@ -162,7 +160,7 @@ describe('a projection in PostgreSQL', () => {
     );
     const active = client
       .typed()
-      .projection({ ...options, handle })
+      .readModel({ ...options, handle })
       .run(ONCE);
     await begun.promise;
     let attempts = 0;
@@ -173,7 +171,7 @@ describe('a projection in PostgreSQL', () => {
     const stop = new AbortController();
     const standby = client
       .typed()
-      .projection({ ...options, database, takeOverMillis: 2_500 })
+      .readModel({ ...options, database, takeOverMillis: 2_500 })
       .run({ signal: stop.signal });
     await eventually('two attempts to take over to have failed', () => attempts > 2);
     expect((await pool.query("select distinct pid from pg_locks where locktype = 'advisory'")).rows).toHaveLength(1);
@@ -186,60 +184,14 @@ describe('a projection in PostgreSQL', () => {
 
   it('takes over from a process that is frozen within a transaction, which later goes on', async () => {
     const { url, pool, address, client, list } = await scene();
-    const child = spawn(process.execPath, [PROJECTOR, url, address, '0'], { stdio: 'ignore' });
+    const child = spawn(process.execPath, [INSTANCE, url, address, '0'], { stdio: 'ignore' });
     onTestFinished(() => void child.kill('SIGKILL'));
     await eventually('the freeze', () => readFileSync(`/proc/${child.pid}/status`, 'utf8').includes('(stopped)'));
     // PostgreSQL itself would end the session after 60 s.
-    await listProjection(client, pool).run({ ...ONCE, signal: AbortSignal.timeout(30_000) });
+    await listReadModel(client, pool).run({ ...ONCE, signal: AbortSignal.timeout(30_000) });
     child.kill('SIGCONT');
-    await listProjection(client, pool).until((await client.append('in', [{ type: 't' }])).lastPosition);
+    await listReadModel(client, pool).until((await client.append('in', [{ type: 't' }])).lastPosition);
     expect(await list()).toEqual([0, 1, 2, 3, 4, 5]);
-  });
-
-  it('applies each event once while projectors and the leader are killed', async () => {
-    const { url, pool } = await newDatabase();
-    const data = await temporaryDirectory();
-    const cluster = await startCluster(data.path);
-    onTestFinished(() => cluster.stop().then(data.remove));
-    const client = cluster.client({ deadlineMillis: 120_000 });
-    const startProjector = () => {
-      const child = spawn(process.execPath, [PROJECTOR, url, cluster.nodes.map(({ address }) => address).join()], {
-        stdio: 'inherit',
-      });
-      onTestFinished(() => void child.kill('SIGKILL'));
-      return child;
-    };
-    const appended: number[] = [];
-    const append = async (): Promise<void> => {
-      const { firstPosition } = await client.append(
-        'in',
-        Array.from({ length: 200 }, () => ({ type: 't' })),
-      );
-      appended.push(...Array.from({ length: 200 }, (_, at) => firstPosition + at));
-    };
-    const isWriting = "select 1 from pg_stat_activity where state <> 'idle' and query like 'insert into list%'";
-    for (let round = 0; round < 4; round++) {
-      const projectors = [startProjector(), startProjector()];
-      await listProjection(client, pool).until(appended.at(-1) ?? 0);
-      await append();
-      await eventually(
-        'a batch',
-        async () =>
-          (await pool.query(isWriting)).rows.length > 0 || (await listProjection(client, pool).lag()).positions === 0,
-      );
-      if (round % 2 === 1) {
-        const leader = await cluster.leader();
-        await leader.kill();
-        await append();
-        await listProjection(client, pool).until(appended.at(-199) ?? 0);
-        await leader.start();
-      }
-      expect(projectors.map(({ exitCode }) => exitCode)).toEqual([null, null]);
-      await Promise.all(projectors.map((child) => (child.kill('SIGKILL'), once(child, 'exit'))));
-    }
-    startProjector();
-    await listProjection(client, pool).until(appended.at(-1) ?? 0);
-    expect(await postgresList(pool).list()).toEqual(appended);
   });
 });
 

@@ -4,7 +4,7 @@
  */
 import pg from 'pg';
 import { GraveyarClient, postgresDatabase } from '../../../src/client/index.ts';
-import type { Projection } from '../../../src/client/index.ts';
+import type { ReadModel } from '../../../src/client/index.ts';
 import type { ListDatabase } from './suite.ts';
 
 export function postgresList(pool: pg.Pool): ListDatabase<pg.PoolClient> {
@@ -17,10 +17,10 @@ export function postgresList(pool: pg.Pool): ListDatabase<pg.PoolClient> {
   };
 }
 
-export function listProjection(client: GraveyarClient, pool: pg.Pool, freezeAt = -1): Projection {
+export function listReadModel(client: GraveyarClient, pool: pg.Pool, freezeAt = -1): ReadModel {
   const { reset, add } = postgresList(pool);
   const database = postgresDatabase(pool);
-  return client.typed().projection({
+  return client.typed().readModel({
     name: 'list',
     database,
     reset,
@@ -35,7 +35,7 @@ export function listProjection(client: GraveyarClient, pool: pg.Pool, freezeAt =
 
 if (import.meta.main) {
   const [connectionString = '', addresses = '', freezeAt = -1] = process.argv.slice(2);
-  await listProjection(
+  await listReadModel(
     new GraveyarClient(addresses.split(',')),
     new pg.Pool({ connectionString }),
     Number(freezeAt),

@@ -1,10 +1,10 @@
 /**
- * What a projection promises, on any database. The read model lists the positions that it got, so
+ * What a read model promises, on any database. The read model lists the positions that it got, so
  * a gap, a duplicate and a wrong order all show.
  */
 import { expect, it, onTestFinished } from 'vitest';
 import { DeadlineExceededError, GraveyarClient, StoreChangedError } from '../../../src/client/index.ts';
-import type { ProjectionOptions, ReadModelDatabase } from '../../../src/client/index.ts';
+import type { ReadModelOptions, ReadModelDatabase } from '../../../src/client/index.ts';
 import { startTestStore } from '../../../src/testing/index.ts';
 import { eventually } from '../eventually.ts';
 
@@ -35,7 +35,7 @@ async function startStore(warnings: string[] = []): Promise<GraveyarClient> {
   return client;
 }
 
-export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): void {
+export function readModelSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): void {
   async function scene(count: number) {
     const warnings: string[] = [];
     const client = await startStore(warnings);
@@ -47,8 +47,8 @@ export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): vo
           upTo(more).map(() => ({ type: 'counted' })),
         )
       ).lastPosition;
-    const define = (options: Partial<ProjectionOptions<Counted, Tx>> = {}, of = client) =>
-      of.typed<Counted>().projection({
+    const define = (options: Partial<ReadModelOptions<Counted, Tx>> = {}, of = client) =>
+      of.typed<Counted>().readModel({
         name: "o'list",
         database: db.open(),
         filter: { kind: 'stream-prefix', prefix: 'in' },
@@ -58,7 +58,7 @@ export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): vo
         takeOverMillis: 250,
         ...options,
       });
-    const start = (options: Partial<ProjectionOptions<Counted, Tx>> = {}) => {
+    const start = (options: Partial<ReadModelOptions<Counted, Tx>> = {}) => {
       const abort = new AbortController();
       const running = define(options).run({ signal: abort.signal });
       const stop = (): Promise<void> => (abort.abort(), running);
@@ -100,13 +100,13 @@ export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): vo
 
   it('names the event at which a handler fails, and keeps nothing of that event', async () => {
     const { db, define, start } = await scene(25);
-    const handle: ProjectionOptions<Counted, Tx>['handle'] = async ({ position }, tx) => {
+    const handle: ReadModelOptions<Counted, Tx>['handle'] = async ({ position }, tx) => {
       await db.add(tx, position);
       if (position === 14) throw new Error('no good');
     };
     await expect(define({ handle }).run()).rejects.toMatchObject({
       code: 'PROJECTION_FAILED',
-      message: `the projection "o'list" failed at event 14 of "in" (position 14): no good`,
+      message: `the read model "o'list" failed at event 14 of "in" (position 14): no good`,
     });
     start();
     await define().until(24);
@@ -183,12 +183,12 @@ export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): vo
     const before = looks;
     await eventually('more looks than a take-over needs', () => looks > before + 7);
     await expect(define({ version: 9 }).rebuild()).rejects.toMatchObject(CONFLICT);
-    expect(warnings).toEqual([expect.stringContaining('has version 9, but its read model has version 10')]);
+    expect(warnings).toEqual([expect.stringContaining('has version 9, but its database has version 10')]);
     await expect(define().run(ONCE)).rejects.toMatchObject(CONFLICT);
     expect(await db.list()).toEqual([100, 101, 102]);
   });
 
-  it('notices another projection of the same name', async () => {
+  it('notices another read model of the same name', async () => {
     const { db, warnings, define } = await scene(3);
     const filter = { kind: 'type-prefix', prefix: 'c' } as const;
     await define().run(ONCE);
@@ -225,7 +225,7 @@ export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): vo
 
   it('stops after too many skips in a row, also after a restart', async () => {
     const { db, define } = await scene(8);
-    const options: Partial<ProjectionOptions<Counted, Tx>> = {
+    const options: Partial<ReadModelOptions<Counted, Tx>> = {
       handle: ({ position }, tx) =>
         [2, 6].includes(position) ? db.add(tx, position) : Promise.reject(new Error('no')),
       skip: () => 0,
@@ -269,14 +269,14 @@ export function projectionSuite<Tx>(create: () => Promise<ListDatabase<Tx>>): vo
 
   it('applies removals in order with the events, and waits for them', async () => {
     const { client, db, append, define } = await scene(3);
-    const projection = define({ handleRemoval: ({ toRevision }, tx) => db.add(tx, toRevision + 100) });
-    await projection.run(ONCE);
+    const readModel = define({ handleRemoval: ({ toRevision }, tx) => db.add(tx, toRevision + 100) });
+    await readModel.run(ONCE);
     const erased = await client.eraseEvents('in', [0, 2], { reason: 'asked' });
-    await expect(projection.until(erased, { deadlineMillis: 50 })).rejects.toThrow(DeadlineExceededError);
-    expect(await projection.lag()).toMatchObject({ positions: 1 });
+    await expect(readModel.until(erased, { deadlineMillis: 50 })).rejects.toThrow(DeadlineExceededError);
+    expect(await readModel.lag()).toMatchObject({ positions: 1 });
     const appended = await append(1);
     await client.setStreamMetadata('in', { truncateBefore: 2 });
-    await projection.run(ONCE);
+    await readModel.run(ONCE);
     expect(await db.list()).toEqual([0, 1, 2, 100, 102, appended, 101]);
   });
 

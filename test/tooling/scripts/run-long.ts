@@ -48,7 +48,10 @@ const PARTS: Readonly<Record<string, Part>> = {
   kurrent: { needs: ['root', 'python', 'go', 'rust', 'java', 'maven'], steps: [tests('test/kurrent/')] },
   system: {
     needs: FOR_SYSTEM,
-    steps: [() => test(['long']), () => test(['system'], ['test/page/page', 'test/package/install'])],
+    steps: [
+      () => test(['long']),
+      () => test(['system'], ['test/page/page', 'test/package/install', 'killed-read-models']),
+    ],
   },
   pods: { needs: FOR_PODS, steps: [script('e2e:kubernetes')] },
 };

@@ -1,5 +1,5 @@
 /**
- * One running instance of a projection. It stands by until it has the claim, and then follows the
+ * One running instance of a read model. It stands by until it has the claim, and then follows the
  * store. After an outage or the loss of the claim, it begins again from the saved checkpoint, so it
  * need not know whether its last commit succeeded.
  */
@@ -9,28 +9,28 @@ import { pause } from '../connection/pause.ts';
 import { Batches } from './batches.ts';
 import { skipsOf, storeOf, storeText } from './checkpoint.ts';
 import { Claim, LOST, Outage } from './claim.ts';
-import type { ProjectionParts } from './claim.ts';
+import type { ReadModelParts } from './claim.ts';
 import type { Checkpoint } from './database.ts';
 import type { Definition } from './definition.ts';
 import { Expiry } from './expiry.ts';
 
 const RETRY_MILLIS = { first: 100, longest: 5_000 };
 
-export class Projector {
-  readonly #parts: ProjectionParts;
+export class Instance {
+  readonly #parts: ReadModelParts;
   readonly #definition: Definition;
   readonly #claim: Claim;
   readonly #batches: Batches;
   readonly #backoff = new Backoff(RETRY_MILLIS);
 
-  constructor(parts: ProjectionParts, definition: Definition) {
+  constructor(parts: ReadModelParts, definition: Definition) {
     this.#parts = parts;
     this.#definition = definition;
     this.#claim = new Claim(parts, definition);
     this.#batches = new Batches(parts, definition, this.#claim);
   }
 
-  /** See `Projection.run`. */
+  /** See `ReadModel.run`. */
   async run(signal: AbortSignal): Promise<void> {
     try {
       while (!signal.aborted) await this.#attempt(signal);
@@ -43,7 +43,7 @@ export class Projector {
 
   async #attempt(signal: AbortSignal): Promise<void> {
     try {
-      await this.#project(await this.#claim.take(signal), signal);
+      await this.#runClaimed(await this.#claim.take(signal), signal);
     } catch (error) {
       if (!(error instanceof Outage)) throw error;
       this.#parts.warn(`${this.#definition.title} will try again, because ${error.message}`);
@@ -55,7 +55,7 @@ export class Projector {
    * Settles only when all the work that it has started has ended. Rejects with a failure, even
    * after a stop.
    */
-  async #project(start: Checkpoint, stop: AbortSignal): Promise<void> {
+  async #runClaimed(start: Checkpoint, stop: AbortSignal): Promise<void> {
     const failed = new AbortController();
     const errors: unknown[] = [];
     const fail = (error: unknown): void => {

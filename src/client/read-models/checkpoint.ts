@@ -7,7 +7,7 @@
  * - `store` is the store's identity as JSON, with the fingerprint and the skips as further members.
  *
  * Invariant: release 0.2.0 cannot write a read model without replacing the claim. That removes the
- * version, so a projection with a version never trusts what such an instance has written.
+ * version, so an instance with a version never trusts what such an instance has written.
  */
 import { randomUUID } from 'node:crypto';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
@@ -43,7 +43,7 @@ export function versionOf(saved: Checkpoint | null): number {
   return saved === null ? -1 : Number(/^v(\d+):/u.exec(saved.claim ?? '')?.[1] ?? 0);
 }
 
-/** Returns the field `store` for positions that this projection has reached in this store. */
+/** Returns the field `store` for positions that this instance has reached in this store. */
 export function storeText(store: StoreIdentity | null, { fingerprint }: Definition, skips: Skips): string | null {
   return store && JSON.stringify({ ...store, by: fingerprint, ...(skips.total > 0 && { skips }) } satisfies StoreText);
 }
@@ -61,9 +61,9 @@ export function storeOf({ store }: Checkpoint): StoreIdentity | null {
 }
 
 /**
- * Compares the projection with the one that has written the same version of the read model. Throws
+ * Compares the definition with the one that has written the same version of the read model. Throws
  * PROJECTION_CONFLICT for another filter. Returns a warning for other code, which may be only
- * another build, and for projections without a version, which release 0.2.0 did not refuse.
+ * another build, and for definitions without a version, which release 0.2.0 did not refuse.
  */
 export function checkFingerprint(saved: Checkpoint | null, { title, version, fingerprint }: Definition): string | null {
   const store = saved?.store ?? null;
@@ -72,21 +72,21 @@ export function checkFingerprint(saved: Checkpoint | null, { title, version, fin
   const hasOtherFilter = by.filter !== fingerprint.filter;
   if (!hasOtherFilter && by.code === fingerprint.code) return null;
   const message =
-    `${title} finds a read model of its name and version that was written with ${hasOtherFilter ? 'another filter' : 'other code'}: ` +
-    'give each projection its own name, and raise the version when its results change';
+    `${title} was written with the same version, but with ${hasOtherFilter ? 'another filter' : 'other code'}: ` +
+    'give each read model its own name, and raise the version when its results change';
   if (hasOtherFilter && version > 0) throw conflict(message);
   return message;
 }
 
 /**
- * Returns a message if the read model has a higher version than the projection, and null otherwise.
+ * Returns a message if the read model has a higher version than the definition, and null otherwise.
  */
 export function outdated(saved: Checkpoint | null, { title, version }: Definition): string | null {
   if (versionOf(saved) <= version) return null;
-  return `${title} has ${version === 0 ? 'no version' : `version ${version}`}, but its read model has version ${versionOf(saved)}`;
+  return `${title} has ${version === 0 ? 'no version' : `version ${version}`}, but its database has version ${versionOf(saved)}`;
 }
 
-/** The error for a read model that belongs to another projection or version. */
+/** The error for a read model that belongs to another definition or version. */
 export function conflict(message: string): GraveyarError {
   return new GraveyarError('PROJECTION_CONFLICT', message, false);
 }

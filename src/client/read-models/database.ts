@@ -3,7 +3,7 @@
  */
 import { errorMessage } from '../../lib/error-message.ts';
 
-/** How far a projection has come. The database keeps it as it is given. */
+/** How far a read model has come. The database keeps it as it is given. */
 export interface Checkpoint {
   /** All events up to here are in the read model. Null means that it has no events yet. */
   readonly position: number | null;
@@ -43,7 +43,7 @@ export interface ReadModelDatabase<Tx> {
   isTransientError?(error: unknown): boolean;
   /**
    * Whether a handler's error means that the database lacks a right or a part of its schema. Good
-   * events fail then too, so the projection stops instead of skipping them. Default: false.
+   * events fail then too, so the read model stops instead of skipping them. Default: false.
    */
   isSetupError?(error: unknown): boolean;
   /** Throws if the transaction has ended by itself. Called after each event. */
@@ -100,7 +100,7 @@ export function oneAtATime(): <T>(task: () => Promise<T>) => Promise<T> {
 
 /**
  * A read model in `state`, for tests and small caches. Memory cannot roll back, so after a failure
- * the projection begins anew.
+ * the read model begins anew.
  */
 export function memoryDatabase<State>(state: State): ReadModelDatabase<State> {
   const checkpoints = new Map<string, Checkpoint>();

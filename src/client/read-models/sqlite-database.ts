@@ -21,11 +21,11 @@ const TRANSIENT_CODES = [SQLITE_BUSY, 7, 10, 13, 14];
 const SETUP_ERRORS =
   /^(?:no such (?:table|column|function):|ON CONFLICT clause does not match|table .* has no column named) /u;
 const BUSY_MILLIS_MAX = 60_000;
-/** The lock covers the whole file, so a standby must outwait the batches of other projections. */
+/** The lock covers the whole file, so a standby must outwait the batches of other read models. */
 const TAKE_OVER_MILLIS_MAX = 1_000;
 const BUSY_PAUSE_MILLIS = 10;
 
-/** A connection has one transaction at a time, whichever projections use it. */
+/** A connection has one transaction at a time, whichever read models use it. */
 const turns = new WeakMap<SqliteConnection, ReturnType<typeof oneAtATime>>();
 
 /**

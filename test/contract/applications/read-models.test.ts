@@ -1,4 +1,4 @@
-// Projections in memory and in SQLite. `test/cluster/applications` has PostgreSQL.
+// Read models in memory and in SQLite. `test/cluster/applications` has PostgreSQL.
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -7,11 +7,11 @@ import type { ReadModelDatabase } from '../../../src/client/index.ts';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import { startTestStore } from '../../../src/testing/index.ts';
 import { eventually } from '../../support/eventually.ts';
-import { projectionSuite } from '../../support/read-models/suite.ts';
+import { readModelSuite } from '../../support/read-models/suite.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-describe('a projection in memory', () => {
-  projectionSuite(() => {
+describe('a read model in memory', () => {
+  readModelSuite(() => {
     const list: number[] = [];
     const database = memoryDatabase(list);
     return Promise.resolve({
@@ -23,8 +23,8 @@ describe('a projection in memory', () => {
   });
 });
 
-describe('a projection in SQLite', () => {
-  projectionSuite<DatabaseSync>(async () => {
+describe('a read model in SQLite', () => {
+  readModelSuite<DatabaseSync>(async () => {
     const directory = await temporaryDirectory();
     onTestFinished(directory.remove);
     const connect = (): DatabaseSync => {
@@ -84,9 +84,9 @@ describe('four events and a table in SQLite', () => {
     'insert into list (position) values (1) on conflict (position) do nothing',
   ])('skips no event for a missing part of the schema: %s', async (sql) => {
     const { events, db, options, list } = await scene();
-    const broken = events.projection({ ...options, handle: () => db.exec(sql), skip: () => 0 });
+    const broken = events.readModel({ ...options, handle: () => db.exec(sql), skip: () => 0 });
     await expect(broken.run({ untilCaughtUp: true })).rejects.toThrow(/failed at event 0 .* (?:gone|UNIQUE)/u);
-    await events.projection(options).run({ untilCaughtUp: true });
+    await events.readModel(options).run({ untilCaughtUp: true });
     expect(list()).toEqual([0, 1, 2, 3]);
   });
 
@@ -96,21 +96,21 @@ describe('four events and a table in SQLite', () => {
       if (position === 2) expect(() => options.handle({ position: null })).toThrow('NOT NULL');
       else options.handle({ position });
     };
-    await expect(events.projection({ ...options, handle }).run()).rejects.toThrow(/event 2 .* has ended early/u);
+    await expect(events.readModel({ ...options, handle }).run()).rejects.toThrow(/event 2 .* has ended early/u);
     expect([list(), await options.database.checkpoint('n')]).toMatchObject([[0, 1], { position: 1 }]);
   });
 
   it('names the lower version that has taken over after the checkpoint was removed', async () => {
     const { events, db, options, warnings } = await scene();
     const stop = new AbortController();
-    const projection = events.projection({ ...options, version: 2, takeOverMillis: 500 });
-    const running = projection.run({ signal: stop.signal });
-    await projection.until(3);
+    const readModel = events.readModel({ ...options, version: 2, takeOverMillis: 500 });
+    const running = readModel.run({ signal: stop.signal });
+    await readModel.until(3);
     await options.database.transaction('n', () => {
       db.exec('drop table list');
       return Promise.resolve({ position: null, store: null, claim: 'v1:' });
     });
-    await projection.until(3);
+    await readModel.until(3);
     stop.abort();
     await running;
     expect(warnings).toEqual([expect.stringContaining('an instance with version 1 has taken it over')]);
@@ -119,7 +119,7 @@ describe('four events and a table in SQLite', () => {
   it('waits for space, and skips nothing meanwhile', async () => {
     const { events, db, options, list, warnings } = await scene();
     db.exec('pragma max_page_count = 9');
-    const running = events.projection({ ...options, skip: () => 0 }).run({ untilCaughtUp: true });
+    const running = events.readModel({ ...options, skip: () => 0 }).run({ untilCaughtUp: true });
     await eventually('three attempts', () => warnings.length >= 3);
     db.exec('pragma max_page_count = 1000');
     await running;
@@ -137,7 +137,7 @@ describe('four events and a table in SQLite', () => {
       },
     };
     await events
-      .projection({ ...options, database, version: 1, batchSize: 2, takeOverMillis: 100 })
+      .readModel({ ...options, database, version: 1, batchSize: 2, takeOverMillis: 100 })
       .run({ untilCaughtUp: true });
     expect([list(), warnings]).toEqual([[0, 1, 2, 3], [expect.stringContaining('its database failed: lost')]]);
   });
@@ -146,11 +146,11 @@ describe('four events and a table in SQLite', () => {
     const { events, options } = await scene();
     let looks = 0;
     const checkpoint = (name: string) => (looks++, options.database.checkpoint(name));
-    const projection = events.projection({ ...options, database: { ...options.database, checkpoint } });
-    const impatient = projection.until(3, { deadlineMillis: 1 });
-    const waiting = Array.from({ length: 1_000 }, (_, at) => projection.until(at % 4));
+    const readModel = events.readModel({ ...options, database: { ...options.database, checkpoint } });
+    const impatient = readModel.until(3, { deadlineMillis: 1 });
+    const waiting = Array.from({ length: 1_000 }, (_, at) => readModel.until(at % 4));
     await expect(impatient).rejects.toThrow(DeadlineExceededError);
-    await Promise.all([...waiting, events.projection(options).run({ untilCaughtUp: true })]);
+    await Promise.all([...waiting, events.readModel(options).run({ untilCaughtUp: true })]);
     expect(looks).toBeLessThan(250);
   });
 
@@ -158,12 +158,12 @@ describe('four events and a table in SQLite', () => {
     const { events, options } = await scene();
     const stop = new AbortController();
     const transaction = () => new Promise<never>(() => stop.abort(new Error('stopped')));
-    const projection = events.projection({ ...options, database: { ...options.database, transaction } });
-    await expect(projection.run({ signal: stop.signal, untilCaughtUp: true })).rejects.toThrow('stopped');
+    const readModel = events.readModel({ ...options, database: { ...options.database, transaction } });
+    await expect(readModel.run({ signal: stop.signal, untilCaughtUp: true })).rejects.toThrow('stopped');
   });
 });
 
-it('reports a handler that fails while the projection stops', async () => {
+it('reports a handler that fails while the read model stops', async () => {
   const store = await startTestStore();
   onTestFinished(() => store.stop());
   await store.client.append('in', [{ type: 'counted' }]);
@@ -173,33 +173,31 @@ it('reports a handler that fails while the projection stops', async () => {
     await yieldToEventLoop();
     throw new Error('no good');
   };
-  const projection = store.client
-    .typed()
-    .projection({ name: 'n', database: memoryDatabase({}), reset: () => 0, handle });
-  await expect(projection.run({ signal: stop.signal })).rejects.toMatchObject({ code: 'PROJECTION_FAILED' });
+  const readModel = store.client.typed().readModel({ name: 'n', database: memoryDatabase({}), reset: () => 0, handle });
+  await expect(readModel.run({ signal: stop.signal })).rejects.toMatchObject({ code: 'PROJECTION_FAILED' });
 });
 
 describe('while the database does not answer', () => {
-  function silentProjection() {
+  function silentReadModel() {
     const client = new GraveyarClient('127.0.0.1:1', { deadlineMillis: 20 });
     onTestFinished(() => client.close());
     const database = { ...memoryDatabase({}), checkpoint: () => new Promise<never>(() => undefined) };
-    return client.typed().projection({ name: 'n', database, reset: () => 0, handle: () => 0 });
+    return client.typed().readModel({ name: 'n', database, reset: () => 0, handle: () => 0 });
   }
 
   it('a waiting instance stops at its signal', async () => {
     const stop = new AbortController();
-    const running = silentProjection().run({ signal: stop.signal });
+    const running = silentReadModel().run({ signal: stop.signal });
     stop.abort();
     await expect(running).resolves.toBeUndefined();
   });
 
   it('until and lag end at their deadline, and at their signal', async () => {
-    const projection = silentProjection();
-    await expect(projection.until(0)).rejects.toThrow(DeadlineExceededError);
-    await expect(projection.lag()).rejects.toThrow(DeadlineExceededError);
+    const readModel = silentReadModel();
+    await expect(readModel.until(0)).rejects.toThrow(DeadlineExceededError);
+    await expect(readModel.lag()).rejects.toThrow(DeadlineExceededError);
     const abort = new AbortController();
-    const waiting = projection.until(0, { signal: abort.signal, deadlineMillis: 3_600_000 });
+    const waiting = readModel.until(0, { signal: abort.signal, deadlineMillis: 3_600_000 });
     abort.abort(new Error('gone'));
     await expect(waiting).rejects.toThrow('gone');
   });
@@ -227,6 +225,6 @@ it.each([
     batchSize: 1,
     takeOverMillis: 1,
   };
-  client.typed().projection(options);
-  expect(() => client.typed().projection({ ...options, ...(wrong as object) })).toThrow(`${field}: `);
+  client.typed().readModel(options);
+  expect(() => client.typed().readModel({ ...options, ...(wrong as object) })).toThrow(`${field}: `);
 });

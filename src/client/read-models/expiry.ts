@@ -34,7 +34,7 @@ export class Expiry {
   }
 
   /**
-   * Checks until the signal is aborted, if the projection asks for that. Rejects with
+   * Checks until the signal is aborted, if the read model asks for that. Rejects with
    * PROJECTION_FAILED, and as `Claim.commit` does.
    */
   async follow(store: StoreIdentity | null, signal: AbortSignal): Promise<void> {

@@ -23,23 +23,23 @@ const RELEASE_MILLIS_MAX = 5_000;
 /** The reason why an instance goes back to standing by. */
 export const LOST = new Error('another instance has taken over, or the read model is being rebuilt');
 
-/** A failure that is no fault of the projection or an event, and that may be temporary. */
+/** A failure that is no fault of the handlers or an event, and that may be temporary. */
 export class Outage extends Error {}
 
-/** What the parts of one projection share. */
-export interface ProjectionParts extends ClientParts {
+/** What the parts of one read model share. */
+export interface ReadModelParts extends ClientParts {
   /** Like `warn`, for a finding that every look at the checkpoint repeats. */
   readonly warnOnce: (message: string) => void;
 }
 
 export class Claim {
-  readonly #parts: ProjectionParts;
+  readonly #parts: ReadModelParts;
   readonly #definition: Definition;
   readonly #inTurn = oneAtATime();
   /** What this instance has saved last; null while it is not active. */
   #own: Checkpoint | null = null;
 
-  constructor(parts: ProjectionParts, definition: Definition) {
+  constructor(parts: ReadModelParts, definition: Definition) {
     this.#parts = parts;
     this.#definition = definition;
   }
@@ -113,7 +113,7 @@ export class Claim {
     await waitFor(free, this.#parts.clock, RELEASE_MILLIS_MAX, undefined, () => LOST).catch(() => undefined);
   }
 
-  /** Reads the checkpoint, and reports if another projection or version has written it. */
+  /** Reads the checkpoint, and reports if another definition or version has written it. */
   async #look(signal: AbortSignal): Promise<Checkpoint | null> {
     const { name, title, database } = this.#definition;
     const found = await unlessAborted(signal, () => database.checkpoint(name)).catch((error: unknown) => {
@@ -122,7 +122,7 @@ export class Claim {
     });
     if (found !== null && versionOf(found) < versionOf(this.#own)) {
       const other = versionOf(found) === 0 ? 'no version or the SDK 0.2.0' : `version ${versionOf(found)}`;
-      this.#parts.warn(`${title} rebuilds its read model, because an instance with ${other} has taken it over`);
+      this.#parts.warn(`${title} is rebuilt, because an instance with ${other} has taken it over`);
     }
     const behind = outdated(found, this.#definition);
     const warning =

@@ -1,5 +1,5 @@
 /**
- * The options of a projection, and their checked form. Makes no calls.
+ * The options of a read model, and their checked form. Makes no calls.
  */
 import { createHash } from 'node:crypto';
 import type { Filter } from '../../domain/query/filter.ts';
@@ -20,9 +20,9 @@ export interface Removal extends Pick<NoticeData, 'kind' | 'streamId'> {
   readonly position: number;
 }
 
-/** Options of `TypedClient.projection`. */
-export interface ProjectionOptions<E extends DomainEvent, Tx> {
-  /** Names the projection's checkpoint. Instances with the same name and database take turns. */
+/** Options of `TypedClient.readModel`. */
+export interface ReadModelOptions<E extends DomainEvent, Tx> {
+  /** Names the read model's checkpoint. Instances with the same name and database take turns. */
   readonly name: string;
   /**
    * Versions count from 1. Raise the version with each change of the filter or of what the handlers
@@ -32,7 +32,7 @@ export interface ProjectionOptions<E extends DomainEvent, Tx> {
   readonly version?: number;
   readonly database: ReadModelDatabase<Tx>;
   /**
-   * Selects the events. By default, the projection gets all events except those of system streams.
+   * Selects the events. By default, the read model gets all events except those of system streams.
    */
   readonly filter?: Filter;
   /** Makes the read model empty, or creates it. Runs before the first event, and for a rebuild. */
@@ -51,11 +51,11 @@ export interface ProjectionOptions<E extends DomainEvent, Tx> {
   readonly expiryCheckMillis?: number;
   /**
    * Skips events that are unreadable, or at which `handle` fails twice. It runs in their place to
-   * record them, and may throw to stop instead. Without this function, the projection stops at such
+   * record them, and may throw to stop instead. Without this function, the read model stops at such
    * an event.
    */
   readonly skip?: (failure: { readonly event: RecordedEvent; readonly error: Error }, tx: NoInfer<Tx>) => unknown;
-  /** After this many skips in a row, the next bad event stops the projection. Default: no limit. */
+  /** After this many skips in a row, the next bad event stops the read model. Default: no limit. */
   readonly skipsInARowMax?: number;
   /** The most events in a transaction. Default: 500. */
   readonly batchSize?: number;
@@ -63,27 +63,27 @@ export interface ProjectionOptions<E extends DomainEvent, Tx> {
   readonly takeOverMillis?: number;
 }
 
-/** Hashes that tell projections with the same name apart. */
+/** Hashes that tell read models with the same name apart. */
 export interface Fingerprint {
   readonly filter: string;
   readonly code: string;
 }
 
-/** A projection whose options are checked and complete. */
+/** A read model whose options are checked and complete. */
 export interface Definition {
   readonly name: string;
-  /** The name of the projection in messages. */
+  /** The name of the read model in messages. */
   readonly title: string;
-  /** The version is 0 if the projection declares none. */
+  /** The version is 0 if the read model declares none. */
   readonly version: number;
   readonly fingerprint: Fingerprint;
-  /** What the projection reads from the store. */
+  /** What the read model reads from the store. */
   readonly source: { readonly filter?: Filter; readonly includeRemovals: boolean };
   readonly database: ReadModelDatabase<unknown>;
   readonly reset: (tx: unknown) => unknown;
   /** Decodes an event or notice, and returns what applies it. Throws UnreadableEventError. */
   readonly prepare: (event: RecordedEvent) => (tx: unknown) => unknown;
-  readonly skip: ProjectionOptions<DomainEvent, unknown>['skip'];
+  readonly skip: ReadModelOptions<DomainEvent, unknown>['skip'];
   readonly skipsInARowMax: number;
   readonly remove: (removal: Removal, tx: unknown) => Promise<void>;
   readonly expiryCheckMillis: number | null;
@@ -107,8 +107,8 @@ const KEYS = [
 ];
 
 /** Checks the options. Throws InvalidArgumentError. */
-export function defineProjection<E extends DomainEvent, Tx>(
-  options: ProjectionOptions<E, Tx>,
+export function defineReadModel<E extends DomainEvent, Tx>(
+  options: ReadModelOptions<E, Tx>,
   decode: (event: RecordedEvent) => TypedEvent<E>,
 ): Definition {
   checkKeys(options, KEYS, 'options');
@@ -132,7 +132,7 @@ export function defineProjection<E extends DomainEvent, Tx>(
   };
   return {
     name: checkText(name, 'options.name'),
-    title: `the projection ${JSON.stringify(name)}`,
+    title: `the read model ${JSON.stringify(name)}`,
     version: version === undefined ? 0 : checkWhole(version, 'options.version', 1),
     fingerprint: {
       filter: hashOf(filterText(filter)),
@@ -155,7 +155,7 @@ export function defineProjection<E extends DomainEvent, Tx>(
   };
 }
 
-function checkExpiry<E extends DomainEvent, Tx>(options: ProjectionOptions<E, Tx>): number | null {
+function checkExpiry<E extends DomainEvent, Tx>(options: ReadModelOptions<E, Tx>): number | null {
   const { expiryCheckMillis, handleRemoval, filter } = options;
   const field = 'options.expiryCheckMillis';
   if (expiryCheckMillis === undefined) return null;

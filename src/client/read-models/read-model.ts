@@ -1,5 +1,5 @@
 /**
- * A projection as applications use it. Only `run` applies events; the other methods work in any
+ * A read model as applications use it. Only `run` applies events; the other methods work in any
  * process that reaches the store and the database.
  *
  * Invariant: a checkpoint counts only if the store confirms that it is of its history, and if no
@@ -14,15 +14,15 @@ import { DeadlineExceededError } from '../errors.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
 import { beginning, checkFingerprint, conflict, outdated, skipsOf, storeOf, versionOf } from './checkpoint.ts';
-import type { ProjectionParts } from './claim.ts';
+import type { ReadModelParts } from './claim.ts';
 import { describeOutage, isTransient } from './database.ts';
 import type { Checkpoint } from './database.ts';
 import type { Definition } from './definition.ts';
-import { Projector } from './projector.ts';
+import { Instance } from './instance.ts';
 import { Waiters } from './waiters.ts';
 
 /** How far a read model is behind the store. All numbers are 0 when it has all its events. */
-export interface ProjectionLag {
+export interface ReadModelLag {
   /**
    * The number of positions from the first event that the read model lacks to the store's last
    * event, whether they match the filter or not.
@@ -34,7 +34,7 @@ export interface ProjectionLag {
   readonly skipped: number;
 }
 
-/** Options of {@link Projection.run}. */
+/** Options of {@link ReadModel.run}. */
 interface RunOptions extends Pick<CallOptions, 'signal'> {
   /**
    * Resolves once the read model has the events that existed at the call, whichever instance
@@ -49,9 +49,9 @@ const SILENT = new Error(`it did not answer within ${describeDuration(ANSWER_MIL
 /** While the checkpoint is behind a known event, the poll asks the store only this often. */
 const RECHECK_MILLIS = 1_000;
 
-/** Made by `TypedClient.projection`. */
-export class Projection {
-  readonly #parts: ProjectionParts;
+/** Made by `TypedClient.readModel`. */
+export class ReadModel {
+  readonly #parts: ReadModelParts;
   readonly #definition: Definition;
   readonly #waiters: Waiters;
   /** An event that the read model lacked, and until when the poll relies on that. */
@@ -81,14 +81,14 @@ export class Projection {
     checkOptions(options, 'options');
     const stop = options.signal ?? new AbortController().signal;
     const untilCaughtUp = checkBoolean(options.untilCaughtUp ?? false, 'options.untilCaughtUp');
-    const projector = new Projector(this.#parts, this.#definition);
-    if (!untilCaughtUp) return projector.run(stop);
+    const instance = new Instance(this.#parts, this.#definition);
+    if (!untilCaughtUp) return instance.run(stop);
     const end = (await this.#last(stop))?.position ?? -1;
     const waiters = new Waiters(this.#parts.clock, (wanted, signal) => this.#look(wanted, signal, true));
     const done = new AbortController();
     const outcomes = await withAnySignal([stop, done.signal], (signal) =>
       Promise.allSettled(
-        [projector.run(signal), waiters.until(end, signal)].map((task) => task.finally(() => done.abort())),
+        [instance.run(signal), waiters.until(end, signal)].map((task) => task.finally(() => done.abort())),
       ),
     );
     for (const outcome of outcomes) if (outcome.status === 'rejected') throw outcome.reason;
@@ -125,7 +125,7 @@ export class Projection {
   }
 
   /** Returns how far the read model is behind. A read model of a lower version lacks all events. */
-  lag(options: CallOptions = {}): Promise<ProjectionLag> {
+  lag(options: CallOptions = {}): Promise<ReadModelLag> {
     const { name, version, database } = this.#definition;
     return this.#within(options, 'measuring the lag of', async (signal) => {
       const saved = this.#trusted(await database.checkpoint(name)) ?? beginning(version);

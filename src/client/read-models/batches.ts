@@ -91,7 +91,7 @@ export class Batches {
   }
 
   /**
-   * Commits the events before the one that stops the projection. Rejects if one of them is the real
+   * Commits the events before the one that stops the read model. Rejects if one of them is the real
    * cause, or if the database is unreachable.
    */
   async #keepGood(events: readonly RecordedEvent[], store: StoreIdentity | null, signal: AbortSignal): Promise<void> {

@@ -8,8 +8,7 @@
  *   events, so their subscriptions and consumer groups would skip them.
  * - 4: also the definitions that release 0.3.0 adds, such as webhooks. A leader of a lower level
  *   would ignore or misread them. Such an append names its level itself.
- * - 5: also roles with the action `match-hidden`, and projections under KurrentDB's rules. A leader
- *   of a lower level would ignore both.
+ * - 5: likewise the definitions that release 0.4.0 adds.
  */
 import type { Append } from './append.ts';
 import { StoreError } from './errors.ts';
@@ -35,6 +34,8 @@ const FEATURES = [
   [LEVEL_0_3, 'server projections'],
   [LEVEL_0_4, 'the action match-hidden'],
   [LEVEL_0_4, "KurrentDB's rules for scripts"],
+  [LEVEL_0_4, 'long filters of consumer groups'],
+  [LEVEL_0_4, 'projections with --emit-from'],
 ] as const;
 
 export type Feature = (typeof FEATURES)[number][1];

@@ -5,7 +5,7 @@
  * Invariant: while all members have all features, it reads nothing from the store.
  */
 import type { Feature } from '../domain/feature-level.ts';
-import { hasWebhooks } from '../jobs/consumer-groups/group-directory.ts';
+import { featuresOfGroups } from '../jobs/consumer-groups/group-directory.ts';
 import { readProjections } from '../jobs/projections/records.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { EventPipeline } from '../pipeline/event-pipeline.ts';
@@ -50,11 +50,12 @@ export function watchOlderMembers(parts: OlderMembersParts): () => void {
 }
 
 async function featuresInUse({ node, pipeline, access }: OlderMembersParts, signal: AbortSignal): Promise<Feature[]> {
-  const features: Feature[] = [];
-  if (await hasWebhooks(pipeline, signal)) features.push('webhooks');
+  const features = await featuresOfGroups(pipeline, signal);
   const projections = await readProjections(node.store);
   if (projections.length > 0) features.push('server projections');
   if (projections.some(({ definition }) => definition.kurrentRules)) features.push("KurrentDB's rules for scripts");
+  if (projections.some(({ checkpoint }) => (checkpoint.emitFrom ?? 0) > 0))
+    features.push('projections with --emit-from');
   if (access.grantsMatchHidden) features.push('the action match-hidden');
   return features;
 }

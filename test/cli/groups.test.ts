@@ -46,6 +46,10 @@ describe('graveyar groups', () => {
     expect(await graveyar('groups', 'delete', 'mailer')).toMatchObject({ code: 2 });
     expect((await graveyar('groups', 'delete', 'mailer', '--yes')).stdout).toBe('deleted: mailer\n');
     expect(await graveyar('groups', 'show', 'mailer')).toMatchObject({ code: 10 });
+
+    expect(shown.stdout).not.toContain('from time');
+    await graveyar('groups', 'create', 'later', '--from-time', '2100-01-01T00:00:00Z');
+    expect((await graveyar('groups', 'show', 'later')).stdout).toContain('from time    2100-01-01T00:00:00');
   });
 
   it('kills a command that hangs, with its children, and names invalid flags', async () => {

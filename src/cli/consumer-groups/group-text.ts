@@ -34,12 +34,13 @@ export function groupsTable(groups: readonly ConsumerGroup[]): string {
 
 /** A consumer group with its consumers. */
 export function groupText(group: ConsumerGroup): string {
-  const { settings, settledUntil, stall } = group;
+  const { settings, settledUntil, stall, fromTime } = group;
   const place = 'stream' in group.source ? 'revision' : 'position';
   const lines = [
     ['group', group.name],
     ...(stall === null ? [] : [['stalled', `${stall.reason}: ${stall.message}`]]),
     ['events', describeSource(group)],
+    ...(fromTime === undefined ? [] : [['from time', fromTime.toISOString()]]),
     ['strategy', settings.strategy === 'by-tag' ? `by-tag, ${settings.tagPrefix}…` : settings.strategy],
     ['settled', settledUntil === null ? 'nothing yet' : `until ${place} ${grouped(settledUntil)}`],
     ['lag', `${lagText(group)} ${group.lagEvents === 1 ? 'event' : 'events'}, ${age(group.lagMillis)}`],

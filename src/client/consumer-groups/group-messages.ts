@@ -58,6 +58,8 @@ export interface ConsumerGroup extends GroupStats {
   readonly settledUntil: number | null;
   /** It is set if the server pushes the events. */
   readonly webhook?: Webhook;
+  /** It is set if the consumer group begins at a time. Earlier events are not delivered. */
+  readonly fromTime?: Date;
 }
 
 /**
@@ -103,13 +105,14 @@ export function isSameSource(one: GroupSource, other: GroupSource): boolean {
 
 /** Decodes a consumer group. */
 export function groupOf(message: GroupMessage): ConsumerGroup {
-  const { source, settings, settledUntil, consumers, stall, webhook, ...rest } = message;
+  const { source, settings, settledUntil, consumers, stall, webhook, fromTime, ...rest } = message;
   const { kind } = source ?? {};
   const { filter, includeSystem = false } = kind?.$case === 'all' ? kind.all : {};
   const all = { includeSystem, ...(filter === undefined ? {} : { filter: knownFilter(filter) }) };
   return {
     ...rest,
     ...(webhook !== undefined && { webhook }),
+    ...(fromTime !== undefined && { fromTime: new Date(fromTime.seconds * 1000 + fromTime.nanos / 1e6) }),
     source: kind?.$case === 'streamId' ? { stream: kind.streamId } : all,
     settings: settingsOf(settings),
     settledUntil: settledUntil ?? null,

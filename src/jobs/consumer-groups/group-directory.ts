@@ -12,6 +12,7 @@ import { groupStreams } from '../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../domain/consumer-group.ts';
 import { groupExists, groupNotFound, notServing, StoreError } from '../../domain/errors.ts';
 import { LEVEL_0_3, LEVEL_0_4 } from '../../domain/feature-level.ts';
+import type { Feature } from '../../domain/feature-level.ts';
 import { needsNameList } from '../../domain/query/pattern.ts';
 import { keepNewest } from '../job-events.ts';
 import type { JobInstance } from '../leader-job.ts';
@@ -273,18 +274,24 @@ export class GroupDirectory implements JobInstance {
   }
 }
 
-/** Returns whether any consumer group has a webhook. It works on every member. */
-export async function hasWebhooks(pipeline: EventPipeline, signal: AbortSignal): Promise<boolean> {
-  const names = new Set<string>();
+/** Returns the features that the existing consumer groups use. It works on every member. */
+export async function featuresOfGroups(pipeline: EventPipeline, signal: AbortSignal): Promise<Feature[]> {
+  const groups = new Map<string, GroupDefinition>();
   for await (const event of streamEvents(pipeline, GROUPS_STREAM, signal)) {
     const change = readChange(event);
     if (change === null) continue;
-    const { name, webhook }: Pick<GroupDefinition, 'name' | 'webhook'> =
-      change.kind === 'created' ? change.definition : change;
-    if (change.kind === 'deleted' || webhook === null) names.delete(name);
-    else if (webhook !== undefined) names.add(name);
+    if (change.kind === 'created') groups.set(change.definition.name, change.definition);
+    else if (change.kind === 'deleted') groups.delete(change.name);
+    else {
+      const before = groups.get(change.name);
+      if (before !== undefined) groups.set(change.name, { ...before, ...change });
+    }
   }
-  return names.size > 0;
+  const definitions = [...groups.values()];
+  const features: Feature[] = [];
+  if (definitions.some(({ webhook = null }) => webhook !== null)) features.push('webhooks');
+  if (definitions.some(hasLongFilter)) features.push('long filters of consumer groups');
+  return features;
 }
 
 /** Whether the filter lists more names than releases before 0.4.0 can run. */

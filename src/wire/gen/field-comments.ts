@@ -394,6 +394,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "ConsumerGroup.lagIsUpperBound": "Whether there was no time to count all events, so that lag_events may be too high. The next call continues the count.",
   "ConsumerGroup.stall": "Why the consumer group cannot go on. It is not set while the consumer group can go on.",
   "ConsumerGroup.webhook": "It is set if the server pushes the events.",
+  "ConsumerGroup.fromTime": "It is set if the consumer group begins at a time. Earlier events are not delivered.",
   "GroupStall.reason": "\"parked-limit\", \"postponed-limit\", \"rights\", \"hidden-stream\", \"source\", \"receiver\" or \"webhook\". More may be added.",
   "GroupStall.message": "What happened and what to do, for people.",
   "GroupMember.name": "The name that it joined with.",

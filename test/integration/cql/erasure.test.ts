@@ -133,7 +133,14 @@ it('refuses feature level 4 only beside a server that does not report it', async
   expect(store.refusalAtLevel(3)).toBeNull();
   expect(leader.admin.status().members.map(({ cannotRun }) => cannotRun)).toEqual([
     [],
-    ['webhooks', 'server projections', 'the action match-hidden', "KurrentDB's rules for scripts"],
+    [
+      'webhooks',
+      'server projections',
+      'the action match-hidden',
+      "KurrentDB's rules for scripts",
+      'long filters of consumer groups',
+      'projections with --emit-from',
+    ],
   ]);
 });
 

@@ -27,6 +27,7 @@ export function encodeGroups({ groups, more }: { groups: readonly GroupStatus[];
 }
 
 function groupMessage({ definition, consumers, settledUntil, stall, ...counts }: GroupStatus): ConsumerGroup {
+  const { startsAt = 0 } = definition;
   return {
     ...counts,
     name: definition.name,
@@ -34,6 +35,7 @@ function groupMessage({ definition, consumers, settledUntil, stall, ...counts }:
     settings: settingsMessage(settingsInEffect(definition)),
     consumers: consumers.map((consumer) => ({ ...consumer })),
     settledUntil: settledUntil ?? undefined,
+    fromTime: startsAt > 0 ? { seconds: Math.floor(startsAt / 1e6), nanos: (startsAt % 1e6) * 1000 } : undefined,
     stall: stall ?? undefined,
     webhook: webhookMessage(definition, counts.overlapMillis),
   };

@@ -335,7 +335,11 @@ export interface ConsumerGroup {
     | GroupStall
     | undefined;
   /** It is set if the server pushes the events. */
-  webhook: Webhook | undefined;
+  webhook:
+    | Webhook
+    | undefined;
+  /** It is set if the consumer group begins at a time. Earlier events are not delivered. */
+  fromTime: Timestamp | undefined;
 }
 
 /** Why a consumer group cannot go on. */
@@ -1615,6 +1619,7 @@ function createBaseConsumerGroup(): ConsumerGroup {
     lagIsUpperBound: false,
     stall: undefined,
     webhook: undefined,
+    fromTime: undefined,
   };
 }
 
@@ -1661,6 +1666,9 @@ export const ConsumerGroup: MessageFns<ConsumerGroup> = {
     }
     if (message.webhook !== undefined) {
       Webhook.encode(message.webhook, writer.uint32(114).fork()).join();
+    }
+    if (message.fromTime !== undefined) {
+      Timestamp.encode(message.fromTime, writer.uint32(122).fork()).join();
     }
     return writer;
   },
@@ -1788,6 +1796,14 @@ export const ConsumerGroup: MessageFns<ConsumerGroup> = {
             }
 
             message.webhook = Webhook.decode(reader, reader.uint32());
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.fromTime = Timestamp.decode(reader, reader.uint32());
             continue;
           }
         }

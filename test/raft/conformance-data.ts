@@ -1,23 +1,16 @@
 /**
- * Reads the public conformance data of etcd-raft, which lies next to the checkout
- * (`../shared/raft-conformance`).
- *
- * A plain clone has no `../shared`, and then has no tests of this data. Where that folder exists,
- * the data is required.
+ * Reads the public conformance data of etcd-raft from the folder that RAFT_CONFORMANCE_DATA names,
+ * or else from `../shared/raft-conformance`. If the variable is set or `../shared` exists, the data
+ * is required. Otherwise its tests count as skipped.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Program, ProgramStep } from './harness/program.ts';
 
-const FOLDER = new URL('../../../shared/raft-conformance', import.meta.url).pathname;
+const GIVEN = process.env['RAFT_CONFORMANCE_DATA'];
+const FOLDER = GIVEN ?? new URL('../../../shared/raft-conformance', import.meta.url).pathname;
 
-/** Whether the data exists. Prints a message if not, or throws if it is required. */
-export function hasConformanceData(): boolean {
-  if (existsSync(FOLDER)) return true;
-  if (existsSync(dirname(FOLDER))) throw new Error('../shared exists, but lacks the folder raft-conformance');
-  console.warn('the Raft conformance data is absent: there is no ../shared beside this checkout');
-  return false;
-}
+export const HAS_CONFORMANCE_DATA = GIVEN !== undefined || existsSync(dirname(FOLDER));
 
 function readLines(path: string): string[] {
   return readFileSync(join(FOLDER, path), 'utf8')

@@ -11,7 +11,7 @@ import { EMPTY_CONF_STATE } from '../../src/raft/messages.ts';
 import { jointCommittedIndex, jointVoteResult, sortedIds, VoteResult } from '../../src/raft/tracker/quorum.ts';
 import type { JointConfig } from '../../src/raft/tracker/quorum.ts';
 import {
-  hasConformanceData,
+  HAS_CONFORMANCE_DATA,
   readConfChangeFiles,
   readPrograms,
   readQuorumCases,
@@ -66,7 +66,10 @@ function describeMembership({ confState, progress }: Membership): string[] {
 }
 
 function compareWithData(): void {
-  const scripts = readScripts();
+  // Without the data, each script still counts as a skipped test.
+  const scripts = HAS_CONFORMANCE_DATA
+    ? readScripts()
+    : Array.from({ length: 28 }, (_, at) => ({ id: `script ${at + 1}`, steps: [] }));
 
   it('has 28 scripts with 558 stanzas, equal in both forms', () => {
     expect(scripts.map(({ id }) => id)).toEqual(scriptNames());
@@ -134,7 +137,7 @@ function compareWithData(): void {
   });
 }
 
-if (hasConformanceData()) describe('etcd-raft 3.6', compareWithData);
+describe.runIf(HAS_CONFORMANCE_DATA)('etcd-raft 3.6', compareWithData);
 
 describe('run-programs', () => {
   const script = new URL('run-programs.ts', import.meta.url).pathname;

@@ -15,7 +15,7 @@ const WALL_CLOCK_READERS = new Set([
   // An import reports the times that are in the future.
   'src/cli/transfer/event-times.ts',
   // The lag of a read model is the age of an event.
-  'src/client/read-models/projection.ts',
+  'src/client/read-models/read-model.ts',
   // A cached state also ages while the machine is suspended.
   'src/client/commands/state-cache.ts',
   // The age of unarchived events, and the window of the archive.

@@ -12,6 +12,8 @@ const BINARIES = join(ROOT, 'node_modules', '.bin');
 /** The limit of a step. A slow machine takes three times as long as a usual one. */
 const STEP_MILLIS = 90 * 60_000;
 const SLOWEST_FILES = 20;
+/** The data of these tests is no part of the repository, so CI may skip them. */
+const NEEDS_OUTSIDE_DATA = 'test/raft/conformance.system.test.ts';
 
 interface Timed {
   readonly name: string;
@@ -23,6 +25,8 @@ export interface Step extends Timed {
   readonly passed: number;
   readonly failed: number;
   readonly skipped: number;
+  /** Whether a test was skipped that every clone can run. */
+  readonly skipsOwnTests?: boolean;
 }
 
 /** The parts of vitest's JSON report that are counted. */
@@ -36,7 +40,7 @@ interface VitestReport {
     readonly startTime: number;
     readonly endTime: number;
     readonly status: string;
-    readonly assertionResults: readonly unknown[];
+    readonly assertionResults: readonly { readonly status: string }[];
   }[];
 }
 
@@ -86,6 +90,9 @@ export async function test(projects: readonly string[], args: readonly string[] 
       passed: report.numPassedTests,
       failed: Math.max(report.numFailedTests + unloaded.length, run.failed),
       skipped: report.numPendingTests + report.numTodoTests,
+      skipsOwnTests: report.testResults
+        .filter(({ name }) => !name.endsWith(NEEDS_OUTSIDE_DATA))
+        .some((file) => file.assertionResults.some(({ status }) => status !== 'passed' && status !== 'failed')),
     };
   } catch (error) {
     console.log(`cannot read the test report: ${(error as Error).message}`);
@@ -105,7 +112,7 @@ export function finish(steps: readonly Step[]): void {
     slowestFirst(steps.map(({ name, millis, failed }) => ({ name: failed > 0 ? `${name}: FAILED` : name, millis }))),
   );
   const sum = (name: 'passed' | 'failed' | 'skipped'): number => steps.reduce((total, step) => total + step[name], 0);
-  const isSkipForbidden = process.env['CI'] === 'true' && sum('skipped') > 0;
+  const isSkipForbidden = process.env['CI'] === 'true' && steps.some((step) => step.skipsOwnTests);
   if (sum('skipped') > 0) console.log(`\n${sum('skipped')} skipped${isSkipForbidden ? ', which CI forbids' : ''}`);
   console.log(`\n${sum('passed')} passed, ${sum('failed')} failed`);
   process.exitCode = sum('failed') > 0 || isSkipForbidden ? 1 : 0;

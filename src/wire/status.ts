@@ -47,8 +47,8 @@ export class PassedOnFailure extends Error {
   override readonly name = 'PassedOnFailure';
   readonly failure: EncodedFailure;
 
-  constructor(failure: EncodedFailure) {
-    super(failure.message);
+  constructor(failure: EncodedFailure, options?: ErrorOptions) {
+    super(failure.message, options);
     this.failure = failure;
   }
 }

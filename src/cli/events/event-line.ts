@@ -2,7 +2,8 @@
  * Converts between an event and one line of JSON: the format that `import` reads, and `export` and
  * `--json` write. The round trip preserves every byte. Does no I/O.
  *
- * {"stream":"orders-1","id":"…","type":"order-placed","contentType":"application/json","data":{"total":10},"tags":["vip"]}
+ * {"stream":"orders-1","id":"…","type":"order-placed","contentType":"application/json","data":{"tot
+ * al":10},"tags":["vip"]}
  *
  * `data` is JSON and is kept exactly as written, including digits and spaces. `dataText` is text,
  * `dataBase64` any bytes. `metadata`, `metadataText` and `metadataBase64` work the same way. The
@@ -42,6 +43,13 @@ export class EventLineError extends Error {
   override readonly name = 'EventLineError';
 }
 
+/** An unknown field or an invalid id, as they are in the rows of another system's table. */
+export class ForeignLineError extends EventLineError {}
+
+function fieldError(field: string, message: string): EventLineError {
+  return field === 'id' || field === 'events[0].id' ? new ForeignLineError(message) : new EventLineError(message);
+}
+
 const KEYS = new Set(
   'stream id type contentType tags data dataText dataBase64 metadata metadataText metadataBase64 revision position createdAt erased linkTarget'.split(
     ' ',
@@ -61,7 +69,7 @@ export type IdOfLine = (stream: string, line: string) => string;
 export function parseEventLine(line: string, idOfLine: IdOfLine, stream?: string): EventLine {
   const members = parseLineObject(line);
   for (const key of Object.keys(members)) {
-    if (!KEYS.has(key)) throw new EventLineError(`unknown field "${key}"; allowed: ${[...KEYS].join(', ')}`);
+    if (!KEYS.has(key)) throw new ForeignLineError(`unknown field "${key}"; allowed: ${[...KEYS].join(', ')}`);
   }
   const data = payload(line, members, 'data');
   const metadata = payload(line, members, 'metadata');
@@ -94,7 +102,8 @@ function checked(line: EventLine): EventLine {
     return { ...line, event: valid ?? event };
   } catch (error) {
     if (!isStoreError(error)) throw error;
-    throw new EventLineError(
+    throw fieldError(
+      error.is('INVALID_ARGUMENT') ? error.details.field : '',
       error.message.replace(/^(?:events\[0\]\.)?([a-z_]+)/, (_, field: string) => `"${memberOf(field)}"`),
     );
   }
@@ -142,9 +151,9 @@ function text(members: Record<string, unknown>, key: string): string {
   const value = members[key];
   if (typeof value === 'string') {
     if (value.isWellFormed()) return value;
-    throw new EventLineError(`"${key}" contains a lone surrogate, which UTF-8 cannot encode`);
+    throw fieldError(key, `"${key}" contains a lone surrogate, which UTF-8 cannot encode`);
   }
-  throw new EventLineError(value === undefined ? `"${key}" is missing` : `"${key}" must be a string`);
+  throw fieldError(key, value === undefined ? `"${key}" is missing` : `"${key}" must be a string`);
 }
 
 function tags(members: Record<string, unknown>): readonly string[] {

@@ -4,6 +4,7 @@
  */
 import type { ProposedEvent } from '../../domain/event.ts';
 import { limits } from '../../domain/limits.ts';
+import { CommandFailure } from '../../exit/failure.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
@@ -11,8 +12,15 @@ import { EventLineError } from '../events/event-line.ts';
 import { formatEventTime } from '../events/event-time.ts';
 
 /** The advice for an event that cannot have its time. */
-export const NEEDS_NEW_STORE =
+const NEEDS_NEW_STORE =
   'event times never go back, so import into a new store before applications write to it; users and backup checkpoints are events too, so with authentication or an archive, start the new store with --await-import';
+
+/** An event cannot have its time, so repeating the import into this store does not help. */
+export class NeedsNewStore extends CommandFailure {
+  constructor(problem: string) {
+    super(`${problem}\n${NEEDS_NEW_STORE}`);
+  }
+}
 
 /** The times that one event has changed. */
 export interface TimeChange {
@@ -97,7 +105,7 @@ export function describeChanges({ retimed, timeChanges }: TimeChanges, isDryRun:
 
 /** Says why an event of this time cannot follow the newest event of the store. */
 export function tooOld(time: number, newest: number): string {
-  return `its time, ${formatEventTime(time)}, is before the newest event of the store, ${formatEventTime(newest)}\n${NEEDS_NEW_STORE}`;
+  return `its time, ${formatEventTime(time)}, is before the newest event of the store, ${formatEventTime(newest)}`;
 }
 
 /**

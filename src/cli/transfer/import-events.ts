@@ -15,15 +15,15 @@ import type { Clock } from '../../lib/clock.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { EventLineError } from '../events/event-line.ts';
 import { ErasedFlags } from './erased-flags.ts';
-import { describeChanges, EventTimes, NEEDS_NEW_STORE, tooOld, withOriginalTime } from './event-times.ts';
+import { describeChanges, EventTimes, NeedsNewStore, tooOld, withOriginalTime } from './event-times.ts';
 import type { TimeChanges } from './event-times.ts';
-import { DOUBLED_BACKSLASHES } from './input/copy-text.ts';
+import { GarbledLineError } from './input/copy-text.ts';
 import type { LineParser, ParsedEvent } from './input/line-parser.ts';
 import type { LineBatch } from './input/line-source.ts';
 import { formerId } from './line-ids.ts';
 import { FileLinks } from './links/file-links.ts';
 import type { MetadataLine } from './metadata-line.ts';
-import { isTemporary, OrderedWriter, STORE_REPLACED } from './ordered-writer.ts';
+import { isTemporary, OrderedWriter, StoreReplaced } from './ordered-writer.ts';
 import type { ImportedEvent } from './ordered-writer.ts';
 import { newestTime, probe, probeEach } from './probes.ts';
 
@@ -164,14 +164,14 @@ class Import {
   /** Imports the lines before a failure. If that fails too, the error about them comes first. */
   async #stopAt(error: unknown): Promise<void> {
     const { keepTimes, dryRun, interrupted } = this.#options;
-    if (isGarbled(error) && !dryRun) this.#writer.discard();
+    if (isCausedBy(error, GarbledLineError) && !dryRun) this.#writer.discard();
     await this.#writer.drain();
     if (!(error instanceof CommandFailure) || interrupted.aborted) throw error;
     if (dryRun) {
       this.#report(`${error.message}\nthe rest of the input cannot be checked`);
       return;
     }
-    if (!keepTimes && !isGarbled(error)) await this.#setMetadata();
+    if (!keepTimes && !isCausedBy(error, GarbledLineError)) await this.#setMetadata();
     throw error;
   }
 
@@ -236,7 +236,7 @@ class Import {
     const answers = await probeEach(this.#client, older);
     const missing = older[answers.findIndex(({ exists, refusal }) => !exists && refusal === undefined)];
     if (missing === undefined) return;
-    this.#refuse(missing.number, new CommandFailure(tooOld(missing.createdAt ?? 0, this.#newest)));
+    this.#refuse(missing.number, new NeedsNewStore(tooOld(missing.createdAt ?? 0, this.#newest)));
     // A dry run says this only once.
     this.#newest = 0;
   }
@@ -307,13 +307,14 @@ class Import {
   }
 
   #explained(error: unknown): CommandFailure {
+    if (error instanceof StoreReplaced) return error;
     const { lines, exitCode } = describeFailure(error);
     const { events } = this.#done;
     const message = lines.join('\n');
-    if (message === STORE_REPLACED) return new CommandFailure(message, exitCode);
     let advice = `; ${AGAIN}${this.#hasDerivedIds ? UNCHANGED : ''}`;
-    if (isGarbled(error)) advice = '; their text may be garbled, so delete their streams or start with a new store';
-    if (events === 0 || message.includes(NEEDS_NEW_STORE)) advice = '';
+    if (isCausedBy(error, GarbledLineError))
+      advice = '; their text may be garbled, so delete their streams or start with a new store';
+    if (events === 0 || isCausedBy(error, NeedsNewStore)) advice = '';
     const stored = `${counted(events, 'event is', 'events are')} in the store${advice}`;
     const changes = events === 0 ? [] : describeChanges(this.#times.changes, false);
     const isOpen = events > 0 && [...this.#metadata.values()].some(({ line }) => line.metadata.acl !== undefined);
@@ -322,9 +323,9 @@ class Import {
   }
 }
 
-/** Whether the lines before the error may be valid JSON with the wrong text. */
-function isGarbled(error: unknown): boolean {
-  return error instanceof Error && error.message.includes(DOUBLED_BACKSLASHES);
+/** Whether the error is of this class, or only adds the place in the input to such an error. */
+function isCausedBy(error: unknown, kind: new (message: string) => Error): boolean {
+  return error instanceof Error && [error, error.cause].some((one) => one instanceof kind);
 }
 
 /** Sets the metadata of a line. Idempotent. A tombstone never destroys events of this store. */

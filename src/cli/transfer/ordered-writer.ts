@@ -13,7 +13,7 @@ import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure, stopIfInterrupted } from '../../exit/failure.ts';
 import { defined } from '../../lib/assert.ts';
 import { yieldToEventLoop } from '../../lib/clock.ts';
-import { NEEDS_NEW_STORE } from './event-times.ts';
+import { NeedsNewStore } from './event-times.ts';
 
 /** An event on its way into the store. */
 export interface ImportedEvent {
@@ -50,9 +50,15 @@ interface Part {
   readonly createdAt: number | undefined;
 }
 
-/** The message for a store that gives out a position for the second time. */
-export const STORE_REPLACED =
-  'the store was restored or replaced during the import, and now has later events without earlier ones; import into a new store';
+/** The store has given out a position for the second time. */
+export class StoreReplaced extends CommandFailure {
+  constructor() {
+    super(
+      'the store was restored or replaced during the import, and now has later events without earlier ones; import into a new store',
+      EXIT.conflict,
+    );
+  }
+}
 
 /** A batch of this size meets its deadline over a slow link too. A larger event goes alone. */
 const BATCH_BYTES = 1024 * 1024;
@@ -129,7 +135,7 @@ export class OrderedWriter<T extends ImportedEvent> {
       for (const { firstRevision, lastRevision, firstPosition, duplicate } of results) {
         for (let revision = firstRevision; revision <= lastRevision; revision++) {
           const position = firstPosition + revision - firstRevision;
-          if (!duplicate && position <= this.#highestPosition) throw new CommandFailure(STORE_REPLACED, EXIT.conflict);
+          if (!duplicate && position <= this.#highestPosition) throw new StoreReplaced();
           this.#highestPosition = Math.max(this.#highestPosition, position);
           this.#hooks.stored(defined(items[at++], 'an event for each revision'), { revision, position, duplicate });
         }
@@ -153,9 +159,8 @@ export class OrderedWriter<T extends ImportedEvent> {
     } catch (error) {
       if (!(error instanceof InvalidArgumentError)) throw error;
       if (error.field === 'created_at') {
-        throw new CommandFailure(
-          error.message.includes('newest') ? `${error.message}\n${NEEDS_NEW_STORE}` : error.message,
-        );
+        // Released servers tell a time that is too old from one that is ahead only in the text.
+        throw error.message.includes('newest') ? new NeedsNewStore(error.message) : new CommandFailure(error.message);
       }
       if (error.field !== 'appends[0].created_at') throw error;
     }
@@ -173,7 +178,7 @@ export class OrderedWriter<T extends ImportedEvent> {
       if (error instanceof PermissionDeniedError || error instanceof StreamNotFoundError) return;
       throw error;
     }
-    throw new CommandFailure(`the server did not keep the time; update the server\n${NEEDS_NEW_STORE}`);
+    throw new NeedsNewStore('the server did not keep the time; update the server');
   }
 }
 

@@ -6,12 +6,12 @@ import { fromBinary } from '@bufbuild/protobuf';
 import type { Message } from '@bufbuild/protobuf';
 import { status as Code } from '@grpc/grpc-js';
 import { ErrorInfo } from '../../wire/gen/graveyar/v1/errors.ts';
-import { readErrorInfo } from '../../wire/status.ts';
+import { PassedOnFailure, readErrorInfo } from '../../wire/status.ts';
 import type { EncodedFailure } from '../../wire/status.ts';
 import { messageType } from '../json/descriptors.ts';
+import { BodyTooLarge, UnknownName } from '../json/request-errors.ts';
 import { WHOLE_PAYLOADS, writeMessage } from '../json/write-message.ts';
 import type { Refusal } from '../refusal.ts';
-import { TOO_LARGE } from './read-body.ts';
 
 const BY_CANONICAL_CODE: Partial<Record<Code, number>> = {
   [Code.INVALID_ARGUMENT]: 400,
@@ -42,7 +42,7 @@ export function refusalOf({ code: canonical, message, status }: EncodedFailure, 
   const isUnsafe = madeIds && UNCERTAIN.has(code);
   const waitMillis = details?.$case === 'overloaded' ? details.overloaded.retryAfterMillis : 0;
   return {
-    status: message.startsWith(TOO_LARGE) ? 413 : (BY_CODE[code] ?? BY_CANONICAL_CODE[canonical] ?? 500),
+    status: BY_CODE[code] ?? BY_CANONICAL_CODE[canonical] ?? 500,
     code,
     message: message + (isUnsafe ? WITHOUT_IDS : ''),
     retryable: info.retryable && !isUnsafe,
@@ -51,13 +51,13 @@ export function refusalOf({ code: canonical, message, status }: EncodedFailure, 
   };
 }
 
-/** Returns the refusal with the name in JSON for a field that a method has found invalid. */
-export function withJsonName(refusal: Refusal): Refusal {
+/** Gives the refusal of an invalid argument its status, and its field the name in JSON. */
+export function inHttpTerms(refusal: Refusal, error: unknown): Refusal {
+  const cause = error instanceof PassedOnFailure ? error.cause : error;
+  if (cause instanceof BodyTooLarge) return { ...refusal, status: 413 };
   const { code, message, details } = refusal;
   const field = details?.['field'];
-  // An unknown name is the client's own.
-  if (code !== 'INVALID_ARGUMENT' || typeof field !== 'string' || /: is (unknown|not a par)/.test(message))
-    return refusal;
+  if (code !== 'INVALID_ARGUMENT' || typeof field !== 'string' || cause instanceof UnknownName) return refusal;
   const name = field.replace(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
   return { ...refusal, message: message.replace(field, () => name), details: { ...details, field: name } };
 }

@@ -55,6 +55,8 @@ export class HttpCall implements Call, CallStream {
   readonly #outcome = withResolvers<undefined>();
   #call: ServerCall | null = null;
   #listener: CallListener | null = null;
+  /** Why the request message could not be made. */
+  #sendError: unknown;
   #hasRead = false;
   #hasStatus = false;
   #unflushed = 0;
@@ -132,6 +134,7 @@ export class HttpCall implements Call, CallStream {
         if (!this.#hasStatus) this.#listener?.onReceiveMessage(message);
       })
       .catch((error: unknown) => {
+        this.#sendError = error;
         // Whatever the error is, the call ends with it, and reports it if it is a bug.
         this.#call?.refuse(error as StoreError);
       });
@@ -155,7 +158,7 @@ export class HttpCall implements Call, CallStream {
     this.#hasStatus = true;
     const status = (metadata === null ? null : statusOf(metadata)) ?? new Uint8Array();
     if (code === Code.OK) this.#outcome.resolve(undefined);
-    else this.#outcome.reject(new PassedOnFailure({ code, message: details, status }));
+    else this.#outcome.reject(new PassedOnFailure({ code, message: details, status }, { cause: this.#sendError }));
     this.#finishIfDone();
   }
 

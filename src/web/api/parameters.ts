@@ -10,6 +10,7 @@ import type { Schema } from '../json/field-forms.ts';
 import { Parameter } from '../json/parse-body.ts';
 import type { InputObject } from '../json/parse-body.ts';
 import { PAYLOAD_STYLES } from '../json/payload.ts';
+import { UnknownName } from '../json/request-errors.ts';
 import { boundsOf, descriptionOf } from './field-descriptions.ts';
 import { MEMBER_SERVICE } from './member-methods.ts';
 import { hasBody, pathNames } from './routes.ts';
@@ -57,7 +58,7 @@ export function readParameters(route: Route, inPath: readonly string[], query: s
     const name = decode(encoded, 'query');
     if (!known.has(name) || name in route.fixed) {
       const names = [...known.keys()].filter((one) => !(one in route.fixed) && !pathNames(route).includes(one));
-      throw invalidArgument(name, 'is not a parameter of this route', names.join(', '));
+      throw new UnknownName(name, 'is not a parameter of this route', names.join(', '));
     }
     add(name, decode(value.join('='), name));
   }

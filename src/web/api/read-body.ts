@@ -6,6 +6,7 @@ import { StoreError } from '../../domain/errors.ts';
 import { countText, invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { MiB } from '../../lib/sizes.ts';
+import { BodyTooLarge } from '../json/request-errors.ts';
 import type { Exchange } from './http-call.ts';
 
 /**
@@ -13,8 +14,6 @@ import type { Exchange } from './http-call.ts';
  * while it is parsed.
  */
 export const BODY_BYTES_MAX = 24 * MiB;
-/** The problem of a body that is too long, by which `failures.ts` knows it. */
-export const TOO_LARGE = 'body: is too large';
 /**
  * A body is in memory three times: as bytes, as text for the scanner, and encoded for the method.
  */
@@ -31,7 +30,7 @@ export async function withBody<T>(
   { budget, bytesMax }: { readonly budget: ByteBudget; readonly bytesMax: number },
   use: (body: Buffer) => T,
 ): Promise<T> {
-  const tooLarge = (): Error => invalidArgument('body', 'is too large', `up to ${countText(bytesMax)} bytes`);
+  const tooLarge = (): Error => new BodyTooLarge('body', 'is too large', `up to ${countText(bytesMax)} bytes`);
   if (Number(request.headers['content-length']) > bytesMax) throw tooLarge();
   const encoding = request.headers['content-encoding'] ?? 'identity';
   if (encoding !== 'identity') throw invalidArgument('content-encoding', `is "${encoding}"`, 'no compression');

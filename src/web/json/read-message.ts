@@ -10,6 +10,7 @@ import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { formOf, isPayload, readList } from './field-forms.ts';
 import type { Input, InputObject } from './parse-body.ts';
 import { PAYLOAD_FORMS, readPayload } from './payload.ts';
+import { UnknownName } from './request-errors.ts';
 
 export interface ReadMessage {
   readonly bytes: Uint8Array;
@@ -60,7 +61,7 @@ function readObject(type: DescMessage, input: Input, path: string, notes: { made
   for (const [name, member] of input) {
     const inner = path === '' ? name : `${path}.${name}`;
     const named = names.get(name);
-    if (named === undefined) throw invalidArgument(inner, 'is unknown', [...names.keys()].join(', ') || 'no fields');
+    if (named === undefined) throw new UnknownName(inner, 'is unknown', [...names.keys()].join(', ') || 'no fields');
     const { field, suffix } = named;
     if (member === null) continue;
     const value = isPayload(field) ? readPayload(member, suffix, inner) : readField(field, member, inner, notes);

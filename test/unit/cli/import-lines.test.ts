@@ -1,6 +1,7 @@
 // How an import splits its input into lines, and derives their ids.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import { EventLineError } from '../../../src/cli/events/event-line.ts';
 import { lineId } from '../../../src/cli/transfer/line-ids.ts';
 import { readLines } from '../../../src/cli/transfer/input/line-source.ts';
 import type { LineBatch } from '../../../src/cli/transfer/input/line-source.ts';
@@ -48,7 +49,7 @@ describe('line source', () => {
 
   it('names a line that is not UTF-8', async () => {
     const [batch] = await Array.fromAsync(readLines(chunks(Buffer.from('a\nb\n\xff\nd\n', 'latin1'), [100])));
-    expect([batch?.lines[3], batch?.problems]).toEqual(['d', new Map([[2, 'not valid UTF-8']])]);
+    expect([batch?.lines[3], batch?.problems]).toEqual(['d', new Map([[2, new EventLineError('not valid UTF-8')]])]);
   });
 });
 

@@ -10,7 +10,7 @@ import type { RecordedEvent } from '../../../domain/event.ts';
 import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
 import { isSystemStream, subjectOf } from '../../../domain/removal/stream-metadata.ts';
 import { CommandFailure, describeFailure } from '../../../exit/failure.ts';
-import { tooOld } from '../event-times.ts';
+import { NeedsNewStore, tooOld } from '../event-times.ts';
 import { derivedId } from '../line-ids.ts';
 import { OrderedWriter } from '../ordered-writer.ts';
 import type { ImportedEvent } from '../ordered-writer.ts';
@@ -134,7 +134,7 @@ export class EventCopy {
   async #append(event: RecordedEvent): Promise<void> {
     const { streamId, createdAt } = event;
     this.#newest ??= await newestTime(this.#client);
-    if (createdAt < this.#newest) throw new CommandFailure(`${placeOf(event)}: ${tooOld(createdAt, this.#newest)}`);
+    if (createdAt < this.#newest) throw new NeedsNewStore(`${placeOf(event)}: ${tooOld(createdAt, this.#newest)}`);
     this.#sent.update(fingerprint(event));
     await this.#writer.write({ stream: streamId, event, createdAt });
   }

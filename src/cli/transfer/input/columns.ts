@@ -9,7 +9,7 @@ import { CommandFailure } from '../../../exit/failure.ts';
 import { parseObject, rawChildren } from '../../../lib/text/raw-members.ts';
 import { EventLineError, parseLineObject } from '../../events/event-line.ts';
 import { derivedId } from '../line-ids.ts';
-import { DOUBLED_BACKSLASHES, unescapeCopy } from './copy-text.ts';
+import { DOUBLED_BACKSLASHES, GarbledLineError, unescapeCopy } from './copy-text.ts';
 
 /** What the user has said about the input. */
 export interface InputOptions {
@@ -127,10 +127,9 @@ function payloadOf(field: string, text: string, json: string): readonly [form: s
   if (field.endsWith('Hex')) {
     if (BYTEA.test(text) && text.length % 2 === 0)
       return [`${part}Base64`, Buffer.from(text.slice(2), 'hex').toString('base64')];
-    const hint = BYTEA.test(unescapeCopy(text)) ? `; ${DOUBLED_BACKSLASHES}` : '';
-    throw new EventLineError(
-      `"${field}" must be \\x and pairs of hexadecimal digits, as PostgreSQL writes bytea${hint}`,
-    );
+    const problem = `"${field}" must be \\x and pairs of hexadecimal digits, as PostgreSQL writes bytea`;
+    if (BYTEA.test(unescapeCopy(text))) throw new GarbledLineError(`${problem}; ${DOUBLED_BACKSLASHES}`);
+    throw new EventLineError(problem);
   }
   if (BYTEA.test(text)) throw new EventLineError(`"${field}" is binary; use --column ${field}Hex=NAME`);
   try {

@@ -2,10 +2,18 @@
  * The text format of PostgreSQL's COPY and psql's `\copy`, which escapes backslashes and control
  * characters. JSON in this format often stays valid, but has other text.
  */
+import { EventLineError } from '../../events/event-line.ts';
 
 /** Names the cause when such input is met unexpectedly. */
 export const DOUBLED_BACKSLASHES =
   "the text format of psql's \\copy doubles backslashes; if the file comes from there, add --format copy-text";
+
+/** Shows doubled backslashes, so the lines before it may be valid JSON with the wrong text. */
+export class GarbledLineError extends EventLineError {
+  constructor(message = `not valid JSON: ${DOUBLED_BACKSLASHES}`) {
+    super(message);
+  }
+}
 
 const ESCAPES: Readonly<Record<string, string>> = { b: '\b', f: '\f', n: '\n', r: '\r', t: '\t', v: '\v' };
 

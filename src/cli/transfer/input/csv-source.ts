@@ -4,11 +4,12 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { CsvError, parse } from 'csv-parse';
+import { EXIT } from '../../../exit/exit-code.ts';
 import { CommandFailure } from '../../../exit/failure.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { EventLineError } from '../../events/event-line.ts';
 import type { InputOptions } from './columns.ts';
-import { DOUBLED_BACKSLASHES, unescapeCopy } from './copy-text.ts';
+import { DOUBLED_BACKSLASHES, GarbledLineError, unescapeCopy } from './copy-text.ts';
 import { LINE_BYTES_MAX } from './line-source.ts';
 import type { LineBatch } from './line-source.ts';
 
@@ -55,7 +56,8 @@ export async function* readTable(
     if (!(error instanceof Error)) return;
     const isLong = error instanceof CsvError && error.code === 'CSV_MAX_RECORD_SIZE';
     const problem = isLong ? `longer than ${LINE_BYTES_MAX} bytes` : `not valid CSV: ${QUOTES}`;
-    throw new CommandFailure(`line ${table.line}: ${problem}${mayBeCopy ? `; ${DOUBLED_BACKSLASHES}` : ''}`);
+    const cause = mayBeCopy ? new GarbledLineError(`${problem}; ${DOUBLED_BACKSLASHES}`) : new EventLineError(problem);
+    throw new CommandFailure(`line ${table.line}: ${cause.message}`, EXIT.failed, { cause });
   }
   for await (const chunk of source) {
     const hasMark = bytesRead === 0 && Buffer.from('\ufeff').equals(chunk.subarray(0, 3));
@@ -93,7 +95,7 @@ class Table {
 
   take(rows: readonly Row[], bytesRead: number): LineBatch {
     const numbers: number[] = [];
-    const problems = new Map<number, string>();
+    const problems = new Map<number, EventLineError>();
     const lines = rows.map((row, at) => {
       numbers.push(this.line);
       const all = row.join(' ');
@@ -107,7 +109,7 @@ class Table {
       } catch (error) {
         if (!(error instanceof EventLineError)) throw error;
         if (this.#header === null) throw new CommandFailure(`line ${numbers[at] ?? 1}: ${error.message}`);
-        problems.set(at, error.message);
+        problems.set(at, error);
         return '';
       }
     });
@@ -142,7 +144,7 @@ class Table {
     if (cell === null) return null;
     // A cell that has a quote and has passed the parser was written as CSV.
     if (this.#mayBeCopy && cell.includes('\\') && !cell.includes('"')) {
-      throw new EventLineError(`${DOUBLED_BACKSLASHES}; otherwise add --format csv`);
+      throw new GarbledLineError(`${DOUBLED_BACKSLASHES}; otherwise add --format csv`);
     }
     const bytes = Buffer.from(this.#options.format === 'copy-text' ? unescapeCopy(cell) : cell, 'latin1');
     if (!isUtf8(bytes)) throw new EventLineError('not valid UTF-8; save the file in that encoding');

@@ -4,8 +4,10 @@
  * and the largest object.
  */
 import { isUtf8 } from 'node:buffer';
+import { EXIT } from '../../../exit/exit-code.ts';
 import { CommandFailure } from '../../../exit/failure.ts';
-import { DOUBLED_BACKSLASHES } from './copy-text.ts';
+import { EventLineError } from '../../events/event-line.ts';
+import { GarbledLineError } from './copy-text.ts';
 import { LINE_BYTES_MAX } from './line-source.ts';
 import type { LineBatch } from './line-source.ts';
 
@@ -25,7 +27,7 @@ export async function* readElements(source: AsyncIterable<Uint8Array>): AsyncGen
     yield { lines, bytesRead, unit: 'element' };
     if (problem !== null) throw splitter.mistake(problem);
   }
-  if (!splitter.isComplete) throw splitter.mistake(ENDS_EARLY);
+  if (!splitter.isComplete) throw splitter.mistake(new EventLineError(ENDS_EARLY));
 }
 
 /**
@@ -41,7 +43,7 @@ export async function* readRows(source: AsyncIterable<Uint8Array>): AsyncGenerat
   for await (const chunk of source) {
     const lines: string[] = [];
     const numbers: number[] = [];
-    const problems = new Map<number, string>();
+    const problems = new Map<number, EventLineError>();
     for (let start = 0, end = 0; start < chunk.length; start = end) {
       end = chunk.indexOf(NEWLINE ?? 0, start) + 1 || chunk.length;
       if (splitter?.isComplete === true) firstLine = line;
@@ -61,8 +63,9 @@ export async function* readRows(source: AsyncIterable<Uint8Array>): AsyncGenerat
   if (splitter?.isComplete === false) throw new CommandFailure(`line ${firstLine}: ${ENDS_EARLY}`);
 }
 
-function unclosed(object: Buffer): string {
-  return `not valid JSON: ${object.includes('\\\\"') ? DOUBLED_BACKSLASHES : 'a closing quote is missing'}`;
+function unclosed(object: Buffer): EventLineError {
+  if (object.includes('\\\\"')) return new GarbledLineError();
+  return new EventLineError('not valid JSON: a closing quote is missing');
 }
 
 class ElementSplitter {
@@ -80,12 +83,12 @@ class ElementSplitter {
   }
 
   /** Returns an error about the next object. */
-  mistake(problem: string): CommandFailure {
-    return new CommandFailure(`element ${this.#elements + 1}: ${problem}`);
+  mistake(cause: EventLineError): CommandFailure {
+    return new CommandFailure(`element ${this.#elements + 1}: ${cause.message}`, EXIT.failed, { cause });
   }
 
   /** Adds the objects that end in the chunk to `texts`. Returns what is wrong, or null. */
-  split(chunk: Uint8Array, texts: string[]): string | null {
+  split(chunk: Uint8Array, texts: string[]): EventLineError | null {
     let start = 0;
     for (let at = 0; at < chunk.length; at++) {
       const byte = chunk[at] ?? 0;
@@ -94,16 +97,16 @@ class ElementSplitter {
         if (byte === NEWLINE) return unclosed(Buffer.concat([...this.#pieces, chunk.subarray(start, at)]));
         this.#isEscaped = byte === BACKSLASH;
         this.#inString = byte !== QUOTE;
-      } else if (byte === BACKSLASH) return `not valid JSON: ${DOUBLED_BACKSLASHES}`;
+      } else if (byte === BACKSLASH) return new GarbledLineError();
       else if (byte === OPEN) {
         if (this.#depth++ === 0) start = at;
       } else if (this.#depth === 0) {
         if (byte === (this.#inArray ? CLOSE_ARRAY : OPEN_ARRAY)) this.#inArray = !this.#inArray;
-        else if (!BETWEEN.has(byte)) return 'not a JSON object';
+        else if (!BETWEEN.has(byte)) return new EventLineError('not a JSON object');
       } else if (byte === QUOTE) this.#inString = true;
       else if (byte === CLOSE && --this.#depth === 0) {
         const bytes = Buffer.concat([...this.#pieces, chunk.subarray(start, at + 1)]);
-        if (!isUtf8(bytes)) return 'not valid UTF-8';
+        if (!isUtf8(bytes)) return new EventLineError('not valid UTF-8');
         texts.push(bytes.toString());
         this.#elements += 1;
         this.#pieces = [];
@@ -113,6 +116,6 @@ class ElementSplitter {
     if (this.#depth === 0) return null;
     this.#pieces.push(chunk.subarray(start));
     this.#waiting += chunk.length - start;
-    return this.#waiting > LINE_BYTES_MAX ? `longer than ${LINE_BYTES_MAX} bytes` : null;
+    return this.#waiting > LINE_BYTES_MAX ? new EventLineError(`longer than ${LINE_BYTES_MAX} bytes`) : null;
   }
 }

@@ -4,7 +4,7 @@
  */
 import { counted } from '../../../lib/text/quantities.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
-import { EventLineError, parseEventLine } from '../../events/event-line.ts';
+import { EventLineError, ForeignLineError, parseEventLine } from '../../events/event-line.ts';
 import type { EventLine } from '../../events/event-line.ts';
 import { parseEventTime, readingsIn } from '../../events/event-time.ts';
 import type { TimeZone } from '../../events/event-time.ts';
@@ -12,7 +12,7 @@ import { LineIds } from '../line-ids.ts';
 import { parseMetadataLine } from '../metadata-line.ts';
 import type { MetadataLine } from '../metadata-line.ts';
 import type { Columns, InputOptions } from './columns.ts';
-import { DOUBLED_BACKSLASHES, unescapeCopy } from './copy-text.ts';
+import { DOUBLED_BACKSLASHES, GarbledLineError, unescapeCopy } from './copy-text.ts';
 import type { LineBatch } from './line-source.ts';
 
 /** A line with an event. */
@@ -75,7 +75,8 @@ export class LineParser {
     this.#unit = unit ?? 'line';
     this.#isDerived = false;
     this.number = numbers?.[at] ?? this.number + 1;
-    if (problems?.has(at) === true) throw new EventLineError(problems.get(at));
+    const problem = problems?.get(at);
+    if (problem !== undefined) throw problem;
     if (text.trim() === '') return null;
     if (cells !== 'text') this.#noteBackslashes(text);
     try {
@@ -91,9 +92,9 @@ export class LineParser {
         parseObject(unescapeCopy(text)) !== null &&
         !/\\[^bfnrtv]/.test(unpaired(text))
       ) {
-        throw new EventLineError(`not valid JSON: ${DOUBLED_BACKSLASHES}`);
+        throw new GarbledLineError();
       }
-      throw /^(unknown field|"id")/.test(error.message) ? new EventLineError(`${error.message}; ${FOR_TABLES}`) : error;
+      throw error instanceof ForeignLineError ? new EventLineError(`${error.message}; ${FOR_TABLES}`) : error;
     }
   }
 

@@ -4,6 +4,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { CommandFailure } from '../../../exit/failure.ts';
+import { EventLineError } from '../../events/event-line.ts';
 
 /** The lines of one chunk. */
 export interface LineBatch {
@@ -18,7 +19,7 @@ export interface LineBatch {
   /** The line of the source on which each one begins, if they do not simply count up. */
   readonly numbers?: readonly number[];
   /** By index: why a line cannot be read. */
-  readonly problems?: ReadonlyMap<number, string>;
+  readonly problems?: ReadonlyMap<number, EventLineError>;
   /** Set for the rows of a table: whether their values are any JSON, or all text as in CSV. */
   readonly cells?: 'json' | 'text';
   /** A warning about the input, for the result. */
@@ -62,9 +63,9 @@ class Splitter {
   /** Splits `bytes`, which must end with a line end, except at the end of the file. */
   split(bytes: Buffer): LineBatch {
     if (isUtf8(bytes)) return this.#batch(bytes.toString(), bytes.length);
-    const problems = new Map<number, string>();
+    const problems = new Map<number, EventLineError>();
     for (const [at, line] of bytes.toString('latin1').split('\n').entries()) {
-      if (!isUtf8(Buffer.from(line, 'latin1'))) problems.set(at, 'not valid UTF-8');
+      if (!isUtf8(Buffer.from(line, 'latin1'))) problems.set(at, new EventLineError('not valid UTF-8'));
     }
     return { ...this.#batch(bytes.toString(), bytes.length), problems };
   }

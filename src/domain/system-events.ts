@@ -6,7 +6,7 @@
  * Invariant: every event that the store writes to a system stream satisfies {@link isSystemEvent}.
  * The answer depends only on the event, so it is the same on every member and in every copy.
  */
-import type { RecordedEvent } from './event.ts';
+import type { EventId, ProposedEvent, RecordedEvent } from './event.ts';
 import { isSystemStream, METADATA_EVENT_TYPE, subjectOf, SYSTEM_PREFIX } from './removal/stream-metadata.ts';
 
 /** How the types of the store's events begin, in the streams with a fixed name. */
@@ -21,6 +21,11 @@ const TYPE_PREFIXES = new Map([
 ]);
 const RETENTION = new TextEncoder().encode('{"retention":');
 const AUTHOR = new TextEncoder().encode('{"by":');
+
+/** Returns an event of the store itself, with JSON as its data and without metadata. */
+export function systemEvent(id: EventId, type: string, data: Uint8Array): ProposedEvent {
+  return { id, type, data, contentType: 'application/json', metadata: new Uint8Array(0), tags: [] };
+}
 
 /** Returns whether the store itself wrote the event, as its stream, type and metadata show. */
 export function isSystemEvent(event: Pick<RecordedEvent, 'streamId' | 'type' | 'metadata' | 'erased'>): boolean {

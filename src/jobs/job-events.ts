@@ -5,11 +5,11 @@ import { randomUUID } from 'node:crypto';
 import type { StreamAppend } from '../domain/append.ts';
 import type { ProposedEvent } from '../domain/event.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf } from '../domain/removal/stream-metadata.ts';
+import { systemEvent } from '../domain/system-events.ts';
 
 /** An event with JSON data. */
 export function jsonEvent(type: string, value: unknown, id: string = randomUUID()): ProposedEvent {
-  const data = new TextEncoder().encode(JSON.stringify(value));
-  return { id, type, data, contentType: 'application/json', metadata: new Uint8Array(0), tags: [] };
+  return systemEvent(id, type, new TextEncoder().encode(JSON.stringify(value)));
 }
 
 /** An append to a system stream of which only the newest event counts: sets its metadata. */

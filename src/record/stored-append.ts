@@ -52,11 +52,16 @@ export interface StoredAppend {
   event(ordinal: number): RecordedEvent;
 }
 
+/** Returns all events of the append. */
+export function eventsOf(append: StoredAppend): RecordedEvent[] {
+  return Array.from({ length: append.count }, (_, ordinal) => append.event(ordinal));
+}
+
 /** The streams whose events an append to a system stream may remove or erase. */
 export function affectedBy(append: StoredAppend): readonly string[] {
   const subject = subjectOf(append.streamId);
   if (subject !== null) return [subject];
   if (append.streamId !== ERASURES_STREAM) return [];
-  const streamIds = Array.from({ length: append.count }, (_, i) => decodeErasure(append.event(i).data)?.streamId);
+  const streamIds = eventsOf(append).map(({ data }) => decodeErasure(data)?.streamId);
   return streamIds.filter((streamId) => streamId !== undefined);
 }

@@ -9,6 +9,7 @@ import type { StreamHead } from '../domain/append.ts';
 import type { ProposedEvent } from '../domain/event.ts';
 import { encodeFork, forksIn, isSameStore, LINEAGE_EVENT_TYPE, LINEAGE_STREAM } from '../domain/store-identity.ts';
 import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
+import { systemEvent } from '../domain/system-events.ts';
 import { systemClock } from '../lib/clock.ts';
 import type { RecordSink } from '../ports/record-source.ts';
 import { encodeGroup } from '../record/group.ts';
@@ -27,7 +28,7 @@ export interface OpenStore extends Pick<RecordSink, 'add'> {
 
 /** Returns an event with JSON as its data, and no metadata. */
 export function ownEvent(type: string, data: Uint8Array): ProposedEvent {
-  return { id: randomUUID(), type, data, contentType: 'application/json', metadata: new Uint8Array(0), tags: [] };
+  return systemEvent(randomUUID(), type, data);
 }
 
 /** Returns the end of a stream, even if it is deleted. */

@@ -5,6 +5,7 @@
  * event_store.proto; a test compares the result with the generated code.
  */
 import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { utf8Length, writeUtf8 } from '../../lib/text/write-utf8.ts';
 import { varintLength, writeVarint } from '../../lib/varint.ts';
 import type { Event, ExpectedVersion } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { ExpectedVersion as ExpectedVersionMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
@@ -37,8 +38,6 @@ const CONTENT_TYPE = 0x22;
 const METADATA = 0x2a;
 const TAG = 0x32;
 
-/** Up to this many characters, JavaScript is faster than a call into native code. */
-const SHORT = 64;
 const nothing = new Uint8Array(0);
 
 /** The serialized AppendEventRequest, in a buffer of its own. */
@@ -112,19 +111,5 @@ function writeBytes(target: Buffer, at: number, bytes: Uint8Array): number {
 function writeText(target: Buffer, at: number, tag: number, text: string): number {
   if (text === '') return at;
   const length = utf8Length(text);
-  const start = writeHead(target, at, tag, length);
-  if (length === text.length && length <= SHORT) {
-    for (let i = 0; i < length; i += 1) target[start + i] = text.charCodeAt(i);
-  } else {
-    target.write(text, start, length, 'utf8');
-  }
-  return start + length;
-}
-
-function utf8Length(text: string): number {
-  if (text.length > SHORT) return Buffer.byteLength(text, 'utf8');
-  for (let i = 0; i < text.length; i += 1) {
-    if (text.charCodeAt(i) > 0x7f) return Buffer.byteLength(text, 'utf8');
-  }
-  return text.length;
+  return writeUtf8(target, writeHead(target, at, tag, length), text, length);
 }

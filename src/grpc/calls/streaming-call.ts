@@ -2,7 +2,7 @@
  * Calls with one request and a stream of responses. At most one response is being sent while the
  * next one is produced, so a slow client uses bounded memory.
  */
-import { StoreError } from '../../domain/errors.ts';
+import { notServing } from '../../domain/errors.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import type { Search, SearchCondition } from '../../domain/query/search.ts';
 import type { CallContext } from './call-context.ts';
@@ -59,7 +59,7 @@ export class StreamingCall<Request, Message> extends ServerCall {
 
   drain(): void {
     if (!this.#definition.endless) return;
-    this.fail(new StoreError('NOT_SERVING', 'the server is stopping', { reason: 'the server is stopping' }));
+    this.fail(notServing('the server is stopping'));
   }
 
   #count(filter: Search | SearchCondition | null): void {

@@ -6,7 +6,8 @@
  * to be accepted by the transport, and answers that wait have at most {@link UNSENT_BYTES_MAX} of
  * events. After a half-close, the remaining loads are still answered.
  */
-import { StoreError } from '../../domain/errors.ts';
+import { notServing } from '../../domain/errors.ts';
+import type { StoreError } from '../../domain/errors.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { oncePerTurn } from '../../lib/clock.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
@@ -82,7 +83,7 @@ export class LoadCall extends RequestStreamCall {
   }
 
   drain(): void {
-    this.#close(new StoreError('NOT_SERVING', 'the server is stopping', { reason: 'the server is stopping' }));
+    this.#close(notServing('the server is stopping'));
   }
 
   /** Never rejects. */

@@ -7,6 +7,7 @@ import type { Append, AppendResult, ExpectedVersion, StreamAppend } from '../../
 import { readDocument, writeDocument } from '../../domain/removal/metadata-document.ts';
 import type { StreamMetadata } from '../../domain/removal/metadata-document.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
+import { systemEvent } from '../../domain/system-events.ts';
 import { validateExpectedVersion } from '../../domain/validate/validate-append.ts';
 import { invalidArgument, validateEventId, validateUserStreamId } from '../../domain/validate/validate-text.ts';
 import { defined } from '../../lib/assert.ts';
@@ -116,14 +117,7 @@ function changePart(
   expectedVersion: ExpectedVersion,
   data: Uint8Array,
 ): StreamAppend {
-  const event = {
-    id: id === '' ? randomUUID() : validateEventId(id, () => field),
-    type: METADATA_EVENT_TYPE,
-    data,
-    contentType: 'application/json',
-    metadata: NO_BYTES,
-    tags: [],
-  };
+  const event = systemEvent(id === '' ? randomUUID() : validateEventId(id, () => field), METADATA_EVENT_TYPE, data);
   return { streamId: metadataStreamOf(streamId), events: [event], expectedVersion };
 }
 

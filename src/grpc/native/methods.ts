@@ -27,7 +27,6 @@ import { defined } from '../../lib/assert.ts';
 import { AccessService } from '../../wire/gen/graveyar/v1/access.ts';
 import { ClusterService } from '../../wire/gen/graveyar/v1/cluster.ts';
 import { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
-import { descriptorSet } from '../../wire/gen/descriptor-set.ts';
 import { ConsumerGroupsService } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { HealthService } from '../../wire/gen/grpc/health/v1/health.ts';
 import { ServerReflectionService } from '../../wire/gen/grpc/reflection/v1/reflection.ts';
@@ -52,7 +51,6 @@ import { LoadCall } from './load-call.ts';
 import { MISSED_BYTES_MAX, withMissedEvents } from './append/missed-events.ts';
 import { EVENT_PATHS, prepareEvents } from './append/prepared-events.ts';
 import { readAllRequest, readStreamRequest } from './read-request.ts';
-import { DescriptorIndex } from '../reflection/descriptor-index.ts';
 import { ReflectionCall } from '../reflection/reflection-call.ts';
 import type { ServedCall } from '../calls/identified-call.ts';
 import { SessionCall } from './append/session-call.ts';
@@ -283,8 +281,7 @@ function servicesOf(methods: readonly DirectMethod[]): string[] {
 }
 
 function reflection(services: readonly string[], context: CallContext): DirectMethod[] {
-  const reflected = { services, files: new DescriptorIndex(Buffer.from(descriptorSet, 'base64')) };
-  const create: CallFactory = (base, own, name) => new ReflectionCall(base, own, name, reflected);
+  const create: CallFactory = (base, own, name) => new ReflectionCall(base, own, name, services);
   const { serverReflectionInfo } = ServerReflectionService;
   const rule = METHOD_RULES.reflection.serverReflectionInfo;
   const older = { ...serverReflectionInfo, path: serverReflectionInfo.path.replace('.v1.', '.v1alpha.') };

@@ -4,58 +4,57 @@
  * response. The library's implementation is not used, because it answers without that limit.
  */
 import { status as Code } from '@grpc/grpc-js';
-import { StoreError } from '../../domain/errors.ts';
+import { notServing } from '../../domain/errors.ts';
 import { ServerReflectionRequest, ServerReflectionResponse } from '../../wire/gen/grpc/reflection/v1/reflection.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
 import type { CallContext } from '../calls/call-context.ts';
 import { ServerCall } from '../calls/server-call.ts';
-import type { DescriptorIndex } from './descriptor-index.ts';
 import type { Call } from '../calls/call.ts';
-
-/** The services and files that reflection describes. */
-export interface Reflected {
-  /** Full names of the services. */
-  readonly services: readonly string[];
-  readonly files: DescriptorIndex;
-}
 
 type Answer = ServerReflectionResponse['messageResponse'];
 
 /** One call with any number of requests. */
 export class ReflectionCall extends ServerCall {
-  readonly #reflected: Reflected;
+  readonly #services: readonly string[];
+  #answered = Promise.resolve();
 
-  constructor(base: Call, context: CallContext, method: string, reflected: Reflected) {
+  /** `services` are the full names of the services that reflection lists. */
+  constructor(base: Call, context: CallContext, method: string, services: readonly string[]) {
     super(base, context, method, context.clock.monotonicMillis());
-    this.#reflected = reflected;
+    this.#services = services;
     context.add(this);
   }
 
   onReceiveMessage(message: Uint8Array): void {
     this.requests.hold(message);
-    try {
-      const originalRequest = decodeRequest(ServerReflectionRequest, message);
-      const messageResponse = answer(originalRequest, this.#reflected);
-      const response = { validHost: originalRequest.host, originalRequest, messageResponse };
-      void this.sendFlushed(ServerReflectionResponse.encode(response).finish()).then(() => {
-        this.requests.letGo(message.length);
-        if (!this.ended) this.readMore();
-      });
-    } catch (error) {
-      this.fail(error);
-    }
+    this.#answered = this.#answer(message).catch((error: unknown) => this.fail(error));
   }
 
   onReceiveHalfClose(): void {
-    this.succeed();
+    void this.#answered.then(() => this.succeed());
   }
 
   drain(): void {
-    this.fail(new StoreError('NOT_SERVING', 'the server is stopping', { reason: 'the server is stopping' }));
+    this.fail(notServing('the server is stopping'));
+  }
+
+  async #answer(message: Uint8Array): Promise<void> {
+    const originalRequest = decodeRequest(ServerReflectionRequest, message);
+    const messageResponse = await answer(originalRequest, this.#services);
+    if (this.ended) return;
+    const response = { validHost: originalRequest.host, originalRequest, messageResponse };
+    void this.sendFlushed(ServerReflectionResponse.encode(response).finish()).then(() => {
+      this.requests.letGo(message.length);
+      if (!this.ended) this.readMore();
+    });
   }
 }
 
-function answer({ messageRequest: asked }: ServerReflectionRequest, { services, files }: Reflected): Answer {
+async function answer(
+  { messageRequest: asked }: ServerReflectionRequest,
+  services: readonly string[],
+): Promise<Answer> {
+  const files = await import('./descriptor-index.ts');
   switch (asked?.$case) {
     case 'listServices':
       return { $case: 'listServicesResponse', listServicesResponse: { service: services.map((name) => ({ name })) } };

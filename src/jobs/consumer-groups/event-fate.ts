@@ -75,9 +75,8 @@ export async function fateIn(
   event: TracedEvent,
   signal: AbortSignal,
 ): Promise<Fate> {
-  const { source, settings, startsAfter, startsAt = 0, aclNames } = group.definition;
-  const isSelected = selects(source, event);
-  if (!isSelected && !(event.erased && testsTags(source))) return { state: 'not-selected' };
+  const { source, startsAfter, startsAt = 0 } = group.definition;
+  if (!selects(source, event) && !(event.erased && testsTags(source))) return { state: 'not-selected' };
   const place = source.kind === 'stream' ? event.revision : event.position;
   if (place <= (startsAfter ?? -1) || event.createdAt < startsAt) return { state: 'before-start' };
 
@@ -92,11 +91,23 @@ export async function fateIn(
   if (parked !== null) return parked;
   // The parking could not be stored, so the event will be delivered again.
   if (state === 'parking') return waiting(group, 0);
+  const postponedKeys = postponed.filter((one) => one.place <= place).map(({ key }) => key);
+  return inferredFate(parts, group, event, { isPassed, postponedKeys });
+}
 
+/** The fate of an event that is neither open nor parked, so that nothing is stored about it. */
+async function inferredFate(
+  parts: GroupParts,
+  group: ServedGroup,
+  event: TracedEvent,
+  { isPassed, postponedKeys }: { isPassed: boolean; postponedKeys: readonly string[] },
+): Promise<Fate> {
+  const { source, settings, startsAfter, aclNames } = group.definition;
+  const isSelected = selects(source, event);
   const hidden = await visibilityOf(parts, group.definition)?.hidden(() => [event.streamId]);
   const leftOut: Fate | null = hidden?.has(event.streamId) ? { state: 'not-selected', reason: HIDDEN } : null;
   const keys = new EventKeys(settings);
-  const behind = postponed.filter((one) => one.place <= place).map(({ key }) => keys.current(key));
+  const behind = postponedKeys.map((key) => keys.current(key));
   if (!isPassed || behind.includes(event.keyBy(keys))) {
     return leftOut ?? (isSelected ? waiting(group, 0) : { state: 'not-selected' });
   }

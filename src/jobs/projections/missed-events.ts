@@ -10,10 +10,10 @@ import { KEEP_ALL, keepsAll } from '../../domain/removal/retention.ts';
 import { isSystemStream, metadataStreamOf, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import { RecordStub, RemovedRange } from '../../record/removed-records.ts';
+import { eventsOf } from '../../record/stored-append.ts';
 import type { Feed } from './feed.ts';
 import { RESULTS_PREFIX } from './output.ts';
 import type { Checkpoint } from './records.ts';
-import { eventsOf } from './store-events.ts';
 
 /** What a round has read after its checkpoint. */
 export interface Reading {

@@ -9,11 +9,7 @@ import type { Erasure } from '../../domain/removal/erasure.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
-
-/** Returns all events of the append. */
-export function eventsOf(append: StoredAppend): RecordedEvent[] {
-  return Array.from({ length: append.count }, (_, ordinal) => append.event(ordinal));
-}
+import { eventsOf } from '../../record/stored-append.ts';
 
 /** Yields the events of a stream from a revision on, in chunks. A tombstoned stream has none. */
 export async function* streamChunks(

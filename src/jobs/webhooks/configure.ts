@@ -24,6 +24,12 @@ const HEADER = /^([\w!#$%&'*+.^`|~-]+):([\t -~]*)$/;
 const RESERVED =
   /^(?:host|connection|keep-alive|expect|te|trailer|transfer-encoding|upgrade|content-(?:type|length|encoding)|webhook-(?:id|timestamp|signature)|(?:ce|proxy)-.*)$/;
 
+/** The webhook before the change, and its secrets if a key decrypts them. */
+interface Earlier {
+  readonly before: StoredWebhook | null;
+  readonly kept: Secrets | null;
+}
+
 /** Returns the webhook after the change. Throws INVALID_ARGUMENT. */
 export function configured(
   change: WebhookChange,
@@ -31,37 +37,10 @@ export function configured(
   { keys, allowed, nowMicros }: { keys: Keys; allowed: readonly Destination[]; nowMicros: number },
 ): Omit<StoredWebhook, 'owner' | 'lineage'> {
   const kept = before === null ? null : openSecrets(before.sealed, keys);
-  const missing = (field: string): never => {
-    const why = kept === null ? 'no key in --webhook-key-file decrypts the stored value' : 'the URL has another origin';
-    throw invalidArgument(`webhook.${field}`, before === null ? 'must be set' : `must be set again, because ${why}`);
-  };
-  // A form sends back the URL as it was shown.
-  const given = kept !== null && change.url === before?.url ? kept.url : change.url;
-  const url = readUrl(given ?? kept?.url ?? missing('url'), allowed);
-  // Otherwise a caller could learn the headers by sending them to its own receiver.
-  const isSameOrigin = kept !== null && new URL(kept.url).origin === url.origin;
-  if (change.headers === undefined && !isSameOrigin && (before?.headerNames.length ?? 0) > 0) missing('headers');
-  const headers = change.headers === undefined ? (kept?.headers ?? []) : readHeaders(change.headers.lines);
-  if (basicOf(url) !== null && headers.some(([name]) => name === 'authorization')) {
-    throw invalidArgument('webhook.url', 'has credentials, but there is also a header Authorization', 'one of them');
-  }
-  for (const [name, { field, min, max }] of Object.entries(WEBHOOK_RANGES)) {
-    const value = change[name as keyof typeof WEBHOOK_RANGES] ?? min;
-    if (value < min || value > max) throw invalidArgument(field, `is ${value}`, `${min} to ${countText(max)}`);
-  }
-
-  const [current, previous] = kept?.signing ?? [];
-  const secret = change.secret === undefined ? (current ?? missing('secret')) : readSecret(change.secret);
-  const asked = nowMicros + 1000 * (change.overlapMillis ?? OVERLAP_MILLIS);
-  const isNew = secret !== current;
-  // A repeated rotation must not extend the life of the previous secret.
-  const isTimed = isNew || (change.secret === undefined && change.overlapMillis !== undefined);
-  const until = isTimed
-    ? asked
-    : Math.min(before?.overlapUntil ?? 0, change.overlapMillis === undefined ? Infinity : asked);
-  const older = isNew ? current : previous;
-  const signing = older !== undefined && until > nowMicros ? [secret, older] : [secret];
-
+  const earlier = { before, kept };
+  const { url, headers } = receiverOf(change, earlier, allowed);
+  checkRanges(change);
+  const { signing, overlapUntil } = signingOf(change, earlier, nowMicros);
   const { authority, batchMax, requestsMax, refusals } = before ?? DEFAULT_WEBHOOK;
   return {
     // Many services put their secret into the path.
@@ -71,9 +50,62 @@ export function configured(
     batchMax: change.batchMax ?? batchMax,
     requestsMax: change.requestsMax ?? requestsMax,
     refusals: readRefusals(change.refusals?.statuses ?? refusals),
-    overlapUntil: signing.length > 1 ? until : 0,
+    overlapUntil,
     sealed: sealSecrets({ url: url.href, headers, signing }, keys),
   };
+}
+
+function receiverOf(
+  change: WebhookChange,
+  earlier: Earlier,
+  allowed: readonly Destination[],
+): { url: URL; headers: Secrets['headers'] } {
+  const { before, kept } = earlier;
+  // A form sends back the URL as it was shown.
+  const given = kept !== null && change.url === before?.url ? kept.url : change.url;
+  const url = readUrl(given ?? kept?.url ?? missing('url', earlier), allowed);
+  // Otherwise a caller could learn the headers by sending them to its own receiver.
+  const isSameOrigin = kept !== null && new URL(kept.url).origin === url.origin;
+  if (change.headers === undefined && !isSameOrigin && (before?.headerNames.length ?? 0) > 0)
+    missing('headers', earlier);
+  const headers = change.headers === undefined ? (kept?.headers ?? []) : readHeaders(change.headers.lines);
+  if (basicOf(url) !== null && headers.some(([name]) => name === 'authorization')) {
+    throw invalidArgument('webhook.url', 'has credentials, but there is also a header Authorization', 'one of them');
+  }
+  return { url, headers };
+}
+
+/** Returns the current secret, and after a rotation the previous one until the overlap ends. */
+function signingOf(
+  change: WebhookChange,
+  earlier: Earlier,
+  nowMicros: number,
+): { signing: string[]; overlapUntil: number } {
+  const { before, kept } = earlier;
+  const [current, previous] = kept?.signing ?? [];
+  const secret = change.secret === undefined ? (current ?? missing('secret', earlier)) : readSecret(change.secret);
+  const asked = nowMicros + 1000 * (change.overlapMillis ?? OVERLAP_MILLIS);
+  const isNew = secret !== current;
+  // A repeated rotation must not extend the life of the previous secret.
+  const isTimed = isNew || (change.secret === undefined && change.overlapMillis !== undefined);
+  const until = isTimed
+    ? asked
+    : Math.min(before?.overlapUntil ?? 0, change.overlapMillis === undefined ? Infinity : asked);
+  const older = isNew ? current : previous;
+  if (older === undefined || until <= nowMicros) return { signing: [secret], overlapUntil: 0 };
+  return { signing: [secret, older], overlapUntil: until };
+}
+
+function missing(field: string, { before, kept }: Earlier): never {
+  const why = kept === null ? 'no key in --webhook-key-file decrypts the stored value' : 'the URL has another origin';
+  throw invalidArgument(`webhook.${field}`, before === null ? 'must be set' : `must be set again, because ${why}`);
+}
+
+function checkRanges(change: WebhookChange): void {
+  for (const [name, { field, min, max }] of Object.entries(WEBHOOK_RANGES)) {
+    const value = change[name as keyof typeof WEBHOOK_RANGES] ?? min;
+    if (value < min || value > max) throw invalidArgument(field, `is ${value}`, `${min} to ${countText(max)}`);
+  }
 }
 
 function readUrl(text: string, allowed: readonly Destination[]): URL {

@@ -10,6 +10,7 @@ import { decodeRetention, KEEP_ALL, streamExists, visibleFrom } from '../../doma
 import type { Retention } from '../../domain/removal/retention.ts';
 import { metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
 import { recordsIn } from '../../record/removed-records.ts';
+import { eventsOf } from '../../record/stored-append.ts';
 import type { Archive } from '../backup/archive.ts';
 import { resolveMoment } from '../backup/moments.ts';
 import type { Moment } from '../backup/moments.ts';
@@ -57,7 +58,7 @@ export async function extractStream(
   async function* events(): AsyncGenerator<readonly RecordedEvent[]> {
     for await (const items of recordsOfStreams(archive, [streamId], 0, moment.position)) {
       for (const record of recordsIn(items).filter(({ createdAt }) => createdAt >= from.createdAt)) {
-        const all = Array.from({ length: record.count }, (_, ordinal) => record.event(ordinal));
+        const all = eventsOf(record);
         yield all.filter(({ revision }) => revision >= from.revision);
       }
     }

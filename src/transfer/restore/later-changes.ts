@@ -5,6 +5,7 @@
 import { decodeErasure, encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
 import type { ProposedEvent, RecordedEvent } from '../../domain/event.ts';
+import { eventsOf } from '../../record/stored-append.ts';
 import { ACCESS_STREAMS, decodeChange, encodeChange, streamOf } from '../../security/access-events.ts';
 import type { AccessChange } from '../../security/access-events.ts';
 import { Directory } from '../../security/directory.ts';
@@ -92,6 +93,6 @@ export async function directoriesIn(all: ReadOwn, position: number): Promise<Rec
 
 async function* eventsIn(chunks: AsyncIterable<readonly StoredAppend[]>): AsyncGenerator<RecordedEvent> {
   for await (const records of chunks) {
-    for (const record of records) for (let i = 0; i < record.count; i += 1) yield record.event(i);
+    for (const record of records) yield* eventsOf(record);
   }
 }

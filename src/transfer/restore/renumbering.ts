@@ -23,6 +23,7 @@ import { encodeGroup } from '../../record/group.ts';
 import { StoredRecord } from '../../record/record.ts';
 import { RemovedRange } from '../../record/removed-records.ts';
 import type { PageItem, RecordStub } from '../../record/removed-records.ts';
+import { eventsOf } from '../../record/stored-append.ts';
 
 interface Stream {
   readonly number: number;
@@ -79,7 +80,7 @@ export class Renumbering {
         this.incomplete.set(streamId, firstRevision - 1);
     }
     stream.next = firstRevision + count;
-    const events = Array.from({ length: count }, (_, ordinal) => record.event(ordinal));
+    const events = eventsOf(record);
     this.#transaction.push({
       streamId,
       streamNumber: stream.number,

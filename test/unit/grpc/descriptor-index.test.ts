@@ -1,9 +1,7 @@
 // Finding proto files by name and by symbol.
 import { describe, expect, it } from 'vitest';
-import { DescriptorIndex } from '../../../src/grpc/reflection/descriptor-index.ts';
-import { descriptorSet } from '../../../src/wire/gen/descriptor-set.ts';
+import * as index from '../../../src/grpc/reflection/descriptor-index.ts';
 
-const index = new DescriptorIndex(Buffer.from(descriptorSet, 'base64'));
 /** Field 1 of a file is its name. Here, its length fits in one byte. */
 const names = (files: readonly Uint8Array[] | null): string[] | undefined =>
   files?.map((bytes) => Buffer.from(bytes.subarray(2, 2 + (bytes[1] ?? 0))).toString());

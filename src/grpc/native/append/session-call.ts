@@ -16,7 +16,7 @@
  * answered.
  */
 import type { Append, AppendResult } from '../../../domain/append.ts';
-import { isStoreError, StoreError } from '../../../domain/errors.ts';
+import { isStoreError, notServing, StoreError } from '../../../domain/errors.ts';
 import type { ErrorCode } from '../../../domain/errors.ts';
 import { defined } from '../../../lib/assert.ts';
 import { oncePerTurn, systemClock } from '../../../lib/clock.ts';
@@ -130,7 +130,7 @@ export class SessionCall extends ServerCall {
   }
 
   drain(): void {
-    this.#close(new StoreError('NOT_SERVING', 'the server is stopping', { reason: 'the server is stopping' }));
+    this.#close(notServing('the server is stopping'));
   }
 
   /**

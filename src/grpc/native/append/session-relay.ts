@@ -4,7 +4,7 @@
  * When the leader is lost, the session ends with UNAVAILABLE and its client starts a new one. Event
  * ids make the retry safe.
  */
-import { StoreError } from '../../../domain/errors.ts';
+import { notServing } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { forEachArriving } from '../../../lib/flow/for-each-arriving.ts';
 import type { CallContext } from '../../calls/call-context.ts';
@@ -121,7 +121,7 @@ export class SessionRelay extends ServerCall {
   }
 
   #endDrained(): void {
-    this.fail(new StoreError('NOT_SERVING', 'the server is stopping', { reason: 'the server is stopping' }));
+    this.fail(notServing('the server is stopping'));
   }
 }
 

@@ -12,6 +12,7 @@ import type { ErasureRequest } from '../../../domain/removal/erasure.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf, withTruncation } from '../../../domain/removal/stream-metadata.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import type { StoreReads } from '../../../ports/store-reads.ts';
+import { eventsOf } from '../../../record/stored-append.ts';
 import { jsonEvent } from '../../job-events.ts';
 import {
   ancestorsOf,
@@ -26,7 +27,7 @@ import { ANY, deletionPart } from '../records.ts';
 import type { Definition, Extent } from '../records.ts';
 import type { ScriptDefinition } from '../sandbox/script.ts';
 import { STATE_TYPE, statesPrefix } from '../states.ts';
-import { eventFrom, eventsOf, streamChunks } from '../store-events.ts';
+import { eventFrom, streamChunks } from '../store-events.ts';
 
 /** Yields transactions. The caller must have committed each before it asks for the next. */
 export type Removals = AsyncGenerator<StreamAppend[], void, undefined>;

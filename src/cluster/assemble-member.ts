@@ -5,6 +5,8 @@ import { reclaimableBelow } from '../domain/removal/archive-checkpoint.ts';
 import { BUILD_VERSION } from '../lib/build-info.ts';
 import type { MemberInfo } from '../ports/cluster-admin.ts';
 import type { QuarantineReason } from '../ports/member-health.ts';
+import { IndexBuilder } from '../storage/indexing/index-builder.ts';
+import { localIndexStore } from '../storage/state/indexes/local-index-store.ts';
 import { Attester, endOf } from './attestation/attester.ts';
 import type { MemberStart } from './attestation/attestation.ts';
 import { Handover } from './leadership/handover.ts';
@@ -210,7 +212,9 @@ function assembleDriver(memberParts: MemberParts) {
   const parts = { ...memberParts, ...own, told, quarantine, votes };
   const driver = new RaftDriver(parts);
   const compactor = new LogCompactor({ log, state, settings, failure, driver });
+  const indexBuilder = assembleIndexBuilder(parts);
   const reclaimer = new Reclaimer({
+    indexes: indexBuilder,
     state: state.reclaimable,
     clock,
     report: (message, fields) => {
@@ -231,7 +235,33 @@ function assembleDriver(memberParts: MemberParts) {
     forgetLog: (stop) => compactor.forget(stop),
     trimLog: () => compactor.trim(),
   });
-  return { ...parts, driver, compactor, reclaimer, contacts: new MemberContacts(clock, driver.electionMillis) };
+  return {
+    ...parts,
+    driver,
+    compactor,
+    reclaimer,
+    indexBuilder,
+    contacts: new MemberContacts(clock, driver.electionMillis),
+  };
+}
+
+function assembleIndexBuilder({ state, disk, settings, clock, logger }: MemberParts): IndexBuilder {
+  const { reclaimable } = state;
+  return new IndexBuilder({
+    indexes: state.reads.indexes,
+    store: localIndexStore(reclaimable.keyValue, reclaimable.view().keyValue),
+    view: () => reclaimable.view(),
+    erasedBelow: () => Promise.resolve(reclaimable.erasures.through),
+    obstacle: (bytes) => {
+      const { freeBytes = Infinity, reserveBytes = 0 } = disk.report ?? {};
+      return freeBytes - bytes < 2 * reserveBytes ? 'the free space of the disk is below twice its reserve' : '';
+    },
+    isOnByDefault: true,
+    shape: settings.runShape,
+    checkMillis: settings.reclaimCheckMillis,
+    clock,
+    logger,
+  });
 }
 
 /**

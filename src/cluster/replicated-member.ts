@@ -24,7 +24,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
   readonly store: ReplicatedStore;
   readonly #stopping = new AbortController();
   readonly #parts: RunningParts;
-  #reclaiming: Promise<void> = Promise.resolve();
+  #upkeep: Promise<unknown> = Promise.resolve();
   #loggedLeader = 0;
   #loggedTerm = 0;
 
@@ -172,7 +172,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
     discovery.configured(driver.configuration.members);
     attester.configured();
     driver.start(this);
-    this.#reclaiming = keepReclaiming(this.#parts, signal);
+    this.#upkeep = Promise.all([keepReclaiming(this.#parts, signal), this.#parts.indexBuilder.run(signal)]);
     if (ownClusterId !== null) await bootstrap.create(ownClusterId, [self]);
     await leadership.until(() => (this.#isAboutToLead ? null : true), signal);
     if (transport === null) return;
@@ -244,7 +244,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
       }
     };
     this.#stopping.abort(reason);
-    await this.#reclaiming;
+    await this.#upkeep;
     fastElection.stop();
     await driver.stop(reason);
     await attempt(() => transport?.stop());

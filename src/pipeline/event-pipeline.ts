@@ -217,7 +217,7 @@ export interface EventPipeline {
    */
   loadStream(read: StreamRead, signal: AbortSignal): Promise<LoadedStream | null>;
 
-  /** Like {@link loadStream} for {@link readAll}. Only a read with a query can fit. */
+  /** Like {@link loadStream} for {@link readAll}. Only a query or an indexed search can fit. */
   loadAll(read: AllRead, signal: AbortSignal): Promise<Loaded | null>;
 
   /**

@@ -3,6 +3,8 @@
  * member offers it.
  */
 import type { DecisionFacts, DecisionNeed } from '../domain/append.ts';
+import type { IndexStatus } from '../domain/query/index-definition.ts';
+import type { Lookup } from '../domain/query/lookup.ts';
 import type { Query } from '../domain/query/query.ts';
 import type { VisibleFrom } from '../domain/removal/retention.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
@@ -144,13 +146,15 @@ export interface StoreReads {
    * or the last before it. Reads a consistent snapshot of what is applied when the iteration
    * begins, without removed events. Chunks may be empty. Ending the iteration early releases its
    * resources. With `streamPrefix`, it may leave out streams whose ids do not begin with it. It
-   * may leave out system events that are not needed, and is then faster where there are many.
+   * may leave out system events that are not needed, and is then faster where there are many. It
+   * may also leave out the events that any one of the `lookups` does not ask for.
    */
   readAll(
     from: number,
     direction: ReadDirection,
     streamPrefix?: string,
     needsSystem?: NeedsSystem,
+    lookups?: readonly Lookup[],
   ): AsyncIterable<readonly StoredAppend[]>;
 
   /**
@@ -163,7 +167,12 @@ export interface StoreReads {
    * Like {@link readAll}, but with at least all appends that contain an event matching the query,
    * found through the indexes. The caller tests the events. Chunks may be empty.
    */
-  readQuery(query: Query, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]>;
+  readQuery(
+    query: Query,
+    from: number,
+    direction: ReadDirection,
+    lookups?: readonly Lookup[],
+  ): AsyncIterable<readonly StoredAppend[]>;
 
   /**
    * Yields what the store has for each position, from the item that contains `from` on, without
@@ -181,6 +190,16 @@ export interface StoreReads {
 
   /** Answers {@link readQuery} in one piece, like {@link loadStream}. */
   loadQuery(query: Query, from: number, direction: ReadDirection): Promise<readonly StoredAppend[] | null>;
+
+  /** Like {@link loadQuery}, for lookups. It also returns null unless an index has all events. */
+  loadIndexed(
+    lookups: readonly Lookup[],
+    from: number,
+    direction: ReadDirection,
+  ): Promise<readonly StoredAppend[] | null>;
+
+  /** The indexes as this member has them, including the built-in ones that are off. */
+  indexes(): Promise<readonly IndexStatus[]>;
 
   /**
    * Whether the next chunk of an iteration would have to wait for memory. The iteration would hold

@@ -12,7 +12,7 @@ import type { EventFacts, EventId, RecordedEvent } from '../domain/event.ts';
 import { limits } from '../domain/limits.ts';
 import { isSystemEvent } from '../domain/system-events.ts';
 import { assert } from '../lib/assert.ts';
-import { varintLength, writeVarint } from '../lib/varint.ts';
+import { fieldEnd, varintEnd, varintLength, writeVarint } from '../lib/varint.ts';
 import { readU16, readU32, readU64, writeU16, writeU32, writeU64 } from '../lib/big-endian.ts';
 import { corruption } from './corruption.ts';
 import { EVENT_TAG } from './event-fields.ts';
@@ -116,6 +116,11 @@ export function eventsStartAt(bytes: Uint8Array, at: number): number {
   return at + STREAM_ID + readU16(bytes, at + STREAM_ID_LENGTH) + OFFSET_SIZE * readU32(bytes, at + COUNT);
 }
 
+/** Returns the positions of the record that begins at `at`. It checks nothing. */
+export function positionsAt(bytes: Uint8Array, at: number): Pick<StoredAppend, 'firstPosition' | 'count'> {
+  return { firstPosition: readU64(bytes, at + FIRST_POSITION), count: readU32(bytes, at + COUNT) };
+}
+
 /** What the encoder of a record knows, so that it need not be decoded again. */
 export interface RecordHints {
   readonly streamId: string | undefined;
@@ -206,6 +211,16 @@ export class StoredRecord implements StoredAppend {
 
   eventIdOffset(ordinal: number): number {
     return this.#decode(ordinal, eventIdStart);
+  }
+
+  /** Returns the offset of the event's field with this tag, or -1 if it has none. */
+  fieldOffset(ordinal: number, tag: number): number {
+    return this.#decode(ordinal, (bytes, start, end) => {
+      let at = start;
+      while (at < end && bytes[at] !== tag)
+        at = ((bytes[at] ?? 0) & 7) === 0 ? varintEnd(bytes, at + 1) : fieldEnd(bytes, at);
+      return at < end ? at : -1;
+    });
   }
 
   facts(ordinal: number): EventFacts {

@@ -48,6 +48,7 @@ export function meterReads(store: StoreReads, budget: ByteBudget, clock: Clock):
   return {
     loadStream: (load) => reads.load(() => store.loadStream(load)),
     loadQuery: (...load) => reads.load(() => store.loadQuery(...load)),
+    loadIndexed: (...load) => reads.load(() => store.loadIndexed(...load)),
     readAll: (...read) => metered(store.readAll(...read)),
     readStream: (...read) => metered(store.readStream(...read)),
     readQuery: (...read) => metered(store.readQuery(...read), searches),
@@ -74,6 +75,7 @@ export function meterReads(store: StoreReads, budget: ByteBudget, clock: Clock):
     stream: store.stream.bind(store),
     positionOf: store.positionOf.bind(store),
     expiries: store.expiries.bind(store),
+    indexes: store.indexes.bind(store),
     metadata: store.metadata.bind(store),
     positionAtTime: store.positionAtTime.bind(store),
     listStreams: store.listStreams.bind(store),

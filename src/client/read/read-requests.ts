@@ -94,10 +94,9 @@ export function streamRead(streamId: string, options: ReadStreamOptions): ReadMe
   return { path, request: readStreamRequests(streamId, options), tag: () => LIST.request };
 }
 
-/** A read of the whole store. Only those with a query are often short. */
+/** A read of the whole store. */
 export function allRead(options: ReadAllOptions): ReadMethod {
-  const tag = (): number | null =>
-    options.filter?.kind === 'query' && options.reportPosition !== true ? LIST.otherRequest : null;
+  const tag = (): number | null => (isOftenShort(options) ? LIST.otherRequest : null);
   const onProgress = (progress: SearchProgress): unknown => options.onProgress?.(progress);
   return {
     path: EventStoreService.readAll.path,
@@ -106,6 +105,13 @@ export function allRead(options: ReadAllOptions): ReadMethod {
     onProgress,
     reportsPosition: () => options.reportPosition === true,
   };
+}
+
+/** Queries and searches for a value are often short. A load reports no position and no progress. */
+function isOftenShort({ filter, reportPosition, onProgress }: ReadAllOptions): boolean {
+  if (reportPosition === true) return false;
+  if (filter?.kind !== 'search') return filter?.kind === 'query';
+  return onProgress === undefined && (filter.eventId ?? filter.metadata ?? filter.data) !== undefined;
 }
 
 /** Builds the ReadStreamRequest messages of a read. */

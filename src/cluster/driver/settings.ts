@@ -7,6 +7,8 @@ import { DEFAULT_ERASURE_BYTES_MAX } from '../../domain/removal/erasure-limit.ts
 import { assert } from '../../lib/assert.ts';
 import { MiB } from '../../lib/sizes.ts';
 import type { RaftConfig } from '../../raft/config.ts';
+import { RUN_SHAPE } from '../../storage/indexing/index-builder.ts';
+import type { RunShape } from '../../storage/indexing/index-builder.ts';
 import { DEFAULT_RECLAIM_RATE } from '../../storage/reclaim/reclaimer.ts';
 
 export interface DriverSettings {
@@ -45,6 +47,8 @@ export interface DriverSettings {
   readonly erasureBytesMax: number;
   /** How often the member looks for events to erase, and for space to reclaim. */
   readonly reclaimCheckMillis: number;
+  /** The sizes of the indexes' runs. */
+  readonly runShape: RunShape;
   /**
    * How often it looks through the whole store, which finds what retention by age and count has
    * removed.
@@ -80,6 +84,7 @@ export const DEFAULT_DRIVER_SETTINGS: DriverSettings = {
   reclaimBytesPerSecond: DEFAULT_RECLAIM_RATE,
   erasureBytesMax: DEFAULT_ERASURE_BYTES_MAX,
   reclaimCheckMillis: 1000,
+  runShape: RUN_SHAPE,
   reclaimEverythingMillis: 3_600_000,
   archiveTarget: null,
   leaderWaitTimeouts: 3,

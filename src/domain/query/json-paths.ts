@@ -1,10 +1,11 @@
 /**
- * Finds the scalars at some paths of a JSON text, in its bytes. It takes linear time, and its memory
- * depends only on the paths. Pure.
+ * Finds the scalars at some paths of a JSON text, in its bytes. It takes linear time, and its
+ * memory depends only on the paths. Pure.
  *
  * Invariant: it finds at least the values that a search matches (`field-value.ts`). It does not
  * validate, so it may find more in invalid JSON, in arrays of arrays, and under a repeated key.
  */
+import { limits } from '../limits.ts';
 
 /** Receives a scalar as UTF-8, without quotes and escapes. Returns true to end the search. */
 export type ScalarVisitor = (bytes: Uint8Array, start: number, end: number) => boolean;
@@ -107,10 +108,14 @@ function needsDecoding(byte: number): boolean {
   return byte === BACKSLASH || byte >= ASCII_END;
 }
 
+/**
+ * Even as escapes, so many bytes are more than a search can ask for. So the rest does not matter.
+ */
+const DECODED_BYTES_MAX = 8 * limits.searchTextBytes;
 const ESCAPE = /\\(?:u[\da-fA-F]{4}|["\\/bfnrt])/gu;
 
 /** The opening quote is decoded too, because the decoder would drop a leading U+FEFF. */
 function decoded(bytes: Uint8Array, start: number, end: number): Uint8Array {
-  const text = decoder.decode(bytes.subarray(start - 1, end)).slice(1);
+  const text = decoder.decode(bytes.subarray(start - 1, Math.min(end, start + DECODED_BYTES_MAX))).slice(1);
   return encoder.encode(text.replace(ESCAPE, (escape) => JSON.parse(`"${escape}"`) as string));
 }

@@ -5,6 +5,8 @@
 import type { RecordedEvent } from '../../domain/event.ts';
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
+import { anyCategoryLookup } from '../../domain/query/lookup.ts';
+import type { Lookup } from '../../domain/query/lookup.ts';
 import { decodeRetention, KEEP_ALL } from '../../domain/removal/retention.ts';
 import type { Retention } from '../../domain/removal/retention.ts';
 import { isSystemStream, METADATA_EVENT_TYPE, subjectOf } from '../../domain/removal/stream-metadata.ts';
@@ -49,6 +51,7 @@ export class Feed {
   readonly #name: string;
   readonly #parts: FeedParts;
   readonly #index: CompiledFilter | null;
+  readonly #categories: readonly Lookup[];
   readonly #filters: readonly CompiledFilter[];
 
   constructor(name: string, script: Script, parts: FeedParts) {
@@ -56,9 +59,12 @@ export class Feed {
     this.isPerStream = script.definition.partitioning === 'stream' && script.definition.sharedPartition === null;
     this.#name = name;
     this.#parts = parts;
-    // An index does not find the deletions.
+    const { source } = script.definition;
+    const streams = source?.streams.map((streamId) => ({ kind: 'stream-id' as const, streamId })) ?? [];
+    this.#categories = source === null ? [] : anyCategoryLookup([...streams, ...source.filters]);
+    // Only the index of categories finds the deletions too.
     this.#index = script.filter === null || this.isPerStream ? null : compileFilter(script.filter);
-    this.#filters = script.definition.source?.filters.map((filter) => compileFilter(filter)) ?? [];
+    this.#filters = source?.filters.map((filter) => compileFilter(filter)) ?? [];
   }
 
   /** Returns whether events of the stream may be in the source, whatever their types and tags. */
@@ -95,10 +101,11 @@ export class Feed {
   /** Yields what waits between two positions. Without appends, it reads the store. */
   async *#portions(position: number, until: number, held: readonly StoredAppend[] | null): AsyncGenerator<Portion> {
     const { store } = this.#parts;
-    const index = until - position < INDEX_FROM ? null : this.#index;
+    const [index, lookups] = until - position < INDEX_FROM ? [null, []] : [this.#index, this.#categories];
     let end = position;
     const needsSystem = this.isPerStream && ((streamId: string) => this.#subjectOf(streamId) !== null);
-    const chunks = held === null ? openAll(store, index, 'forwards', false, needsSystem).open(position) : [held];
+    const chunks =
+      held === null ? openAll(store, index, 'forwards', false, needsSystem, lookups).open(position) : [held];
     const retentions = new Map<string, Retention>();
     for await (const chunk of chunks) {
       // Only a change of metadata among the recent appends can replace an earlier deletion.

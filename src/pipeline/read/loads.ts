@@ -6,6 +6,7 @@
  * all streams without a query or with removal notices.
  */
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
+import { lookupsOf } from '../../domain/query/lookup.ts';
 import type { Query } from '../../domain/query/query.ts';
 import { SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
 import { isSameStore } from '../../domain/store-identity.ts';
@@ -15,6 +16,7 @@ import type { StoredAppend } from '../../record/stored-append.ts';
 import { checkOrigin, seenByRead } from '../check-store-identity.ts';
 import type { AllRead, Loaded, LoadedStream, StreamRead } from '../event-pipeline.ts';
 import type { QueryGaps } from '../query-gaps.ts';
+import { BatchFilter } from '../search/batch-filter.ts';
 import { awaitConsistency } from './consistency.ts';
 import type { ConsistencyParts } from './consistency.ts';
 import type { Operations } from './operation.ts';
@@ -64,7 +66,9 @@ export class Loads {
   }
 
   async all(read: AllRead, signal: AbortSignal): Promise<Loaded | null> {
-    if (read.filter?.kind !== 'query' || read.includeRemovals === true) return null;
+    const { filter } = read;
+    const lookups = filter?.kind === 'search' ? lookupsOf(filter) : [];
+    if ((filter?.kind !== 'query' && lookups.length === 0) || read.includeRemovals === true) return null;
     const { store } = this.#parts;
     this.#operations.enter(signal);
     try {
@@ -73,13 +77,19 @@ export class Loads {
       if (read.from?.kind === 'time') return null;
       const from = read.from?.position ?? (direction === 'forwards' ? 0 : Number.MAX_SAFE_INTEGER);
       if (direction === 'forwards' && from > store.appliedEnd) return null;
-      const filter = compileFilter(read.filter);
-      const found = await this.#loadQuery(read.filter.query, from, direction);
+      const found = await (filter?.kind === 'query'
+        ? this.#loadQuery(filter.query, from, direction)
+        : store.loadIndexed(lookups, from, direction));
       const hidden = found === null ? null : await visibility?.hidden(() => found.map(({ streamId }) => streamId));
       signal.throwIfAborted();
       if (found === null) return null;
       const shown = found.filter(({ streamId }) => hidden?.has(streamId) !== true);
-      return { batch: scanChunk({ ...wholeScan, direction, from, limit, filter, includeSystem }, shown) };
+      const plan = { ...wholeScan, direction, from, includeSystem };
+      if (filter?.kind !== 'search')
+        return { batch: scanChunk({ ...plan, limit, filter: filter && compileFilter(filter) }, shown) };
+      const search = new BatchFilter(filter, () => Promise.resolve());
+      const candidates = scanChunk(plan, shown);
+      return { batch: candidates && (await search.matching(candidates, limit ?? Infinity)) };
     } finally {
       this.#operations.leave();
     }

@@ -9,6 +9,9 @@ import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
+import { lookupsOf } from '../../domain/query/lookup.ts';
+import type { Lookup } from '../../domain/query/lookup.ts';
+import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { REMOVING_TYPES } from '../../domain/removal/removal-notice.ts';
 import type { NeedsSystem, StoreReads } from '../../ports/store-reads.ts';
 import type { AllRead, StreamRead } from '../event-pipeline.ts';
@@ -79,7 +82,7 @@ async function lastRevisionOf(store: StoreReads, streamId: string): Promise<numb
  */
 export async function planAllRead(
   parts: ConsistencyParts,
-  read: Omit<AllRead, 'filter'>,
+  read: AllRead,
   wanted: Filter | null,
   signal: AbortSignal,
 ): Promise<ScanPlan | null> {
@@ -97,7 +100,7 @@ export async function planAllRead(
   const { includeSystem = false, visibility = null } = read;
   return {
     ...wholeScan,
-    ...openAll(store, filter, direction, read.includeRemovals, includeSystem),
+    ...openAll(store, filter, direction, read.includeRemovals, includeSystem, lookupsOf(read.filter)),
     direction,
     from,
     limit,
@@ -107,33 +110,38 @@ export async function planAllRead(
   };
 }
 
-/** Opens passes over the whole store. Queries and stream prefixes use the store's indexes. */
+/** Opens passes over the whole store. They use the indexes for the filter and the lookups. */
 export function openAll(
   store: StoreReads,
   filter: CompiledFilter | null,
   direction: ScanPlan['direction'],
   includeRemovals = false,
   needsSystem: NeedsSystem = true,
+  lookups: readonly Lookup[] = lookupsOf(filter?.filter ?? null),
 ): Pick<ScanPlan, 'open' | 'isIndexed' | 'store'> {
   if (includeRemovals) {
-    // The index of types finds the system events, but the index of a stream prefix does not.
+    // Only the indexes of types and of categories find the system events.
+    const categories = lookups
+      .filter(({ source }) => source === 'category')
+      .map((lookup) => ({ ...lookup, values: [...lookup.values, ERASURES_STREAM] }));
     const query =
       filter?.scope === 'query' ? { items: [...filter.query.items, { types: REMOVING_TYPES, tags: [] }] } : null;
     const open: ScanPlan['open'] = (from) => {
-      const chunks = query === null ? store.readAll(from, direction, '') : store.readQuery(query, from, direction);
+      const chunks =
+        query === null ? store.readAll(from, direction, '', true, categories) : store.readQuery(query, from, direction);
       return chunksWithNotices(chunks, direction === 'backwards');
     };
-    return { open, isIndexed: query !== null, store };
+    return { open, isIndexed: query !== null || categories.length > 0, store };
   }
   if (filter?.scope === 'query') {
-    return { open: (from) => store.readQuery(filter.query, from, direction), isIndexed: true, store };
+    return { open: (from) => store.readQuery(filter.query, from, direction, lookups), isIndexed: true, store };
   }
   // The index of a stream does not contain its tombstone.
   const wanted = filter?.filter;
   const streamPrefix = wanted?.kind === 'stream-prefix' && wanted.showsTombstones !== true ? wanted.prefix : '';
   return {
-    open: (from) => store.readAll(from, direction, streamPrefix, needsSystem),
-    isIndexed: streamPrefix !== '',
+    open: (from) => store.readAll(from, direction, streamPrefix, needsSystem, lookups),
+    isIndexed: streamPrefix !== '' || lookups.length > 0,
     store,
   };
 }

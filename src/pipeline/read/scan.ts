@@ -220,7 +220,7 @@ class ChunkScan {
   #takeWhole(append: StoredAppend): boolean {
     const { filter, direction, includeSystem } = this.#plan;
     const needsReversing = direction === 'backwards' && append.count > 1;
-    const needsRanges = filter !== null && (filter.scope !== 'query' || append.count > 1);
+    const needsRanges = filter !== null && (filter.cost > 0 || append.count > 1);
     if (needsRanges || needsReversing || append.count >= this.#remaining) return false;
     if (append.isSystem && !includeSystem) return true;
     if (filter !== null && selectRanges(append, 0, 1, filter).length === 0) return false;

@@ -34,6 +34,11 @@ export interface EventTest {
 
 /** Parsing JSON takes this much longer than finding a text in it. */
 const JSON_COST = 8;
+/**
+ * Parsing a larger document could take hundreds of megabytes. So it matches if it has the value at
+ * the path, even if it is invalid elsewhere.
+ */
+const PARSED_BYTES_MAX = 1024 * KiB;
 
 /**
  * Returns a test for each condition. Without `pause`, no test returns a promise. Throws
@@ -123,7 +128,9 @@ function hasValue(source: 'data' | 'metadata', keys: readonly string[], value: W
     const field = fieldOf(tag, wire, start, end);
     // Only a likely match is parsed.
     if (field === null || !paths.some(wire, field.start, field.end, isWanted)) return false;
-    return hasFieldValue(wire.subarray(field.start, field.end), keys, value);
+    return (
+      field.end - field.start > PARSED_BYTES_MAX || hasFieldValue(wire.subarray(field.start, field.end), keys, value)
+    );
   };
 }
 

@@ -72,7 +72,7 @@ async function planSearch(parts: SearchParts, read: AllRead, search: Search, sig
   const span = plan === null ? { first: 0, end: 0 } : startingAt(bounds, plan.from, direction);
   const from = direction === 'forwards' ? span.first : span.end - 1;
   const scan = plan === null || sizeOf(span) === 0 ? null : { ...plan, from, untilPosition: span.end, limit: null };
-  const isNarrowed = index !== null || byTime !== null || read.from?.kind === 'time';
+  const isNarrowed = index !== null || plan?.isIndexed === true || byTime !== null || read.from?.kind === 'time';
   const hidesPlace = isNarrowed && !(await seesAll(read.visibility));
   const asked = read.from?.kind === 'position' ? startingAt(whole, read.from.position, direction) : whole;
   return { scan, span, counted: hidesPlace ? asked : span, hidesPlace };

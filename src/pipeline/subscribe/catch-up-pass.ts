@@ -4,6 +4,7 @@
  * then continues from the progress.
  */
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
+import { lookupsOf } from '../../domain/query/lookup.ts';
 import type { WorkSlices } from '../../lib/flow/work-slices.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { SubscriptionTarget } from '../event-pipeline.ts';
@@ -75,7 +76,7 @@ async function* passSteps(
       filter,
       includeSystem,
       visibility,
-      ...openAll(store, filter, 'forwards', target.includeRemovals),
+      ...openAll(store, filter, 'forwards', target.includeRemovals, true, lookupsOf(target.filter)),
     };
   }
   yield* scan(plan, slices);

@@ -6,7 +6,15 @@
  */
 import type { KeyValueEntry, KeyValueReader } from '../key-value/key-value.ts';
 import { RemovedRange } from '../../record/removed-records.ts';
-import { keyAfter, keyKinds, kindRange, LARGE_RECORDS, metaKeys, readStreamIndexKey } from '../state/keys.ts';
+import {
+  FORMER_INDEXES,
+  keyAfter,
+  keyKinds,
+  kindRange,
+  LARGE_RECORDS,
+  metaKeys,
+  readStreamIndexKey,
+} from '../state/keys.ts';
 import type { KeyKind, KeyRange } from '../state/keys.ts';
 import { itemWith } from '../state/state-view.ts';
 import type { StateView } from '../state/state-view.ts';
@@ -139,7 +147,7 @@ async function checkCounts(
   const tags = [0, 0];
   for (const [i, kind] of (['tag', 'textTag'] as const).entries()) {
     await eachChunk(keyValue, problems, kindRange(kind), KEYS_AT_ONCE, true, (entries) => {
-      tags[i] = (tags[i] ?? 0) + entries.length;
+      tags[i] = (tags[i] ?? 0) + entries.filter(({ key }) => Buffer.compare(key, FORMER_INDEXES) !== 0).length;
     });
   }
   const found = (tags[0] ?? 0) + (tags[1] ?? 0);

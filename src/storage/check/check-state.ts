@@ -2,6 +2,8 @@
  * Verifies an event state offline: every record, every entry that points to a record, and that
  * there are no other entries. Changes nothing and needs bounded memory for a state of any size.
  */
+import type { IndexReader } from '../state/indexes/index-store.ts';
+import { localIndexStore } from '../state/indexes/local-index-store.ts';
 import { readMeta } from '../state/state-meta.ts';
 import { Retentions } from '../state/retentions.ts';
 import type { StateView } from '../state/state-view.ts';
@@ -10,6 +12,7 @@ import { kindRange, metaKeys } from '../state/keys.ts';
 import { checkEntries, eachChunk } from './check-entries.ts';
 import type { EntriesCheck } from './check-entries.ts';
 import { EventIdCheck } from './check-event-ids.ts';
+import { checkIndexes } from './check-indexes.ts';
 import { RecordCheck } from './check-records.ts';
 import { ProblemList } from './problem-list.ts';
 import type { StateProblem } from './problem-list.ts';
@@ -36,6 +39,8 @@ export interface CheckStateOptions {
   readonly keepProblems?: number;
   /** Replaces the second pass, for an engine that cannot list all its keys. */
   readonly entries?: EntriesCheck;
+  /** Reads the indexes, for an engine that keeps them apart from the other keys. */
+  readonly indexes?: IndexReader;
 }
 
 const PAGES_AT_ONCE = 64;
@@ -81,7 +86,9 @@ export async function checkState(keyValue: KeyValue, options: CheckStateOptions 
       );
     }
   }
-  const { entries = checkEntries } = options;
+  const { entries = checkEntries, indexes = localIndexStore(keyValue) } = options;
+  // Damaged events say nothing about the indexes.
+  if (problems.count === 0) await problems.guard(() => checkIndexes(view, indexes, problems, counts.erasures > 0));
   const streams = await entries(view, problems, { ...counts, buckets: eventIds?.buckets ?? 0, isConsistent });
   return {
     events: counts.events,

@@ -55,8 +55,11 @@ export interface ControlTable {
   /** The nodes that were alive lately. */
   nodes(): Promise<readonly NodeRecord[]>;
 
-  /** Makes servers that cannot follow a rewritten log refuse to start on a keyspace of schema 2. */
-  excludeOlder(): Promise<void>;
+  /**
+   * Makes servers that cannot follow a rewritten log refuse to start on a keyspace of schema 2. For
+   * `indexes`, it makes those without indexes refuse a keyspace of any schema.
+   */
+  excludeOlder(reason?: 'indexes'): Promise<void>;
 }
 
 /** All tables of a store. */

@@ -31,6 +31,7 @@ import type { PageItem } from '../../record/removed-records.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import { CqlReader } from './cql-reader.ts';
 import type { CqlReaderParts } from './cql-reader.ts';
+import { cqlIndexReader } from './index-tables.ts';
 
 /** How long a read waits for an event that it has found in an index. */
 const VISIBLE_MILLIS = 30_000;
@@ -79,6 +80,8 @@ export class FollowedState {
     this.#lastCreatedAt = lastCreatedAt;
     const applied = {
       reader: new BatchingReader(reader, BATCHES_MAX),
+      indexReader: cqlIndexReader(parts.table, parts.ask),
+      followsIndexes: true,
       hasHistory: true,
       view: () => this.#view(),
       lastCreatedAt: () => this.#lastCreatedAt,

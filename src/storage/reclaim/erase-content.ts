@@ -12,6 +12,9 @@ import { keyAfter, pageKey, readStreamIndexKey, streamIndexKey } from '../state/
 import { decodePlace } from '../state/values.ts';
 import { onConsistentState } from './consistent-work.ts';
 import type { ConsistencyWait } from './consistent-work.ts';
+import { ForgottenPositions } from './forgotten-positions.ts';
+import { noteWithoutContent } from './index-removal.ts';
+import type { IndexRemoval } from './index-removal.ts';
 import type { Pace } from './pace.ts';
 import { planErasure, sizeOf, upToLargeRecord, writeRewrite } from './rewrite-pages.ts';
 
@@ -44,7 +47,7 @@ export async function eraseContent(
   state: ReclaimableState,
   erased: ErasedRevisions,
   pace: Pace,
-  wait: ConsistencyWait,
+  wait: ConsistencyWait & { readonly indexes?: IndexRemoval | undefined },
   pagesMax = PAGES_MAX,
 ): Promise<ErasedPlaces> {
   const found = new Set<number>();
@@ -54,7 +57,7 @@ export async function eraseContent(
   const rewriteFound = async (): Promise<void> => {
     const positions = [...found].sort((a, b) => a - b);
     found.clear();
-    await rewrite(state, positions, pace, wait.signal);
+    await rewrite(state, positions, pace, wait.signal, wait.indexes);
     pages += positions.length;
     ranges = mergeRanges([...ranges, ...positions.map((position) => [position, position + 1] as const)], GAP_MAX);
   };
@@ -75,13 +78,15 @@ export async function eraseContent(
   return { pages, ranges, forgottenFrom: first === Infinity ? null : first };
 }
 
-/** Rewrites the pages at these positions without erased content. */
+/** Rewrites the pages at these positions without erased content, and then the indexes. */
 async function rewrite(
   state: ReclaimableState,
   positions: readonly number[],
   pace: Pace,
   signal: AbortSignal,
+  indexes?: IndexRemoval,
 ): Promise<void> {
+  const gone = new ForgottenPositions();
   for (let at = 0; at < positions.length; at += PAGES_AT_ONCE) {
     const some = positions.slice(at, at + PAGES_AT_ONCE);
     const values = await state.keyValue.getMany(some.map(pageKey));
@@ -89,7 +94,9 @@ async function rewrite(
     while (fetched.length > 0) {
       const step = upToLargeRecord(fetched);
       fetched = fetched.slice(step.length);
-      const changed = (await planErasure(state, step)).filter(({ before, after }) => before !== after);
+      const plans = await planErasure(state, step);
+      for (const { after } of plans) noteWithoutContent(gone, after);
+      const changed = plans.filter(({ before, after }) => before !== after);
       await state.keyValue.write((batch) => {
         for (const plan of changed) writeRewrite(batch, plan, false);
       });
@@ -98,6 +105,10 @@ async function rewrite(
         signal,
       );
     }
+    if (!gone.isFull && at + PAGES_AT_ONCE < positions.length) continue;
+    await indexes?.remove(gone, 'content', signal);
+    gone.clear();
+    pace.begin();
   }
 }
 

@@ -36,6 +36,8 @@ export class PagePass {
   removedEvents = 0;
   /** The records that the last step has reclaimed. */
   reclaimed: readonly StoredRecord[] = [];
+  /** What the last step has left of its pages. */
+  left: readonly PageItem[] = [];
 
   constructor(state: ReclaimableState, progress: ReclaimProgress, wait: ConsistencyWait) {
     this.#state = state;
@@ -78,7 +80,8 @@ export class PagePass {
     this.#size.learn(Math.max(entries.length, 1), read);
     const written = await this.#write(plans);
     // Not before the write: until then, the events still need their ids.
-    for (const { after } of plans) this.#noteForgotten(after);
+    this.left = plans.flatMap(({ after }) => after);
+    this.#noteForgotten(this.left);
     this.reclaimed = plans.flatMap(reclaimedBy);
     for (const { count } of this.reclaimed) this.removedEvents += count;
     this.readBytes += read;

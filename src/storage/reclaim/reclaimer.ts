@@ -18,7 +18,10 @@ import { compactRange } from './compact-ranges.ts';
 import { onConsistentState } from './consistent-work.ts';
 import { eraseContent } from './erase-content.ts';
 import { forgetIds } from './forget-ids.ts';
+import { ForgottenPositions } from './forgotten-positions.ts';
 import { hashSomeTags } from './hash-tags.ts';
+import { noteReclaimed, removeReclaimedContent } from './index-removal.ts';
+import type { IndexRemoval } from './index-removal.ts';
 import { Pace } from './pace.ts';
 import { PAGE_BYTES } from '../../record/page.ts';
 import { PagePass } from './page-pass.ts';
@@ -27,6 +30,8 @@ import type { ReclaimProgress } from './progress.ts';
 
 export interface ReclaimerParts {
   readonly state: ReclaimableState;
+  /** A state that has no builder of indexes has no indexes. */
+  readonly indexes?: IndexRemoval;
   readonly clock: Clock;
   /** Receives a line for the log when work begins and ends. */
   readonly report: (message: string, fields: Readonly<Record<string, unknown>>) => void;
@@ -89,6 +94,8 @@ interface KnownChanges {
 export class Reclaimer {
   readonly #parts: ReclaimerParts;
   readonly #pace: Pace;
+  /** The reclaimed events that the current pass has met, and whose index entries may remain. */
+  readonly #reclaimed = new ForgottenPositions();
   #task: 'idle' | 'reclaiming' | 'erasing' = 'idle';
   #progress: ReclaimProgress = NOTHING_RECLAIMED;
   /** When the next pass over everything is due, and when the current one began, if there is one. */
@@ -118,6 +125,7 @@ export class Reclaimer {
   async run(signal: AbortSignal): Promise<never> {
     const { clock, state, bytesPerSecond, checkMillis = CHECK_MILLIS } = this.#parts;
     await this.#restore();
+    this.#reclaimed.clear();
     this.#fullPassAt = clock.monotonicMillis() + this.#everythingMillis;
     for (;;) {
       await delay(clock, checkMillis, signal);
@@ -196,6 +204,7 @@ export class Reclaimer {
     let pieceFreed = 0;
     do {
       await this.#pace.spend(await this.#step(pass, archived), signal);
+      await this.#removeIndexEntries(pass, signal);
       this.#progress = pass.progress;
       if (pass.forgotten.isFull || isOver()) {
         this.#freedBytes += await forgetIds(state, pass.forgotten, pace, signal);
@@ -232,6 +241,15 @@ export class Reclaimer {
       removedEvents: pass.removedEvents,
       millis: Math.round(now - started),
     });
+  }
+
+  /** Whole runs are rewritten for this, so it waits for the end of the pass if it can. */
+  async #removeIndexEntries(pass: PagePass, signal: AbortSignal): Promise<void> {
+    noteReclaimed(this.#reclaimed, pass.left);
+    if (!pass.done && !this.#reclaimed.isFull) return;
+    await this.#parts.indexes?.remove(this.#reclaimed, 'events', signal);
+    this.#reclaimed.clear();
+    this.#pace.begin();
   }
 
   /** The disk is asked at each step: the archived records may have made enough room. */
@@ -277,19 +295,22 @@ export class Reclaimer {
 
   /** Carries out the erasures that are applied now. */
   async erase(signal: AbortSignal): Promise<void> {
-    const { state, clock, report, forgetLog } = this.#parts;
+    const { state, clock, report, forgetLog, indexes } = this.#parts;
     const { end } = state.view();
     const erased = state.erasures.beginRound();
     const erasures = erased.additions;
     this.#task = 'erasing';
     this.#pace.begin();
-    const { pages, ranges, forgottenFrom } = await eraseContent(state, erased, this.#pace, { clock, signal });
+    const { pages, ranges, forgottenFrom } = await eraseContent(state, erased, this.#pace, { clock, signal, indexes });
     await state.keyValue.flush();
     // Pages that were rewritten earlier may have old values with erased content in the engine's
     // files. It is not known which pages, so all are compacted. A page has fewer events than bytes.
     const unknownFrom = this.#hasReclaimed && forgottenFrom !== null ? Math.max(0, forgottenFrom - PAGE_BYTES) : end;
     for (const [from, to] of ranges) await this.#compact(from, Math.min(to, unknownFrom), this.#pace, signal);
     await this.#compact(unknownFrom, end, this.#pace, signal);
+    if (indexes && unknownFrom < end)
+      await removeReclaimedContent(indexes, state.view(), unknownFrom, this.#pace, signal);
+    await indexes?.finishErasures(end, signal);
     await forgetLog(signal);
     await state.erasures.finishRound(state.keyValue, end);
     this.#erasures += erasures;

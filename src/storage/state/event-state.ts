@@ -14,6 +14,8 @@ import type { Clock } from '../../lib/clock.ts';
 import { PendingWork } from '../../lib/flow/pending-work.ts';
 import { WorkSlices } from '../../lib/flow/work-slices.ts';
 import type { ReadDirection } from '../../ports/store-reads.ts';
+import type { Page } from '../../record/page.ts';
+import type { InstalledSnapshot, StateEntry } from '../state-entry.ts';
 import { EventIdIndex } from './event-id-index/event-id-index.ts';
 import { assertPossible, DEFAULT_SHAPE } from './event-id-index/index-shape.ts';
 import type { IndexShape } from './event-id-index/index-shape.ts';
@@ -22,6 +24,7 @@ import { corruption } from '../../record/corruption.ts';
 import { BatchingReader } from '../key-value/batching-reader.ts';
 import type { KeyValue, KeyValueReader } from '../key-value/key-value.ts';
 import { LimitedReader } from '../key-value/limited-reader.ts';
+import { localIndexStore } from './indexes/local-index-store.ts';
 import { kindRange, metaKeys, retentionKey } from './keys.ts';
 import { recordsIn } from '../../record/removed-records.ts';
 import type { PageItem } from '../../record/removed-records.ts';
@@ -57,26 +60,6 @@ import { findLargeWords, writeGroup, writeHeads } from './write-group.ts';
  * reads.
  */
 const BATCHES_MAX = 2;
-
-/** The parts of a log entry that concern the state. */
-export interface StateEntry {
-  readonly index: number;
-  readonly term: number;
-  /** Null for an entry without appends, which only advances the applied index. */
-  readonly group: EncodedGroup | null;
-  /** The configuration in force from this entry on; opaque here. */
-  readonly confState?: Uint8Array;
-}
-
-/** The log position that a snapshot of another member's state represents. */
-export interface InstalledSnapshot {
-  readonly index: number;
-  readonly term: number;
-  /** The configuration as of `index`; opaque here. */
-  readonly confState: Uint8Array;
-  /** Number of events as of `index`. */
-  readonly nextPosition: number;
-}
 
 export interface EventStateOptions {
   /** Determines the age of events. Default: the system clock. */
@@ -141,8 +124,10 @@ export class EventState {
     this.#consistentFrom = meta.consistentFrom;
     const { summedFrom, nextPosition, sum } = meta.applied;
     this.#history = new HistoryChecksum({ from: summedFrom, end: nextPosition, sum });
+    const reader = new BatchingReader(this.#reader, BATCHES_MAX);
     const applied = {
-      reader: new BatchingReader(this.#reader, BATCHES_MAX),
+      reader,
+      indexReader: localIndexStore(keyValue, reader),
       view: () => this.#view(this.#reader),
       lastCreatedAt: () => this.#applied.lastCreatedAt,
       untilVisible: (position: number) => this.#untilVisible(position),
@@ -370,8 +355,9 @@ export class EventState {
     const retentions = retentionsIn(system);
     const erasures = erasuresIn(system);
     const raisesFormat = eventIds.hasEmptyRuns && !this.#allowsEmptyRuns && (await this.#hasOlderFormat());
+    let pages: readonly Page[] = [];
     await this.#keyValue.write((batch) => {
-      for (const group of fresh) writeGroup(batch, group, heads, words);
+      pages = fresh.flatMap((group) => writeGroup(batch, group, heads, words));
       writeHeads(batch, heads);
       for (const [streamId, value] of retentions) batch.put(retentionKey(streamId), value);
       writeErasures(batch, erasures);
@@ -385,7 +371,7 @@ export class EventState {
     this.#recentHeads.take(heads);
     this.#retentions.take(retentions);
     this.#erasures.take(erasures);
-    this.reads.take(appends);
+    this.reads.take(appends, pages);
     this.#confState = confState;
     this.#allowsEmptyRuns ||= eventIds.hasEmptyRuns;
     eventIds.done();

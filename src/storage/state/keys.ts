@@ -61,6 +61,7 @@ export interface KeyRange {
 
 /** All keys of a kind. */
 export function kindRange(kind: KeyKind): KeyRange {
+  if (kind === 'textTag') return { gte: Uint8Array.of(keyKinds.textTag), lt: INDEX_BLOCKS.gte };
   return { gte: Uint8Array.of(keyKinds[kind]), lt: Uint8Array.of(keyKinds[kind] + 1) };
 }
 
@@ -69,6 +70,22 @@ export const LARGE_RECORDS: KeyRange = {
   gte: Uint8Array.of(keyKinds.largeRecord, 0),
   lt: Uint8Array.of(keyKinds.largeRecord, 0xff),
 };
+
+/**
+ * The keys of the indexes. They follow the tags of format 1, because no UTF-8 begins with 0xff.
+ * `indexes/local-index-store.ts` says why they lie there.
+ */
+export const INDEX_BLOCKS: KeyRange = {
+  gte: Uint8Array.of(keyKinds.textTag, 0xff),
+  lt: Uint8Array.of(keyKinds.textTag + 1),
+};
+
+/** The key of a block in a run of an index. A run's id has 40 bits, and a block's number 24. */
+export function indexBlockKey(run: number, block: number): Uint8Array {
+  const key = Buffer.from([keyKinds.textTag, 0xff, run / 2 ** 32, 0xff, 0, 0, 0, 0, block >> 16, block >> 8, block]);
+  writeU32(key, 4, run);
+  return key;
+}
 
 /** The key of the page whose first event has this position. */
 export function pageKey(firstPosition: number): Uint8Array {
@@ -137,6 +154,9 @@ export function tagKey(tag: string, pagePosition: number): Uint8Array {
 }
 
 const tagHash = { high: 0, low: 0 };
+
+/** Releases without indexes replace all {@link INDEX_BLOCKS} by this one key. No tag is empty. */
+export const FORMER_INDEXES = tagKey('', 0);
 
 /** The same key in states of format 1, with the text of the tag. */
 export function textTagKey(tag: string, pagePosition: number): Uint8Array {

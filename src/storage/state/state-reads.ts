@@ -7,13 +7,14 @@
  * end.
  */
 import { catchingUp } from '../../domain/errors.ts';
+import type { IndexStatus } from '../../domain/query/index-definition.ts';
 import type { Query } from '../../domain/query/query.ts';
 import type { VisibleFrom } from '../../domain/removal/retention.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import type {
   EndsListing,
-  NeedsSystem,
   ReadDirection,
+  StoreReads,
   StreamDocument,
   StreamLoad,
   StreamPart,
@@ -63,21 +64,16 @@ export abstract class StateReads<S extends ReadableState = EventState> {
     return this.#read(() => this.state.reads.positionOf(streamId, revision));
   }
 
-  readAll(
-    from: number,
-    direction: ReadDirection,
-    streamPrefix?: string,
-    needsSystem?: NeedsSystem,
-  ): AsyncIterable<readonly StoredAppend[]> {
-    return this.#chunks(() => this.state.reads.readAll(from, direction, streamPrefix, needsSystem));
+  readAll(...read: Parameters<StoreReads['readAll']>): AsyncIterable<readonly StoredAppend[]> {
+    return this.#chunks(() => this.state.reads.readAll(...read));
   }
 
   readStream(streamId: string, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]> {
     return this.#chunks(() => this.state.reads.readStream(streamId, from, direction));
   }
 
-  readQuery(query: Query, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]> {
-    return this.#chunks(() => this.state.reads.readQuery(query, from, direction));
+  readQuery(...read: Parameters<StoreReads['readQuery']>): AsyncIterable<readonly StoredAppend[]> {
+    return this.#chunks(() => this.state.reads.readQuery(...read));
   }
 
   records(from: number): AsyncIterable<readonly PageItem[]> {
@@ -90,6 +86,14 @@ export abstract class StateReads<S extends ReadableState = EventState> {
 
   loadQuery(query: Query, from: number, direction: ReadDirection): Promise<readonly StoredAppend[] | null> {
     return this.#read(() => this.state.reads.loadQuery(query, from, direction));
+  }
+
+  loadIndexed(...load: Parameters<StoreReads['loadIndexed']>): Promise<readonly StoredAppend[] | null> {
+    return this.#read(() => this.state.reads.loadIndexed(...load));
+  }
+
+  indexes(): Promise<readonly IndexStatus[]> {
+    return this.#read(() => this.state.reads.indexes.statuses());
   }
 
   limitLoads(budget: ByteBudget): void {

@@ -59,18 +59,19 @@ async function findWords(
 /**
  * Writes everything of the group except its event ids and stream heads. It collects the heads in
  * `heads` by stream id; the last one wins. A bulk load gets the heads at once instead. `found` has
- * the result of {@link findLargeWords}.
+ * the result of {@link findLargeWords}. Returns the pages of the group.
  */
 export function writeGroup(
   batch: WriteBatch,
   group: EncodedGroup | ItemGroup,
   heads: Map<string, StreamHead>,
   found: ReadonlyMap<StoredAppend, Words> | null = null,
-): void {
+): readonly Page[] {
   const pages = [...pagesOf(group)];
   for (const page of pages) writePage(batch, page, found);
   if (batch.putJournal !== undefined) batch.putJournal(journalOfPages(pages));
   else for (const page of pages) writePlaces(batch, page, heads);
+  return pages;
 }
 
 /** Returns the head that a stream has when this is its last append. */

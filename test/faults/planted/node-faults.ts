@@ -90,12 +90,12 @@ export const NODE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'applied-index-apart-from-data',
     mistake: 'the applied index is written before its data instead of atomically with it',
-    find: '    await this.#keyValue.write((batch) => {\n      for (const group of fresh)',
+    find: '    await this.#keyValue.write((batch) => {\n      pages = fresh',
     replace: `    await this.#keyValue.write((batch) => {
       batch.put(metaKeys.applied, encodeApplied(applied));
     });
     await this.#keyValue.write((batch) => {
-      for (const group of fresh)`,
+      pages = fresh`,
     caughtBy: whole(100),
   },
   {

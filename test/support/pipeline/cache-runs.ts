@@ -21,7 +21,7 @@ const NAMES = ['a', 'b', 'c', 'd'];
 const TYPES = ['opened', 'geändert', 'x'];
 const TAGS = ['x', 'café:1', 'café:2', 'long'.repeat(40)];
 const MISSING = ['STREAM_NOT_FOUND', 'STREAM_TOMBSTONED'];
-const REFUSED = [...MISSING, 'BEYOND_END', 'NOT_LEADER', 'NOT_SERVING', 'OUTCOME_UNKNOWN'];
+export const REFUSED = [...MISSING, 'BEYOND_END', 'NOT_LEADER', 'NOT_SERVING', 'OUTCOME_UNKNOWN'];
 
 /** Runs one seed, and closes the subject. Throws if a read differs. */
 export async function runCachedReads(open: (cacheBytes: number) => Promise<LoadSubject>, seed: number): Promise<void> {
@@ -56,7 +56,8 @@ export async function runCachedReads(open: (cacheBytes: number) => Promise<LoadS
   }
 }
 
-function anyStep(random: SeededRandom, mayExpire: boolean): LifeStep {
+/** Returns an append, or sometimes a removal or an erasure. */
+export function anyStep(random: SeededRandom, mayExpire: boolean): LifeStep {
   const [name, expected] = [defined(random.pick(NAMES), 'a name'), 'any'] as const;
   const maybe = (max: number): number | null => (random.chance(0.3) ? random.between(1, max) : null);
   const kind = random.weighted({ append: 300, metadata: 8, soft: 2, tombstone: 1, erase: 12 });
@@ -104,7 +105,8 @@ async function compare(reader: ComposedPipeline, random: SeededRandom): Promise<
   await Promise.all(reads);
 }
 
-function emptyIf(codes: readonly string[]): (error: unknown) => never[] {
+/** Returns a handler that accepts errors with these codes. */
+export function emptyIf(codes: readonly string[]): (error: unknown) => never[] {
   return (error) => {
     if (isStoreError(error) && codes.includes(error.code)) return [];
     throw error;

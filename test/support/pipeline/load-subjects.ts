@@ -13,6 +13,7 @@ import { StreamRuns } from '../../../src/storage/state/stream-runs/stream-runs.t
 import { MemoryCluster } from '../cluster/memory-cluster.ts';
 import { EAGER, openPatientStore } from '../cql/cql-subjects.ts';
 import { memoryTables } from '../cql/memory-tables.ts';
+import { TINY_RUNS } from '../indexes/indexed-node.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 import { reclaimerOf } from '../store/state-twins.ts';
@@ -53,19 +54,31 @@ export async function reclaimingNode(cacheBytes = CACHE_BYTES): Promise<LoadSubj
   };
 }
 
-export async function raftMembers(cacheBytes = CACHE_BYTES): Promise<LoadSubject> {
-  const cluster = await MemoryCluster.start(['a', 'b', 'c']);
+/**
+ * With `lags`, the crashed leader stays away until the next disturbance, and then needs a snapshot.
+ */
+export async function raftMembers(cacheBytes = CACHE_BYTES, lags = false): Promise<LoadSubject> {
+  const eager = { runShape: TINY_RUNS, reclaimCheckMillis: 5, trimBytes: 1, keepEntries: 1, keepBytes: 1 };
+  const cluster = await MemoryCluster.start(['a', 'b', 'c'], lags ? eager : {});
+  let away: string | null = null;
   const pipelines = new Map([...cluster.members].map(([name, { node }]) => [name, pipelineOf(node.store, cacheBytes)]));
   return {
     clock: null,
     leader: async () => defined(pipelines.get((await cluster.leader()).name), 'the leader'),
     readers: () => [...pipelines.values()],
     disturb: async () => {
-      const { name } = await cluster.leader();
-      await pipelines.get(name)?.stop();
-      await cluster.crash(name);
-      await cluster.leader();
-      pipelines.set(name, pipelineOf((await cluster.open(name)).node.store, cacheBytes));
+      if (away === null) {
+        away = (await cluster.leader()).name;
+        await pipelines.get(away)?.stop();
+        pipelines.delete(away);
+        await cluster.crash(away);
+        await cluster.leader();
+        if (lags) return;
+      }
+      const { store } = (await cluster.open(away)).node;
+      pipelines.set(away, pipelineOf(store, cacheBytes));
+      away = null;
+      if (lags) await store.waitForApplied((await cluster.leader()).node.store.appliedEnd, signal);
     },
     close: async () => {
       for (const pipeline of pipelines.values()) await pipeline.stop();
@@ -79,7 +92,10 @@ export async function cqlNodes(cacheBytes = CACHE_BYTES): Promise<LoadSubject> {
   const tables = memoryTables();
   let ids = 0;
   const open = async (): Promise<{ readonly store: Store; readonly pipeline: ComposedPipeline }> => {
-    const store = await openPatientStore(tables, ++ids, EAGER);
+    const store = await openPatientStore(tables, ++ids, {
+      ...EAGER,
+      removal: { ...EAGER.removal, runShape: TINY_RUNS },
+    });
     return { store, pipeline: pipelineOf(store, cacheBytes) };
   };
   let leader = await open();

@@ -208,6 +208,14 @@ export class ControlledStore implements Store {
     return Promise.reject(UNUSED);
   }
 
+  loadIndexed(): Promise<null> {
+    return Promise.resolve(null);
+  }
+
+  indexes(): Promise<never[]> {
+    return Promise.resolve([]);
+  }
+
   loadQuery(): Promise<null> {
     return Promise.resolve(null);
   }

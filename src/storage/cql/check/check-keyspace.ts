@@ -19,6 +19,7 @@ import { copyNoteIn } from '../copy-claim.ts';
 import { CqlKeyValue } from '../cql-key-value.ts';
 import { CqlReader } from '../cql-reader.ts';
 import { UnfitDatabase } from '../driver/unfit-database.ts';
+import { cqlIndexReader } from '../index-tables.ts';
 import { newestTail } from '../log/buckets.ts';
 import { readGroups } from '../log/log-groups.ts';
 import { LogPages } from '../log/log-pages.ts';
@@ -94,7 +95,7 @@ async function checkTables(
   await keys.write((batch) => {
     batch.put(metaKeys.erased, encodePosition(erased));
   });
-  return checkState(keys, { onProgress, entries: checkStreams });
+  return checkState(keys, { onProgress, entries: checkStreams, indexes: cqlIndexReader(table, ask) });
 }
 
 /** Returns the epoch of the store. No server may lead the store. */

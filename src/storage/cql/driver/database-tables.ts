@@ -8,7 +8,7 @@ import type { CqlConnection, Row, Statement } from './cql-connection.ts';
 import { numberIn, textIn } from './columns.ts';
 import { databaseLog } from './database-log.ts';
 import { databaseState } from './database-state.ts';
-import { SCHEMA_VERSION } from './schema.ts';
+import { INDEXED_VERSION, SCHEMA_VERSION, schemaVersion } from './schema.ts';
 
 /** How long a node is listed after its last beat, in seconds. */
 const NODE_SECONDS = 30;
@@ -78,9 +78,11 @@ function databaseControl(session: CqlConnection, store: string): ControlTable {
       });
     },
 
-    async excludeOlder() {
+    async excludeOlder(reason) {
+      const version = reason === 'indexes' ? INDEXED_VERSION : SCHEMA_VERSION;
+      if (((await schemaVersion(session)) ?? 0) >= version) return;
       // A keyspace without a row for its layout has the layout of schema 2. See `schema.ts`.
-      await session.write([{ query: FORMAT, params: [0, SCHEMA_VERSION] }]);
+      await session.write([{ query: FORMAT, params: [0, version] }]);
     },
   };
 }

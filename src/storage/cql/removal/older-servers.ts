@@ -21,7 +21,7 @@ import type { Removal } from './removing-term.ts';
 /**
  * A server that has just passed its version check is listed within this many updates of `nodes`.
  */
-const START_LOOKS = 10;
+export const START_LOOKS = 10;
 
 export interface OlderServersParts extends Removal {
   readonly clock: Clock;

@@ -1,6 +1,6 @@
 /**
  * Runs the reclaimer of `../../reclaim` during a term: it carries erasures out, and frees the rows
- * of removed events.
+ * of removed events. It also runs the builder of the indexes, whose entries the reclaimer removes.
  *
  * Invariants: it cleans up after earlier leaders before it reads a page, so none of them can change
  * one afterwards. It rewrites only pages below the mark, because the next leader replays the
@@ -12,6 +12,8 @@ import type { Clock } from '../../../lib/clock.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import { isDamage } from '../../../record/corruption.ts';
 import { keepTrying } from '../../../telemetry/keep-trying.ts';
+import { IndexBuilder, RUN_SHAPE } from '../../indexing/index-builder.ts';
+import type { RunShape } from '../../indexing/index-builder.ts';
 import { Pace } from '../../reclaim/pace.ts';
 import { readArchiveCheckpoint } from '../../reclaim/read-archive-checkpoint.ts';
 import { CHECK_MILLIS, DEFAULT_RECLAIM_RATE, Reclaimer } from '../../reclaim/reclaimer.ts';
@@ -20,11 +22,13 @@ import type { ReclaimableState } from '../../state/reclaimable-state.ts';
 import type { CqlTables, NodeRecord } from '../control-table.ts';
 import { CqlReader } from '../cql-reader.ts';
 import { withDatabaseAdvice } from '../database-damage.ts';
+import { cqlIndexStore, olderServersObstacle } from '../index-tables.ts';
 import { chunkPlaces } from '../log/group-rows.ts';
 import { LogPages } from '../log/log-pages.ts';
 import type { Retries } from '../until-answered.ts';
 import type { Intent } from './intent-log.ts';
 import { danglingKeys, emptyUnused } from './leftovers.ts';
+import { readErased } from './notes.ts';
 import { OlderServers } from './older-servers.ts';
 import { deposed, RemovalKeyValue } from './removal-key-value.ts';
 import type { Removal, RemovingTerm } from './removing-term.ts';
@@ -39,11 +43,15 @@ const PAGES_MAX = 64;
  */
 const RETRY_CHECKS = { failure: 5, damage: 60 };
 
+/** Servers see only the stored runs of an index, and scan the rest. So the tail stays short. */
+const SHORT_TAIL: RunShape = { ...RUN_SHAPE, tailEvents: 1024 };
+
 /** See `ReclaimerParts`. */
 export interface RemovalSettings {
   readonly bytesPerSecond?: number;
   readonly checkMillis?: number;
   readonly everythingMillis?: number;
+  readonly runShape?: RunShape;
   /** The archive that this server keeps, or null if it keeps none. */
   readonly archiveTarget?: string | null;
 }
@@ -66,18 +74,25 @@ export interface RemoverParts {
 export class Remover {
   readonly reclaimer: Reclaimer;
   readonly #parts: RemoverParts;
+  readonly #indexBuilder: IndexBuilder;
   readonly #removal: Removal;
   readonly #keyValue: RemovalKeyValue;
   readonly #state: ReclaimableState;
 
   constructor(parts: RemoverParts) {
     const { term, tables, retries, clock, logger, election, lookMillis } = parts;
-    const { bytesPerSecond = DEFAULT_RECLAIM_RATE, archiveTarget = null, ...times } = parts.removal;
+    const {
+      bytesPerSecond = DEFAULT_RECLAIM_RATE,
+      archiveTarget = null,
+      runShape = SHORT_TAIL,
+      ...times
+    } = parts.removal;
     this.#parts = parts;
     const pages = new LogPages(tables.log, term.ask);
     this.#removal = { term, tables, pages, reader: new CqlReader({ pages, table: tables.state, ask: term.ask }) };
     const pace = new Pace(clock, bytesPerSecond || DEFAULT_RECLAIM_RATE);
-    const older = new OlderServers({ ...this.#removal, clock, logger, pace, lookMillis, nodes: () => election.nodes });
+    const withNodes = { ...this.#removal, clock, logger, pace, lookMillis, nodes: () => election.nodes };
+    const older = new OlderServers(withNodes);
     const working = new WorkClock(clock);
     const untilWritable = (position: number): Promise<void> =>
       working.without(async () => {
@@ -91,7 +106,20 @@ export class Remover {
       (await pages.bucketWith(a)) === (await pages.bucketWith(b));
     const partitioning = { pagesMax: PAGES_MAX, mayJoin };
     this.#state = { ...own, keyValue, partitioning, view: () => ({ ...own.view(), keyValue }) };
+    this.#indexBuilder = new IndexBuilder({
+      indexes: term.state.reads.indexes,
+      store: cqlIndexStore(withNodes),
+      view: () => this.#state.view(),
+      erasedBelow: () => term.ask(() => readErased(tables.state)),
+      obstacle: () => olderServersObstacle(election.nodes),
+      isOnByDefault: false,
+      shape: runShape,
+      checkMillis: this.#checkMillis,
+      clock,
+      logger,
+    });
     this.reclaimer = new Reclaimer({
+      indexes: this.#indexBuilder,
       ...times,
       state: this.#state,
       clock: working,
@@ -117,6 +145,7 @@ export class Remover {
     const { term, clock, logger } = this.#parts;
     const pauseMillis = (error: unknown): number =>
       RETRY_CHECKS[isDamage(error) ? 'damage' : 'failure'] * this.#checkMillis;
+    void this.#indexBuilder.run(term.over);
     return keepTrying({ task: 'erase or reclaim', clock, logger, signal: term.over, pauseMillis }, async () => {
       try {
         await term.intentLog.recover((entry) => this.#cleanUp(entry));

@@ -79,7 +79,11 @@ export class RecordLoader {
   }
 
   /** Returns what the sieve selects from the pages, in their order, or null beyond `bytesMax`. */
-  async ofPages(positions: readonly number[], sieve: QuerySieve, bytesMax = Infinity): Promise<StoredRecord[] | null> {
+  async ofPages(
+    positions: readonly number[],
+    sieve: Pick<QuerySieve, 'select'>,
+    bytesMax = Infinity,
+  ): Promise<StoredRecord[] | null> {
     let bytes = 0;
     const cached: (StoredRecord[] | null)[] = [];
     for (const position of positions) {

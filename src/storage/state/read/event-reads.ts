@@ -7,6 +7,7 @@
  */
 import type { StreamHead } from '../../../domain/append.ts';
 import { streamTombstoned } from '../../../domain/errors.ts';
+import type { Lookup } from '../../../domain/query/lookup.ts';
 import type { Query } from '../../../domain/query/query.ts';
 import { decodeRetention, KEEP_ALL, streamExists, visibleFrom } from '../../../domain/removal/retention.ts';
 import type { Retention, VisibleFrom } from '../../../domain/removal/retention.ts';
@@ -27,6 +28,7 @@ import type {
   StreamDocument,
   StreamSummary,
 } from '../../../ports/store-reads.ts';
+import type { Page } from '../../../record/page.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
 import { recordsIn } from '../../../record/removed-records.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
@@ -34,6 +36,9 @@ import type { StoredAppend } from '../../../record/stored-append.ts';
 import { EventCache } from '../cache/event-cache.ts';
 import { Marks } from '../cache/tables.ts';
 import type { ErasedForRead, Erasures } from '../erasures.ts';
+import type { IndexReader } from '../indexes/index-store.ts';
+import { Indexes } from '../indexes/indexes.ts';
+import { loadIndexed, readIndexed } from '../indexes/read-indexed.ts';
 import { inheritedBackwards, InheritedStreams, isInheritedAt } from '../inherited.ts';
 import { BudgetedPages } from '../load/budgeted-pages.ts';
 import { loadQuery } from '../load/load-query.ts';
@@ -65,10 +70,15 @@ const HEADS_AT_ONCE = 1024;
 /** Loads remember about this many frequent tags and types. */
 const FREQUENT_WORDS = 4096;
 
+type Chunks = AsyncIterable<readonly StoredAppend[]>;
+
 /** Access to the applied state. */
 export interface AppliedReader {
   /** The reader for lookups of small values. Concurrent lookups share a multi-get. */
   readonly reader: KeyValueReader;
+  readonly indexReader: IndexReader;
+  /** Set if another process may build the indexes. */
+  readonly followsIndexes?: boolean;
   /** Set if the state gets only new events, and never copies old ones from another member. */
   readonly hasHistory?: boolean;
   view(): StateView;
@@ -83,6 +93,7 @@ export interface AppliedReader {
 
 export class EventReads {
   readonly loads: StreamLoads;
+  readonly indexes: Indexes;
   readonly loadReader: BudgetedPages;
   readonly #applied: AppliedReader;
   readonly #retentions: Retentions;
@@ -100,6 +111,11 @@ export class EventReads {
     this.#retentions = memory.retentions;
     this.#erasures = memory.erasures;
     this.#clock = clock;
+    this.indexes = new Indexes(
+      () => applied.view(),
+      applied.indexReader,
+      applied.followsIndexes === true ? clock : null,
+    );
     this.#inherited = new InheritedStreams(applied.hasHistory !== true);
     this.loadReader = new BudgetedPages(applied.reader);
     this.loads = new StreamLoads({
@@ -118,7 +134,8 @@ export class EventReads {
   }
 
   /** Call this with each write, in the turn of the event loop in which it becomes visible. */
-  take(appends: readonly StoredAppend[]): void {
+  take(appends: readonly StoredAppend[], pages: readonly Page[] = []): void {
+    this.indexes.take(appends, pages);
     this.#cache?.take(appends);
   }
 
@@ -147,15 +164,21 @@ export class EventReads {
     direction: ReadDirection,
     streamPrefix = '',
     needsSystem: NeedsSystem = true,
+    lookups: readonly Lookup[] = [],
   ): AsyncGenerator<readonly StoredAppend[]> {
     const view = this.#applied.view();
     const read = direction === 'forwards' ? readAllForwards : readAllBackwards;
-    const chunks = needsSystem === false ? this.#empty.readAround(view, from, direction) : read(view, from);
-    if (streamPrefix !== '' && !streamPrefix.startsWith(SYSTEM_PREFIX)) {
-      yield* readPrefix(view, streamPrefix, from, direction, undefined, chunks);
-      return;
+    const empty = this.#empty;
+    async function* scan(next: number): AsyncGenerator<readonly StoredAppend[]> {
+      const chunks = needsSystem === false ? empty.readAround(view, next, direction) : read(view, next);
+      for await (const chunk of chunks) yield needed(recordsIn(chunk), needsSystem);
     }
-    for await (const chunk of chunks) yield await view.visible(needed(recordsIn(chunk), needsSystem));
+    const chunks = this.#indexed({ ...view, visible: (all) => Promise.resolve(all) }, lookups, from, direction, scan);
+    // The stream index cannot beat the index of categories for a whole category.
+    const isWholeCategory = /^[^-]*-$/u.test(streamPrefix) && this.indexes.endFor(lookups) > view.end / 2;
+    if (streamPrefix === '' || streamPrefix.startsWith(SYSTEM_PREFIX) || isWholeCategory) {
+      for await (const chunk of chunks) yield await view.visible(chunk);
+    } else yield* readPrefix(view, streamPrefix, from, direction, undefined, chunks);
   }
 
   records(from: number): AsyncIterable<readonly PageItem[]> {
@@ -191,10 +214,20 @@ export class EventReads {
     if (inherits && next >= 0) yield* inheritedBackwards(view, stream, next);
   }
 
-  readQuery(query: Query, from: number, direction: ReadDirection): AsyncIterable<readonly StoredAppend[]> {
+  readQuery(query: Query, from: number, direction: ReadDirection, lookups: readonly Lookup[] = []): Chunks {
     const view = this.#applied.view();
-    const loader = new RecordLoader(view.keyValue, this.#cache, from === 0 || from >= view.end - 1);
-    return readQuery(view, loader, query, from, direction);
+    const loader = this.#loaderFrom(view, from);
+    return this.#indexed(view, lookups, from, direction, (next) => readQuery(view, loader, query, next, direction));
+  }
+
+  loadIndexed(
+    lookups: readonly Lookup[],
+    from: number,
+    direction: ReadDirection,
+  ): Promise<readonly StoredAppend[] | null> {
+    const view = this.#batchingView();
+    const loader = new RecordLoader(this.loadReader, this.#cache);
+    return loadIndexed({ view, loader, indexes: this.indexes, lookups, from, direction });
   }
 
   loadQuery(query: Query, from: number, direction: ReadDirection): Promise<readonly StoredAppend[] | null> {
@@ -279,6 +312,22 @@ export class EventReads {
       if (streamExists(defined(retentions[i], 'a retention for each stream'), lastRevision)) listed.push(stream);
     }
     return listed;
+  }
+
+  #loaderFrom(view: StateView, from: number): RecordLoader {
+    return new RecordLoader(view.keyValue, this.#cache, from === 0 || from >= view.end - 1);
+  }
+
+  #indexed(
+    view: StateView,
+    lookups: readonly Lookup[],
+    from: number,
+    direction: ReadDirection,
+    scan: (from: number) => Chunks,
+  ): Chunks {
+    if (lookups.length === 0) return scan(from);
+    const loader = this.#loaderFrom(view, from);
+    return readIndexed({ view, loader, indexes: this.indexes, lookups, from, direction }, scan);
   }
 
   #batchingView(): StateView {

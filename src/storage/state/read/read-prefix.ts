@@ -6,8 +6,9 @@
  * the index between two chunks. Once it has all pages, it reads only those.
  */
 import type { ReadDirection, StreamSummary } from '../../../ports/store-reads.ts';
+import { StoredRecord } from '../../../record/record.ts';
+import type { PageItem } from '../../../record/removed-records.ts';
 import { keyAfter, streamIndexKey } from '../keys.ts';
-import { recordsIn } from '../../../record/removed-records.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import { decodePlace } from '../values.ts';
 import { listStreams } from './list-streams.ts';
@@ -35,14 +36,16 @@ export async function* readPrefix(
   from: number,
   direction: ReadDirection,
   pagesMax = PAGES_MAX,
-  chunks = direction === 'forwards' ? readAllForwards(view, from) : readAllBackwards(view, from),
+  chunks: AsyncIterable<readonly (PageItem | StoredAppend)[]> = direction === 'forwards'
+    ? readAllForwards(view, from)
+    : readAllBackwards(view, from),
 ): AsyncGenerator<readonly StoredAppend[]> {
   const forwards = direction === 'forwards';
   const steps = indexedPages(view, prefix, forwards ? [from, view.end - 1] : [0, from]);
   const pages = new Set<number>();
   let scanned = 0;
   for await (const items of chunks) {
-    const records = recordsIn(items);
+    const records = items.filter((item) => item instanceof StoredRecord);
     yield await view.visible(records);
     for (const { count } of records) scanned += count;
     const last = items.at(-1);

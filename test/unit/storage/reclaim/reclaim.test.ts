@@ -254,7 +254,7 @@ describe('reclaiming', () => {
     await twins.play({ kind: 'change', name: 'a', document: '{"$tb":9223372036854775807}' });
     const { erasures } = twins.reclaimed.reclaimable;
     const wait = { clock: twins.clock, signal: SIGNAL };
-    const pace = { spend: () => Promise.resolve() } as unknown as Pace;
+    const pace = { begin: () => undefined, spend: () => Promise.resolve() } as unknown as Pace;
     const erase = () => eraseContent(twins.reclaimed.reclaimable, erasures.beginRound(), pace, wait);
     for (let time = 0; time < 2; time += 1) {
       expect(await erase()).toEqual({ pages: 1, ranges: [[0, 1]], forgottenFrom: null });
@@ -307,7 +307,7 @@ describe('reclaiming', () => {
     await twins.play({ kind: 'append', parts: [['a', 1, 10]] });
     await twins.play({ kind: 'erase', name: 'a', from: 1, to: 1 });
     const { reclaimable } = twins.reclaimed;
-    const pace = { spend: () => Promise.resolve() } as unknown as Pace;
+    const pace = { begin: () => undefined, spend: () => Promise.resolve() } as unknown as Pace;
     const wait = { clock: twins.clock, signal: SIGNAL };
     expect((await eraseContent(reclaimable, reclaimable.erasures.beginRound(), pace, wait)).forgottenFrom).toBe(0);
   });
@@ -317,7 +317,7 @@ describe('reclaiming', () => {
     for (let i = 0; i < 2; i += 1) await twins.play({ kind: 'append', parts: [['a', 20, 10]] });
     for (let at = 0; at < 40; at += 2) await twins.play({ kind: 'erase', name: 'a', from: at, to: at });
     const { reclaimable } = twins.reclaimed;
-    const pace = { spend: () => Promise.resolve() } as unknown as Pace;
+    const pace = { begin: () => undefined, spend: () => Promise.resolve() } as unknown as Pace;
     const scan = vi.spyOn(twins.reclaimedKeys, 'scan');
     const wait = { clock: twins.clock, signal: SIGNAL };
     expect(await eraseContent(reclaimable, reclaimable.erasures.beginRound(), pace, wait)).toMatchObject({ pages: 2 });
@@ -329,7 +329,7 @@ describe('reclaiming', () => {
     for (let i = 0; i < 5; i += 1) await twins.play({ kind: 'append', parts: [['a', 1, 3000]] });
     await twins.play({ kind: 'erase', name: 'a', from: 0, to: 4 });
     const { reclaimable } = twins.reclaimed;
-    const pace = { spend: () => Promise.resolve() } as unknown as Pace;
+    const pace = { begin: () => undefined, spend: () => Promise.resolve() } as unknown as Pace;
     const wait = { clock: twins.clock, signal: SIGNAL };
     const erased = await eraseContent(reclaimable, reclaimable.erasures.beginRound(), pace, wait, 2);
     expect(erased).toEqual({ pages: 5, ranges: [[0, 5]], forgottenFrom: null });

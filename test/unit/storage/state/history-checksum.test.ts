@@ -1,7 +1,7 @@
 // The checksum by which members notice that their states differ.
 import { describe, expect, it } from 'vitest';
+import type { StateEntry } from '../../../../src/storage/state-entry.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
-import type { StateEntry } from '../../../../src/storage/state/event-state.ts';
 import { HistoryChecksum } from '../../../../src/storage/state/history-checksum.ts';
 import { encodeGroup, joinGroup } from '../../../../src/record/group.ts';
 import type { EncodedGroup } from '../../../../src/record/group.ts';

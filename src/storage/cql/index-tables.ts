@@ -1,0 +1,92 @@
+/**
+ * Keeps the indexes of `../state/indexes` in the table of the state. The leader builds them, and
+ * all servers read them. Layout: docs/internals/cql-format.md.
+ *
+ * Invariants: the stamps of a term are above those of all earlier terms, so a deleted run stays
+ * deleted, whatever a deposed leader still writes. No run is written while a server of a release
+ * without indexes runs or could start, because its erasures would leave their entries.
+ */
+import { notServing } from '../../domain/errors.ts';
+import { FIRST_LEVEL, LEVEL_0_4 } from '../../domain/feature-level.ts';
+import { writeU32, writeU64 } from '../../lib/big-endian.ts';
+import { delay } from '../../lib/clock.ts';
+import type { IndexReader, IndexStore } from '../state/indexes/index-store.ts';
+import type { NodeRecord } from './control-table.ts';
+import { START_LOOKS } from './removal/older-servers.ts';
+import type { OlderServersParts } from './removal/older-servers.ts';
+import { deposed } from './removal/removal-key-value.ts';
+import type { RowPlace, StateTable } from './state-table.ts';
+import type { Ask } from './until-answered.ts';
+
+/** No key of the event state begins with this byte. */
+const INDEXES = 0xf8;
+const PART_BLOCKS = 256;
+/** A term ends when it has written this many manifests. */
+const TERM_STAMPS = 2 ** 28;
+const MANIFEST = placeOf(0, 0);
+
+/** Its calls reject like `ask`. */
+export function cqlIndexReader(table: StateTable, ask: Ask): IndexReader {
+  return {
+    readManifest: async () => (await ask(() => table.get([MANIFEST])))[0] ?? null,
+    get: (run, blocks) => ask(() => table.get(blocks.map((block) => placeOf(run, block)))),
+  };
+}
+
+/** Returns which servers keep indexes from being built, as a sentence, or the empty text. */
+export function olderServersObstacle(nodes: readonly NodeRecord[]): string {
+  const names = nodes.flatMap(({ name, level = FIRST_LEVEL }) => (level < LEVEL_0_4 ? name : []));
+  return names.length === 0 ? '' : `these servers must be upgraded first: ${names.join(', ')}`;
+}
+
+/** Returns the store of one term. */
+export function cqlIndexStore(parts: OlderServersParts): IndexStore {
+  const { term, tables } = parts;
+  const reader = cqlIndexReader(tables.state, term.ask);
+  let manifests = 0;
+  const stamped = (write: (stamp: number) => Promise<void>): Promise<void> => {
+    const stamp = term.log.epoch * TERM_STAMPS + manifests;
+    return term.ask(() => write(stamp));
+  };
+  return {
+    ...reader,
+
+    async writeManifest(value) {
+      if (manifests === 0 && (await reader.readManifest()) === null) await excludeOlder(parts);
+      if (manifests + 1 === TERM_STAMPS) term.end(notServing('the term has used up its stamps for indexes'));
+      term.over.throwIfAborted();
+      manifests += 1;
+      await stamped((stamp) => tables.state.write([{ ...MANIFEST, value }], stamp));
+      if (await term.ask(() => term.log.holds())) return;
+      term.end(null);
+      throw deposed();
+    },
+
+    put(run, blocks) {
+      const rows = Array.from(blocks, ([block, value]) => ({ ...placeOf(run, block), value }));
+      return stamped((stamp) => tables.state.write(rows, stamp));
+    },
+
+    async delete(run, blocks) {
+      for (const first of new Set(blocks.map((block) => block - (block % PART_BLOCKS)))) {
+        const { part, row } = placeOf(run, first);
+        await stamped((stamp) => tables.state.drop({ part, gte: row, lt: null }, stamp));
+      }
+    },
+  };
+}
+
+async function excludeOlder({ term, tables, clock, logger, nodes, lookMillis }: OlderServersParts): Promise<void> {
+  await term.ask(() => tables.control.excludeOlder('indexes'));
+  logger.info('servers older than 0.4.0 can no longer start on this keyspace');
+  await delay(clock, START_LOOKS * lookMillis, term.over);
+  const obstacle = olderServersObstacle(nodes());
+  if (obstacle !== '') throw notServing(obstacle);
+}
+
+function placeOf(run: number, block: number): RowPlace {
+  const part = Buffer.alloc(13, INDEXES);
+  writeU64(part, 1, run);
+  writeU32(part, 9, Math.floor(block / PART_BLOCKS));
+  return { part, row: Uint8Array.of(block % PART_BLOCKS) };
+}

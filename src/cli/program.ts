@@ -31,6 +31,7 @@ const COMMANDS = new Map<string, () => Promise<AddCommand>>([
   ['projections', async () => (await import('./projections/projections-command.ts')).addProjectionsCommand],
   ['groups', async () => (await import('./consumer-groups/groups-command.ts')).addGroupsCommand],
   ['consume', async () => (await import('./consumer-groups/consume-command.ts')).addConsumeCommand],
+  ['indexes', async () => (await import('./indexes-command.ts')).addIndexesCommand],
   ['import', async () => (await import('./transfer/import-command.ts')).addImportCommand],
   ['export', async () => (await import('./transfer/export-command.ts')).addExportCommand],
   ['copy', async () => (await import('./copy/copy-command.ts')).addCopyCommand],

@@ -26,6 +26,7 @@ import { EventStream } from './read/event-stream.ts';
 import { Deliveries } from './consumer-groups/deliveries.ts';
 import type { DeliveriesOptions } from './consumer-groups/deliveries.ts';
 import { GroupsClient } from './consumer-groups/groups-client.ts';
+import { IndexesClient } from './indexes-client.ts';
 import { ServerProjectionsClient } from './server-projections.ts';
 import { Worker } from './consumer-groups/worker.ts';
 import type { ConsumeOptions, Handler } from './consumer-groups/worker.ts';
@@ -89,6 +90,8 @@ export class GraveyarClient {
   readonly groups: GroupsClient;
   /** Scripts that run in the server. */
   readonly serverProjections: ServerProjectionsClient;
+  /** Manages the indexes that make reads and searches fast. */
+  readonly indexes: IndexesClient;
   /** Users, roles and tokens. */
   readonly access: AccessClient;
   readonly #endpoints: Endpoints;
@@ -124,6 +127,7 @@ export class GraveyarClient {
     this.#warn = warn;
     this.cluster = new ClusterClient(this.#caller);
     this.groups = new GroupsClient(this.#caller);
+    this.indexes = new IndexesClient(this.#caller);
     this.serverProjections = new ServerProjectionsClient(this.#caller);
     this.access = new AccessClient(this.#caller);
   }

@@ -101,6 +101,8 @@ export type {
   ServerProjectionStateOptions,
 } from './server-projections.ts';
 export type { ServerProjection, ServerProjectionFault, ServerProjectionStatus } from '../domain/server-projection.ts';
+export type { IndexedField, IndexesClient } from './indexes-client.ts';
+export type { IndexList, IndexStatus } from '../domain/query/index-definition.ts';
 
 // Earlier releases called a read model a projection.
 export type { ReadModel as Projection, ReadModelLag as ProjectionLag } from './read-models/read-model.ts';

@@ -82,6 +82,12 @@ export const limits = {
   searchKeyBytes: 256,
   /** The reads with a search that one member runs at once, and likewise the subscriptions. */
   searches: 128,
+  /** The indexes of fields in one store. */
+  fieldIndexes: 16,
+  /** The length of the name of an index. */
+  indexNameBytes: 64,
+  /** The event types to which one index is limited. */
+  indexTypes: 32,
   /** The entries in one page of a listing. */
   pageSize: 1000 as number,
   /** The entries in one page of a listing, if the request names no page size. */

@@ -29,6 +29,7 @@ import type { ServedCluster } from './native/cluster-methods.ts';
 import type { MoreMethods } from './native/methods.ts';
 import { KeptRequests } from './calls/limits/kept-requests.ts';
 import type { Projections } from '../jobs/projections/projections.ts';
+import type { IndexCatalog } from '../pipeline/system/index-catalog.ts';
 import { openFront } from './server-front.ts';
 import { defaultMemory } from './calls/limits/server-memory.ts';
 import type { ServerMemory } from './calls/limits/server-memory.ts';
@@ -44,6 +45,8 @@ export interface GrpcServerOptions {
   readonly groups?: ConsumerGroups;
   /** Without them, there is no Projections service. */
   readonly projections?: Projections;
+  /** Without it, there is no Indexes service. */
+  readonly indexes?: IndexCatalog;
   readonly logger: Logger;
   readonly clock: Clock;
   /** A local address; `::` for all. */
@@ -120,6 +123,7 @@ const EVENT_STORE_NAME = 'graveyar.v1.EventStore';
 const CLUSTER_NAME = 'graveyar.v1.Cluster';
 const GROUPS_NAME = 'graveyar.v1.ConsumerGroups';
 const PROJECTIONS_NAME = 'graveyar.v1.Projections';
+const INDEXES_NAME = 'graveyar.v1.Indexes';
 const ACCESS_NAME = 'graveyar.v1.Access';
 
 const noMethods: MoreMethods = () => [];
@@ -127,13 +131,14 @@ const noMethods: MoreMethods = () => [];
 /** Creates a server, which does not listen yet. */
 export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   const { pipeline, clock, observer = noCallObserver, access = null, groups = null, more = noMethods } = options;
-  const { projections = null } = options;
+  const { projections = null, indexes = null } = options;
   const cluster = clusterOf(options);
   const services = [
     EVENT_STORE_NAME,
     ...(cluster === null ? [] : [CLUSTER_NAME]),
     ...(groups === null ? [] : [GROUPS_NAME]),
     ...(projections === null ? [] : [PROJECTIONS_NAME]),
+    ...(indexes === null ? [] : [INDEXES_NAME]),
     ...(access === null ? [] : [ACCESS_NAME]),
   ];
   const health = new Health(services);
@@ -143,7 +148,8 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   });
   const context = callContext(options, memory, keep);
   const warnings = new RepeatedWarnings(options.logger, options.clock);
-  const methods = directMethods({ pipeline, groups, projections, cluster, access, health, warnings }, context, more);
+  const parts = { pipeline, groups, projections, indexes, cluster, access, health, warnings };
+  const methods = directMethods(parts, context, more);
   // If callers must authenticate, unauthenticated connections count as idle and can be evicted.
   const front = openFront(options, memory, { methods, context, ...(context.gate === null ? { called: keep } : {}) });
   const gate = new ConnectionGate({

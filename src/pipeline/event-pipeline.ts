@@ -85,6 +85,7 @@ export interface EventBatch {
     readonly nextPosition: number | undefined;
     readonly examined: number;
     readonly remaining: number;
+    readonly advice?: string | undefined;
   };
   /** The position up to which the read has returned every match. It is -1 in an empty store. */
   readonly examined?: number;

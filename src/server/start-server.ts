@@ -20,6 +20,7 @@ import type { Clock } from '../lib/clock.ts';
 import type { BoundAddress } from '../net/listen.ts';
 import { DEFAULT_APPEND_OPTIONS } from '../pipeline/append/append-options.ts';
 import { createPipeline } from '../pipeline/create-pipeline.ts';
+import { IndexCatalog } from '../pipeline/system/index-catalog.ts';
 import { appendTimeEvents } from '../pipeline/system/time-events.ts';
 import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
 import type { AccessControl } from '../security/access-control.ts';
@@ -27,6 +28,7 @@ import { meterReads } from '../storage/metered-store.ts';
 import { createCallMetrics } from '../telemetry/metrics/call-metrics.ts';
 import { createClusterMetrics } from '../telemetry/metrics/cluster-metrics.ts';
 import { createGroupMetrics } from '../telemetry/metrics/consumer-group-metrics.ts';
+import { createIndexMetrics } from '../telemetry/metrics/index-metrics.ts';
 import type { LogFields, Logger } from '../telemetry/logger.ts';
 import { createCacheMetrics } from '../telemetry/metrics/memory-metrics.ts';
 import { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
@@ -217,6 +219,7 @@ function openPipeline(
   const { node, contact, registry, memory, accounts } = parts;
   const { group } = DEFAULT_APPEND_OPTIONS;
   createCacheMetrics(registry, node.store.cacheEvents(accounts.eventCache));
+  createIndexMetrics(registry, node.store, clock);
   node.store.limitLoads(accounts.loads);
   return createPipeline(node.store, {
     storeReads: meterReads(node.store, accounts.responses, clock),
@@ -309,6 +312,7 @@ function grpcServer(
     pipeline,
     groups,
     projections,
+    indexes: new IndexCatalog(node.store, pipeline),
     access,
     logger,
     clock,

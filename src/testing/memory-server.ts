@@ -13,6 +13,7 @@ import { Projections } from '../jobs/projections/projections.ts';
 import { systemClock as clock } from '../lib/clock.ts';
 import { KiB, MiB } from '../lib/sizes.ts';
 import { createPipeline } from '../pipeline/create-pipeline.ts';
+import { IndexCatalog } from '../pipeline/system/index-catalog.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { AccessControl } from '../security/access-control.ts';
 import { stopParts } from '../server/stop-parts.ts';
@@ -43,6 +44,7 @@ export async function startMemoryServer(): Promise<{ readonly address: string; r
     pipeline,
     groups,
     projections,
+    indexes: new IndexCatalog(store, pipeline),
     access,
     logger,
     clock,

@@ -67,6 +67,21 @@ async function useWebhooks(api: ApiClient): Promise<void> {
   await api.ok('DELETE /groups/hook');
 }
 
+async function useIndexes(api: ApiClient): Promise<void> {
+  await api.ok('POST /indexes', { name: 'total', data: 'total', types: ['placed'] });
+  expect(await api.failure('POST /indexes', { name: 'none', data: 'total', types: [] })).toMatch(/^400 .*types/);
+  await api.ok('PATCH /indexes/category', { on: false });
+  const { indexes, member } = await api.ok<{ indexes: object[]; member: string }>('GET /indexes');
+  expect(indexes).toMatchObject([
+    { state: 'off' },
+    { source: 'event-id' },
+    {},
+    { paths: ['total'], types: ['placed'] },
+  ]);
+  expect(member).not.toBe('');
+  expect(await api.ok('DELETE /indexes/total')).toEqual({ existed: true });
+}
+
 async function useProjections(api: ApiClient): Promise<void> {
   const script = (handler: string): string => `fromStream('f').when({ $init: () => 0, $any: ${handler} })`;
   const { lastPosition } = await api.ok<{ lastPosition: number }>('POST /streams/f/events', ORDER);
@@ -119,6 +134,7 @@ it('serves every route on a follower, and live events go on at another member wh
   await useAccounts(api);
   await useWebhooks(api);
   await useProjections(api);
+  await useIndexes(api);
   const signedIn = { authorization: `Bearer ${(await api.ok<{ secret: string }>('POST /sign-in')).secret}` };
   for (const node of cluster.nodes) await (await apiOf(node)).with(signedIn).ok('GET /me');
   await api.with(signedIn).ok('POST /sign-out');

@@ -49,7 +49,7 @@ async function runProgram(reader: Reader, { text }: CodeBlock): Promise<void> {
 
 describe.each([
   { name: 'the README', pages: ['README.md'] },
-  { name: 'the manual', pages: ['docs/start.md', ...applicationPages] },
+  { name: 'the manual', pages: ['docs/start.md', ...applicationPages, 'docs/operating/indexes.md'] },
 ])('a reader of $name', ({ pages }) => {
   let reader: Reader;
   beforeAll(async () => {

@@ -60,6 +60,26 @@ export function investigates(arrive: () => Promise<Visitor>): void {
     await visitor.seesColumn('Type', ['shipment-planned', 'stock-reserved']);
   });
 
+  it('finds a UUID in either case without a search for text, and filters by data', async () => {
+    const { page, site } = visitor;
+    const id = 'abcdef00-0000-4000-8000-000000000001';
+    await site.client.append('order-9', [
+      { id, type: 'begun' },
+      { type: 'mentioned', data: { about: { id } } },
+      { type: 'ended', metadata: { CorrelationId: id.toUpperCase() } },
+    ]);
+    await page.route(/api\/v1\/events\?.*text=/, () => undefined);
+    await search(id);
+    await page.getByRole('group', { name: 'Event', exact: true }).getByRole('link').waitFor();
+    await page.getByRole('group', { name: 'Timelines' }).getByRole('link').click();
+    await expect.poll(steps).toEqual(['begun', 'ended']);
+    await page.unrouteAll({ behavior: 'ignoreErrors' });
+    await visitor.open('events');
+    await visitor.fill({ 'Data has path=value': `about.id=${id}` });
+    await visitor.press('Filter');
+    await visitor.seesColumn('Type', ['mentioned']);
+  });
+
   it('shows results as they are found, stops, and continues', async () => {
     const { page } = visitor;
     const released = Promise.withResolvers<undefined>();

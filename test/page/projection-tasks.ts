@@ -1,5 +1,5 @@
 /**
- * What the owner of a server projection does.
+ * What the owner of a server projection does, and a look at the indexes.
  */
 import { expect } from 'vitest';
 import type { Tasks } from './event-tasks.ts';
@@ -7,6 +7,14 @@ import type { Tasks } from './event-tasks.ts';
 const HANDLER = '  sold(s, e) { s["<b>id</b>"] = e.data.id; },';
 
 export const PROJECTION_TASKS: Tasks = {
+  'lists the indexes': async (visitor) => {
+    await visitor.site.client.indexes.create('customer', { data: 'customer.id' });
+    await visitor.follow('Indexes');
+    await visitor.seesColumn('Name', ['category', 'event-id', 'correlation', 'customer']);
+    await visitor.seesColumn('State', ['ready', 'ready', 'ready', 'ready']);
+    await visitor.inspect();
+  },
+
   'finds the fault of a server projection, skips the event, and reads a state': async (visitor) => {
     const { client } = visitor.site;
     const data = Buffer.from('{"id":9007199254740993}');

@@ -203,4 +203,9 @@ it.each(RELEASES)('imports, transactions and reads of this version work with a s
     const found = await take(events, 1).then(types, String);
     expect(found).toMatch(canSearch ? /^a$/ : 'filter: is a search, which this server does not know');
   }
+  const byData = { ...filter, data: { key: 'n', value: 1 } };
+  for (const events of [client.readAll({ filter: byData }), client.subscribe({ filter: byData })]) {
+    await expect(take(events, 1)).rejects.toThrow('which this server does not know');
+  }
+  await expect(client.indexes.list()).rejects.toThrow('indexes need 0.4.0');
 });

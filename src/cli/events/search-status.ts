@@ -10,22 +10,31 @@ import { StatusLine } from '../status-line.ts';
 import { grouped } from '../table.ts';
 import type { Terminal } from '../terminal.ts';
 
+/** A search that takes this long prints, once, which index would help. */
+const ADVICE_MILLIS = 2000;
+
 /** Displays its line until {@link end}. */
 export class SearchStatus {
   readonly #terminal: Terminal;
   readonly #line: StatusLine;
   readonly #hasFromTime: boolean;
   #progress: SearchProgress | null = null;
+  #adviseAt: number;
 
   constructor(terminal: Terminal, hasFromTime: boolean) {
     this.#hasFromTime = hasFromTime;
     this.#terminal = terminal;
+    this.#adviseAt = terminal.clock.monotonicMillis() + ADVICE_MILLIS;
     this.#line = new StatusLine({ clock: terminal.clock, stream: terminal.stderr }, () => this.#text());
   }
 
   /** Takes the progress, whose events must have been printed. */
   readonly update = (progress: SearchProgress): void => {
     this.#progress = progress;
+    if (progress.advice === undefined || this.#terminal.clock.monotonicMillis() < this.#adviseAt) return;
+    this.#adviseAt = Infinity;
+    this.#line.clear();
+    this.#terminal.stderr.write(`${progress.advice}\n`);
   };
 
   /** Makes room for an event on the same terminal. */

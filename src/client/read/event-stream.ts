@@ -152,11 +152,17 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
   }
 
   async #report(progress: { next: number | null; examined: number }, message: ProgressMessage): Promise<void> {
-    const { nextPosition: next = null, examined, remaining } = message;
+    const { nextPosition: next = null, examined, remaining, advice } = message;
     progress.next = next ?? -1;
     progress.examined = examined;
     this.#isReporting = true;
-    await this.#method.onProgress?.({ next, store: this.#store, examined, remaining });
+    await this.#method.onProgress?.({
+      next,
+      store: this.#store,
+      examined,
+      remaining,
+      ...(advice !== undefined && { advice }),
+    });
     this.#isReporting = false;
   }
 

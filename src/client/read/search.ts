@@ -61,6 +61,8 @@ export interface SearchProgress {
   readonly examined: number;
   /** At most this many positions are left. */
   readonly remaining: number;
+  /** For a slow search, this sentence tells people which index would help. */
+  readonly advice?: string;
 }
 
 type Kind = NonNullable<SearchCondition['kind']>;

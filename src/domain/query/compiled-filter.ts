@@ -68,8 +68,9 @@ export function matchesFilter(filter: CompiledFilter, event: EventFacts): boolea
   return filter.test(filter.scope === 'stream' ? event.streamId : event.type);
 }
 
-function keyOf({ kind, showsTombstones }: Filter, text: string): string {
-  return `${kind}${showsTombstones === true ? '+tombstones' : ''} ${text}`;
+function keyOf(filter: Filter, text: string): string {
+  const kind = 'isCategory' in filter ? 'category' : filter.kind;
+  return `${kind}${filter.showsTombstones === true ? '+tombstones' : ''} ${text}`;
 }
 
 function prefixFilter(filter: Filter, scope: TextFilter['scope'], prefix: string): TextFilter {

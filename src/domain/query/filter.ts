@@ -11,7 +11,12 @@ import type { Query } from './query.ts';
  * begins with B but not with A.
  */
 export type Filter = (
-  | { readonly kind: 'stream-prefix'; readonly prefix: string }
+  | {
+      readonly kind: 'stream-prefix';
+      readonly prefix: string;
+      /** The reader keeps only the category of this name, so a read may skip other matches. */
+      readonly isCategory?: true;
+    }
   | { readonly kind: 'type-prefix'; readonly prefix: string }
   | { readonly kind: 'type-regex'; readonly pattern: string }
   | { readonly kind: 'stream-regex'; readonly pattern: string }

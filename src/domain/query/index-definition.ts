@@ -8,8 +8,6 @@ import { CAUSATION_KEYS, CORRELATION_KEYS } from './correlation-keys.ts';
 export const INDEXES_STREAM = '$graveyar-indexes';
 /** The data of this event is an {@link IndexChoices} as JSON. */
 export const INDEXES_EVENT_TYPE = '$indexes-changed';
-/** Each index of a field takes memory, and time for each event. */
-export const FIELD_INDEXES_MAX = 16;
 
 /** The values that an index maps to positions. */
 export interface IndexedValues {
@@ -55,4 +53,31 @@ export interface IndexStatus extends IndexDefinition {
   readonly end: number;
   readonly entries: number;
   readonly bytes: number;
+}
+
+/** The indexes of one member. */
+export interface IndexList {
+  /** The list includes the built-in indexes that are off. */
+  readonly indexes: readonly IndexStatus[];
+  /** The name of the member that has answered. */
+  readonly member: string;
+  /** The member has the events below this position. */
+  readonly end: number;
+  /** Whether the members are servers over one CQL database, and so share their indexes. */
+  readonly sharesDatabase: boolean;
+}
+
+/** Says for people which values the index has. */
+export function describeIndex({ name, source, paths, types }: IndexDefinition): string {
+  if (source === 'category') return 'stream id up to the first -';
+  if (source === 'event-id') return 'event id';
+  if (name === 'correlation') return 'correlation and causation ids';
+  return `${source} ${paths.join(', ')}${types === null ? '' : ` of ${types.join(', ')}`}`;
+}
+
+/** Says for people how far the index is, in a store that ends at `storeEnd`. */
+export function describeState({ state, end, reason }: IndexStatus, storeEnd: number): string {
+  if (state === 'off' || state === 'ready') return state;
+  const progress = `${state} (${Math.floor((100 * end) / Math.max(1, end, storeEnd))} %)`;
+  return reason === '' ? progress : `${progress}: ${reason}`;
 }

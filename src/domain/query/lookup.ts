@@ -58,7 +58,8 @@ function categoryLookups(conditions: Search['conditions']): Lookup[] {
 /** A category is a stream id up to its first `-`, or the whole id. Null stands for any category. */
 function categoriesOf(condition: Search['conditions'][number]): (string | null)[] {
   if (condition.kind === 'stream-id') return condition.streamId.split('-', 1);
-  if (condition.kind === 'stream-prefix' && condition.prefix.includes('-')) return condition.prefix.split('-', 1);
+  if (condition.kind === 'stream-prefix' && (condition.isCategory ?? condition.prefix.includes('-')))
+    return condition.prefix.split('-', 1);
   if (condition.kind !== 'stream-regex') return [null];
   const [, group, end = ''] = ANCHORED_GROUP.exec(condition.pattern) ?? [];
   const body = (group ?? condition.pattern).replaceAll(/-\.[*+]/gu, '-.');

@@ -6,6 +6,7 @@ import type { AccessService } from '../../wire/gen/graveyar/v1/access.ts';
 import type { ClusterService } from '../../wire/gen/graveyar/v1/cluster.ts';
 import type { ConsumerGroupsService } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
+import type { IndexesService } from '../../wire/gen/graveyar/v1/indexes.ts';
 import type { ProjectionsService } from '../../wire/gen/graveyar/v1/projections.ts';
 import type { HealthService } from '../../wire/gen/grpc/health/v1/health.ts';
 import type { ServerReflectionService } from '../../wire/gen/grpc/reflection/v1/reflection.ts';
@@ -124,6 +125,13 @@ const projections: Rules<typeof ProjectionsService> = {
   getProjectionState: readsProjections,
 };
 
+const indexes: Rules<typeof IndexesService> = {
+  listIndexes: readsCluster,
+  createIndex: changesCluster,
+  dropIndex: changesCluster,
+  switchIndex: changesCluster,
+};
+
 /** Probes have no credentials. */
 const health: Rules<typeof HealthService> = { check: open, list: open, watch: open };
 
@@ -131,4 +139,4 @@ const health: Rules<typeof HealthService> = { check: open, list: open, watch: op
 const reflection: Rules<typeof ServerReflectionService> = { serverReflectionInfo: open };
 
 /** The rules of all services. */
-export const METHOD_RULES = { eventStore, cluster, groups, projections, access, health, reflection };
+export const METHOD_RULES = { eventStore, cluster, groups, projections, indexes, access, health, reflection };

@@ -36,11 +36,13 @@ const identity = (message: Uint8Array): Uint8Array => message;
 const nothing = (): null => null;
 
 /** The methods, for `createGrpcServer`. */
-export const kurrentMethods: MoreMethods = ({ pipeline, groups, projections, cluster, access, warnings }, context) => {
+export const kurrentMethods: MoreMethods = (served, context) => {
+  const { pipeline, groups, projections, indexes, cluster, access, warnings } = served;
   const { clock } = context;
   const admin = cluster?.admin ?? null;
   const warn: StoreParts['warn'] = (message, fields) => warnings.warn(message, message, fields);
-  const parts: StoreParts = { pipeline, pipelineOf: pipelineForCalls(pipeline, context), cluster: admin, clock, warn };
+  const pipelineOf = pipelineForCalls(pipeline, context);
+  const parts: StoreParts = { pipeline, pipelineOf, indexes, cluster: admin, clock, warn };
   const forwarder = cluster?.forwarder ?? null;
   const streams = {
     read: readMethod(parts),

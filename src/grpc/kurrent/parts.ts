@@ -7,6 +7,7 @@ import type { ServedCall } from '../calls/identified-call.ts';
 import type { PipelineOf } from '../native/methods.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
+import type { IndexCatalog } from '../../pipeline/system/index-catalog.ts';
 import { Positions } from './values/position.ts';
 
 export interface StoreParts {
@@ -14,6 +15,7 @@ export interface StoreParts {
   readonly pipelineOf: PipelineOf;
   /** Without permissions: only for what the caller has learned or may learn anyway. */
   readonly pipeline: EventPipeline;
+  readonly indexes: IndexCatalog | null;
   /** Null: this server belongs to no cluster, and answers everything. */
   readonly cluster: ClusterAdmin | null;
   readonly clock: Clock;

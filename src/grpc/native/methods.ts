@@ -10,6 +10,7 @@ import type { CallerPipeline, EventPipeline } from '../../pipeline/event-pipelin
 import { appendErasure } from '../../pipeline/system/append-erasure.ts';
 import { closeSnapshots } from '../../pipeline/system/close-snapshots.ts';
 import { eraseSnapshots } from '../../pipeline/system/erase-snapshots.ts';
+import type { IndexCatalog } from '../../pipeline/system/index-catalog.ts';
 import type { AccessControl } from '../../security/access-control.ts';
 import type { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
 import { accessMethods } from './access-methods.ts';
@@ -33,6 +34,8 @@ import { ServerReflectionService } from '../../wire/gen/grpc/reflection/v1/refle
 import type { ConsumerGroups } from '../../jobs/consumer-groups/consumer-groups.ts';
 import type { Projections } from '../../jobs/projections/projections.ts';
 import { ProjectionsService } from '../../wire/gen/graveyar/v1/projections.ts';
+import { IndexesService } from '../../wire/gen/graveyar/v1/indexes.ts';
+import { indexMethods } from './index-methods.ts';
 import { projectionMethods } from './projection-methods.ts';
 import { groupMethods } from './consumer-groups/group-methods.ts';
 import { encodeErased, readEraseEvents, readEraseStream } from './erasure-request.ts';
@@ -242,6 +245,8 @@ export interface ServedParts {
   readonly groups: ConsumerGroups | null;
   /** Null: there is no Projections service. */
   readonly projections: Projections | null;
+  /** Without it, there is no Indexes service. */
+  readonly indexes: IndexCatalog | null;
   /** Null: there is no Cluster service. */
   readonly cluster: ServedCluster | null;
   /** Null: there is no Access service. */
@@ -255,7 +260,7 @@ export type MoreMethods = (parts: ServedParts, context: CallContext) => readonly
 
 /** All methods of the server, with those of `more` services. */
 export function directMethods(parts: ServedParts, context: CallContext, more: MoreMethods): DirectMethod[] {
-  const { pipeline, groups, projections, cluster, access, health } = parts;
+  const { pipeline, groups, projections, indexes, cluster, access, health } = parts;
   const forwarder = cluster?.forwarder ?? null;
   const pipelineOf = pipelineForCalls(pipeline, context);
   const { eventStore: storeRules, cluster: clusterRules, access: accessRules, health: healthRules } = METHOD_RULES;
@@ -267,6 +272,7 @@ export function directMethods(parts: ServedParts, context: CallContext, more: Mo
     ...(projections === null
       ? []
       : bind(ProjectionsService, projectionMethods(projections, forwarder), METHOD_RULES.projections, context)),
+    ...(indexes === null ? [] : bind(IndexesService, indexMethods(indexes, cluster), METHOD_RULES.indexes, context)),
     ...bind(HealthService, healthChecks(health), healthRules, context),
     ...(cluster === null ? [] : bind(ClusterService, clusterMethods(cluster, projections), clusterRules, context)),
     ...(access === null ? [] : bind(AccessService, accessMethods(access, forwarder), accessRules, context)),

@@ -13,12 +13,15 @@ import type { AllRead, EventBatch } from '../event-pipeline.ts';
 import type { ConsistencyParts } from '../read/consistency.ts';
 import { planAllRead } from '../read/read-plan.ts';
 import type { ScanPlan, ScanStep } from '../read/scan.ts';
+import { indexAdvice } from './index-advice.ts';
 import { seesAll, spanOf } from './search-span.ts';
 import type { Span } from './search-span.ts';
 import type { RunningSearch, Searches } from './searches.ts';
 
 /** While nothing matches, progress is reported this often. */
 const PROGRESS_MILLIS = 100;
+/** After this time, the progress says which index would help. The web page asks for 300 ms. */
+const SLOW_MILLIS = 200;
 
 type Steps = AsyncGenerator<ScanStep, void, undefined>;
 
@@ -55,10 +58,27 @@ export async function* searchRead(
       return;
     }
     steps = parts.scan(plan.scan, signal);
-    yield* matches(read, plan, steps, running, parts.clock);
+    yield* advised(parts, search, matches(read, plan, steps, running, parts.clock));
   } finally {
     running.end();
     await steps?.return();
+  }
+}
+
+async function* advised(
+  { store, clock }: SearchParts,
+  search: Search,
+  batches: AsyncIterable<EventBatch>,
+): AsyncGenerator<EventBatch, void, undefined> {
+  let slowAt = clock.monotonicMillis() + SLOW_MILLIS;
+  let advice: string | undefined;
+  for await (const batch of batches) {
+    if (clock.monotonicMillis() >= slowAt) {
+      slowAt = Infinity;
+      advice = indexAdvice(search, await store.indexes());
+    }
+    const { progress } = batch;
+    yield advice === undefined || progress === undefined ? batch : { ...batch, progress: { ...progress, advice } };
   }
 }
 

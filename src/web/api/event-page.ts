@@ -25,7 +25,12 @@ interface ReadResponse extends Message {
   readonly events: readonly StoredEvent[];
   readonly store?: Message;
   readonly examinedPosition?: bigint;
-  readonly progress?: { readonly nextPosition?: bigint; readonly examined: bigint; readonly remaining: bigint };
+  readonly progress?: {
+    readonly nextPosition?: bigint;
+    readonly examined: bigint;
+    readonly remaining: bigint;
+    readonly advice?: string;
+  };
 }
 
 /** A page ends with the event that takes its text beyond this length. */
@@ -127,6 +132,7 @@ class Page {
     const position = next >= 0 ? next - 1 : this.#examinedPosition;
     if (reportsPosition && position !== undefined) rest += `,"examinedPosition":${position}`;
     if (progress !== undefined) rest += `,"examined":${progress.examined},"remaining":${progress.remaining}`;
+    if (progress?.advice) rest += `,"advice":${JSON.stringify(progress.advice)}`;
     if ((progress !== undefined || reportsPosition) && this.#store !== undefined) {
       rest += `,"store":${writeMessage(STORE, this.#store, this.#served)}`;
     }

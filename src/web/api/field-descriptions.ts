@@ -7,6 +7,7 @@
 import type { DescField } from '@bufbuild/protobuf';
 import { GROUP_NAME_BYTES_MAX, GROUP_RANGES, WEBHOOK_RANGES } from '../../domain/consumer-group.ts';
 import { limits } from '../../domain/limits.ts';
+import { BUILT_IN_NAMES, INDEX_NAME } from '../../domain/validate/index-changes.ts';
 import { TOKEN_MAX_MILLIS } from '../../grpc/native/access-methods.ts';
 import { SELECTED_IDS_MAX } from '../../grpc/native/consumer-groups/parked-messages.ts';
 import { STORE_ID_BYTES_MAX } from '../../grpc/native/store-identity.ts';
@@ -22,6 +23,7 @@ const REQUIRED = new Set([
   'ChangePasswordRequest.newPassword',
   'CreateGroupRequest.name',
   'CreateGroupRequest.source',
+  'CreateIndexRequest.name',
   'CreateProjectionRequest.name',
   'CreateProjectionRequest.script',
   'CreateTokenRequest.user',
@@ -37,6 +39,7 @@ const REQUIRED = new Set([
   'SkipProjectionEventRequest.position',
   'StoreIdentity.clusterId',
   'StoreIdentity.lineage',
+  'SwitchIndexRequest.on',
 ]);
 
 const text = (minLength: number, maxLength: number): Schema => ({ type: 'string', minLength, maxLength });
@@ -45,6 +48,7 @@ const ranges = (message: string, all: Readonly<Record<string, { min: number; max
     Object.entries(all).map(([name, { min, max }]) => [`${message}.${name}`, { minimum: min, maximum: max }]),
   );
 const groupName = text(1, GROUP_NAME_BYTES_MAX);
+const indexName = { ...text(1, limits.indexNameBytes), pattern: INDEX_NAME.source };
 const accountName = { type: 'string', pattern: NAME.source };
 const password = text(limits.passwordBytesMin, limits.passwordBytes);
 const aclNames = { maxItems: limits.aclNames, items: text(1, limits.aclNameBytes) };
@@ -63,12 +67,17 @@ const BOUNDS: Readonly<Record<string, Schema>> = {
   'AppendTransactionRequest.deletions': { maxItems: limits.streamsPerTransaction },
   'ChangePasswordRequest.newPassword': password,
   'CreateGroupRequest.name': groupName,
+  'CreateIndexRequest.data': text(1, limits.searchKeyBytes),
+  'CreateIndexRequest.metadata': text(1, limits.searchKeyBytes),
+  'CreateIndexRequest.name': indexName,
+  'CreateIndexRequest.types': { minItems: 1, maxItems: limits.indexTypes, items: text(1, limits.eventTypeBytes) },
   'CreateProjectionRequest.name': text(1, limits.projectionNameBytes),
   'CreateTokenRequest.description': text(0, limits.tokenDescriptionBytes),
   'CreateTokenRequest.user': accountName,
   'CreateTokenRequest.validMillis': { maximum: TOKEN_MAX_MILLIS },
   'CreateWebhookRequest.group': {},
   'DeleteGroupRequest.name': groupName,
+  'DropIndexRequest.name': indexName,
   'EraseEventsRequest.ranges': { maxItems: limits.erasureRanges },
   'Event.contentType': text(0, limits.contentTypeBytes),
   'Event.id': { pattern: `^${UUID}$` },
@@ -109,6 +118,7 @@ const BOUNDS: Readonly<Record<string, Schema>> = {
   'StreamAcl.write': aclNames,
   'StreamMetadata.maxAgeSeconds': { minimum: 1 },
   'StreamMetadata.maxCount': { minimum: 1 },
+  'SwitchIndexRequest.name': { enum: BUILT_IN_NAMES },
   'UpdateGroupRequest.name': groupName,
   ...ranges('GroupSettings', GROUP_RANGES),
   ...ranges('WebhookSettings', WEBHOOK_RANGES),

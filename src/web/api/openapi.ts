@@ -127,6 +127,7 @@ function responseSchema({ answer, method }: Route, components: Components): Sche
     examinedPosition: { ...COUNT, description: 'With reportPosition: the last position that this page has examined.' },
     examined: { ...COUNT, description: 'For a search: the number of positions that this page has passed.' },
     remaining: { ...COUNT, description: 'For a search: at most this many positions are left.' },
+    advice: { type: 'string', description: 'For a slow search: which index would help, as a sentence for people.' },
     store: {
       ...reference(messageType('StoreIdentity'), true, components),
       description: 'For a search, or with reportPosition: the store that the positions belong to.',

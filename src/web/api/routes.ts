@@ -7,6 +7,7 @@ import { AccessService as Access } from '../../wire/gen/graveyar/v1/access.ts';
 import { ClusterService as Cluster } from '../../wire/gen/graveyar/v1/cluster.ts';
 import { ConsumerGroupsService as Groups } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { EventStoreService as Store } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { IndexesService as Indexes } from '../../wire/gen/graveyar/v1/indexes.ts';
 import { ProjectionsService as Projections } from '../../wire/gen/graveyar/v1/projections.ts';
 import { MEMBER_SERVICE as Member } from './member-methods.ts';
 
@@ -101,6 +102,11 @@ export const ROUTES: readonly Route[] = [
   route('POST /projections/{name}/stop', Projections.stopProjection, 'Stop a server projection'),
   route('POST /projections/{name}/reset', Projections.resetProjection, 'Reset a server projection'),
   route('POST /projections/{name}/skip', Projections.skipProjectionEvent, 'Skip the event of a fault'),
+
+  route('GET /indexes', Indexes.listIndexes, 'List the indexes of this member'),
+  route('POST /indexes', Indexes.createIndex, 'Create an index of a field'),
+  route('PATCH /indexes/{name}', Indexes.switchIndex, 'Switch a built-in index on or off'),
+  route('DELETE /indexes/{name}', Indexes.dropIndex, 'Drop an index of a field'),
 
   route('GET /me', Member.me, 'Get the caller', { answer: 'member' }),
   route('POST /sign-in', Access.signIn, 'Exchange the credentials for a sign-in token'),

@@ -17,6 +17,7 @@ import { Append } from './events/append.tsx';
 import { EventDrawer } from './events/event-drawer.tsx';
 import { GroupView } from './groups/group.tsx';
 import { Groups } from './groups/groups.tsx';
+import { Indexes } from './search/indexes.tsx';
 import { Overview } from './overview/overview.tsx';
 import { TOAST } from './parts/dialog.tsx';
 import { Heading } from './parts/heading.tsx';
@@ -40,6 +41,7 @@ const VIEWS: readonly [string, string, (session: Session) => boolean, View][] = 
   ['append', 'Append', ({ maySome }) => maySome('append'), Append],
   ['groups', 'Consumer groups', ({ may }) => may('group-consume'), Groups],
   ['projections', 'Projections', ({ may }) => may('projection-read'), Projections],
+  ['indexes', 'Indexes', ({ may }) => may('cluster-read'), Indexes],
   ['users', 'Users', ({ may }) => may('users'), Users],
   ['roles', 'Roles', ({ may }) => may('users'), Roles],
   ['tokens', 'Tokens', ({ may }) => may('users'), Tokens],

@@ -48,6 +48,7 @@ const KINDS: Record<string, (client: GraveyarClient) => Step> = {
   eraseStream: (client) => () => client.eraseStream('doomed', WHY),
   groups: (client) => () => client.groups.get('consume'),
   serverProjections: (client) => () => client.serverProjections.list(),
+  indexes: (client) => () => client.indexes.switch('category', true),
   access: (client) => () => client.access.setRole('nobody', []),
   cluster: (client) => () => client.cluster.status(),
   subscribe: (client) => {

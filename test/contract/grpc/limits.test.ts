@@ -177,6 +177,8 @@ describe('limits over the wire', () => {
       ...['tokensPerUser', 'tokenDescriptionBytes'],
       // test/contract/search/sdk.test.ts and test/unit/pipeline/searches.test.ts
       ...['searchConditions', 'searchTextBytes', 'searchKeys', 'searchKeyBytes', 'searches'],
+      // test/contract/search/index-admin.test.ts
+      ...['fieldIndexes', 'indexNameBytes', 'indexTypes'],
       // test/integration/projections
       ...['projections', 'projectionNameBytes'],
     ]);

@@ -19,6 +19,7 @@ import {
 import { ClusterService } from '../../../src/wire/gen/graveyar/v1/cluster.ts';
 import { ConsumerGroupsService } from '../../../src/wire/gen/graveyar/v1/consumer_groups.ts';
 import * as store from '../../../src/wire/gen/graveyar/v1/event_store.ts';
+import { IndexesService } from '../../../src/wire/gen/graveyar/v1/indexes.ts';
 import { ProjectionsService } from '../../../src/wire/gen/graveyar/v1/projections.ts';
 import { HealthService } from '../../../src/wire/gen/grpc/health/v1/health.ts';
 import { ServerReflectionService } from '../../../src/wire/gen/grpc/reflection/v1/reflection.ts';
@@ -109,6 +110,13 @@ const PROJECTIONS: Record<keyof typeof ProjectionsService, string> = {
   skipProjectionEvent: 'd d d d d a d a',
   listProjections: 'd d d d d a d a',
   getProjectionState: 'd d d d d a d a',
+};
+
+const INDEXES: Record<keyof typeof IndexesService, string> = {
+  listIndexes: CLUSTER.status,
+  createIndex: CLUSTER.promote,
+  dropIndex: CLUSTER.promote,
+  switchIndex: CLUSTER.promote,
 };
 
 const ACCESS: Record<keyof typeof AccessService, string> = {
@@ -202,6 +210,7 @@ const SERVICES = [
   ClusterService,
   ConsumerGroupsService,
   ProjectionsService,
+  IndexesService,
   AccessService,
   HealthService,
   ServerReflectionService,
@@ -290,7 +299,14 @@ const HTTP_ONLY: Readonly<Record<string, string>> = {
   '/audit': 'd d d d d d d a',
   '/events/live': OF_STREAMS.readAll,
 };
-const ROWS: Readonly<Record<string, string>> = { ...OF_STREAMS, ...CLUSTER, ...GROUPS, ...PROJECTIONS, ...ACCESS };
+const ROWS: Readonly<Record<string, string>> = {
+  ...OF_STREAMS,
+  ...CLUSTER,
+  ...GROUPS,
+  ...PROJECTIONS,
+  ...INDEXES,
+  ...ACCESS,
+};
 
 /** The line and the body of a request that is valid if it is about a stream. */
 function httpRequest(route: Route, streamId: string): [string, string | undefined] {
@@ -363,6 +379,7 @@ describe('the matrix of methods and roles', () => {
     ['the cluster', ClusterService, CLUSTER, {}],
     ['consumer groups', ConsumerGroupsService, GROUPS, {}],
     ['server projections', ProjectionsService, PROJECTIONS, {}],
+    ['indexes', IndexesService, INDEXES, {}],
     ['users, roles and tokens', AccessService, ACCESS, ACCESS_REQUESTS],
   ])('is what a server does with %s', async (_, service, expected, requests) => {
     const { client } = await scene();
@@ -386,6 +403,7 @@ describe('the matrix of methods and roles', () => {
       ClusterService,
       ConsumerGroupsService,
       ProjectionsService,
+      IndexesService,
       AccessService,
     ].flatMap(shapesOf)) {
       expect(await codeOf(client, shape, null, NONE), shape.path).toBe(Code.UNAUTHENTICATED);

@@ -55,6 +55,8 @@ const BODIES: Readonly<Record<string, object>> = {
   '/projections/{name}/stop': {},
   '/projections/{name}/reset': {},
   '/projections/{name}/skip': { position: 0 },
+  '/indexes': { name: 'i', data: 'a', types: ['t'] },
+  '/indexes/{name}': { on: true },
   '/password': { currentPassword: ADMIN.password, newPassword: ADMIN.password },
   '/users/{name}': { password: 'long enough' },
   '/roles/{name}': { grants: [{ actions: ['read'], streams: 's' }] },
@@ -62,6 +64,7 @@ const BODIES: Readonly<Record<string, object>> = {
 };
 /** Each is one of several fields of which a request needs one. Only the text says that. */
 const ALTERNATIVES = [
+  'data missing',
   'ranges missing',
   'condition query missing',
   'group source streamId missing',
@@ -111,6 +114,7 @@ it('requires and bounds the fields of each body as the server does', async () =>
     const { schema } = defined(paths[path]?.[verb.toLowerCase()], path).requestBody.content['application/json'];
     for (const [change, body, isAllowed] of variants(defined(bodies[path], `a body for ${path}`), schema)) {
       const answer = await api.failure(`${verb} ${path.replace(/\{\w+\}/, 'n')}`, body as object);
+      if (path === '/indexes') await client.indexes.drop('i');
       const isValid = isAllowed && ![...ALTERNATIVES, ...NEEDED_AT_FIRST].includes(change);
       if (!(isValid ? /^(200|404 STREAM|404 PROJECTION|409)/ : /^40[01]/).test(answer))
         disagreements.push(`${path}, ${change}: ${answer}`);

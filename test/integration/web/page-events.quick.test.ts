@@ -1,7 +1,8 @@
 // What the page makes of events: their text, their correlation ids and their tree.
 import { expect, it } from 'vitest';
-import type { StoredEvent } from '../../../src/web/page/core/shapes.ts';
+import type { EventPage, StoredEvent } from '../../../src/web/page/core/shapes.ts';
 import { duration, eventJson, excerpt, relativeTime, splitAt } from '../../../src/web/page/events/event-text.ts';
+import { joinPages } from '../../../src/web/page/events/join-pages.ts';
 import { byCause, correlationIds } from '../../../src/web/page/search/correlation.ts';
 
 const TIME = '2026-12-01T10:00:00Z';
@@ -41,4 +42,15 @@ it('writes durations, and times by a clock that may be behind', () => {
   expect([0, 999, 1_250, 90_000].map(duration)).toEqual(['0 ms', '999 ms', '1.25 s', '1.5 min']);
   const relative = [-180_000, -1_000, 180_000].map((millis) => relativeTime(TIME, Date.parse(TIME) + millis));
   expect(relative).toEqual(['in 3 minutes', 'just now', '3 minutes ago']);
+});
+
+it('joins two searches only as far as both have come', () => {
+  const page = (positions: number[], next?: number): EventPage => ({
+    events: positions.map((position) => ({ ...EVENT, position })),
+    ...(next !== undefined && { next }),
+  });
+  expect(joinPages(page([7, 4]), page([8, 7, 5], 4), true, 10)).toEqual(page([8, 7, 5], 4));
+  expect(joinPages(page([1], 3), page([0, 2, 3], 5), false, 10)).toEqual(page([0, 1, 2], 3));
+  expect(joinPages(page([1]), page([10, 9]), true, 10)).toEqual(page([9, 1]));
+  expect(joinPages(page([]), page([9, 11], 12), false, 10)).toEqual(page([9], 10));
 });

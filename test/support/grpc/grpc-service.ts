@@ -17,6 +17,7 @@ import { Projections } from '../../../src/jobs/projections/projections.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
+import { IndexCatalog } from '../../../src/pipeline/system/index-catalog.ts';
 import { planWorkers } from '../../../src/server/worker-plan.ts';
 import { TEST_WORKERS } from '../workers.ts';
 import { MemoryStore } from '../store/memory-store.ts';
@@ -86,6 +87,7 @@ export async function startService(options: Partial<GrpcServerOptions> = {}): Pr
     },
     workers: planWorkers({ workers: TEST_WORKERS, garbage: 256 * 1024 * 1024 }),
     ...groups,
+    ...(own && { indexes: new IndexCatalog(store, own) }),
     ...(projections && { projections }),
     ...options,
   });

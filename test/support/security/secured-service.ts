@@ -11,6 +11,7 @@ import type { GrpcServerOptions } from '../../../src/grpc/grpc-server.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import type { AppendOptions } from '../../../src/pipeline/append/append-options.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
+import { IndexCatalog } from '../../../src/pipeline/system/index-catalog.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { AccessControl } from '../../../src/security/access-control.ts';
 import type { AccessControlOptions } from '../../../src/security/access-control.ts';
@@ -59,7 +60,8 @@ export async function startSecured(
   const access = new AccessControl({ ...parts, hasher: fastHasher(), ...own });
   const groups = options.groups ?? new ConsumerGroups({ pipeline, store, webhooks: webhooks(access) });
   const projections = new Projections({ ...parts, store, access, leadership: new InterruptedLeadership() });
-  const service = await startService({ pipeline, access, groups, projections, ...options });
+  const indexes = new IndexCatalog(store, pipeline);
+  const service = await startService({ pipeline, access, groups, projections, indexes, ...options });
   const as = (credentials: Credentials = ADMIN): GraveyarClient => service.client({ credentials, discover: false });
   onTestFinished(async () => {
     await service.stop();

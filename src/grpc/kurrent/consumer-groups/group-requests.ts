@@ -146,5 +146,12 @@ export function startInStore(start: GroupStart, positions: Positions): GroupStar
 function filterOf(option: CreateOptions['streamOption']): Extract<GroupSource, { kind: 'all' }>['filter'] {
   const filter = option?.$case === 'all' ? option.all.filterOption : undefined;
   if (filter?.$case !== 'filter') return null;
-  return readIndex(filter.filter.filter)?.exact ?? readFilter(filter.filter.filter);
+  const index = readIndex(filter.filter.filter);
+  if (index?.field !== undefined) {
+    throw invalidArgument(
+      'options.filter',
+      'names an index of a field, which only reads and catch-up subscriptions can use',
+    );
+  }
+  return index?.exact ?? readFilter(filter.filter.filter);
 }

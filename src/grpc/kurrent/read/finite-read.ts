@@ -17,7 +17,7 @@ import type { Positions } from '../values/position.ts';
 import { writeStreamName } from '../values/stream-name.ts';
 import { answer, EventAnswers } from './event-answers.ts';
 import type { Answers } from './event-answers.ts';
-import { inIndex } from './indexes.ts';
+import { fieldSearch, inIndex } from './indexes.ts';
 import { resolvedEvent } from './links.ts';
 import type { ReadRequest } from './read-request.ts';
 
@@ -37,10 +37,11 @@ export async function* readAnswers(
     if (request.read === null) return;
     const { index } = request;
     const all = inStore(request.read, request.positions);
+    const filter = index?.field === undefined ? all.filter : await fieldSearch(index.field, parts.indexes, signal);
     const batches =
       index === null
         ? pipeline.readAll(all, signal)
-        : inIndex(index, pipeline.readAll({ ...all, limit: null }, signal), all.limit ?? Infinity);
+        : inIndex(index, pipeline.readAll({ ...all, filter, limit: null }, signal), all.limit ?? Infinity);
     for await (const batch of untilEnd(batches, parts.warn)) yield* answers.encode(batch);
     return;
   }

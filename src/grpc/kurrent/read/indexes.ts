@@ -1,16 +1,20 @@
 /**
- * KurrentDB's built-in indexes, which clients name as the only stream prefix of a filter on `$all`.
+ * KurrentDB's indexes, which clients name as the only stream prefix of a filter on `$all`.
  * Here they are filtered reads. Unlike `$ce-` and `$et-`, they have no event whose type or stream
  * begins with `$`, and a stream without a `-` belongs to the category of its own name.
  */
 import { status as Code } from '@grpc/grpc-js';
+import { limits } from '../../../domain/limits.ts';
 import { literalPattern } from '../../../domain/query/filter.ts';
 import type { Filter } from '../../../domain/query/filter.ts';
+import type { Search, SearchCondition } from '../../../domain/query/search.ts';
+import { BUILT_IN_NAMES } from '../../../domain/validate/index-changes.ts';
 import { validateFilter } from '../../../domain/validate/validate-query.ts';
-import { invalidArgument } from '../../../domain/validate/validate-text.ts';
+import { invalidArgument, validateText } from '../../../domain/validate/validate-text.ts';
 import { yieldToEventLoop } from '../../../lib/clock.ts';
 import type { EventBatch } from '../../../pipeline/event-pipeline.ts';
 import { BatchFilter } from '../../../pipeline/search/batch-filter.ts';
+import type { IndexCatalog } from '../../../pipeline/system/index-catalog.ts';
 import type { ReadReq_Options_FilterOptions as FilterOptions } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { CompatibleError } from '../compatible-error.ts';
 
@@ -23,6 +27,8 @@ export interface Index {
   readonly candidates: Filter | null;
   /** Matches exactly the category or the type. */
   readonly exact: Filter;
+  /** For `$idx-user-NAME:VALUE`, {@link fieldSearch} gives the candidates instead. */
+  readonly field?: { readonly name: string; readonly value: string | undefined };
 }
 
 /** Returns the index that a filter names, or null. Throws if there is no such index. */
@@ -33,17 +39,40 @@ export function readIndex(option: FilterOptions['filter']): Index | null {
   if (name === undefined) return null;
   if (prefixes.length > 1) throw invalidArgument(PATH, 'has an index and other prefixes', 'one index alone');
   if (name === '$idx-all') return { candidates: null, exact: ORDINARY_STREAMS };
-  const [, kind, key] = /^\$idx-(ce|et)-(.+)$/su.exec(name) ?? [];
-  if (key === undefined) {
-    throw new CompatibleError(Code.NOT_FOUND, `Index '${name}' not found.`, 'index-not-found', { 'index-name': name });
+  const [, own, value] = /^\$idx-user-([^:]+)(?::(.*))?$/su.exec(name) ?? [];
+  if (own !== undefined) {
+    validateText(value ?? '', 0, limits.searchTextBytes, () => PATH);
+    return { candidates: null, exact: ORDINARY_STREAMS, field: { name: own, value } };
   }
+  const [, kind, key] = /^\$idx-(ce|et)-(.+)$/su.exec(name) ?? [];
+  if (key === undefined) throw notFound(name);
   const candidates: Filter =
     kind === 'ce'
-      ? { kind: 'stream-prefix', prefix: key }
+      ? { kind: 'stream-prefix', prefix: key, isCategory: true }
       : { kind: 'query', query: { items: [{ types: [key], tags: [] }] } };
   validateFilter(candidates, PATH);
   const pattern = `^${literalPattern(key)}-|^${literalPattern(key)}$`;
   return { candidates, exact: kind === 'ce' ? { kind: 'stream-regex', pattern } : candidates };
+}
+
+/** Returns the search that an index of a field stands for. Rejects if there is no such index. */
+export async function fieldSearch(
+  { name, value }: NonNullable<Index['field']>,
+  catalog: IndexCatalog | null,
+  signal: AbortSignal,
+): Promise<Search> {
+  const index = (await catalog?.list(signal))?.indexes.find((one) => one.name === name);
+  if (index === undefined || BUILT_IN_NAMES.includes(name)) throw notFound(`$idx-user-${name}`);
+  const { paths: keys, types } = index;
+  const source = index.source === 'data' ? 'data' : 'metadata';
+  const ofTypes: Filter[] = types === null ? [] : [{ kind: 'query', query: { items: [{ types, tags: [] }] } }];
+  const ofField: SearchCondition =
+    value === undefined ? { kind: 'any-value', source, keys } : { kind: source, keys, value };
+  return { kind: 'search', conditions: [...ofTypes, ofField] };
+}
+
+function notFound(name: string): CompatibleError {
+  return new CompatibleError(Code.NOT_FOUND, `Index '${name}' not found.`, 'index-not-found', { 'index-name': name });
 }
 
 /** Returns what picks the events of the index from batches of its candidates. */

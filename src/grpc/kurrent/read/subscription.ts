@@ -13,7 +13,7 @@ import { wirePosition } from '../values/position.ts';
 import type { Positions } from '../values/position.ts';
 import { answer, EventAnswers } from './event-answers.ts';
 import type { Answers } from './event-answers.ts';
-import { indexFilter } from './indexes.ts';
+import { fieldSearch, indexFilter } from './indexes.ts';
 import type { LostCheckpoints } from './lost-checkpoints.ts';
 import type { ReadRequest } from './read-request.ts';
 
@@ -40,8 +40,9 @@ export async function* subscriptionAnswers(
   const answers = new SubscriptionAnswers(parts, request, new EventAnswers(pipeline, request, signal), signal);
   const { kind, start: named } = request.target;
   const start = kind === 'all' && named.kind === 'after' ? { ...named, value: positions.seen(named.value) } : named;
+  const ofField = asked.index?.field && { filter: await fieldSearch(asked.index.field, parts.indexes, signal) };
   // Clients expect to receive their own appends before the caught-up message.
-  const target = { ...request.target, start, linearizable: true };
+  const target = { ...request.target, ...ofField, start, linearizable: true };
   const filter = asked.index === null ? null : indexFilter(asked.index);
   try {
     for await (const message of pipeline.subscribe(target, signal)) {

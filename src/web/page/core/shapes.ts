@@ -47,6 +47,8 @@ export interface EventPage {
   /** A search says how many positions this page has passed, and how many are left. */
   readonly examined?: number;
   readonly remaining?: number;
+  /** A slow search says which index would help. */
+  readonly advice?: string | undefined;
   readonly store?: { readonly clusterId: string; readonly lineage: string };
 }
 

@@ -1,5 +1,5 @@
 /**
- * The events of the whole store, filtered by stream, type, tags and the text of the search box.
+ * The events of the whole store, filtered by stream, type, tags, data and the search box.
  */
 import type { VNode } from 'preact';
 import { listText, parseList } from '../core/format.ts';
@@ -23,7 +23,11 @@ const SEARCHED_BYTES = 16 * 1024;
 export function AllEvents({ params }: Route): VNode {
   const { administrator } = useSession();
   const text = params.get('text') ?? '';
+  const data = params.get('data') ?? '';
+  const [, dataKey = data, dataValue = ''] = /^([^=]+)=(.*)$/su.exec(data) ?? [];
   const source = {
+    dataKey,
+    dataValue,
     text: text === '' ? [] : [text],
     streamPrefix: params.get('prefix') ?? '',
     type: params.getAll('type'),
@@ -36,7 +40,16 @@ export function AllEvents({ params }: Route): VNode {
     const values = valuesOf(new FormData(event.target as HTMLFormElement));
     const type = parseList(values('type'));
     const tag = parseList(values('tag'));
-    go(link('events', { text, prefix: values('prefix'), type, tag, system: values('system') !== '' }));
+    go(
+      link('events', {
+        text,
+        prefix: values('prefix'),
+        type,
+        tag,
+        data: values('data'),
+        system: values('system') !== '',
+      }),
+    );
   };
   return (
     <>
@@ -47,6 +60,7 @@ export function AllEvents({ params }: Route): VNode {
         <Field label="Stream begins with" name="prefix" value={source.streamPrefix} />
         <Field label="Any of these types" name="type" value={listText(source.type)} />
         <Field label="All of these tags" name="tag" value={listText(source.tag)} />
+        <Field label="Data has path=value" name="data" value={data} />
         {administrator && (
           <Check key={source.includeSystem} name="system" checked={source.includeSystem}>
             System streams
@@ -64,7 +78,7 @@ export function AllEvents({ params }: Route): VNode {
           <Empty title="No event matches">
             <p>
               {text === ''
-                ? 'Types and tags must match exactly; separate several by commas.'
+                ? 'Types, tags and data must match exactly. Separate several types or tags by commas.'
                 : 'The search covers the stream, type, tags, data, metadata and whole id of the events that you may read.'}{' '}
               <a href={link('events')}>Show all events</a>
             </p>

@@ -13,7 +13,16 @@ import type { EventPage, StoredEvent } from '../core/shapes.ts';
 import { useFeed } from '../core/use-load.ts';
 import type { Loaded } from '../core/use-load.ts';
 import { monotonicMillis, sleep } from '../time.ts';
-import { isSameEvent, lookUp, onlyIn, placeOf, readEnd, readPage, selectsByContent } from './read-events.ts';
+import {
+  isSameEvent,
+  lookUp,
+  onlyIn,
+  placeOf,
+  readByUuid,
+  readEnd,
+  readPage,
+  selectsByContent,
+} from './read-events.ts';
 import type { Source } from './read-events.ts';
 
 const POLL_MILLIS = 1_000;
@@ -32,6 +41,8 @@ export interface WindowOptions {
   readonly since: string;
   /** A further condition. It must depend only on the source. */
   readonly keeps?: (event: StoredEvent) => boolean;
+  /** If all kept events have this id or correlation id, the window looks them up by index. */
+  readonly uuid?: string;
 }
 
 export interface Shown {
@@ -41,6 +52,8 @@ export interface Shown {
   readonly hasMore: boolean;
   /** The share of the store that was searched, from 0 to 1. Null means that the search is over. */
   readonly progress: number | null;
+  /** Which index would help, if the search is slow. */
+  readonly advice: string | undefined;
   /** Whether more events arrive between two polls than the window shows. */
   readonly skips: boolean;
   /** Whether new events wait, because the user is reading. */
@@ -79,6 +92,7 @@ class EventWindow {
   #examined = 0;
   #remaining = 0;
   #skips = false;
+  #advice: string | undefined;
 
   constructor(options: WindowOptions) {
     this.#options = options;
@@ -125,6 +139,7 @@ class EventWindow {
       events: since === '' ? events : events.reverse(),
       hasMore: this.#events.length > size,
       progress: this.#isFilling ? this.#examined / (this.#examined + this.#remaining || 1) : null,
+      advice: this.#advice,
       skips: this.#skips,
       isHeld: this.#isLive && isReading(),
     };
@@ -200,9 +215,14 @@ class EventWindow {
   }
 
   async #read(from: number | undefined, direction: string, signal: AbortSignal): Promise<EventPage> {
-    const { source, size, keeps = () => true } = this.#options;
-    const page = await readPage(source, from, { direction, limit: size + 1, ...onlyIn(this.#store) }, signal);
+    const { source, size, uuid, keeps = () => true } = this.#options;
+    const query = { direction, limit: size + 1, ...onlyIn(this.#store) };
+    // Advice means that an index is missing. One scan is then cheaper than two.
+    const usesIndexes = uuid !== undefined && this.#advice === undefined;
+    const found = usesIndexes ? await readByUuid(uuid, source.payloadBytesMax, from, query, signal) : null;
+    const page = found ?? (await readPage(source, from, query, signal));
     signal.throwIfAborted();
+    this.#advice ??= page.advice;
     return { ...page, events: page.events.filter(keeps) };
   }
 }

@@ -5,6 +5,7 @@
 import { get, queryText, unless } from '../core/api.ts';
 import type { Query } from '../core/api.ts';
 import type { EventPage, StoredEvent } from '../core/shapes.ts';
+import { joinPages } from './join-pages.ts';
 
 export const PAGE_EVENTS = 50;
 const SEARCH_MILLIS = 300;
@@ -20,6 +21,10 @@ export interface Source {
   readonly type?: readonly string[];
   readonly tag?: readonly string[];
   readonly text?: readonly string[];
+  readonly eventId?: string;
+  readonly correlationId?: string;
+  readonly dataKey?: string;
+  readonly dataValue?: string;
   readonly metadataKey?: readonly string[];
   readonly metadataValue?: string;
   readonly includeSystem?: boolean;
@@ -35,14 +40,20 @@ export function placeOf({ streamId }: Source, event: StoredEvent): number {
 }
 
 /** Returns whether the source selects events by something that an erasure removes. */
-export function selectsByContent({ tag = [], text = [], metadataKey = [] }: Source): boolean {
-  return tag.length + text.length + metadataKey.length > 0;
+export function selectsByContent({
+  tag = [],
+  text = [],
+  metadataKey = [],
+  dataKey = '',
+  correlationId = '',
+}: Source): boolean {
+  return [tag, text, metadataKey, dataKey, correlationId].some(({ length }) => length > 0);
 }
 
 /** Returns whether the source has any condition. */
 export function isFiltered(source: Source): boolean {
-  const { stream = '', streamPrefix = '', type = [] } = source;
-  return stream.length + streamPrefix.length + type.length > 0 || selectsByContent(source);
+  const { stream = '', streamPrefix = '', type = [], eventId = '' } = source;
+  return stream.length + streamPrefix.length + type.length + eventId.length > 0 || selectsByContent(source);
 }
 
 /** Returns whether both are one event, or both missing. Another store may have the same ids. */
@@ -77,6 +88,25 @@ export async function readPage(
   }
   const page = get<EventPage>('streams/-/events', { ...query, fromRevision: from }, signal);
   return (await page.catch(unless('STREAM_NOT_FOUND', 'STREAM_TOMBSTONED'))) ?? { events: [] };
+}
+
+/**
+ * Like {@link readPage}, for the events that have a UUID as their id or as their correlation id.
+ * Each has an index. Returns null if the member is too old to know the second condition.
+ */
+export async function readByUuid(
+  uuid: string,
+  payloadBytesMax: number,
+  from: number | undefined,
+  more: Query,
+  signal: AbortSignal,
+): Promise<EventPage | null> {
+  const end = await readEnd(signal);
+  const [own, related] = await Promise.all([
+    readPage({ eventId: uuid, payloadBytesMax }, from, more, signal),
+    readPage({ correlationId: uuid, payloadBytesMax }, from, more, signal).catch(unless('INVALID_ARGUMENT')),
+  ]);
+  return related && joinPages(own, related, more['direction'] === 'backwards', end);
 }
 
 /** Returns the place of the source's first event at or after a time; undefined if there is none. */

@@ -3,6 +3,7 @@
  */
 import type { VNode } from 'preact';
 import { counted } from '../../../lib/text/quantities.ts';
+import { Text } from '../parts/text.tsx';
 import type { LoadedWindow } from './event-window.ts';
 
 /** Shows how far the search has come, or nothing when it is over. */
@@ -16,6 +17,11 @@ export function SearchProgress({ of: { value, isStopped, setStopped } }: { of: L
         {Math.floor(100 * value.progress)} % searched, {counted(value.events.length, 'event')} found
       </span>
       <button onClick={() => setStopped(!isStopped)}>{isStopped ? 'Continue' : 'Stop'}</button>
+      {value.advice !== undefined && (
+        <p class="note">
+          <Text of={value.advice} />
+        </p>
+      )}
     </div>
   );
 }

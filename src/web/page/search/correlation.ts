@@ -2,25 +2,13 @@
  * Finds the correlation id and the causation id in an event's metadata, and orders the events of
  * one business process. Pure, and independent of the DOM.
  */
+import { CAUSATION_KEYS, CORRELATION_KEYS } from '../../../domain/query/correlation-keys.ts';
 import { parseObject, rawMembers } from '../../../lib/text/raw-members.ts';
 import type { StoredEvent } from '../core/shapes.ts';
 
-/** The spellings of the key, in the order of their precedence. */
-export const CORRELATION_KEYS = [
-  '$correlationId',
-  'correlationId',
-  'CorrelationId',
-  'correlationID',
-  'CorrelationID',
-  'correlationid',
-  'correlation_id',
-  '_correlation_id',
-  'correlation-id',
-  'x-correlation-id',
-  'X-Correlation-Id',
-  'X-Correlation-ID',
-];
-const CAUSATION_KEYS = CORRELATION_KEYS.map((key) => key.replace('orrelation', 'ausation'));
+export const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
+/** This is the limit of an event's metadata, which cannot be parsed if it is cut. */
+export const PAYLOAD_BYTES = 64 * 1024;
 
 /** An event in a timeline. */
 export interface Step extends StoredEvent {

@@ -1,24 +1,28 @@
 /**
- * The streams and the business processes whose names contain the text of a search.
+ * The streams and the business processes whose names contain the text of a search, and the event
+ * that has it as its id.
  */
 import type { VNode } from 'preact';
 import { get, unless } from '../core/api.ts';
 import { link } from '../core/route.ts';
 import type { StoredEvent, StreamPage } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
-import { Marked } from '../events/event-cells.tsx';
+import { eventLink, Marked } from '../events/event-cells.tsx';
 import { contains } from '../events/event-text.ts';
-import { correlationIds } from './correlation.ts';
+import { readPage } from '../events/read-events.ts';
+import { correlationIds, PAYLOAD_BYTES, UUID } from './correlation.ts';
 
 const LINKS_MAX = 6;
 const POLL_MILLIS = 5_000;
 
-/** Links to what the results name. Streams that begin with the text need not wait for the scan. */
+/** Links to what the results name. What an index finds need not wait for the scan. */
 export function Shortcuts({ text, events }: { text: string; events: readonly StoredEvent[] }): VNode {
   // The text may be too long for a stream id.
   const load = (signal: AbortSignal): Promise<StreamPage | null> =>
     get<StreamPage>('streams', { prefix: text, pageSize: LINKS_MAX + 1 }, signal).catch(unless('INVALID_ARGUMENT'));
   const listed = useLoad(load, text, POLL_MILLIS).value?.streams ?? [];
+  const indexed = useLoad((signal) => findById(text, signal), text, POLL_MILLIS).value ?? [];
+  const own = indexed.find(({ id }) => id === text.toLowerCase());
   const links = (label: string, all: readonly string[], addressOf: (name: string) => string): VNode | false => {
     const names = [...new Set(all)].filter((name) => contains(name, text));
     return (
@@ -38,8 +42,19 @@ export function Shortcuts({ text, events }: { text: string; events: readonly Sto
   const streams = [...listed, ...events].map(({ streamId }) => streamId);
   return (
     <div class="shortcuts">
+      {own && links('Event', [own.id], () => eventLink(own))}
       {links('Streams', streams, (name) => link('stream', { name }))}
-      {links('Timelines', events.flatMap(correlationIds), (name) => link('timeline', { name }))}
+      {links('Timelines', [...indexed, ...events].flatMap(correlationIds), (name) => link('timeline', { name }))}
     </div>
   );
+}
+
+/** For a UUID, returns the newest event with this correlation id, and the newest with this id. */
+async function findById(text: string, signal: AbortSignal): Promise<StoredEvent[]> {
+  const conditions = UUID.test(text) ? [{ correlationId: text }, { eventId: text }] : [];
+  const query = { direction: 'backwards', limit: 1 };
+  const pages = await Promise.all(
+    conditions.map((one) => readPage({ ...one, payloadBytesMax: PAYLOAD_BYTES }, undefined, query, signal)),
+  );
+  return pages.flatMap(({ events }) => events);
 }

@@ -3,6 +3,7 @@
  * of causes.
  */
 import type { VNode } from 'preact';
+import { CORRELATION_KEYS } from '../../../domain/query/correlation-keys.ts';
 import { grouped } from '../core/format.ts';
 import { here, link } from '../core/route.ts';
 import type { Route } from '../core/route.ts';
@@ -20,15 +21,12 @@ import { Choice, Pager } from '../parts/table.tsx';
 import type { Column } from '../parts/table.tsx';
 import { Facts, Text } from '../parts/text.tsx';
 import { nowMillis } from '../time.ts';
-import { belongsTo, byCause, byTime, causationId, CORRELATION_KEYS } from './correlation.ts';
+import { belongsTo, byCause, byTime, causationId, PAYLOAD_BYTES, UUID } from './correlation.ts';
 import type { Step } from './correlation.ts';
 
 const EVENTS_MAX = 200;
-/** This is the limit of an event's metadata, which cannot be parsed if it is cut. */
-const PAYLOAD_BYTES = 64 * 1024;
 /** Deeper events are not indented further, and show their depth as a number. */
 const DEPTH_MAX = 8;
-const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
 /** Shows the events with the correlation id that the URL names. */
 export function Timeline({ params }: Route): VNode {
@@ -56,12 +54,12 @@ export function Timeline({ params }: Route): VNode {
 }
 
 /**
- * A UUID may be the id of the process's first event, which then has no correlation id itself. A
- * search for text finds that event and the others in one scan.
+ * A UUID may be the id of the process's first event, which then has no correlation id itself.
+ * Without the indexes, a search for text finds that event and the others in one scan.
  */
-function searchFor(id: string): Pick<WindowOptions, 'source' | 'keeps'> {
+function searchFor(id: string): Pick<WindowOptions, 'source' | 'keeps' | 'uuid'> {
   return UUID.test(id)
-    ? { source: { text: [id], payloadBytesMax: PAYLOAD_BYTES }, keeps: (event) => belongsTo(id, event) }
+    ? { source: { text: [id], payloadBytesMax: PAYLOAD_BYTES }, keeps: (event) => belongsTo(id, event), uuid: id }
     : { source: { metadataKey: CORRELATION_KEYS, metadataValue: id, payloadBytesMax: PAYLOAD_BYTES } };
 }
 

@@ -1,4 +1,7 @@
 // KurrentDB's indexes, and filters that list many names, through a published SDK.
+import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import {
   END,
   eventTypeFilter,
@@ -9,6 +12,14 @@ import {
 } from '@kurrent/kurrentdb-client';
 import type { Filter } from '@kurrent/kurrentdb-client';
 import { expect, it, onTestFinished } from 'vitest';
+import { compileFilter } from '../../../../src/domain/query/compiled-filter.ts';
+import { lookupsOf } from '../../../../src/domain/query/lookup.ts';
+import { kurrentMethods } from '../../../../src/grpc/kurrent/methods.ts';
+import { readIndex } from '../../../../src/grpc/kurrent/read/indexes.ts';
+import { defined } from '../../../../src/lib/assert.ts';
+import { fixedTls } from '../../../support/net/fixed-tls.ts';
+import { clusterCertificates } from '../../../support/processes/cluster-certificates.ts';
+import { startSecured } from '../../../support/security/secured-service.ts';
 import { compatibleService } from '../../../support/kurrent/compatible-service.ts';
 
 const index = (...prefixes: string[]): Filter => streamNameFilter({ prefixes });
@@ -62,6 +73,7 @@ it.each([
 
 it.each([
   [index('$idx-user-heavy'), "Index '$idx-user-heavy' not found."],
+  [index('$idx-user-correlation:a'), 'not found'],
   [index('$idx-ce-'), 'not found'],
   [index('box', '$idx-all'), 'one index alone'],
   [eventTypeFilter({ regex: 'a+|'.repeat(500) }), 'only a list of plain names'],
@@ -70,6 +82,45 @@ it.each([
   await expect(take(client.readAll({ filter }))).rejects.toThrow();
   await expect(take(client.subscribeToAll({ filter }))).rejects.toThrow(message);
   await expect(client.createPersistentSubscriptionToAll('g', SETTINGS, { filter })).rejects.toThrow();
+});
+
+it.each([
+  ['$idx-user-to:a:1', ['s-0 sent', 's-4 sent']],
+  ['$idx-user-to', ['s-0 sent', 's-3 sent', 's-4 sent']],
+])('%s has the events of its types, with the rights of the reader', async (name, expected) => {
+  // The SDK sends credentials only over TLS.
+  const { 'ca.crt': ca, 'tls.crt': cert, 'tls.key': key } = clusterCertificates.server;
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'graveyar-'));
+  const authority = join(directory.path, 'ca.crt');
+  writeFileSync(authority, ca);
+  const tls = fixedTls({ cert: Buffer.from(cert), key: Buffer.from(key), ca: null });
+  const service = await startSecured({ more: kurrentMethods, tls, tlsOptional: true });
+  const own = service.as();
+  await own.indexes.create('to', { data: 'to.id', types: ['sent'] });
+  await own.access.setUser('ann', { password: 'password-of-ann', roles: ['reader'] });
+  await own.setStreamMetadata('hidden', { acl: { read: [] } });
+  await own.append('hidden', [{ type: 'sent', data: { to: { id: 'a:1' } } }]);
+  const client = KurrentDBClient.connectionString(
+    `kurrentdb://ann:password-of-ann@localhost:${service.port}?tlsCaFile=${authority}`,
+  );
+  onTestFinished(() => client.dispose());
+  const filter = index(name);
+  const followed = take(client.subscribeToAll({ filter }), expected.length);
+  for (const [at, id] of ['a:1', 'a:1', undefined, 'A:1', [7, 'a:1']].entries()) {
+    await own.append(`s-${at}`, [{ type: at === 1 ? 'lost' : 'sent', data: { to: { id } } }]);
+  }
+  expect(await followed).toEqual(expected);
+  expect(await take(client.readAll({ filter }))).toEqual(expected);
+  expect(await take(client.readAll({ filter, direction: 'backwards', fromPosition: END, maxCount: 1 }))).toEqual([
+    's-4 sent',
+  ]);
+});
+
+it('asks the category index for $idx-ce-, and shares that filter with no other reader of the prefix', () => {
+  const index = readIndex({ $case: 'streamIdentifier', streamIdentifier: { regex: '', prefix: ['$idx-ce-box'] } });
+  const filter = defined(index?.candidates, 'a filter');
+  expect(lookupsOf(filter)).toMatchObject([{ source: 'category', values: ['box'] }]);
+  expect(compileFilter(filter).key).not.toBe(compileFilter({ kind: 'stream-prefix', prefix: 'box' }).key);
 });
 
 const TYPES = Array.from(

@@ -610,6 +610,8 @@ export interface SearchProgress {
   examined: number;
   /** The search has at most this many positions left. */
   remaining: number;
+  /** For a slow search: which index would help, as a sentence for people. */
+  advice?: string | undefined;
 }
 
 /** Reads that begin together. */
@@ -3328,7 +3330,7 @@ export const ReadResponse: MessageFns<ReadResponse> = {
 };
 
 function createBaseSearchProgress(): SearchProgress {
-  return { nextPosition: undefined, examined: 0, remaining: 0 };
+  return { nextPosition: undefined, examined: 0, remaining: 0, advice: undefined };
 }
 
 export const SearchProgress: MessageFns<SearchProgress> = {
@@ -3341,6 +3343,9 @@ export const SearchProgress: MessageFns<SearchProgress> = {
     }
     if (message.remaining !== 0) {
       writer.uint32(24).uint64(message.remaining);
+    }
+    if (message.advice !== undefined) {
+      writer.uint32(34).string(message.advice);
     }
     return writer;
   },
@@ -3380,6 +3385,14 @@ export const SearchProgress: MessageFns<SearchProgress> = {
             }
 
             message.remaining = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.advice = reader.string();
             continue;
           }
         }

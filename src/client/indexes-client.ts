@@ -1,0 +1,76 @@
+/**
+ * Manages the indexes. Reads and searches use them by themselves.
+ */
+import type { IndexList } from '../domain/query/index-definition.ts';
+import { IndexesService as SERVICE } from '../wire/gen/graveyar/v1/indexes.ts';
+import type { CreateIndexRequest } from '../wire/gen/graveyar/v1/indexes.ts';
+import { indexStatusOf } from '../wire/index-status.ts';
+import { checkBoolean, checkKeys, checkList, checkText, invalid } from './arguments.ts';
+import type { CallOptions } from './client-options.ts';
+import type { Caller } from './connection/caller.ts';
+import { GraveyarError } from './errors.ts';
+
+/** The field that an index covers. Set either `data` or `metadata`. */
+export interface IndexedField {
+  /** A path in the JSON data, as the key in a search: `customer.id`. */
+  readonly data?: string | undefined;
+  /** A path in the JSON metadata. */
+  readonly metadata?: string | undefined;
+  /** Limits the index to searches that name only these types. By default, it has all types. */
+  readonly types?: readonly string[] | undefined;
+}
+
+/** Every call is safe to repeat. No call waits for a build. */
+export class IndexesClient {
+  readonly #caller: Caller;
+
+  constructor(caller: Caller) {
+    this.#caller = caller;
+  }
+
+  /** Returns the indexes with their size and progress, as one member has them. */
+  async list(options: CallOptions = {}): Promise<IndexList> {
+    const list = await this.#call(SERVICE.listIndexes, {}, options);
+    return { ...list, indexes: list.indexes.map(indexStatusOf) };
+  }
+
+  /** Creates an index. Rejects with InvalidArgumentError if a different index has the name. */
+  async create(name: string, field: IndexedField, options: CallOptions = {}): Promise<void> {
+    checkKeys(field, ['data', 'metadata', 'types'], 'field');
+    const { data, metadata, types } = field;
+    if ((data === undefined) === (metadata === undefined)) {
+      throw invalid('field', 'must have exactly one path', 'either data or metadata');
+    }
+    const request = {
+      name: checkText(name, 'name'),
+      field:
+        data === undefined
+          ? { $case: 'metadata', metadata: checkText(metadata, 'field.metadata') }
+          : { $case: 'data', data: checkText(data, 'field.data') },
+      types: types === undefined ? undefined : { names: checkList(types, 'field.types', checkText) },
+    } satisfies CreateIndexRequest;
+    await this.#call(SERVICE.createIndex, request, options, 'append');
+  }
+
+  /** Drops an index of a field. Returns false if there was none, which a retry may also find. */
+  async drop(name: string, options: CallOptions = {}): Promise<boolean> {
+    return (await this.#call(SERVICE.dropIndex, { name: checkText(name, 'name') }, options, 'append')).existed;
+  }
+
+  /** Switches the built-in index `category`, `event-id` or `correlation` on or off. */
+  async switch(name: string, on: boolean, options: CallOptions = {}): Promise<void> {
+    await this.#call(
+      SERVICE.switchIndex,
+      { name: checkText(name, 'name'), on: checkBoolean(on, 'on') },
+      options,
+      'append',
+    );
+  }
+
+  readonly #call: Caller['call'] = (...call) =>
+    this.#caller.call(...call).catch((cause: unknown) => {
+      if (!(cause instanceof GraveyarError) || cause.code !== 'UNIMPLEMENTED') throw cause;
+      const message = 'indexes need 0.4.0 or later, on the member that answers and on the leader';
+      throw new GraveyarError(cause.code, message, false, { cause });
+    });
+}

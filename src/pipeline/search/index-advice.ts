@@ -1,0 +1,44 @@
+/**
+ * Tells the user of a slow search which index would help. Pure.
+ *
+ * Invariant: the advice has no positions, sizes or reasons, because any reader may get it.
+ */
+import type { IndexStatus } from '../../domain/query/index-definition.ts';
+import { answers, lookupsOf } from '../../domain/query/lookup.ts';
+import type { Lookup } from '../../domain/query/lookup.ts';
+import { conditionOf, indexedFilter } from '../../domain/query/search.ts';
+import type { Search } from '../../domain/query/search.ts';
+
+/** Returns a sentence, or undefined if the search already has the best index that it can have. */
+export function indexAdvice(search: Search, indexes: readonly IndexStatus[]): string | undefined {
+  const all = lookupsOf(search);
+  // An id or a value narrows a search much more than its category does.
+  const ofValues = all.filter(({ source }) => source !== 'category');
+  const lookups = ofValues.length > 0 || conditionOf(search, 'stream-id') !== undefined ? ofValues : all;
+  const [first] = lookups;
+  if (first === undefined) {
+    const isOnlyText = conditionOf(search, 'text') !== undefined && indexedFilter(search) === null;
+    return isOnlyText
+      ? 'No index covers text. A search by event id, correlation id or field can use an index.'
+      : undefined;
+  }
+  const fitting = indexes.filter((index) => lookups.some((lookup) => answers(index, lookup)));
+  if (fitting.some(({ state }) => state === 'ready')) return undefined;
+  const index = fitting.find(({ state }) => state !== 'off') ?? fitting[0];
+  if (index === undefined) return withoutIndex(first, indexes);
+  const { name, state } = index;
+  if (state === 'off')
+    return `The index ${name} would help, but is off. An administrator can run: graveyar indexes on ${name}`;
+  return `The index ${name} will help, but ${state === 'paused' ? 'its build is paused' : 'is still being built'}.`;
+}
+
+function withoutIndex(lookup: Lookup, indexes: readonly IndexStatus[]): string {
+  const limited = indexes.find((index) => answers({ ...index, types: null }, lookup));
+  if (limited !== undefined) {
+    return `The index ${limited.name} helps only searches that name some of its event types, and no others.`;
+  }
+  const [path = '', ...others] = lookup.paths;
+  if (others.length > 0) return 'An index of a field helps only a condition with one key.';
+  const word = /^[\w.]+$/u.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+  return `An index would help. An administrator can run: graveyar indexes create NAME --${lookup.source} ${word}`;
+}

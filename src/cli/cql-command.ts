@@ -56,7 +56,9 @@ function addSettings(command: Command): void {
 function settingsOf(flags: CqlFlags, terminal: Terminal): Settings {
   const { environment } = terminal;
   const given = Object.fromEntries(SETTING_KEYS.map((key) => [key, flags[key]]));
-  return loadSettings({ flags: { ...given, storage: 'cql' }, environment, file: null }, warningsTo(terminal));
+  // These commands open no port, so it is no risk that the image sets GRAVEYAR_HOST for servers.
+  const fixed = { storage: 'cql', insecure: true };
+  return loadSettings({ flags: { ...given, ...fixed }, environment, file: null }, warningsTo(terminal));
 }
 
 async function initialise(flags: CqlFlags, terminal: Terminal): Promise<void> {
@@ -84,7 +86,8 @@ async function checkTables(settings: Settings, terminal: Terminal): Promise<void
   const { checkDatabase } = await import('../storage/cql/driver/check-database.ts');
   const { checkConsistency } = await import('../storage/cql/driver/agreed-consistency.ts');
   await useDatabase(settings, undefined, async (session) => {
-    await checkDatabase(session, settings.cqlAcceptUnsynced);
+    const { warnings } = await checkDatabase(session, settings.cqlAcceptUnsynced);
+    for (const warning of warnings) warningsTo(terminal)(warning);
     await checkConsistency(session);
   });
   const risk = settings.cqlAcceptUnsynced ? `, but ${UNSYNCED.text}` : '';

@@ -20,6 +20,7 @@ const THROTTLED = 'Per-partition rate limit reached for read in table shop.contr
 /** One node of a ScyllaDB. The fields are its configuration, and what was created in it. */
 class Scylla {
   commitLog: Answer = [{ value: '"batch"' }];
+  versions: Answer = [{ version: '2025.1.0-0.20250325.9dca28d2b818' }];
   /** The answer to a keyspace that opts out of tablets. */
   optOut: Answer = [];
   hasLwtOnTablets = false;
@@ -35,6 +36,7 @@ class Scylla {
     if (statement.includes("'scylla_local'")) return [{ table_name: 'scylla_local' }];
     if (statement.includes("table_name = 'format'")) return this.tables.length > 0 ? [{ table_name: 'format' }] : [];
     if (statement.includes('system.config')) return this.commitLog;
+    if (statement.includes('system.versions')) return this.versions;
     if (statement.startsWith('CREATE TABLE')) this.tables.push(statement);
     if (statement.endsWith("AND tablets = {'enabled': false}")) {
       this.hasTablets = 'code' in this.optOut;
@@ -57,7 +59,8 @@ const INIT = ['cql', 'init', '--create-keyspace', '1'];
 
 it('init makes a keyspace without tablets, in which only expired nodes skip the repair', async () => {
   const scylla = new Scylla();
-  const { code, stdout } = await scylla.run(...INIT);
+  const { code, stdout, stderr } = await scylla.run(...INIT);
+  expect(stderr).toBe('');
   expect({ code, last: stdout.split('\n').at(-2) }).toEqual({ code: 0, last: 'servers can use the keyspace shop' });
   expect(scylla.hasTablets).toBe(false);
   expect(scylla.tables.filter((table) => table.includes('WITH'))).toEqual([
@@ -97,6 +100,18 @@ it.each<[string, Answer, string]>([
   const { code, stdout } = await scylla.run('cql', 'check', '--cql-accept-unsynced');
   expect(code).toBe(0);
   expect(stdout).toContain('servers can use the keyspace shop, but a power failure');
+});
+
+it.each<[string, Answer, string]>([
+  ['old', [{ version: '2024.2.11' }], 'runs ScyllaDB 2024.2.11, which is not supported: upgrade it to 2025.1'],
+  ['hidden', { code: CODES.unauthorized, message: 'no SELECT permission' }, 'GRANT SELECT ON system.versions'],
+  ['in no table', { code: CODES.invalid, message: 'unconfigured table versions' }, 'cannot check that the version'],
+])('warns of a version that is %s, and accepts it as earlier releases did', async (_, versions, warning) => {
+  const scylla = new Scylla();
+  scylla.versions = versions;
+  const { code, stderr } = await scylla.run(...INIT);
+  expect(code).toBe(0);
+  expect(stderr).toContain(warning);
 });
 
 it('repeats a statement that hit a rate limit, but no other error of configuration', async () => {

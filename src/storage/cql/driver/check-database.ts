@@ -16,7 +16,12 @@ export type CheckedSession = Pick<CqlConnection, 'keyspace' | 'read' | 'readEach
 /** What the checks have found out. */
 export interface FitDatabase {
   readonly schema: Layout['schema'];
+  /** What the operator should know, although the database is accepted. */
+  readonly warnings: readonly string[];
 }
+
+/** ScyllaDB names its releases by year. Its earlier open-source releases end at 6.2. */
+const SCYLLA_YEAR_MIN = 2025;
 
 const OR_ACCEPT = '; if you cannot, accept the risk with --cql-accept-unsynced';
 
@@ -54,30 +59,45 @@ export async function checkDatabase(session: CheckedSession, acceptsUnsynced: bo
   const grants = `GRANT SELECT and GRANT MODIFY ON KEYSPACE ${session.keyspace}`;
   const found = await checkTables(session, grants);
   const scylla = await isScylla(session);
-  // ScyllaDB reports the version of the Cassandra that it imitates. The probes show what it can do.
-  if (!scylla) await checkVersions(session);
+  // In `system.local`, ScyllaDB reports the version of the Cassandra that it imitates.
+  if (!scylla) await checkCassandraVersions(session);
   if (!acceptsUnsynced) await checkCommitLogs(session, scylla);
   await needing(grants, Promise.all(PROBES.map((one) => probe(session, one))));
-  return found;
+  return { ...found, warnings: scylla ? await scyllaWarnings(session) : [] };
 }
 
 /** The part of {@link checkDatabase} that a reader needs. Writes nothing. */
 export async function checkTables(
   session: CheckedSession,
   grants = `GRANT SELECT ON KEYSPACE ${session.keyspace}`,
-): Promise<FitDatabase> {
+): Promise<Pick<FitDatabase, 'schema'>> {
   if ((await needing(grants, schemaVersion(session))) === null) {
     throw new UnfitDatabase(`the keyspace ${session.keyspace} has no tables: run graveyar cql init`);
   }
   return { schema: await layoutSchema(session) };
 }
 
-async function checkVersions(session: CheckedSession): Promise<void> {
+async function checkCassandraVersions(session: CheckedSession): Promise<void> {
   for (const [server, row] of await session.readEach('SELECT release_version FROM system.local')) {
     const version = textIn(row, 'release_version');
     const [major = 0, minor = 0] = version.split('.').map((part) => Number.parseInt(part, 10));
     if (major > 4 || (major === 4 && minor >= 1)) continue;
     throw new UnfitDatabase(`the database server ${server} runs Cassandra ${version}: upgrade it to 4.1 or later`);
+  }
+}
+
+/** An old or hidden version is no reason to refuse, because releases up to 0.3.0 accepted both. */
+async function scyllaWarnings(session: CheckedSession): Promise<string[]> {
+  const wanted = `${SCYLLA_YEAR_MIN}.1 or later`;
+  try {
+    const reading = session.readEach('SELECT version FROM system.versions');
+    return [...(await needing('GRANT SELECT ON system.versions', reading))].flatMap(([server, row]) => {
+      const version = textIn(row, 'version');
+      if (Number.parseInt(version, 10) >= SCYLLA_YEAR_MIN) return [];
+      return `the database server ${server} runs ScyllaDB ${version}, which is not supported: upgrade it to ${wanted}`;
+    });
+  } catch (error) {
+    return [`cannot check that the version of ScyllaDB is ${wanted}: ${errorMessage(error)}`];
   }
 }
 

@@ -13,11 +13,24 @@ export interface ClockNote {
   write(text: string): Promise<void>;
 }
 
+/** Texts that wait for the leader. They outlive their sender and any leader, and are no events. */
+export interface Mailbox {
+  /** Resolves when the text is durable. Rejects if too many wait. Post one text at a time. */
+  post(text: string): Promise<void>;
+  /**
+   * Passes on the waiting texts, those of each sender in order. A text is removed when `receive`
+   * has resolved, so it may arrive again.
+   */
+  collect(receive: (text: string) => Promise<void>): Promise<void>;
+}
+
 export interface ReplicatedNode {
   readonly store: Store;
   readonly admin: ClusterAdmin;
   /** Set by an engine without a data directory, which would otherwise hold the note. */
   readonly clockNote?: ClockNote;
+  /** Set by an engine without a port for members, which would otherwise carry the audit entries. */
+  readonly auditMailbox?: Mailbox;
   /** The size up to which the store commits groups efficiently. Default: that of the pipeline. */
   readonly groupBytesMax?: number;
   /**

@@ -7,6 +7,7 @@ import { clientAddressOf } from '../config/advertised.ts';
 import type { Settings } from '../config/settings.ts';
 import { agreeOnConsistency } from '../storage/cql/driver/agreed-consistency.ts';
 import { checkDatabase } from '../storage/cql/driver/check-database.ts';
+import { databaseMailbox } from '../storage/cql/driver/database-mailbox.ts';
 import { databaseTables } from '../storage/cql/driver/database-tables.ts';
 import { askWithin } from '../storage/cql/until-answered.ts';
 import { asCommandFailure, connectDatabase } from './connect-database.ts';
@@ -46,9 +47,10 @@ export async function openCqlMember(settings: Settings, context: NodeContext): P
       new AbortController().signal,
       CHECK_TIMEOUTS * settings.cqlTimeout,
     );
-    const { schema } = await ask(() => checkDatabase(session, settings.cqlAcceptUnsynced));
+    const { schema, warnings } = await ask(() => checkDatabase(session, settings.cqlAcceptUnsynced));
+    for (const warning of warnings) logger.warn(warning);
     await ask(() => agreeOnConsistency(session));
-    return await openCqlNode(databaseTables(session, STORE, schema), {
+    const node = await openCqlNode(databaseTables(session, STORE, schema), {
       name: settings.name,
       clientAddress: clientAddressOf(settings),
       clock,
@@ -59,6 +61,9 @@ export async function openCqlMember(settings: Settings, context: NodeContext): P
       removal: { bytesPerSecond: settings.reclaimRate, archiveTarget: archiveSettingsOf(settings)?.target ?? null },
       disconnect: () => session.close(),
     });
+    // The lineage keeps the entries of a former store out of the store that replaces it.
+    const partition = `${STORE}/audit/${node.admin.status().lineage}`;
+    return { ...node, auditMailbox: databaseMailbox(session, partition, settings.auditRetention) };
   } catch (error) {
     await session.close();
     throw asCommandFailure(error);

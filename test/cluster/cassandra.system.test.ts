@@ -8,8 +8,10 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { createAuthority } from '../../src/certificates/issue-certificate.ts';
 import { GraveyarClient } from '../../src/client/index.ts';
 import { EXIT } from '../../src/exit/exit-code.ts';
+import type { Mailbox } from '../../src/ports/replicated-node.ts';
 import { agreeOnConsistency } from '../../src/storage/cql/driver/agreed-consistency.ts';
 import type { CqlConnection } from '../../src/storage/cql/driver/cql-connection.ts';
+import { databaseMailbox, WAITING_MAX } from '../../src/storage/cql/driver/database-mailbox.ts';
 import { databaseTables } from '../../src/storage/cql/driver/database-tables.ts';
 import { SCHEMA_VERSION } from '../../src/storage/cql/driver/schema.ts';
 import { readContract } from '../contract/read.contract.ts';
@@ -136,10 +138,49 @@ describe('graveyar cql check', () => {
 
 readContract('Cassandra', () => leaderAndFollower(databaseTables(session, randomUUID())));
 
+describe('the mailbox', () => {
+  async function collected(mailbox: Mailbox): Promise<string[]> {
+    const texts: string[] = [];
+    await mailbox.collect((text) => Promise.resolve(void texts.push(text)));
+    return texts;
+  }
+
+  it('keeps a bounded number of texts for each sender, in order, until they are received', async () => {
+    const sender = databaseMailbox(session, 'full', LONG_MILLIS);
+    const leader = databaseMailbox(session, 'full', LONG_MILLIS);
+    const texts = Array.from({ length: WAITING_MAX }, (_, n) => String(n));
+    for (const text of texts) await sender.post(text);
+    await expect(sender.post('refused')).rejects.toThrow(`the last ${WAITING_MAX} messages`);
+    const failing = leader.collect((text) => (text === '0' ? Promise.resolve() : Promise.reject(new Error('deposed'))));
+    await expect(failing).rejects.toThrow('deposed');
+    await sender.post('last');
+    await leader.post('other');
+    const all = await collected(leader);
+    expect(all).toContain('other');
+    expect(all.filter((text) => text !== 'other')).toEqual([...texts.slice(1), 'last']);
+    expect(await collected(leader)).toEqual([]);
+  });
+
+  it('keeps a new text when a deposed leader removes the former text of its row', async () => {
+    const mailbox = databaseMailbox(session, 'reused', LONG_MILLIS);
+    await mailbox.post('old');
+    await mailbox.collect(async () => {
+      expect(await collected(mailbox)).toEqual(['old']);
+      await mailbox.post('new');
+    });
+    expect(await collected(mailbox)).toEqual(['new']);
+  });
+
+  it('drops a text that nobody collects in time', async () => {
+    await databaseMailbox(session, 'brief', 1).post('text');
+    await expect.poll(() => session.read("SELECT id FROM nodes WHERE store = 'brief'", []), POLL).toEqual([]);
+  });
+});
+
 async function startServer(name: string): Promise<ServerProcess> {
   const [port = 0] = await freePorts(1);
   const flags = ['--storage', 'cql', '--port', String(port), '--name', name, '--election-timeout', '2s'];
-  flags.push('--authentication', '--admin-password-file', fileWith(ADMIN.password));
+  flags.push('--authentication', '--admin-password-file', fileWith(ADMIN.password), '--audit-retention', '3660d');
   const spawn = { env: cleanEnvironment(environment()) };
   const server = await startServerProcess({ dataDirectory: join(directory.path, 'unused'), flags, spawn });
   onTestFinished(() => server.kill('SIGKILL'));
@@ -178,6 +219,10 @@ it('a server has everything that a killed leader had acknowledged', { timeout: L
   await patiently(() => client.setStreamMetadata('orders', { truncateBefore: 1 }));
   await expect.poll(() => outcomeOf(client.deleteStream('drafts')), POLL).toMatch(/done|NotFound/);
   await expect.poll(() => outcomeOf(client.groups.create('billing')), POLL).toMatch(/done|exists/);
+  // Only the follower knows of this refusal.
+  await expect(clientOf(second, clerk).readStream('$audit').toArray()).rejects.toThrow('clerk');
+  const audited = (): Promise<unknown[]> => Array.fromAsync(leader.readStream('$audit'), (event) => event.json());
+  await expect.poll(audited, POLL).toContainEqual(expect.objectContaining({ user: 'clerk', outcome: 'denied' }));
 
   first.kill('SIGKILL');
   await first.exited;

@@ -2,8 +2,9 @@
  * The part of the audit that is written later: lines about appends and reads, and the system stream
  * `$audit`. Identical entries within a second are merged into one with a count.
  *
- * Followers send entries over the port for members, because they have no credentials for the client
- * port. The stream is off by default, because anybody who reaches a port can make it grow.
+ * Followers send entries over the port for members, or through a CQL database, because they have no
+ * credentials for the client port. The stream is off by default, because anybody who reaches a port
+ * can make it grow.
  *
  * Invariants: recording an entry never blocks, and never fails a call. Memory is bounded: beyond a
  * number of different entries, the rest of a second is only counted. Other members send their

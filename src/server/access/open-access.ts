@@ -15,10 +15,11 @@ import type { ComposedPipeline } from '../../pipeline/create-pipeline.ts';
 import { AccessControl } from '../../security/access-control.ts';
 import { followResets } from '../../security/accounts/admin-reset.ts';
 import { keepAdminPassword } from '../../security/accounts/keep-admin-password.ts';
-import type { AuditStreamOptions } from '../../security/audit/audit-trail.ts';
+import type { AuditStreamOptions, StreamEntry } from '../../security/audit/audit-trail.ts';
 import type { OperatorToken } from '../../security/authentication/operator-token.ts';
 import { PasswordHasher } from '../../security/authentication/password-hasher.ts';
 import { UserLimits } from '../../security/user-limits.ts';
+import { keepRepeating } from '../../telemetry/keep-trying.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { MetricsRegistry } from '../../telemetry/metrics/metrics-registry.ts';
 import { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
@@ -26,13 +27,16 @@ import { keptPasswordFile } from './admin-password.ts';
 import { jwtOptions } from './jwt-options.ts';
 import type { MemberAudit } from './member-audit.ts';
 
+/** Servers post their audit entries once a second, so the leader looks for them as often. */
+const COLLECT_MILLIS = 1_000;
+
 /** What access control needs besides the settings. */
 export interface AccessParts {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly auditLogger?: Logger;
   readonly pipeline: ComposedPipeline;
-  readonly node: Pick<ReplicatedNode, 'admin' | 'store'>;
+  readonly node: Pick<ReplicatedNode, 'admin' | 'store' | 'auditMailbox'>;
   readonly audit: MemberAudit;
   readonly adminPassword: string | null;
   readonly operatorToken: OperatorToken | null;
@@ -43,7 +47,7 @@ export interface AccessParts {
 export function openAccess(settings: Settings, parts: AccessParts): AccessControl {
   const { node, registry, audit, pipeline, clock, logger, auditLogger = logger, adminPassword, operatorToken } = parts;
   const { authentication: required, audit: auditScope, auditRetention: retentionMillis } = settings;
-  const auditStream = retentionMillis === 0 ? null : { retentionMillis, ...wayToLeader(node.admin, audit) };
+  const auditStream = retentionMillis === 0 ? null : { retentionMillis, ...wayToLeader(node, audit) };
   const limits = openLimits(settings, registry, clock);
   const hasher = new PasswordHasher();
   const help = 'Appends whose condition ignored a matching event, because an ACL hides that event from the caller.';
@@ -72,6 +76,7 @@ export function openAccess(settings: Settings, parts: AccessParts): AccessContro
   });
   if (!required) access.stopped.addEventListener('abort', warnOfAcls(parts));
   audit.access = access;
+  if (auditStream !== null) void collectAudit(access, parts);
   const leader = (): 'self' | 'other' | 'none' => {
     const { self, leaderId } = node.admin.leader();
     if (self) return 'self';
@@ -107,10 +112,11 @@ function isCopying({ store, admin }: AccessParts['node']): boolean {
 }
 
 function wayToLeader(
-  admin: ReplicatedNode['admin'],
+  { admin, auditMailbox }: AccessParts['node'],
   { transport }: MemberAudit,
 ): Omit<AuditStreamOptions, 'retentionMillis'> {
   const leads = (): boolean => admin.leader().self;
+  if (auditMailbox !== undefined) return { leads, send: (entries) => auditMailbox.post(JSON.stringify(entries)) };
   if (transport === null) return { leads, send: null };
   return {
     leads,
@@ -120,6 +126,17 @@ function wayToLeader(
       await transport.sendAudit(leader.leaderId, entries, signal);
     },
   };
+}
+
+/** While this server leads, it appends the entries that other servers have left in the mailbox. */
+async function collectAudit({ trail, stopped }: AccessControl, { node, clock, logger }: AccessParts): Promise<void> {
+  const { admin, auditMailbox } = node;
+  if (auditMailbox === undefined) return;
+  const task = 'store the audit entries of other servers';
+  await keepRepeating({ task, clock, logger, signal: stopped, pauseMillis: COLLECT_MILLIS }, async () => {
+    // Entries keep their event ids, so a message that arrives again is stored only once.
+    if (admin.leader().self) await auditMailbox.collect((text) => trail.append(JSON.parse(text) as StreamEntry[]));
+  });
 }
 
 /** The limits of users, with a metric of refusals. */

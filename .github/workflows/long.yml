@@ -25,3 +25,32 @@ jobs:
           fetch-depth: 0
       - uses: ./.github/actions/set-up
       - run: npm ci && npm run test:long -- ${{ matrix.part }}
+  scylla:
+    timeout-minutes: 90
+    strategy:
+      fail-fast: false
+      matrix:
+        # The oldest and the newest supported release, without and with tablets.
+        include:
+          - { version: '2025.1', tablets: disabled }
+          - { version: '2025.4', tablets: enforced }
+          - { version: '2026.2', tablets: disabled }
+          - { version: '2026.2', tablets: enforced }
+    runs-on: ubuntu-24.04
+    env:
+      COMPOSE_FILE: docs/operating/compose/scylla.yaml
+      SCYLLA_VERSION: ${{ matrix.version }}
+      SCYLLA_TABLETS: ${{ matrix.tablets }}
+      TEST_CQL: 127.0.0.1:9042/datacenter1
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The tests take earlier releases from the history.
+          fetch-depth: 0
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: docker compose up --wait database
+      - run: npm ci && npm run test:long -- cql
+      - if: failure()
+        run: docker compose logs database

@@ -1,18 +1,19 @@
-// Erases events on a real Cassandra, does what docs/operating/cql/erasure.md describes, and
-// then searches all its files. The keyspace is of the release 0e67bb42, whose server runs at first.
+// Erases events on a real database, and searches all its rows. If the test has started the
+// database, it follows docs/operating/cql/erasure.md, and searches all files too. The keyspace is
+// of the release 0e67bb42, whose server runs at first.
 import { randomBytes } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { join, relative } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { GraveyarClient } from '../../src/client/index.ts';
-import { CassandraNode } from '../support/cql/cassandra-node.ts';
-import { freePorts } from '../support/processes/free-ports.ts';
-import { MAIN, runGraveyar, startServerProcess } from '../support/processes/server-process.ts';
+import type { GraveyarClient } from '../../src/client/index.ts';
+import type { CqlConnection } from '../../src/storage/cql/driver/cql-connection.ts';
+import { graveyar, serve } from '../support/cql/keyspace-servers.ts';
+import { GIVEN_DATABASE, TestDatabase } from '../support/cql/test-database.ts';
+import { MAIN } from '../support/processes/server-process.ts';
 import { checkOutRelease } from '../support/releases/checkout.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const OLD = checkOutRelease('0e67bb42').main;
-const KEYSPACE = 'graveyar';
 const LONG_MILLIS = 300_000;
 /**
  * Tables are compressed with LZ4, which keeps the first copy of random bytes in each block as it
@@ -34,36 +35,27 @@ async function filesWith(directory: string, markers: readonly Buffer[]): Promise
   return found;
 }
 
-async function graveyar(main: string, ...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await runGraveyar(args, { main, timeoutMillis: LONG_MILLIS });
-  if (code !== 0) throw new Error(`graveyar ${args.join(' ')}: ${stdout}${stderr}`);
-  return stdout;
+/** The tables in which a query finds one of the markers. */
+async function tablesWith(session: CqlConnection, markers: readonly Buffer[]): Promise<string[]> {
+  const found: string[] = [];
+  for (const table of ['log', 'chunks', 'state']) {
+    const values = (await session.read(`SELECT * FROM ${table}`, [])).flatMap((row) => Object.values(row));
+    if (values.some((value) => Buffer.isBuffer(value) && markers.some((one) => value.includes(one)))) found.push(table);
+  }
+  return found;
 }
 
-async function serve(main: string, name: string, flags: readonly string[]) {
-  const own = ['--storage', 'cql', '--name', name, ...flags, '--port', String(await freePorts(1))];
-  const server = await startServerProcess({ main, dataDirectory: 'unused', flags: own });
-  const client = new GraveyarClient(server.address, { discover: false, deadlineMillis: LONG_MILLIS });
-  const stop = async (): Promise<void> => {
-    client.close();
-    await server.stop();
-  };
-  onTestFinished(stop);
-  return { client, stop, address: server.address };
-}
+const database = new TestDatabase();
+const SEARCHED = GIVEN_DATABASE === '' ? 'rows and files' : 'rows';
 
-it('leaves no erased bytes in the files of Cassandra', { timeout: 4 * LONG_MILLIS }, async () => {
-  const { path, remove } = await temporaryDirectory();
-  const [files, archive] = [join(path, 'cassandra'), join(path, 'archive')];
-  const [native = 0, storage = 0, jmx = 0] = await freePorts(3);
-  const node = await CassandraNode.create(files, { native, storage, jmx }, {});
-  onTestFinished(() => node.kill().then(remove));
-  await node.start();
-  const place = ['--cql-contact-points', `127.0.0.1:${native}`, '--cql-datacenter', 'datacenter1'];
-  place.push('--cql-keyspace', KEYSPACE);
-  await graveyar(OLD, 'cql', 'init', ...place, '--create-keyspace', '1');
+it(`leaves no erased bytes in the ${SEARCHED} of the database`, { timeout: 4 * LONG_MILLIS }, async () => {
+  const { path: archive, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  const { name: keyspace, flags: place } = await database.newKeyspace(OLD);
+  const session = await database.connect(keyspace);
+  const { own } = database;
   // Reclaiming the archive's old checkpoints would shut the old server out before it starts.
-  const current = await serve(MAIN, 'new', [...place, '--archive-to', archive, '--reclaim-rate', '0']);
+  const current = await serve(MAIN, [...place, '--name', 'new', '--archive-to', archive, '--reclaim-rate', '0']);
   const { client } = current;
   const [small, large, metadata, kept] = [marker(), marker(), marker(), marker()];
   const tag = randomBytes(2 * PIECE).toString('hex');
@@ -72,12 +64,15 @@ it('leaves no erased bytes in the files of Cassandra', { timeout: 4 * LONG_MILLI
   const events = [padded(large), padded(kept)].map((data) => ({ type: 'large', data }));
   await client.append('person', events);
   await client.append('person', [{ type: 'small', data: small, metadata, tags: [tag] }]);
-  const old = await serve(OLD, 'old', place);
-  await node.nodetool('snapshot', KEYSPACE);
-  await node.nodetool('flush');
-  const before = (await filesWith(files, secrets)).join('\n');
-  for (const folder of [/\/log-/, /\/chunks-/, /system\/paxos-/, /\/snapshots\//, /^commitlog\//m]) {
-    expect(before).toMatch(folder);
+  const old = await serve(OLD, [...place, '--name', 'old']);
+  expect(await tablesWith(session, secrets)).toEqual(['log', 'chunks']);
+  if (own !== null) {
+    await own.node.nodetool('snapshot', keyspace);
+    await own.node.nodetool('flush');
+    const before = (await filesWith(own.directory, secrets)).join('\n');
+    for (const folder of [/\/log-/, /\/chunks-/, /system\/paxos-/, /\/snapshots\//, /^commitlog\//m]) {
+      expect(before).toMatch(folder);
+    }
   }
   await expect.poll(() => filesWith(archive, secrets), { timeout: LONG_MILLIS }).not.toEqual([]);
 
@@ -93,15 +88,22 @@ it('leaves no erased bytes in the files of Cassandra', { timeout: 4 * LONG_MILLI
   expect(said).toMatch(/and from the archive .*\nthe files of the database keep the content/);
   expect(await filesWith(archive, secrets)).toEqual([]);
   await expect(graveyar(OLD, 'cql', 'check', ...place)).rejects.toThrow('start the newer version');
+  expect(await tablesWith(session, secrets)).toEqual([]);
+  expect(await tablesWith(session, [kept])).toEqual(['chunks']);
 
-  await node.nodetool('repair', '--full', KEYSPACE);
+  if (own === null) {
+    console.warn(`NOT RUN: clearing and searching the database's files, because TEST_CQL gives no access to them`);
+    return;
+  }
+  const { node, directory: files } = own;
+  await node.nodetool('repair', '--full', keyspace);
   await node.nodetool('truncatehints');
   await node.nodetool('drain');
   await node.kill();
   await node.start();
-  await node.nodetool('compact', KEYSPACE);
+  await node.nodetool('compact', keyspace);
   await node.nodetool('compact', 'system', 'paxos');
-  await node.nodetool('clearsnapshot', '--all', KEYSPACE);
+  await node.nodetool('clearsnapshot', '--all', keyspace);
   await expect.poll(() => filesWith(files, secrets), { timeout: 20_000, interval: 1000 }).toEqual([]);
   expect(await filesWith(files, [kept])).not.toEqual([]);
   await expect.poll(() => sizes(client).catch(String), { timeout: LONG_MILLIS }).toEqual(remaining);

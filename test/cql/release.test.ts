@@ -1,11 +1,11 @@
-// A keyspace of the release 0e67bb42 on a real Cassandra: its servers are replaced one by one, it
+// A keyspace of the release 0e67bb42 on a real database: its servers are replaced one by one, it
 // opens whole, and a copy moves it to the layout of a new keyspace.
 import { randomUUID } from 'node:crypto';
-import { expect, it, onTestFinished } from 'vitest';
-import { GraveyarClient } from '../../src/client/index.ts';
-import { startCassandra } from '../support/cql/cassandra-server.ts';
-import { freePorts } from '../support/processes/free-ports.ts';
-import { MAIN, runGraveyar, startServerProcess } from '../support/processes/server-process.ts';
+import { expect, it } from 'vitest';
+import type { GraveyarClient } from '../../src/client/index.ts';
+import { graveyar, serve } from '../support/cql/keyspace-servers.ts';
+import { TestDatabase } from '../support/cql/test-database.ts';
+import { MAIN } from '../support/processes/server-process.ts';
 import { checkOutRelease } from '../support/releases/checkout.ts';
 import { plain } from '../support/releases/run-release.ts';
 
@@ -13,23 +13,7 @@ const OLD = checkOutRelease('0e67bb42').main;
 const TAGGED = { kind: 'query', query: { items: [{ types: ['tick'], tags: ['even'] }] } } as const;
 const FIRST = { id: randomUUID(), type: 'first' };
 
-async function graveyar(main: string, ...args: string[]): Promise<string> {
-  const { code, stdout, stderr } = await runGraveyar(args, { main, timeoutMillis: 200_000 });
-  if (code !== 0) throw new Error(`graveyar ${args.join(' ')}: ${stdout}${stderr}`);
-  return stdout;
-}
-
-async function serve(main: string, flags: readonly string[]) {
-  const own = ['--storage', 'cql', ...flags, '--port', String(await freePorts(1))];
-  const server = await startServerProcess({ main, dataDirectory: 'unused', flags: own });
-  const client = new GraveyarClient(server.address, { discover: false, deadlineMillis: 120_000 });
-  const stop = async (): Promise<void> => {
-    client.close();
-    await server.stop();
-  };
-  onTestFinished(stop);
-  return { client, stop };
-}
+const database = new TestDatabase();
 
 /** Writes every kind of key: the type has more pages than a root of schema 3 takes. */
 async function write(client: GraveyarClient, name: string): Promise<void> {
@@ -55,16 +39,7 @@ async function seenBy(client: GraveyarClient): Promise<unknown> {
 }
 
 it('serves a keyspace of 0e67bb42 beside its servers, and after them', { timeout: 900_000 }, async () => {
-  const database = await startCassandra();
-  onTestFinished(() => database.stop());
-  const { address, datacenter } = database;
-  const newPlace = () => {
-    const keyspace = `test_${randomUUID().replaceAll('-', '')}`;
-    const flags = ['--cql-contact-points', address, '--cql-datacenter', datacenter, '--cql-keyspace', keyspace];
-    return { flags, url: `cql://${address}/${keyspace}?datacenter=${datacenter}` };
-  };
-  const [earlier, later] = [newPlace(), newPlace()];
-  await graveyar(OLD, 'cql', 'init', ...earlier.flags, '--create-keyspace', '1');
+  const earlier = await database.newKeyspace(OLD);
   const first = await serve(OLD, earlier.flags);
   await first.client.append('first', [FIRST]);
   await write(first.client, 'old');
@@ -87,7 +62,7 @@ it('serves a keyspace of 0e67bb42 beside its servers, and after them', { timeout
   await second.stop();
   expect(await graveyar(MAIN, 'check', earlier.url)).toContain('is sound');
 
-  await graveyar(MAIN, 'cql', 'init', ...later.flags, '--create-keyspace', '1');
+  const later = await database.newKeyspace();
   await expect(graveyar(OLD, 'cql', 'check', ...later.flags)).rejects.toThrow('start the newer version');
   await graveyar(MAIN, 'copy', '--from', earlier.url, '--to', later.url, '--keep-identity');
   expect(await graveyar(MAIN, 'check', later.url)).toContain('is sound');

@@ -17,10 +17,10 @@ export class CqlProxy {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
 
-  /** Listens at `host`, for the server at `target`. Both have the same port. */
-  constructor(host: string, target: string, port: number) {
+  /** Listens at `host`, for the server at `target`. By default, both have the same port. */
+  constructor(host: string, target: string, port: number, targetPort = port) {
     this.#server = createServer({ noDelay: true }, (client) => {
-      this.#join(client, connect({ host: target, port, noDelay: true }));
+      this.#join(client, connect({ host: target, port: targetPort, noDelay: true }));
     }).listen(port, host);
   }
 

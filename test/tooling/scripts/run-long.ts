@@ -29,6 +29,9 @@ function tests(filter: string): Run {
   return () => test(['*'], [filter]);
 }
 
+/** With TEST_CQL, the tests use that database and start none. */
+const FOR_DATABASE = (process.env['TEST_CQL'] ?? '') === '' ? FOR_CASSANDRA : [];
+
 const PARTS: Readonly<Record<string, Part>> = {
   faults: { needs: [], steps: [script('test:faults')] },
   simulations: {
@@ -44,7 +47,7 @@ const PARTS: Readonly<Record<string, Part>> = {
   },
   chaos: { needs: [], steps: [script('chaos', '--minutes=5', `--seed=${seed}`, '--archive')] },
   'chaos-cql': { needs: FOR_CASSANDRA, steps: [script('chaos', 'cql', '--minutes=5', `--seed=${seed}`)] },
-  cql: { needs: [...FOR_CASSANDRA, 'history'], steps: [tests('test/cql/')] },
+  cql: { needs: [...FOR_DATABASE, 'history'], steps: [tests('test/cql/')] },
   kurrent: { needs: ['root', 'python', 'go', 'rust', 'java', 'maven'], steps: [tests('test/kurrent/')] },
   system: {
     needs: FOR_SYSTEM,

@@ -5,6 +5,7 @@
 import { confChange, ConfChangeType } from '../../src/raft/conf-change/conf-change.ts';
 import { EMPTY_CONF_STATE, EntryType, MessageType, newMessage, NO_DATA } from '../../src/raft/messages.ts';
 import type { ConfState, Entry, Message } from '../../src/raft/messages.ts';
+import { runIndexedReads, steppingNode } from '../support/indexes/index-runs.ts';
 import { MemoryStorage } from '../support/raft/memory-storage.ts';
 import { RawNode } from '../../src/raft/raw-node.ts';
 import { StateType } from '../../src/raft/ready.ts';
@@ -274,6 +275,7 @@ export const SCENARIOS = {
   'appends that share a call are independent': () => seeded(runSharedAppends),
   'loads equal the model': () => seeded((seed) => runLoads(reclaimingNode, seed), 5),
   'loads on a follower equal the model': () => runLoads(cqlNodes, 1),
+  'indexed reads equal a scan': () => seeded((seed) => runIndexedReads(steppingNode, seed), 6),
   'consumer groups keep their promises': groupsKeepPromises,
   'server projections handle each event once': projectionsHandleOnce,
   'server projections catch up': projectionsCatchUp,

@@ -128,6 +128,7 @@ async function compareAppends(inFlight: number): Promise<void> {
 }
 
 try {
+  for (const name of ['event-id', 'correlation']) await client.indexes.switch(name, false);
   console.error(`appending ${EVENTS.toLocaleString('en')} events`);
   await append(256, EVENTS_PER_APPEND, () => orders * EVENTS_PER_APPEND < EVENTS);
   await compareReads();

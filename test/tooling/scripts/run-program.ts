@@ -16,6 +16,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     start: ['bench/latency/command-start.ts', 'how long a command of the built package takes'],
     reads: ['bench/reads.ts', 'processor time of reads and of deliveries to subscribers'],
     search: ['bench/search/run-search.ts', 'searches compared with a read, and appends during a search'],
+    indexes: ['bench/search/run-indexes.ts', 'lookups in a small and a large store, and what indexes cost appends'],
     failover: ['bench/failover.ts', 'time from killing the leader to the next append'],
     recovery: ['bench/recovery.ts', 'time to recover from network partitions'],
     growth: ['bench/growth.ts', 'a large store, compared with an empty one'],

@@ -1,0 +1,37 @@
+/**
+ * Faults in how indexes are built, searched and cleared.
+ */
+import type { PlantedFault } from '../fault.ts';
+
+const caughtBy = { scenario: 'indexed reads equal a scan' } as const;
+
+export const INDEX_FAULTS: readonly PlantedFault[] = [
+  {
+    name: 'index-ends-with-its-leaf',
+    mistake: 'a search backwards misses the hits in earlier leaves',
+    find: 'if (!forwards && child > 0 && leaf.hashes[0] === hash)',
+    replace: 'if (false)',
+    caughtBy,
+  },
+  {
+    name: 'load-trusts-a-lagging-index',
+    mistake: 'a load answers from an index that does not have all events',
+    find: 'if (forwards ? found.next < view.end : found.next >= 0) return null;',
+    replace: '',
+    caughtBy,
+  },
+  {
+    name: 'index-of-some-types-serves-all',
+    mistake: 'an index of some types answers a search of all types',
+    find: 'index.source === source && hasTypes &&',
+    replace: 'index.source === source &&',
+    caughtBy,
+  },
+  {
+    name: 'erased-values-stay-in-runs',
+    mistake: 'an erasure leaves the entries of its content in the stored runs',
+    find: 'if (gone !== null) leaf.remove((position) => gone.has(position));',
+    replace: '',
+    caughtBy,
+  },
+];

@@ -28,7 +28,7 @@ it('indexes come with an upgrade, and go with a rollback', async () => {
   const serveUntilBuilt = (matches: number) =>
     serve(null, async (client) => {
       const filter = { kind: 'search', metadata: { key: 'correlationId', value: '7' } } as const;
-      for (let isBuilt = false; !isBuilt; ) {
+      for (let isBuilt = false; !isBuilt;) {
         isBuilt = (await client.indexes.list()).indexes.every(({ state }) => state === 'ready');
         await client.append('live-1', [{ type: 'appended', data: {} }]);
         expect(await client.readAll({ filter }).toArray()).toHaveLength(matches);

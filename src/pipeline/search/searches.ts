@@ -7,6 +7,7 @@
  * step in every second.
  */
 import { limits } from '../../domain/limits.ts';
+import { lookupsOf } from '../../domain/query/lookup.ts';
 import type { Search } from '../../domain/query/search.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -30,6 +31,8 @@ const REST_RULES = [
 const REST_MILLIS_MAX = 1000;
 /** A resting search checks this often whether others wait for the memory of its chunk. */
 const CHECK_MILLIS = 10;
+/** A lookup in an index ends within this many steps, which do not wait for the rest of others. */
+const LOOKUP_STEPS = 5;
 
 type WatchedStore = Pick<StoreReads, 'appliedEnd' | 'isShortOfMemory'>;
 
@@ -67,11 +70,15 @@ export class Searches {
     });
     const operation = this.#operations.begin(signal);
     this.#countedEnd = this.#store.appliedEnd;
-    return { filter, paced: (step) => this.#paced(step, signal), end: () => operation.end() };
+    let promptSteps = lookupsOf(search).some(({ source }) => source !== 'category') ? LOOKUP_STEPS : 0;
+    return {
+      filter,
+      paced: (step) => this.#paced(step, promptSteps-- > 0 ? 0 : this.#restUntil, signal),
+      end: () => operation.end(),
+    };
   }
 
-  async #paced<T>(step: () => Promise<T>, signal: AbortSignal): Promise<T> {
-    const until = this.#restUntil;
+  async #paced<T>(step: () => Promise<T>, until: number, signal: AbortSignal): Promise<T> {
     const due = (): number => (this.#store.isShortOfMemory?.() === true ? 0 : until - this.#clock.monotonicMillis());
     for (let left = due(); left >= 1; left = due()) await delay(this.#clock, Math.min(left, CHECK_MILLIS), signal);
     const began = this.#clock.monotonicMillis();

@@ -50,7 +50,10 @@ type Store = Awaited<ReturnType<typeof startStore>>;
 
 async function append(store: Store, count: number, next = eventOf): Promise<void> {
   const stream = `order-${randomInt(1000)}`;
-  await store.client.append(stream, Array.from({ length: count }, () => next(store.events++)));
+  await store.client.append(
+    stream,
+    Array.from({ length: count }, () => next(store.events++)),
+  );
 }
 
 /** Resolves when the store has this many events, and its indexes have all of them. */
@@ -59,7 +62,8 @@ async function fill(store: Store, events: number, each: number, next = eventOf):
     while (store.events < events) await append(store, each, next);
   };
   await Promise.all(Array.from({ length: 1024 / each }, writer));
-  const lags = async () => (await store.client.indexes.list()).indexes.some(({ state, end }) => state !== 'off' && end < events);
+  const lags = async () =>
+    (await store.client.indexes.list()).indexes.some(({ state, end }) => state !== 'off' && end < events);
   while (await lags()) await sleep(5);
 }
 
@@ -72,7 +76,9 @@ async function compare(measure: (store: Store) => Promise<Record<string, number>
   for (const name of Object.keys(results.get(base)?.[0] ?? {})) {
     // The first round warms up.
     const [a = [], b = []] = [...results.values()].map((rounds) => rounds.slice(1).map((one) => one[name] ?? NaN));
-    console.log(`| ${name} | ${Number(median(a).toPrecision(3))} | ${Number(median(b).toPrecision(3))} | ${medianRatio(b, a)} |`);
+    console.log(
+      `| ${name} | ${Number(median(a).toPrecision(3))} | ${Number(median(b).toPrecision(3))} | ${medianRatio(b, a)} |`,
+    );
   }
 }
 
@@ -103,7 +109,10 @@ async function compareLookups(): Promise<void> {
   }
   console.log('| lookup | small store, ms | large store, ms | ratio |\n| --- | --: | --: | --: |');
   const byId = (n: number): Search => ({ kind: 'search', eventId: uuidOf(n) });
-  const byProcess = (n: number): Search => ({ kind: 'search', metadata: { key: 'correlationId', value: processOf(n) } });
+  const byProcess = (n: number): Search => ({
+    kind: 'search',
+    metadata: { key: 'correlationId', value: processOf(n) },
+  });
   for (const rate of [0, APPENDS_PER_SECOND]) {
     await compare(async (store) => ({
       [`event id, ${rate} appends/s`]: await lookUp(store, rate, 1, byId),

@@ -50,7 +50,10 @@ it('late writes of a deposed leader do not bring erased entries back', async () 
   const late = [...writes.mock.calls];
 
   const { pipeline, status } = await lead(tables, 2);
-  await pipeline.append(appendOfStep({ kind: 'erase', name: 'person-1', from: 0, count: null, expected: 'any' }, [2]), signal);
+  await pipeline.append(
+    appendOfStep({ kind: 'erase', name: 'person-1', from: 0, count: null, expected: 'any' }, [2]),
+    signal,
+  );
   await expect.poll(() => readErased(tables.state)).toBeGreaterThan(0);
   for (const write of late) await tables.state.write(...write);
   expect(await status()).toMatchObject({ entries: 0 });
@@ -75,9 +78,22 @@ it('a check of the keyspace finds a missing block', async () => {
   const { status, close } = await lead(tables, 1);
   await expect.poll(status).toMatchObject({ entries: IDS.length });
   await close();
-  const check = async () => (await checkKeyspace(tables, (call) => call(), 'shop', () => undefined)).problems;
+  const check = async () =>
+    (
+      await checkKeyspace(
+        tables,
+        (call) => call(),
+        'shop',
+        () => undefined,
+      )
+    ).problems;
   expect(await check()).toEqual([]);
-  const rows = writes.mock.calls.flatMap(([some]) => some).filter(({ part, row }) => part[0] === INDEX_ROWS && row[0] === 1);
-  await tables.state.write(rows.map((row) => ({ ...row, value: null })), Number.MAX_SAFE_INTEGER);
+  const rows = writes.mock.calls
+    .flatMap(([some]) => some)
+    .filter(({ part, row }) => part[0] === INDEX_ROWS && row[0] === 1);
+  await tables.state.write(
+    rows.map((row) => ({ ...row, value: null })),
+    Number.MAX_SAFE_INTEGER,
+  );
   expect((await check()).at(-1)?.message).toContain('the index customers does not match');
 });

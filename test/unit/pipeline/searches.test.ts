@@ -38,6 +38,20 @@ it.each([
   expect(await rested).toBe(expected);
 });
 
+it('the first steps of a lookup do not wait while a scan rests', async () => {
+  const [clock, store, { signal }] = [new ManualClock(), { appliedEnd: 0 }, new AbortController()];
+  const searches = new Searches(store, clock, new WorkSlices(clock));
+  await searches.begin(SEARCH, signal).paced(() => {
+    clock.advance(10);
+    return Promise.resolve((store.appliedEnd += 10_000));
+  });
+  const lookup = searches.begin({ kind: 'search', conditions: [{ kind: 'event-id', id: proposed(1).id }] }, signal);
+  let steps = 0;
+  for (let n = 0; n < 6; n += 1) void lookup.paced(() => Promise.resolve((steps += 1)));
+  await yieldToEventLoop();
+  expect(steps).toBe(5);
+});
+
 it('refuses a search beyond the limit, until one is cancelled', () => {
   const clock = new ManualClock();
   const searches = new Searches({ appliedEnd: 0 }, clock, new WorkSlices(clock));

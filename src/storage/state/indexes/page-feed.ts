@@ -18,22 +18,25 @@ import type { StateView } from '../state-view.ts';
 const RECENT = { writesMax: 64, bytesMax: 2 * MiB };
 const PAGES_AT_ONCE = 128;
 
+interface Write {
+  readonly pages: readonly Page[];
+  readonly bytes: number;
+  readonly end: number;
+}
+
 /** The newest writes that some index still lacks. */
 export class RecentWrites {
-  #writes: { readonly pages: readonly Page[]; readonly bytes: number; readonly end: number }[] = [];
+  #writes: Write[] = [];
 
   /** Adds a write, which may be empty, and passes all writes to the indexes that they continue. */
   feed(indexes: readonly ValueIndex[], pages: readonly Page[] = []): void {
     const last = pages.at(-1)?.appends.at(-1);
     if (last !== undefined) this.#writes.push({ pages, bytes: bytesOf(pages), end: last.firstPosition + last.count });
+    for (const write of this.#writes) for (const index of indexes) if (index.end < write.end) index.add(write.pages);
     let bytes = 0;
-    const fitting = this.#writes.findLastIndex((write) => (bytes += write.bytes) > RECENT.bytesMax) + 1;
-    const writes = this.#writes.slice(fitting).slice(-RECENT.writesMax);
-    this.#writes = [];
-    for (const write of writes) {
-      for (const index of indexes) if (index.end < write.end) index.add(write.pages);
-      if (indexes.some((index) => index.end < write.end)) this.#writes.push(write);
-    }
+    const isSurplus = (write: Write): boolean =>
+      (bytes += write.bytes) > RECENT.bytesMax || indexes.every((index) => index.end >= write.end);
+    this.#writes = this.#writes.slice(this.#writes.findLastIndex(isSurplus) + 1).slice(-RECENT.writesMax);
   }
 
   clear(): void {

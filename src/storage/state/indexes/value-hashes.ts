@@ -23,8 +23,8 @@ export const VALUES_MAX = 1024;
 const DOLLAR = 0x24;
 const DASH = 0x2d;
 
-/** Passes each distinct hash of an event to `add`. */
-export type Hasher = (record: StoredRecord, ordinal: number, add: (hash: number) => void) => void;
+/** Passes each distinct hash of an event to `add`. Returns the bytes that it has examined. */
+export type Hasher = (record: StoredRecord, ordinal: number, add: (hash: number) => void) => number;
 
 /** Returns the hash under which an index has the value. */
 export function hashValue(value: string): number {
@@ -43,9 +43,7 @@ export function hasherOf({ source, paths, types }: IndexedValues): Hasher {
   if (source === 'event-id') return hashEventId;
   const hasher = fieldHasher(source === 'data' ? DATA : METADATA, new JsonPaths(paths));
   if (types === null) return hasher;
-  return (record, ordinal, add) => {
-    if (types.includes(record.words(ordinal).type)) hasher(record, ordinal, add);
-  };
+  return (record, ordinal, add) => (types.includes(record.words(ordinal).type) ? hasher(record, ordinal, add) : 0);
 }
 
 /** A metadata stream has the category of its subject, so that a lookup finds deletions too. */
@@ -56,11 +54,13 @@ const hashCategory: Hasher = ({ bytes, streamIdLength }, _, add) => {
   let end = start;
   while (end < idEnd && bytes[end] !== DASH) end += 1;
   add(hashOf(bytes, start, end));
+  return end - start;
 };
 
 const hashEventId: Hasher = (record, ordinal, add) => {
   const start = record.eventIdOffset(ordinal);
   add(hashOf(record.bytes, start, start + EVENT_ID_LENGTH));
+  return EVENT_ID_LENGTH;
 };
 
 function fieldHasher(tag: number, paths: JsonPaths): Hasher {
@@ -72,17 +72,18 @@ function fieldHasher(tag: number, paths: JsonPaths): Hasher {
   };
   return (record, ordinal, add) => {
     const field = record.fieldOffset(ordinal, tag);
-    if (field === -1) return;
+    if (field === -1) return 0;
     const { bytes } = record;
     const start = varintEnd(bytes, field + 1);
     const length = readVarint(bytes, field + 1);
     count = 0;
     if (length > DOCUMENT_BYTES_MAX || paths.some(bytes, start, start + length, collect)) {
       add(ANY_VALUE);
-      return;
+      return length > DOCUMENT_BYTES_MAX ? 0 : length;
     }
     if (count > 2) hashes.subarray(0, count).sort();
     for (let at = 0; at < count; at += 1) if (at === 0 || hashes[at] !== hashes[at - 1]) add(hashes[at] ?? 0);
+    return length;
   };
 }
 

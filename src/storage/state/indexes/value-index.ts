@@ -21,8 +21,10 @@ export type IndexedPage = Pick<Page, 'position' | 'appends'>;
 
 /** A tail of this length takes 0.7 MiB, and accepts no more events. */
 const TAIL_ENTRIES_MAX = 32_768;
-/** One call indexes about this many bytes of events, which bounds how long it blocks the thread. */
+/** One call examines about this many bytes, which bounds how long it blocks the thread. */
 const BYTES_AT_ONCE = MiB;
+/** The fixed work for an event counts as this many bytes. */
+const EVENT_BYTES = 128;
 /** The tail gives a lookup as many hits at once as a leaf does. */
 const TAIL_HITS_MAX = 512;
 
@@ -66,7 +68,7 @@ export class ValueIndex {
    */
   add(pages: readonly IndexedPage[]): boolean {
     const before = this.end;
-    const bytesMax = this.tailEventBytes + BYTES_AT_ONCE;
+    let examined = 0;
     for (const { position, appends } of pages) {
       if (position > this.end) break;
       this.#page = position;
@@ -77,9 +79,9 @@ export class ValueIndex {
           continue;
         }
         for (; this.end < end; this.end += 1) {
-          if (this.tail.length >= TAIL_ENTRIES_MAX || this.tailEventBytes >= bytesMax) return this.end > before;
+          if (this.tail.length >= TAIL_ENTRIES_MAX || examined >= BYTES_AT_ONCE) return this.end > before;
           const ordinal = this.end - item.firstPosition;
-          this.#hasher(item, ordinal, this.#push);
+          examined += EVENT_BYTES + this.#hasher(item, ordinal, this.#push);
           this.tailEventBytes += item.count === 1 ? item.bytes.length : item.wireLength(ordinal, ordinal + 1);
         }
       }

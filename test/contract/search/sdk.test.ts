@@ -53,7 +53,10 @@ it('reports the same progress whether hidden events match or not', async () => {
     const reportsOf = async (conditions: object): Promise<SearchProgress[]> => {
       const reports: SearchProgress[] = [];
       const filter = { ...NEEDLE, ...conditions };
-      expect(await ann.readAll({ filter, direction, onProgress: (one) => reports.push(one) }).toArray()).toEqual([]);
+      // Whether there is advice depends on the time.
+      expect(
+        await ann.readAll({ filter, direction, onProgress: (one) => reports.push({ ...one, advice: '' }) }).toArray(),
+      ).toEqual([]);
       return reports;
     };
     expect(await reportsOf({ tags: ['x'] })).toEqual(await reportsOf({ tags: ['y'] }));
@@ -100,7 +103,7 @@ it.each(DIRECTIONS)('resumes %s at its progress, in its store, when the connecti
   };
   expect(await client.readAll({ filter: NEEDLE, direction, onProgress }).toArray()).toMatchObject([{ position: 1 }]);
   expect(reads[1]).toEqual([{ kind: 'position', position: 1 }, pipeline.identity]);
-  expect(reports.at(-1)).toEqual({ next: null, store: pipeline.identity, examined: 3, remaining: 0 });
+  expect(reports.at(-1)).toMatchObject({ next: null, store: pipeline.identity, examined: 3, remaining: 0 });
 });
 
 it('accepts each limit, and refuses what is beyond it or could be misread', async () => {

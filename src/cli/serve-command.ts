@@ -77,9 +77,10 @@ async function serve(flags: ServeFlags, flagWarnings: readonly string[], termina
   for (const warning of warnings) logger.warn(warning);
   const auditLogger = createLogger({ ...settings, logLevel: 'info' }, terminal);
   endOnUnhandledErrors(logger);
-  tuneV8(settings.memoryLimit ?? availableMemory());
   // Loads RocksDB, so only the commands that need it import it.
   const { startServer } = await import('../server/start-server.ts');
+  // This comes after the import, because V8 rejects all cached code once a flag has changed.
+  tuneV8(settings.memoryLimit ?? availableMemory());
   const { clock, interrupted } = terminal;
   const onFatal = (error: unknown): never => endProcess(logger, error);
   const start = (fatalDamage: StoreError | null): Promise<Stoppable> =>

@@ -87,28 +87,34 @@ export class NameList {
     this.#state.fill(0);
     this.#read(BEGIN);
     for (const character of text) {
-      if (this.#read(character.codePointAt(0) ?? 0)) return true;
-      if (this.#isAnchored && this.#state.every((word) => word === 0)) return false;
+      const match = this.#read(character.codePointAt(0) ?? 0);
+      if (match === 'complete') return true;
+      if (this.#isAnchored && match === 'none') return false;
     }
-    return this.#read(END);
+    return this.#read(END) === 'complete';
   }
 
-  /** Advances all names by one character. Returns whether one is complete. */
-  #read(code: number): boolean {
+  /** Advances all names by one character. Returns how far the best match has come. */
+  #read(code: number): 'none' | 'begun' | 'complete' {
     const { first, last, dots, none } = this.#masks;
     const [low = none, middle = none, high = none] = digitsOf(code).map((digit) => this.#byDigit[digit]);
     const any = code === NEWLINE || code >= BEGIN ? none : dots;
     const state = this.#state;
     let carry = 0;
+    let begun = 0;
     for (let at = 0; at < state.length; at++) {
       const before = state[at] ?? 0;
-      const fitting = ((low[at] ?? 0) & (middle[at] ?? 0) & (high[at] ?? 0)) | (any[at] ?? 0);
-      const after = ((before << 1) | carry | (first[at] ?? 0)) & fitting;
-      if ((after & (last[at] ?? 0)) !== 0) return true;
+      let after = (before << 1) | carry | (first[at] ?? 0);
+      // After a few characters, most words have no name left that could match.
+      if (after !== 0) {
+        after &= ((low[at] ?? 0) & (middle[at] ?? 0) & (high[at] ?? 0)) | (any[at] ?? 0);
+        if ((after & (last[at] ?? 0)) !== 0) return 'complete';
+        begun |= after;
+      }
       state[at] = after;
       carry = before >>> 31;
     }
-    return false;
+    return begun === 0 ? 'none' : 'begun';
   }
 }
 

@@ -5,7 +5,7 @@ import { globSync } from 'node:fs';
 import { matchesGlob, sep } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import type { TestProjectInlineConfiguration } from 'vitest/config';
-import { shareCompileCache } from './tooling/compile-cache.ts';
+import { DIRECT_IMPORTS, shareCompileCache } from './tooling/compile-cache.ts';
 
 const ROOT = new URL('..', import.meta.url).pathname;
 const TIERS = ['quick', 'slow', 'system', 'long'] as const;
@@ -18,8 +18,13 @@ const FOLDERS: Readonly<Partial<Record<Tier, readonly string[]>>> = {
   long: ['cql', 'kurrent'],
 };
 
-/** These set globals: the clock, the proxy, the tracer, or the messages of KurrentDB's clients. */
-const ISOLATED = 'test/contract/{kurrent/**/*,applications/traces,grpc/forwarding,grpc/long-deadlines}.test.ts';
+/** Quick tests share their processes, except these, which change or measure the whole process. */
+const ISOLATED = [
+  'test/contract/{applications/traces,grpc/forwarding,grpc/long-deadlines,kurrent/node-sdks}.*',
+  'test/integration/grpc/{missing-hooks,worker-validation}.*',
+  'test/integration/{net/*,wire/*,security/admin-reset,web/page-*}.*',
+  'test/simulation/**',
+];
 /** These run a second time, against servers with a worker thread. */
 const WITH_WORKER_THREADS = [
   'test/contract/grpc/{calls,connections,forwarding,standard-services}',
@@ -38,8 +43,11 @@ function tierOf(path: string): Tier {
 function projectOf(path: string): string {
   const tier = tierOf(path);
   const isIn = (folders: string): boolean => matchesGlob(path, `test/${folders}/**`);
-  if (tier === 'quick' && isIn('{unit,tidy}')) return 'unit';
-  if (tier === 'quick' && isIn('contract') && !matchesGlob(path, ISOLATED)) return 'contract';
+  if (tier === 'quick') {
+    if (ISOLATED.some((glob) => matchesGlob(path, glob))) return 'isolated';
+    // KurrentDB's clients define their messages as globals, so they stay out of `contract`.
+    return isIn('contract/kurrent') ? tier : (['unit', 'tidy', 'contract'].find(isIn) ?? tier);
+  }
   if (tier === 'system' && isIn('e2e')) return 'e2e';
   if (tier === 'long' && isIn('{cql,kurrent}')) return 'serial';
   return tier;
@@ -61,6 +69,7 @@ export default defineConfig({
   test: {
     // Node loads the files itself, as in production. Vite's module runner takes seconds per file.
     experimental: { viteModuleRunner: false, nodeLoader: false },
+    execArgv: [DIRECT_IMPORTS],
     maxWorkers: 2,
     testTimeout: 300_000,
     hookTimeout: 300_000,
@@ -68,11 +77,13 @@ export default defineConfig({
     reporters: ['default'],
     passWithNoTests: false,
     projects: [
-      ...TIERS.map((tier) => project(tier)),
       // Starting a worker takes longer than most unit test files.
       project('unit', { pool: 'threads', isolate: false, globalSetup: [] }),
+      project('tidy', { pool: 'threads', isolate: false, globalSetup: [] }),
       // Their servers live in the test's process, so files that share a worker load it once.
       project('contract', { isolate: false }),
+      project('quick', { isolate: false }),
+      ...['isolated', 'slow', 'system', 'long'].map((name) => project(name)),
       // These two need the whole machine.
       project('e2e'),
       project('serial', { fileParallelism: false }),

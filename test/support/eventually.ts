@@ -8,9 +8,11 @@ export async function eventually(
   condition: () => boolean | Promise<boolean>,
   millis = 60_000,
 ): Promise<void> {
-  const end = performance.now() + millis;
+  const start = performance.now();
   while (!(await condition())) {
-    if (performance.now() > end) throw new Error(`timed out after ${millis} ms waiting for ${what}`);
-    await new Promise((resolve) => setTimeout(resolve, 5));
+    const waited = performance.now() - start;
+    if (waited > millis) throw new Error(`timed out after ${millis} ms waiting for ${what}`);
+    // Many conditions call a server, so a long wait asks less often and leaves it the processor.
+    await new Promise((resolve) => setTimeout(resolve, Math.min(25, 5 + waited / 50)));
   }
 }

@@ -1,7 +1,7 @@
 // Which folder may import which. A failure names the import that breaks the rule.
 import { existsSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import type { SourceFile } from '../tooling/source-tree.ts';
+import type { SourceFile } from '../tooling/syntax-trees.ts';
 import { isProjectFile, operatorSources, productSources, ROOT, serverSources, sources } from './sources.ts';
 
 /**

@@ -3,8 +3,9 @@
  * share a worker. Must not know any rule.
  */
 import type ts from 'typescript';
-import { listFiles, parseSource, visit } from '../tooling/source-tree.ts';
-import type { SourceFile } from '../tooling/source-tree.ts';
+import { listFiles } from '../tooling/source-tree.ts';
+import { parseSource, visit } from '../tooling/syntax-trees.ts';
+import type { SourceFile } from '../tooling/syntax-trees.ts';
 
 export { ROOT } from '../tooling/source-tree.ts';
 

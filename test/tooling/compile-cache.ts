@@ -7,3 +7,6 @@
 export function shareCompileCache(): void {
   process.env['NODE_COMPILE_CACHE'] ??= new URL('../../node_modules/.cache/node', import.meta.url).pathname;
 }
+
+/** The argument with which Node preloads `direct-imports.ts`. */
+export const DIRECT_IMPORTS = `--import=${new URL('direct-imports.ts', import.meta.url).href}`;

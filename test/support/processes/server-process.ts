@@ -7,10 +7,13 @@ import { createWriteStream } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { join } from 'node:path';
 import { printHostPort } from '../../../src/net/host-port.ts';
+import { DIRECT_IMPORTS } from '../../tooling/compile-cache.ts';
 import { ROOT } from '../../tooling/source-tree.ts';
 import { WORKERS_ENVIRONMENT } from '../workers.ts';
 
 export const MAIN = join(ROOT, 'src', 'main.ts');
+/** Tests pass their faster imports on. Benchmarks start the program as users do. */
+const NODE_FLAGS = process.execArgv.filter((flag) => flag === DIRECT_IMPORTS);
 
 /** One line of the server's log. */
 export type LogLine = Readonly<Record<string, unknown>> & { readonly level: string; readonly message: string };
@@ -83,7 +86,7 @@ export function spawnServer(options: ServerProcessOptions): SpawnedServer {
   const defaults = { '--data-directory': dataDirectory, '--port': '0', '--metrics-port': '0', '--log-format': 'json' };
   // A repeated flag would put a warning into the log.
   const fixed = Object.entries(defaults).flatMap((pair) => (flags.includes(pair[0]) ? [] : pair));
-  const [command = '', ...args] = [...wrapper, process.execPath, main, 'serve', ...fixed, ...flags];
+  const [command = '', ...args] = [...wrapper, process.execPath, ...NODE_FLAGS, main, 'serve', ...fixed, ...flags];
   const child = spawn(command, args, {
     env: cleanEnvironment({}, main),
     ...options.spawn,
@@ -177,7 +180,7 @@ export function runGraveyar(
     readonly stopWhen?: RegExp;
   } = {},
 ): Promise<CommandResult> {
-  const child = spawn(process.execPath, [options.main ?? MAIN, ...args], {
+  const child = spawn(process.execPath, [...NODE_FLAGS, options.main ?? MAIN, ...args], {
     env: cleanEnvironment(options.env),
     timeout: options.timeoutMillis ?? 60_000,
     killSignal: 'SIGKILL',

@@ -1,5 +1,6 @@
 // The first administrator is created once, and exists in memory until there is a cluster.
 import { expect, it, onTestFinished } from 'vitest';
+import type { Clock } from '../../../../src/lib/clock.ts';
 import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';
 import type { ComposedPipeline } from '../../../../src/pipeline/create-pipeline.ts';
 import { AccessControl } from '../../../../src/security/access-control.ts';
@@ -10,9 +11,15 @@ import { systemClock } from '../../../../src/lib/clock.ts';
 
 const { signal } = new AbortController();
 
-function open(pipeline: ComposedPipeline, adminPassword: string, logger = silentLogger, joins = false): AccessControl {
+function open(
+  pipeline: ComposedPipeline,
+  adminPassword: string,
+  logger = silentLogger,
+  joins = false,
+  clock: Clock = systemClock,
+): AccessControl {
   const hasher = new PasswordHasher([16, 1, 1]);
-  const options = { pipeline, clock: systemClock, logger, required: true, hasher };
+  const options = { pipeline, clock, logger, required: true, hasher };
   const access = new AccessControl({ ...options, adminPassword, joins });
   onTestFinished(() => access.stop());
   return access;
@@ -67,6 +74,9 @@ it.each([
   expect(warnings.join('')).toMatch(count === 0 ? /^$/ : /^no user has the role admin/);
 });
 
+/** Without a cluster, a refusal first waits five seconds for one. This clock shortens that wait. */
+const hasty: Clock = { ...systemClock, setTimer: (millis, callback) => systemClock.setTimer(millis / 10, callback) };
+
 /** A pipeline over a store that belongs to no cluster until `isMember` says so. */
 async function withoutCluster(isMember: () => boolean): Promise<ComposedPipeline> {
   const waiting = new Proxy(await MemoryStore.open(), {
@@ -82,9 +92,9 @@ async function withoutCluster(isMember: () => boolean): Promise<ComposedPipeline
 }
 
 it('is nobody on a member that joins a cluster, where the password may have been changed', async () => {
-  const joining = open(await withoutCluster(() => false), 'password 1', silentLogger, true);
+  const joining = open(await withoutCluster(() => false), 'password 1', silentLogger, true, hasty);
   // It starts later, so the other one has had its time.
-  const waiting = open(await withoutCluster(() => false), 'password 1');
+  const waiting = open(await withoutCluster(() => false), 'password 1', silentLogger, false, hasty);
   await expect.poll(() => signsIn(waiting, 'password 1')).toBe(true);
   expect(await signsIn(joining, 'password 1')).toBe(false);
 });
@@ -92,7 +102,7 @@ it('is nobody on a member that joins a cluster, where the password may have been
 it('can bootstrap a cluster, and is nobody in a cluster that has users', async () => {
   let isMember = false;
   const pipeline = await withoutCluster(() => isMember);
-  const access = open(pipeline, 'password 1');
+  const access = open(pipeline, 'password 1', silentLogger, false, hasty);
   await expect.poll(() => signsIn(access, 'password 1')).toBe(true);
   const change = { name: 'ann', password: undefined, roles: ['admin'] };
   await access.accounts.setUser(change, null, signal);

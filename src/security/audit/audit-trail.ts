@@ -14,6 +14,7 @@ import { randomUUID } from 'node:crypto';
 import type { StreamAppend } from '../../domain/append.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf, readMetadataRules } from '../../domain/removal/stream-metadata.ts';
+import { systemEvent } from '../../domain/system-events.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
@@ -234,6 +235,5 @@ function inParts(entries: readonly StreamEntry[]): StreamEntry[][] {
 }
 
 function jsonEvent(type: string, { id, json }: StreamEntry): ProposedEvent {
-  const data = new TextEncoder().encode(json);
-  return { id, type, data, contentType: 'application/json', metadata: new Uint8Array(0), tags: [] };
+  return systemEvent(id, type, new TextEncoder().encode(json));
 }

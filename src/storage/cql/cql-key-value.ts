@@ -16,11 +16,12 @@
 import { StoreError } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../key-value/key-value.ts';
-import { keyText, metaKeys } from '../state/keys.ts';
+import { keyKinds, keyText, metaKeys } from '../state/keys.ts';
 import type { KeyRange } from '../state/keys.ts';
 import { decodeApplied } from '../state/values.ts';
 import { isInLog } from './cql-reader.ts';
 import type { CqlReader } from './cql-reader.ts';
+import { IdFilter } from './keys/id-filter.ts';
 import { KeyWriter } from './keys/key-writer.ts';
 import { decodeMark, encodeMark, isMeta } from './log/mark.ts';
 import type { StateTable } from './state-table.ts';
@@ -42,6 +43,8 @@ export interface CqlKeyValueParts {
   readonly ask: Ask;
   /** Whether streams may arrive without their first records, as in a copy. */
   readonly hasGaps?: boolean;
+  /** The size of each of the two filters of stream ids. Without it, every lookup reads a row. */
+  readonly filterBytes?: number;
 }
 
 export class CqlKeyValue implements KeyValue {
@@ -49,6 +52,8 @@ export class CqlKeyValue implements KeyValue {
   readonly #parts: CqlKeyValueParts;
   readonly #writer: KeyWriter;
   readonly #meta: Map<number, Uint8Array>;
+  /** The filters of heads and of retentions, by the kind of key. */
+  readonly #filters = new Map<number | undefined, IdFilter>();
   #deletes: { readonly key: Uint8Array; readonly stamp: number }[] = [];
 
   /** @param mark The one that the log had when this leader took over. */
@@ -56,6 +61,11 @@ export class CqlKeyValue implements KeyValue {
     this.#parts = parts;
     this.#writer = new KeyWriter(parts);
     this.#meta = new Map(decodeMark(mark));
+    // Schema 2 has no tree of ids, and reads all heads of a group from a few partitions.
+    if (parts.filterBytes === undefined || parts.table.layout.schema === 2) return;
+    for (const kind of [keyKinds.streamHead, keyKinds.retention]) {
+      this.#filters.set(kind, new IdFilter(parts, kind, parts.filterBytes));
+    }
   }
 
   /** The mark for everything written so far. */
@@ -72,7 +82,7 @@ export class CqlKeyValue implements KeyValue {
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | null)[]> {
-    if (!keys.some(isMeta)) return this.#parts.reader.getMany(keys);
+    if (!keys.some(isMeta)) return this.#getStored(keys);
     assert(keys.every(isMeta), 'meta entries are read alone');
     return keys.map((key) => this.#meta.get(key[1] ?? 0) ?? null);
   }
@@ -102,6 +112,7 @@ export class CqlKeyValue implements KeyValue {
     // that of the bucket, and not above that of a later merge, which deletes it.
     const stamp = applied === null ? from + 1 : decodeApplied(applied).nextPosition;
     const puts = all.flatMap(([key, value]) => (value === null || isMeta(key) ? [] : [{ key, value }]));
+    for (const { key } of puts) this.#filters.get(key[0])?.add(key);
     await this.#writer.put(puts, stamp, this.#parts.hasGaps === true ? null : from);
     for (const [key, value] of all) {
       if (value === null) this.#deletes.push({ key, stamp });
@@ -132,6 +143,18 @@ export class CqlKeyValue implements KeyValue {
 
   close(): Promise<void> {
     return Promise.resolve();
+  }
+
+  /** Reads only the keys that no filter rules out. */
+  async #getStored(keys: readonly Uint8Array[]): Promise<(Uint8Array | null)[]> {
+    const mayExist = keys.map((key) => this.#filters.get(key[0])?.mayHave(key) ?? true);
+    const wanted = keys.filter((_, i) => mayExist[i]);
+    const found = await this.#parts.reader.getMany(wanted);
+    const missing = wanted.filter((_, i) => found[i] === null);
+    for (const [kind, { length }] of Map.groupBy(missing, (key) => key[0]))
+      await this.#filters.get(kind)?.missed(length);
+    const values = found.values();
+    return mayExist.map((isRead) => (isRead ? (values.next().value ?? null) : null));
   }
 
   async #delete(deletes: readonly { readonly key: Uint8Array; readonly stamp: number }[]): Promise<void> {

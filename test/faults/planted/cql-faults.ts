@@ -36,6 +36,13 @@ export const CQL_FAULTS: readonly PlantedFault[] = [
     caughtBy: STORE,
   },
   {
+    name: 'cql-filter-incomplete',
+    mistake: 'a new leader takes a stream for new before its filter has all stream ids',
+    find: 'if (this.#unread.length > 0) return true;',
+    replace: '',
+    caughtBy: STORE,
+  },
+  {
     name: 'cql-wall-clock-stamps',
     mistake: 'the stamps of index writes come from a clock, even one that all nodes share',
     find: 'ordered.slice(at, at + SLICE_ROWS), stamp)',

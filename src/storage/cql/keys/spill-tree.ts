@@ -46,6 +46,11 @@ export function linkTo({ part }: TreeNode): RowChange {
   return { part: part.subarray(0, -1), row: Uint8Array.of(OWN, part.at(-1) ?? 0), value: EMPTY };
 }
 
+/** Returns the child to which a row of a node links; null if the row is no link. */
+export function linkedChild({ node, row }: TreeRow): TreeNode | null {
+  return row[0] === OWN && row[1] !== undefined ? childOf(node, row[1]) : null;
+}
+
 /** Returns where a writer may keep the number of rows that a node has taken. */
 export function countOf({ part }: TreeNode): RowPlace {
   return { part, row: Uint8Array.of(OWN) };

@@ -9,6 +9,7 @@ import { randomUUID } from 'node:crypto';
 import { notServing } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { unlessAborted } from '../../../lib/flow/deadline.ts';
+import { MiB } from '../../../lib/sizes.ts';
 import { CqlKeyValue } from '../cql-key-value.ts';
 import type { PendingMark } from '../cql-key-value.ts';
 import type { CqlReader } from '../cql-reader.ts';
@@ -56,6 +57,11 @@ export interface TermParts {
 
 /** Ending earlier epochs takes a read, a write and another read. */
 const FENCE_ROUNDS = 3;
+/**
+ * The size of a filter of stream ids, relative to the filters of event ids. The memory is free,
+ * because this engine does not use the share of RocksDB's write buffers.
+ */
+const STREAM_FILTER_SHARE = 1 / 4;
 
 interface OpenedTerm {
   readonly log: FencedLog;
@@ -233,7 +239,8 @@ export class LeaderTerm implements RemovingTerm {
 async function recover(parts: TermParts, log: FencedLog, over: AbortController): Promise<OpenedTerm> {
   const { tables, retries, pages, reader, clock, idFilterBytes, idShape = SHAPE, show } = parts;
   const ask = askWithin(retries, over.signal, parts.answerMillis);
-  const keyValue = new CqlKeyValue({ reader, table: tables.state, ask }, log.mark);
+  const filterBytes = Math.ceil(STREAM_FILTER_SHARE * (idFilterBytes ?? MiB));
+  const keyValue = new CqlKeyValue({ reader, table: tables.state, ask, filterBytes }, log.mark);
   const refresh = (position: number): Promise<void> => pages.settle(position);
   const state = await EventState.open(keyValue, 'the event state', idShape, { clock, idFilterBytes, refresh });
   const failed = (error: unknown): void => {

@@ -73,8 +73,10 @@ async function initialise(flags: CqlFlags, terminal: Terminal): Promise<void> {
     });
   }
   const { forgetConsistency } = await import('../storage/cql/driver/agreed-consistency.ts');
+  const { limitReplicaWait } = await import('../storage/cql/driver/replica-wait.ts');
   await useDatabase(settings, undefined, async (session) => {
     await createTables(session);
+    await limitReplicaWait(session, warningsTo(terminal));
     if (flags.resetConsistency === true) await forgetConsistency(session);
   });
   await write(terminal.stdout, `the keyspace ${cqlKeyspace ?? ''} has the tables of a store\n`);

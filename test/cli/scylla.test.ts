@@ -23,6 +23,9 @@ class Scylla {
   versions: Answer = [{ version: '2025.1.0-0.20250325.9dca28d2b818' }];
   /** The answer to a keyspace that opts out of tablets. */
   optOut: Answer = [];
+  /** The answer to a change of a table. */
+  altering: Answer = [];
+  readonly waits = new Map<string, string>();
   hasLwtOnTablets = false;
   hasTablets = true;
   readonly tables: string[] = [];
@@ -38,6 +41,7 @@ class Scylla {
     if (statement.includes('system.config')) return this.commitLog;
     if (statement.includes('system.versions')) return this.versions;
     if (statement.startsWith('CREATE TABLE')) this.tables.push(statement);
+    else if (statement.includes('speculative_retry')) return this.#answerOnWaits(statement);
     if (statement.endsWith("AND tablets = {'enabled': false}")) {
       this.hasTablets = 'code' in this.optOut;
       return this.optOut;
@@ -47,6 +51,14 @@ class Scylla {
       ? { code: CODES.invalid, message: NO_LWT }
       : [{ '[applied]': false }];
   };
+
+  #answerOnWaits(statement: string): Answer {
+    const [, table, wait = ''] = /^ALTER TABLE (\w+) .* '(.*)'$/.exec(statement) ?? [];
+    if (table === undefined)
+      return Array.from(this.waits, ([table_name, speculative_retry]) => ({ table_name, speculative_retry }));
+    if (!('code' in this.altering)) this.waits.set(table, wait);
+    return this.altering;
+  }
 
   async run(...args: string[]): Promise<CommandResult> {
     using endpoint = await startEndpoint(this.answer);
@@ -63,9 +75,22 @@ it('init makes a keyspace without tablets, in which only expired nodes skip the 
   expect(stderr).toBe('');
   expect({ code, last: stdout.split('\n').at(-2) }).toEqual({ code: 0, last: 'servers can use the keyspace shop' });
   expect(scylla.hasTablets).toBe(false);
-  expect(scylla.tables.filter((table) => table.includes('WITH'))).toEqual([
-    expect.stringMatching(/ nodes .* WITH gc_grace_seconds = 60 AND tombstone_gc = {'mode': 'timeout'}$/),
+  for (const table of scylla.tables) expect(table).toContain("WITH speculative_retry = '50ms'");
+  expect(scylla.tables.filter((table) => table.includes('gc'))).toEqual([
+    expect.stringMatching(/ nodes .* AND gc_grace_seconds = 60 AND tombstone_gc = {'mode': 'timeout'}$/),
   ]);
+});
+
+it('init replaces the default wait for a replica in older tables, and warns if it may not', async () => {
+  const scylla = new Scylla();
+  scylla.waits.set('log', '99.0PERCENTILE').set('state', '99p').set('nodes', 'ALWAYS').set('foreign', '99p');
+  scylla.altering = { code: CODES.unauthorized, message: 'no ALTER permission' };
+  const { code, stderr } = await scylla.run(...INIT);
+  expect(code).toBe(0);
+  expect(stderr).toMatch(/no ALTER permission.*default speculative_retry \(log, state\)/s);
+  scylla.altering = [];
+  expect(await scylla.run(...INIT)).toMatchObject({ code: 0, stderr: '' });
+  expect([...scylla.waits.values()]).toEqual(['50ms', '50ms', 'ALWAYS', '99p']);
 });
 
 it('init takes enforced tablets, and fails if they have no conditional writes', async () => {

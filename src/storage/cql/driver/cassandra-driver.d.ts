@@ -15,6 +15,7 @@ declare module 'cassandra-driver' {
     namespace loadBalancing {
       class DefaultLoadBalancingPolicy {
         init(client: unknown, hosts: unknown, done: (error?: Error) => void): void;
+        newQueryPlan(keyspace: unknown, options: ExecutionOptions | null, done: PlanCallback): void;
       }
     }
     namespace reconnection {
@@ -28,10 +29,22 @@ declare module 'cassandra-driver' {
     interface ResultSet {
       readonly rows?: readonly Readonly<Record<string, unknown>>[];
       readonly pageState?: string | null;
-      readonly info: { readonly isSchemaInAgreement: boolean };
+      readonly info: {
+        readonly isSchemaInAgreement: boolean;
+        /** The address of the node that answered. */
+        readonly queriedHost: string;
+        /** The keys are addresses, in the order of the attempts. */
+        readonly triedHosts: object;
+      };
       wasApplied(): boolean;
     }
   }
+
+  interface ExecutionOptions {
+    isIdempotent(): boolean;
+  }
+
+  type PlanCallback = (error: Error | null, plan: Iterable<Host>) => void;
 
   interface QueryOptions {
     readonly prepare?: boolean;
@@ -51,18 +64,18 @@ declare module 'cassandra-driver' {
     readonly keyspace?: string;
     readonly credentials?: { readonly username: string; readonly password: string };
     readonly sslOptions?: ConnectionOptions;
-    readonly protocolOptions: { readonly port: number; readonly maxSchemaAgreementWaitSeconds: number };
-    readonly encoding: { readonly useBigIntAsLong: boolean };
+    readonly protocolOptions: { readonly port: number; readonly maxSchemaAgreementWaitSeconds?: number };
+    readonly encoding?: { readonly useBigIntAsLong: boolean };
     readonly queryOptions: QueryOptions;
     readonly socketOptions: { readonly readTimeout: number; readonly connectTimeout: number };
     readonly policies: {
-      readonly loadBalancing: object;
-      readonly retry: object;
+      readonly loadBalancing?: object;
+      readonly retry?: object;
       readonly reconnection: object;
-      readonly speculativeExecution: object;
+      readonly speculativeExecution?: object;
     };
-    readonly prepareOnAllHosts: boolean;
-    readonly pooling: { readonly heartBeatInterval: number };
+    readonly prepareOnAllHosts?: boolean;
+    readonly pooling?: { readonly heartBeatInterval: number };
   }
 
   interface Host {

@@ -5,6 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { isStoreError } from '../../../domain/errors.ts';
 import type { Layout } from '../state-table.ts';
 import type { CqlConnection } from './cql-connection.ts';
+import { replicaWaitWarnings } from './replica-wait.ts';
 import { isScylla, layoutSchema, schemaVersion } from './schema.ts';
 import { textIn } from './columns.ts';
 import { UnfitDatabase } from './unfit-database.ts';
@@ -63,7 +64,8 @@ export async function checkDatabase(session: CheckedSession, acceptsUnsynced: bo
   if (!scylla) await checkCassandraVersions(session);
   if (!acceptsUnsynced) await checkCommitLogs(session, scylla);
   await needing(grants, Promise.all(PROBES.map((one) => probe(session, one))));
-  return { ...found, warnings: scylla ? await scyllaWarnings(session) : [] };
+  const ofVersion = scylla ? await scyllaWarnings(session) : [];
+  return { ...found, warnings: [...ofVersion, ...(await replicaWaitWarnings(session))] };
 }
 
 /** The part of {@link checkDatabase} that a reader needs. Writes nothing. */

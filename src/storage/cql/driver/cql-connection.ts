@@ -1,6 +1,6 @@
 /**
- * A connection to a CQL database (ScyllaDB, Cassandra). The only file that imports the driver, so
- * that another one can replace it.
+ * A connection to a CQL database (ScyllaDB, Cassandra). Only this file and `balancing.ts` import
+ * the driver, so that another one can replace it.
  *
  * The driver sends a conditional write once, and repeats nothing after a failure: only our own code
  * can tell what an earlier attempt did. It sends a slow read or plain write to a second server too,
@@ -14,6 +14,7 @@ import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
 import { describeDuration } from '../../../lib/text/quantities.ts';
 import { CqlFailure } from '../log/log-table.ts';
+import { Balancing, FailedNodes } from './balancing.ts';
 import { asFailure } from './driver-failure.ts';
 import { refreshSerially } from './serial-refresh.ts';
 
@@ -61,24 +62,13 @@ const CONNECT_TIMEOUTS = 4;
 
 type Kind = 'read' | 'write' | 'swap';
 
-/** The driver's own policy. It detects a wrong data centre, but the driver then hangs. */
-class Balancing extends policies.loadBalancing.DefaultLoadBalancingPolicy {
-  readonly failure = new AbortController();
-
-  override init(client: unknown, hosts: unknown, done: (error?: Error) => void): void {
-    super.init(client, hosts, (error) => {
-      if (error !== undefined) this.failure.abort(error);
-      done(error);
-    });
-  }
-}
-
 export class CqlConnection {
   readonly keyspace: string;
   readonly datacenter: string;
   readonly consistency: CqlConsistency;
   readonly #client: Client;
   readonly #options: CqlConnectionOptions;
+  readonly #failed: FailedNodes;
   /** A commit must not wait behind the reads of clients, or the indexes of earlier groups. */
   readonly #limits: Readonly<Record<Kind, ConcurrencyLimit>> = {
     read: new ConcurrencyLimit(STATEMENTS_AT_ONCE),
@@ -86,7 +76,8 @@ export class CqlConnection {
     swap: new ConcurrencyLimit(STATEMENTS_AT_ONCE),
   };
 
-  private constructor(client: Client, options: CqlConnectionOptions) {
+  private constructor(client: Client, options: CqlConnectionOptions, failed: FailedNodes) {
+    this.#failed = failed;
     this.#client = client;
     this.#options = options;
     this.keyspace = options.keyspace;
@@ -96,7 +87,8 @@ export class CqlConnection {
 
   /** Rejects with the driver's error. */
   static async connect(options: CqlConnectionOptions): Promise<CqlConnection> {
-    const balancing = new Balancing();
+    const failed = new FailedNodes(systemClock);
+    const balancing = new Balancing(failed);
     const client = new Client(clientOptions(options, balancing));
     refreshSerially(client.controlConnection);
     try {
@@ -104,7 +96,7 @@ export class CqlConnection {
       const expired = (): Error => new Error(`there was no answer for ${describeDuration(millis)}`);
       const { signal } = balancing.failure;
       await withDeadline(systemClock, millis, signal, expired, () => client.connect());
-      return new CqlConnection(client, options);
+      return new CqlConnection(client, options, failed);
     } catch (error) {
       // Not awaited: the driver may wait for a connection that it never gets.
       client.shutdown().catch(() => undefined);
@@ -114,7 +106,7 @@ export class CqlConnection {
 
   /** A session on the same connections whose statements do not queue behind those of this one. */
   withOwnQueues(): CqlConnection {
-    return new CqlConnection(this.#client, this.#options);
+    return new CqlConnection(this.#client, this.#options, this.#failed);
   }
 
   /** The rows of a query, at most `limit`. */
@@ -134,6 +126,15 @@ export class CqlConnection {
       ({ pageState } = result);
     } while (typeof pageState === 'string' && rows.length < limit);
     return rows;
+  }
+
+  /**
+   * The rows of a query that names each of them. It turns paging off, with which Cassandra would
+   * read the partitions one after another.
+   */
+  async readNamed(query: string, params: readonly unknown[]): Promise<readonly Row[]> {
+    const options = { prepare: true, isIdempotent: true, fetchSize: 0 };
+    return (await this.#run('read', () => this.#client.execute(query, params, options))).rows ?? [];
   }
 
   /** The first page of a query of one partition, after completing its conditional writes. */
@@ -207,9 +208,16 @@ export class CqlConnection {
       if (systemClock.monotonicMillis() > latest)
         throw new CqlFailure('nothing-done', 'timed out in the statement queue');
       try {
-        return await statement();
+        const result = await statement();
+        const [first] = Object.keys(result.info.triedHosts);
+        if (first !== undefined && first !== result.info.queriedHost) this.#failed.add(first);
+        return result;
       } catch (error) {
-        throw asFailure(error);
+        const failure = asFailure(error);
+        if (failure instanceof CqlFailure && error instanceof Error && 'coordinator' in error) {
+          this.#failed.add(String(error.coordinator));
+        }
+        throw failure;
       }
     });
   }

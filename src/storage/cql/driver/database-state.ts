@@ -14,8 +14,10 @@ const DELETE = 'DELETE FROM state USING TIMESTAMP ? WHERE store = ? AND part = ?
 const GET = 'SELECT part, row, value FROM state WHERE store = ?';
 /** Limits of one write to a partition. */
 const ONE_PART = { rowsMax: 128, bytesMax: 256 * 1024 };
-/** Limits of one statement for several partitions. Beyond them, Cassandra logs a warning. */
+/** Limits of one write to several partitions. Beyond them, Cassandra logs a warning. */
 const SEVERAL_PARTS = { partsMax: 10, bytesMax: 4096 };
+/** The partitions of one read. More save little, and a database may be set to refuse them. */
+const PARTS_READ_MAX = 20;
 /** The bytes that the database counts for a row in addition to the row's content. */
 const ROW_BYTES = 48;
 const EMPTY = new Uint8Array(0);
@@ -34,7 +36,7 @@ export function databaseState(session: CqlConnection, store: string, layout: Lay
       const found = new Map<string, Uint8Array>();
       await Promise.all(
         Array.from(readsOf(places), async ({ query, params }) => {
-          for (const one of await session.read(query, [store, ...params])) {
+          for (const one of await session.readNamed(query, [store, ...params])) {
             const place = { part: bytesIn(one, 'part') ?? EMPTY, row: bytesIn(one, 'row') ?? EMPTY };
             found.set(textOfPlace(place), bytesIn(one, 'value') ?? EMPTY);
           }
@@ -84,8 +86,8 @@ function* readsOf(places: readonly RowPlace[]): Generator<Statement> {
   }
   for (const some of Map.groupBy(alone, ({ row }) => keyText(row)).values()) {
     const row = asBuffer(some[0]?.row ?? EMPTY);
-    for (let at = 0; at < some.length; at += SEVERAL_PARTS.partsMax) {
-      const parts = some.slice(at, at + SEVERAL_PARTS.partsMax).map(({ part }) => asBuffer(part));
+    for (let at = 0; at < some.length; at += PARTS_READ_MAX) {
+      const parts = some.slice(at, at + PARTS_READ_MAX).map(({ part }) => asBuffer(part));
       // The driver sends a query of one partition straight to a replica.
       if (parts.length === 1) yield* rowReads(parts[0] ?? EMPTY, [row]);
       else yield { query: `${GET} AND part IN ? AND row = ?`, params: [parts, row] };

@@ -6,6 +6,7 @@ import { isStoreError, StoreError } from '../../../domain/errors.ts';
 import type { Layout } from '../state-table.ts';
 import type { CqlConnection } from './cql-connection.ts';
 import { numberIn } from './columns.ts';
+import { REPLICA_WAIT } from './replica-wait.ts';
 import { UnfitDatabase } from './unfit-database.ts';
 
 /**
@@ -39,7 +40,7 @@ const TABLES = [
  */
 const NODES = `CREATE TABLE IF NOT EXISTS nodes (
   store text, id bigint, name text, endpoint text, beat bigint, PRIMARY KEY (store, id))
-  WITH gc_grace_seconds = 60`;
+  WITH ${REPLICA_WAIT} AND gc_grace_seconds = 60`;
 /** By default, ScyllaDB ignores the grace period, and keeps tombstones until a repair. */
 const BY_GRACE_PERIOD = " AND tombstone_gc = {'mode': 'timeout'}";
 
@@ -84,7 +85,7 @@ export async function createKeyspace(
  */
 export async function createTables(session: CqlConnection): Promise<void> {
   if ((await schemaVersion(session)) !== null) return;
-  for (const query of TABLES) await session.define(query);
+  for (const query of TABLES) await session.define(`${query} WITH ${REPLICA_WAIT}`);
   await session.define((await isScylla(session)) ? NODES + BY_GRACE_PERIOD : NODES);
   // Row 0 is written last, because it says that the rest of the schema exists.
   for (const id of [1, 0]) {

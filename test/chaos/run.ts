@@ -200,10 +200,10 @@ async function underLoad(
     signal: ended.signal,
   });
   const lone = new LoneClients(pauses);
-  const isRaftCluster = options.store === undefined && options.nodes >= 3;
+  const survivesLoss = options.nodes >= 3;
   const clients = Promise.all([
     plain,
-    isRaftCluster ? runSteadyClients(addresses, pauses, ended.signal) : null,
+    survivesLoss ? runSteadyClients(addresses, pauses, ended.signal) : null,
     lone.run(nth(addresses, 0), ended.signal),
     options.sideWork?.(addresses, ended.signal),
   ]);
@@ -216,7 +216,7 @@ async function underLoad(
     const more = target === null ? [] : [loseTarget(target)];
     const nemesis = untilInUse(recorder, crowd)
       .then(() => loseFirstMember(store, lone))
-      .then(() => runNemesis({ ...options, store, random, more, pauses: isRaftCluster ? pauses : null }));
+      .then(() => runNemesis({ ...options, store, random, more, pauses: survivesLoss ? pauses : null }));
     const faults = await Promise.race([nemesis, clients.then(() => Promise.reject(new Error('the clients stopped')))]);
     await store.heal();
     await store.waitUntilServing(RECOVERY_MILLIS);

@@ -3,12 +3,16 @@ import type { CassandraNode } from '../../support/cql/cassandra-node.ts';
 import type { CassandraRing } from '../../support/cql/cassandra-ring.ts';
 import type { AnswerFate } from '../../support/cql/cql-proxy.ts';
 import type { FaultName } from '../../support/nemesis/faults.ts';
+import { nth } from '../../support/nth.ts';
 import type { SeededRandom } from '../../support/seeded-random.ts';
+import { pause } from '../../support/within.ts';
 import { always } from '../faults/fault.ts';
 import type { Fault } from '../faults/fault.ts';
 
 /** A fault lasts at least half of this: longer than the lease, and than the wait for an answer. */
 const LONG_MILLIS = 22_000;
+/** A slow node stands still for a random time in this range, and then runs for a burst. */
+const SLOW_MILLIS = { least: 100, most: 1_500, burst: 30 };
 const OF_DATABASE = { possible: always, victim: () => 'database' };
 const OF_LEADER = { possible: always, victim: () => 'leader' };
 
@@ -33,15 +37,61 @@ export function databaseFaults(ring: CassandraRing): Fault[] {
         leader.resume();
       },
     },
-    ofNodes('crashDatabaseNode', ring, 1, (node) => node.kill()),
+    ...nodeLosses(ring),
     { ...ofNodes('crashDatabase', ring, 3, (node) => node.kill()), alone: true },
-    ofNodes('pauseDatabaseNode', ring, 1, (node) => node.pause()),
     ofNodes('pauseDatabaseMajority', ring, 2, (node) => node.pause()),
     ofAnswers('dropAnswers', ring, 0.02, () => 'drop'),
     ofAnswers('holdAnswers', ring, 0.02, (random) => random.between(100, 8_000)),
     ofAnswers('cutAnswers', ring, 0.02, () => 'cut'),
     ofAnswers('muteDatabase', ring, 1, () => 'drop'),
   ];
+}
+
+/** The ways to lose one node, during which clients must go on. */
+function nodeLosses({ nodes, links, proxies }: CassandraRing): Fault[] {
+  type Loss = (node: number, wait: () => Promise<void>, random: SeededRandom) => Promise<void>;
+  const loss = (name: FaultName, lose: Loss): Fault => ({
+    ...OF_DATABASE,
+    name,
+    sparesMajority: true,
+    lasting: true,
+    run: ({ random, last }) => {
+      // One wait would end before the other nodes declare the node dead, which takes about 20 s.
+      const wait = (): Promise<void> => last(LONG_MILLIS / 2).then(() => last(LONG_MILLIS / 2));
+      return lose(random.below(nodes.length), wait, random.fork(name));
+    },
+  });
+  return [
+    loss('crashDatabaseNode', (node, wait) => nth(nodes, node).kill().then(wait)),
+    loss('pauseDatabaseNode', async (node, wait) => {
+      nth(nodes, node).pause();
+      await wait();
+      nth(nodes, node).resume();
+    }),
+    loss('slowDatabaseNode', async (node, wait, random) => {
+      const ended = new AbortController();
+      await Promise.all([wait().then(() => ended.abort()), slowDown(nth(nodes, node), random, ended.signal)]);
+    }),
+    loss('cutDatabaseNode', async (node, wait) => {
+      links.cutOff(node);
+      await wait();
+      links.cutOff(null);
+    }),
+    loss('muteDatabaseNode', async (node, wait) => {
+      nth(proxies, node).fate = () => 'drop';
+      await wait();
+      nth(proxies, node).fate = null;
+    }),
+  ];
+}
+
+async function slowDown(node: CassandraNode, random: SeededRandom, signal: AbortSignal): Promise<void> {
+  while (!signal.aborted) {
+    node.pause();
+    await pause(random.between(SLOW_MILLIS.least, SLOW_MILLIS.most), signal);
+    node.resume();
+    await pause(SLOW_MILLIS.burst, signal);
+  }
 }
 
 /** Killed nodes start again when the store is healed. */

@@ -1,7 +1,8 @@
 /**
  * `npm run chaos -- cql --minutes 20 --seed 1`: chaos on three servers over three Cassandra nodes,
  * with the clients and the checker of `npm run chaos`, and with erasures. Exits with 1 on any
- * violation. The history and the logs stay in the directory that is printed.
+ * violation, such as a pause of more than 10 s while one database node is lost. The history and the
+ * logs stay in the directory that is printed.
  */
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,14 +15,16 @@ import type { HistoryLine } from '../../support/history/history.ts';
 import { FAULTS } from '../../support/nemesis/faults.ts';
 import type { Fault } from '../faults/fault.ts';
 import { processFaults } from '../faults/process-faults.ts';
+import { LASTINGS } from '../nemesis.ts';
 import { runChaos } from '../run.ts';
 import type { RunReport } from '../run.ts';
+import { BareWrites } from './bare-writes.ts';
 import { databaseFaults } from './database-faults.ts';
 import { removals } from './removals.ts';
 import { ServersUnderTest } from './servers-under-test.ts';
 
 const USAGE = `usage: npm run chaos -- cql [--minutes <number>] [--seed <number>] [--clients <count>]
-                            [--only <part of a fault's name>] [--except <name>]`;
+                            [--only <part of a fault's name>] [--except <name>] [--lasting ${LASTINGS.join('|')}]`;
 
 const { values } = parseArgs({
   options: {
@@ -29,11 +32,13 @@ const { values } = parseArgs({
     seed: { type: 'string', default: String(Math.floor(Math.random() * 1e9)) },
     clients: { type: 'string', default: '6' },
     except: { type: 'string', default: '' },
+    lasting: { type: 'string', default: 'some' },
     only: { type: 'string', default: '' },
   },
 });
 const [minutes, seed, clients] = [Number(values.minutes), Number(values.seed), Number(values.clients)];
-if (!(minutes > 0 && Number.isSafeInteger(seed) && clients >= 1 && clients <= 100)) {
+const lasting = LASTINGS.find((one) => one === values.lasting);
+if (lasting === undefined || !(minutes > 0 && Number.isSafeInteger(seed) && clients >= 1 && clients <= 100)) {
   console.error(USAGE);
   process.exit(2);
 }
@@ -43,6 +48,9 @@ console.log(JSON.stringify({ seed, minutes, directory }));
 
 /** When each fault lasted, on the clock of the history. */
 const periods: { readonly name: string; readonly from: number; readonly to: number }[] = [];
+const bare = new BareWrites();
+/** The limit on pauses is about the database's nodes, so the faults of servers are not judged. */
+const serverFaults = processFaults.map((fault) => ({ ...fault, sparesMajority: false }));
 
 const ring = await startRing(directory, 'proxied');
 try {
@@ -53,13 +61,19 @@ try {
     ...{ directory, seed, clients, store, network: store.network, nodes: store.members.length },
     millis: minutes * 60_000,
     restMillisMax: 300,
-    faults: [...processFaults, ...databaseFaults(ring)].filter(({ name }) => name !== values.except).map(timed),
+    faults: [...serverFaults, ...databaseFaults(ring)].filter(({ name }) => name !== values.except).map(timed),
     only: values.only,
+    lasting,
     onEvent,
-    sideWork: removals(session, seed, onEvent),
+    sideWork: async (addresses, signal) => {
+      await Promise.all([removals(session, seed, onEvent)(addresses, signal), bare.run(ring, 'chaos', signal)]);
+    },
   }).finally(() => session.close());
   printTable(report);
-  writeFileSync(join(directory, 'report.json'), JSON.stringify({ seed, ...report, periods }, null, 2));
+  writeFileSync(
+    join(directory, 'report.json'),
+    JSON.stringify({ seed, ...report, periods, bareFailures: bare.failures }, null, 2),
+  );
   console.log(JSON.stringify({ seed, ...report, faults: periods.length, directory }));
   process.exitCode = report.violations.length === 0 ? 0 : 1;
 } finally {
@@ -87,12 +101,24 @@ function printTable({ faults, violations }: RunReport): void {
   const appends = lines
     .map((line) => JSON.parse(line) as HistoryLine)
     .filter(({ op, result }) => (op === 'append' || op === 'transaction') && result === 'ok');
-  console.log('\n| fault | times | appends acknowledged meanwhile | longest until all served, ms |');
-  console.log('|---|---:|---:|---:|');
+  const appended = appends.map(({ ret = 0 }) => ret / 1000).sort((a, b) => a - b);
+  console.log('\n| fault | times | appends | pause of appends, ms | of bare writes, ms | restart and recovery, ms |');
+  console.log('|---|---:|---:|---:|---:|---:|');
   for (const { name, times, longestRecoveryMillis } of faults) {
     const own = periods.filter((period) => period.name === name);
     const meanwhile = appends.filter(({ call, ret = 0 }) => own.some(({ from, to }) => call > from && ret < to));
-    if (times > 0) console.log(`| ${FAULTS[name]} | ${times} | ${meanwhile.length} | ${longestRecoveryMillis} |`);
+    const pauses = [appended, bare.times].map((successes) => longestPause(successes, own)).join(' | ');
+    if (times > 0)
+      console.log(`| ${FAULTS[name]} | ${times} | ${meanwhile.length} | ${pauses} | ${longestRecoveryMillis} |`);
   }
   for (const violation of violations.slice(0, 20)) console.log(`VIOLATION ${violation}`);
+}
+
+/** The longest time within the periods that has none of the successes, in milliseconds. */
+function longestPause(successes: readonly number[], during: typeof periods): number {
+  const gaps = during.flatMap(({ from, to }) => {
+    const times = [from / 1000, ...successes.filter((at) => at > from / 1000 && at < to / 1000), to / 1000];
+    return times.map((at, i) => at - (times[i - 1] ?? at));
+  });
+  return Math.round(gaps.reduce((longest, gap) => Math.max(longest, gap), 0));
 }

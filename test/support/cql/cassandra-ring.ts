@@ -5,11 +5,13 @@
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { CqlConnection } from '../../../src/storage/cql/driver/cql-connection.ts';
+import type { CqlConnectionOptions } from '../../../src/storage/cql/driver/cql-connection.ts';
 import { eventually } from '../eventually.ts';
 import { freePorts } from '../processes/free-ports.ts';
 import { runGraveyar } from '../processes/server-process.ts';
 import { CassandraNode } from './cassandra-node.ts';
 import { CqlProxy } from './cql-proxy.ts';
+import { RingLinks } from './ring-links.ts';
 
 const DATACENTER = 'datacenter1';
 const INIT_MILLIS = 300_000;
@@ -18,6 +20,9 @@ export interface CassandraRing {
   readonly nodes: readonly CassandraNode[];
   /** One in front of each node; none if clients reach the nodes directly. */
   readonly proxies: readonly CqlProxy[];
+  /** The connections between the nodes. They can be cut only if the ring has proxies. */
+  readonly links: RingLinks;
+  readonly place: Pick<CqlConnectionOptions, 'contactPoints' | 'port' | 'datacenter'>;
   /** Creates a keyspace with the tables, and returns the flags of a server that uses it. */
   init(keyspace: string): Promise<string[]>;
   connect(keyspace: string): Promise<CqlConnection>;
@@ -36,19 +41,21 @@ export async function startRing(
     const token = String((2n ** 64n * BigInt(2 * i + 1)) / BigInt(2 * size) - 2n ** 63n);
     return { token, own: `${network}.${i + 1}`, reached: `${network}.${i + (route === 'direct' ? 1 : 11)}` };
   });
-  const seeds = hosts.map(({ own }) => `${own}:${storage}`).join();
+  const seeds = hosts.map(({ reached }) => `${reached}:${storage}`).join();
   const nodes: CassandraNode[] = [];
   for (const [i, { token, own, reached }] of hosts.entries()) {
     const settings = {
       // Seeds with fixed tokens skip the bootstrap.
       ...{ num_tokens: 1, initial_token: token },
       seed_provider: [{ class_name: 'org.apache.cassandra.locator.SimpleSeedProvider', parameters: [{ seeds }] }],
-      ...{ listen_address: own, rpc_address: own, broadcast_rpc_address: reached, concurrent_writes: 64 },
+      ...{ listen_address: own, rpc_address: own, broadcast_address: reached, broadcast_rpc_address: reached },
+      concurrent_writes: 64,
     };
     const ports = { native, storage, jmx: jmx[i] ?? 0 };
     nodes.push(await CassandraNode.create(join(directory, `cassandra-${i + 1}`), ports, settings, runsLong));
   }
   const proxies = route === 'direct' ? [] : hosts.map(({ own, reached }) => new CqlProxy(reached, own, native));
+  const links = new RingLinks(route === 'direct' ? [] : hosts, storage);
   // New nodes that start together may not agree on the schema for minutes.
   for (const node of nodes) await node.start();
   const contactPoints = hosts.map(({ reached }) => `${reached}:${native}`);
@@ -56,10 +63,13 @@ export async function startRing(
   return {
     nodes,
     proxies,
+    links,
+    place,
     init: (keyspace) => initialise(contactPoints, keyspace),
     connect: (keyspace) => CqlConnection.connect({ ...place, keyspace, consistency: 'quorum', timeoutMillis: 30_000 }),
     stop: async () => {
       for (const proxy of proxies) proxy.close();
+      links.close();
       await Promise.all(nodes.map((node) => node.kill()));
     },
   };

@@ -46,7 +46,13 @@ const PARTS: Readonly<Record<string, Part>> = {
     ],
   },
   chaos: { needs: [], steps: [script('chaos', '--minutes=5', `--seed=${seed}`, '--archive')] },
-  'chaos-cql': { needs: FOR_CASSANDRA, steps: [script('chaos', 'cql', '--minutes=5', `--seed=${seed}`)] },
+  'chaos-cql': {
+    needs: FOR_CASSANDRA,
+    steps: [
+      script('chaos', 'cql', '--minutes=5', `--seed=${seed}`),
+      script('chaos', 'cql', '--minutes=4', `--seed=${seed}`, '--lasting=all'),
+    ],
+  },
   cql: { needs: [...FOR_DATABASE, 'history'], steps: [tests('test/cql/')] },
   kurrent: { needs: ['root', 'python', 'go', 'rust', 'java', 'maven'], steps: [tests('test/kurrent/')] },
   system: {

@@ -36,6 +36,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     page: ['bench/page.ts', 'the web page: its size, its cost to appends, and its memory in a live tail'],
     'worst-delay': ['bench/worst-delay/worst-delay.ts', 'how long one caller can delay the appends of others'],
     cql: ['bench/cql/run-cql-bench.ts', 'the CQL engine on three Cassandra nodes'],
+    'cql-appends': ['bench/cql/run-cql-appends.ts', 'what an append costs on the CQL engine, beside 0.3.0'],
     'cql-scale': ['bench/cql/run-cql-scale.ts', 'the CQL engine at two sizes, and its tables after deletions'],
     stages: ['bench/stages.ts', 'processor time of each stage of an append, with and without workers'],
     grpc: ['bench/grpc/append.ts', 'the API layer, compared with an empty handler'],

@@ -120,6 +120,10 @@ function questions(random: SeededRandom, ids: number): Question[] {
     [{ kind: 'stream-regex', pattern }, ({ streamId }) => new RegExp(pattern).test(streamId)],
     [search({ kind: 'event-id', id }), (event) => event.id === id],
     [search({ kind: 'metadata', keys, value }), ({ metadata }) => hasFieldValue(metadata, keys, value)],
+    [
+      search({ ...ofCustomer, value: 'x', ignoresCase: true }),
+      ({ data }) => ['x', 'X'].some((x) => hasFieldValue(data, CUSTOMERS.paths, x)),
+    ],
     [search(ofCustomer), hasCustomer],
     [search(ofCustomer, paid), (event) => event.type === 'paid' && hasCustomer(event)],
     [

@@ -2,7 +2,13 @@
  * The indexes of one state, as its reads see them. A builder changes them (`../../indexing`). Where
  * that builder runs in another process, they follow its manifest.
  */
-import { BUILT_IN_INDEXES, chosenIndexes, INDEXES_STREAM, NO_CHOICES } from '../../../domain/query/index-definition.ts';
+import {
+  BUILT_IN_INDEXES,
+  chosenIndexes,
+  INDEXES_EVENT_TYPE,
+  INDEXES_STREAM,
+  NO_CHOICES,
+} from '../../../domain/query/index-definition.ts';
 import type { IndexChoices, IndexDefinition, IndexStatus } from '../../../domain/query/index-definition.ts';
 import { answers } from '../../../domain/query/lookup.ts';
 import type { Lookup } from '../../../domain/query/lookup.ts';
@@ -60,8 +66,10 @@ export class Indexes {
   /** Reads what administrators have chosen. */
   async choices(): Promise<IndexChoices> {
     const newest = await newestMetadata(this.#view(), INDEXES_STREAM);
-    if (newest === null) return NO_CHOICES;
-    return JSON.parse(new TextDecoder().decode(newest.event(newest.count - 1).data)) as IndexChoices;
+    const event = newest?.event(newest.count - 1);
+    return event?.type === INDEXES_EVENT_TYPE
+      ? (JSON.parse(new TextDecoder().decode(event.data)) as IndexChoices)
+      : NO_CHOICES;
   }
 
   /** Returns the index with exactly this definition. A name may have had another one before. */

@@ -13,7 +13,7 @@ import { agreeOnConsistency } from '../../src/storage/cql/driver/agreed-consiste
 import type { CqlConnection } from '../../src/storage/cql/driver/cql-connection.ts';
 import { databaseMailbox, WAITING_MAX } from '../../src/storage/cql/driver/database-mailbox.ts';
 import { databaseTables } from '../../src/storage/cql/driver/database-tables.ts';
-import { SCHEMA_VERSION } from '../../src/storage/cql/driver/schema.ts';
+import { INDEXED_VERSION, SCHEMA_VERSION } from '../../src/storage/cql/driver/schema.ts';
 import { readContract } from '../contract/read.contract.ts';
 import { leaderAndFollower } from '../support/cql/cql-subjects.ts';
 import { startSecuredCassandra, SUPERUSER } from '../support/cql/secured-cassandra.ts';
@@ -115,7 +115,7 @@ describe('graveyar cql check', () => {
   it('rejects newer tables, which init leaves alone', async () => {
     const query = 'UPDATE format SET version = ? WHERE id = 0';
     onTestFinished(() => session.write([{ query, params: [SCHEMA_VERSION] }]));
-    await session.write([{ query, params: [SCHEMA_VERSION + 1] }]);
+    await session.write([{ query, params: [INDEXED_VERSION + 1] }]);
     expect(await cql('init', ...AS_SUPERUSER)).toMatchObject({ code: EXIT.tooNew });
     expect(await cql('check')).toMatchObject({ code: EXIT.tooNew });
   });

@@ -1,10 +1,11 @@
 // What the server builds on a store works on a real database too: at a follower, and after the
 // leader was killed.
+import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import type { GraveyarClient, Search } from '../../src/client/index.ts';
 import { exported, newFolder, rowsIn, rowsOf, WHY } from '../cli/transfer/parquet/exports.ts';
-import { serve, untilLeading } from '../support/cql/keyspace-servers.ts';
+import { graveyar, serve, untilLeading } from '../support/cql/keyspace-servers.ts';
 import type { KeyspaceServer } from '../support/cql/keyspace-servers.ts';
 import { TestDatabase } from '../support/cql/test-database.ts';
 import { MAIN } from '../support/processes/server-process.ts';
@@ -15,6 +16,7 @@ import { SECRET } from '../support/webhooks/verify.ts';
 import { webhookFlags } from '../support/webhooks/webhook-life.ts';
 import { startReceiver } from '../support/webhooks/webhook-scene.ts';
 
+const OLD = checkOutRelease('057f8db3').main;
 const ADMIN = { username: 'admin', password: 'correct horse' };
 
 const database = new TestDatabase();
@@ -52,6 +54,44 @@ it('searches stored and live events, but no erased content', async () => {
   expect(await found(client, { metadata: { key: 'trip', value: '17' } })).toEqual(['booking', 'charge']);
   await client.untilErased(await client.eraseEvents('booking', 'all', WHY));
   expect(await found(client, { text: 'müller' })).toEqual(['letter']);
+});
+
+it('builds indexes under two leaders, erases their entries, and keeps 0.3.0 out', { timeout: 900_000 }, async () => {
+  const { keyspace, follower, client, failOver } = await twoServers();
+  /** Appends more events than the leader keeps out of the stored index. Returns the id of one. */
+  const fill = async (stream: string): Promise<string> => {
+    const id = randomUUID();
+    await client.append(stream, [{ id, type: 't', data: { customer: 'ann' }, metadata: { correlationId: 'trip' } }]);
+    const others = Array.from({ length: 1499 }, (_, customer) => ({ type: 't', data: { customer } }));
+    await client.append('other-1', others);
+    return id;
+  };
+  const indexes = async () => (await client.indexes.list()).indexes;
+  const customers = async () => (await indexes()).find(({ name }) => name === 'customer');
+  const ann = { data: { key: 'customer', value: 'ann' } };
+  const expectFound = async (eventId: string, streams: string[]): Promise<void> => {
+    const events = 1500 * streams.length;
+    await expect.poll(async () => (await indexes()).filter(({ end }) => end < events)).toEqual([]);
+    await expect.poll(customers).toMatchObject({ state: 'ready', entries: events });
+    for (const search of [ann, { correlationId: 'trip' }, { streamPrefix: 'order-' }]) {
+      expect(await found(client, search)).toEqual(streams);
+    }
+    expect(await found(client, { eventId })).toEqual(streams.slice(-1));
+  };
+
+  const first = await fill('order-1');
+  for (const name of ['category', 'event-id', 'correlation']) await client.indexes.switch(name, true);
+  await client.indexes.create('customer', { data: 'customer' });
+  await expectFound(first, ['order-1']);
+  await expect(graveyar(OLD, 'cql', 'check', ...keyspace.flags)).rejects.toThrow('start the newer version');
+  await failOver();
+  await expectFound(await fill('order-2'), ['order-1', 'order-2']);
+
+  await client.untilErased(await client.eraseEvents('order-1', 'all', WHY));
+  expect(await found(client, ann)).toEqual(['order-2']);
+  await expect.poll(customers).toMatchObject({ entries: 2999 });
+  await follower.stop();
+  expect(await graveyar(MAIN, 'check', keyspace.url)).toContain('is sound');
 });
 
 it('a projection emits each event once, and a webhook pushes them in order', async () => {
@@ -115,7 +155,7 @@ it('$audit has each entry of all servers once, also of a server that has stopped
 
 it('audit entries wait while 0.3.0 leads', async () => {
   const { leader, follower, start } = await twoServers(...AUDIT);
-  const old = await start(checkOutRelease('057f8db3').main);
+  const old = await start(OLD);
   await follower.stop();
   await leader.stop();
   await untilLeading(old);

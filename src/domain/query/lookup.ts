@@ -26,21 +26,20 @@ export function answers(index: IndexedValues, { source, paths, types }: Lookup):
   return index.source === source && hasTypes && paths.every((path) => index.paths.includes(path));
 }
 
-/** Returns the lookups that are likely to find fewer events than the type and tag indexes. */
+/** Returns a lookup for each condition that an index could answer. */
 export function lookupsOf(filter: Filter | Search | null): Lookup[] {
   if (filter === null) return [];
   if (filter.kind !== 'search') return categoryLookups([filter]);
   const id = conditionOf(filter, 'event-id')?.id;
   const byId: Lookup[] = id === undefined ? [] : [{ source: 'event-id', paths: [], types: null, values: [id] }];
   const items = conditionOf(filter, 'query')?.query.items;
-  if (items?.every(({ tags }) => tags.length > 0) === true) return byId;
   const types = items?.every((item) => item.types.length > 0) === true ? items.flatMap((item) => item.types) : null;
   const byField = filter.conditions.flatMap((one): Lookup[] =>
     one.kind === 'data' || one.kind === 'metadata'
       ? [{ source: one.kind, paths: one.keys, types, values: [one.value] }]
       : [],
   );
-  return [...byId, ...byField, ...(items === undefined ? categoryLookups(filter.conditions) : [])];
+  return [...byId, ...byField, ...categoryLookups(filter.conditions)];
 }
 
 /** Returns a lookup for the streams that meet any of the conditions, if all name categories. */

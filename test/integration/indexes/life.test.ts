@@ -81,6 +81,29 @@ it('a lookup reads a few entries, and a restart reads only the tail again', asyn
   }
 });
 
+it.each([
+  ['a rare value with a frequent tag', '7', { types: [], tags: ['eu'] }],
+  ['a frequent value with a rare type', 'often', { types: ['rare'], tags: [] }],
+])('a search for %s follows the rarer one', async (_, value, item) => {
+  const keyValue = new CountingKeyValue();
+  const node = await filled(0, keyValue, { shape: RUN_SHAPE });
+  for (let n = 0; n < 200; n += 1) {
+    const event = proposed(++ids, {
+      type: n === 7 ? 'rare' : 'usual',
+      tags: ['eu'],
+      data: Buffer.from(customer([n, 'often'])),
+    });
+    await node.pipeline.append(transaction([{ streamId: 'order-1', events: [event], expectedVersion: ANY }]), signal);
+  }
+  await node.build();
+  const conditions = [...byCustomer(value).conditions, { kind: 'query', query: { items: [item] } } as const];
+  for (const direction of ['forwards', 'backwards'] as const) {
+    keyValue.entries = 0;
+    expect(await node.find({ kind: 'search', conditions }, direction)).toEqual([10]);
+    expect(keyValue.entries).toBeLessThan(10);
+  }
+});
+
 it('a read changes between scan and index where a value is frequent, and misses nothing', async () => {
   const node = await filled(0, new CountingKeyValue(), { shape: RUN_SHAPE });
   const wanted: number[] = [];

@@ -35,11 +35,15 @@ export interface IndexedRead {
   readonly lookups: readonly Lookup[];
   readonly from: number;
   readonly direction: ReadDirection;
+  /** If the scan uses other indexes, this estimates the pages that it fetches for each position. */
+  readonly scanDensity?: (from: number) => Promise<number>;
 }
 
 /** One step searches this many runs, but only one after a step with many hits. */
 const RUNS_AT_ONCE = 64;
 const MANY_HITS = 256;
+/** Fetching so few hits costs about as much as an estimate for the scan. */
+const FEW_HITS = 16;
 /** If one of so few events is a hit, nearly all pages have one, and a scan reads them faster. */
 const DENSE = 4;
 /** A scan over indexed events tries the index again after this many positions. */
@@ -67,7 +71,7 @@ export async function* readIndexed(
   await indexes.follow();
   for (let runsMax = RUNS_AT_ONCE; next >= 0 && next < view.end;) {
     const found = await indexes.find(lookups, next, forwards, runsMax);
-    if (found === null || isDense(found, next)) {
+    if (found === null || (await isScanFaster(read, found, next))) {
       const until = endOfScan(next, indexes.endFor(lookups), forwards);
       for await (const chunk of scan(next)) {
         yield advance(chunk);
@@ -95,8 +99,11 @@ export async function loadIndexed(read: IndexedRead): Promise<Chunk | null> {
   return records && view.visible(forwards ? records : records.reverse());
 }
 
-function isDense({ hits, next }: Hits, from: number): boolean {
-  return hits.length >= MANY_HITS && hits.length * DENSE > Math.abs(next - from);
+async function isScanFaster({ scanDensity }: IndexedRead, { hits, next }: Hits, from: number): Promise<boolean> {
+  const span = Math.abs(next - from);
+  if (hits.length >= MANY_HITS && hits.length * DENSE > span) return true;
+  if (scanDensity === undefined || hits.length <= FEW_HITS) return false;
+  return (await scanDensity(from)) * span < new Set(hits.map(({ page }) => page)).size;
 }
 
 function endOfScan(from: number, indexedEnd: number, forwards: boolean): number {

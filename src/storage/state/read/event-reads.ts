@@ -52,7 +52,7 @@ import { newestMetadata } from './newest-metadata.ts';
 import { positionAtTime } from './position-at-time.ts';
 import { readAllBackwards, readAllForwards } from './read-all.ts';
 import { readPrefix } from './read-prefix.ts';
-import { readQuery } from './read-query.ts';
+import { queryDensity, readQuery } from './read-query.ts';
 import { readRecords } from './read-records.ts';
 import { placeOf, readRevisions } from './read-stream.ts';
 import type { Retentions } from '../retentions.ts';
@@ -173,7 +173,16 @@ export class EventReads {
       const chunks = needsSystem === false ? empty.readAround(view, next, direction) : read(view, next);
       for await (const chunk of chunks) yield needed(recordsIn(chunk), needsSystem);
     }
-    const chunks = this.#indexed({ ...view, visible: (all) => Promise.resolve(all) }, lookups, from, direction, scan);
+    const raw: StateView = { ...view, visible: (all) => Promise.resolve(all) };
+    const indexed = {
+      view: raw,
+      loader: this.#loaderFrom(view, from),
+      indexes: this.indexes,
+      lookups,
+      from,
+      direction,
+    };
+    const chunks = lookups.length === 0 ? scan(from) : readIndexed(indexed, scan);
     // The stream index cannot beat the index of categories for a whole category.
     const isWholeCategory = /^[^-]*-$/u.test(streamPrefix) && this.indexes.endFor(lookups) > view.end / 2;
     if (streamPrefix === '' || streamPrefix.startsWith(SYSTEM_PREFIX) || isWholeCategory) {
@@ -217,7 +226,11 @@ export class EventReads {
   readQuery(query: Query, from: number, direction: ReadDirection, lookups: readonly Lookup[] = []): Chunks {
     const view = this.#applied.view();
     const loader = this.#loaderFrom(view, from);
-    return this.#indexed(view, lookups, from, direction, (next) => readQuery(view, loader, query, next, direction));
+    const scan = (next: number): Chunks => readQuery(view, loader, query, next, direction);
+    if (lookups.length === 0) return scan(from);
+    const scanDensity = (next: number): Promise<number> =>
+      queryDensity({ ...view, cachedList: loader.cachedList }, query, next, direction);
+    return readIndexed({ view, loader, indexes: this.indexes, lookups, from, direction, scanDensity }, scan);
   }
 
   loadIndexed(
@@ -316,18 +329,6 @@ export class EventReads {
 
   #loaderFrom(view: StateView, from: number): RecordLoader {
     return new RecordLoader(view.keyValue, this.#cache, from === 0 || from >= view.end - 1);
-  }
-
-  #indexed(
-    view: StateView,
-    lookups: readonly Lookup[],
-    from: number,
-    direction: ReadDirection,
-    scan: (from: number) => Chunks,
-  ): Chunks {
-    if (lookups.length === 0) return scan(from);
-    const loader = this.#loaderFrom(view, from);
-    return readIndexed({ view, loader, indexes: this.indexes, lookups, from, direction }, scan);
   }
 
   #batchingView(): StateView {

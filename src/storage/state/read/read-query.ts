@@ -41,6 +41,18 @@ export function readQuery(
   });
 }
 
+/** Estimates how many pages a read by the query fetches for each position, from this one on. */
+export async function queryDensity(
+  view: IndexView,
+  query: Query,
+  from: number,
+  direction: ReadDirection,
+): Promise<number> {
+  const rank = rankOf(direction, from);
+  const { ranks, next } = await querySource(view, query, direction).read(rank);
+  return ranks.length / ((next ?? (direction === 'forwards' ? view.end : 1)) - rank);
+}
+
 /** Returns the pages that may contain a match. */
 function querySource(view: IndexView, query: Query, direction: ReadDirection): PageSource {
   const items = query.items.map((item) => itemSource(view, direction, item));

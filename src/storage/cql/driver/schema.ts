@@ -40,7 +40,7 @@ const TABLES = [
  */
 const NODES = `CREATE TABLE IF NOT EXISTS nodes (
   store text, id bigint, name text, endpoint text, beat bigint, PRIMARY KEY (store, id))
-  WITH ${REPLICA_WAIT} AND gc_grace_seconds = 60`;
+  WITH gc_grace_seconds = 60`;
 /** By default, ScyllaDB ignores the grace period, and keeps tombstones until a repair. */
 const BY_GRACE_PERIOD = " AND tombstone_gc = {'mode': 'timeout'}";
 
@@ -86,7 +86,7 @@ export async function createKeyspace(
 export async function createTables(session: CqlConnection): Promise<void> {
   if ((await schemaVersion(session)) !== null) return;
   for (const query of TABLES) await session.define(`${query} WITH ${REPLICA_WAIT}`);
-  await session.define((await isScylla(session)) ? NODES + BY_GRACE_PERIOD : NODES);
+  await session.define(`${NODES} AND ${REPLICA_WAIT}${(await isScylla(session)) ? BY_GRACE_PERIOD : ''}`);
   // Row 0 is written last, because it says that the rest of the schema exists.
   for (const id of [1, 0]) {
     await session.write([{ query: 'INSERT INTO format (id, version) VALUES (?, ?)', params: [id, SCHEMA_VERSION] }]);

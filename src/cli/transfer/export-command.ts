@@ -103,7 +103,9 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
   const { filter, matches } = await searchOf(flags, undefined, terminal);
   const progress = new Progress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events' });
   const notes = new ExportNotes();
-  notes.say('an export has no users, roles, tokens, consumer groups and audit records; `graveyar copy` keeps them');
+  notes.say(
+    'an export has no users, roles, tokens, indexes, consumer groups and audit records; `graveyar copy` keeps them',
+  );
   if (flags.resume === true) notes.say('with --resume, notes name only the streams of the part that was exported now');
   if (/\.gz$/i.test(file)) notes.say('the file is not compressed; for that, use `graveyar export - | gzip`');
   if (/\.parquet$/i.test(file)) notes.say('the file has lines of JSON; for Parquet, use --format parquet');

@@ -17,6 +17,10 @@ export const BUILT_IN_NAMES = BUILT_IN_INDEXES.map(({ name }) => name);
 export function withIndex(choices: IndexChoices, { name, source, paths, types }: IndexDefinition): IndexChoices {
   validateName(name);
   for (const path of paths) validateText(path, 1, limits.searchKeyBytes, () => source);
+  // Such an index would get ready without an entry, and help no search.
+  if (paths.some((path) => /^\$\.|,|\[[\d*]*\]/u.test(path))) {
+    throw invalidArgument(source, 'is a list or a JSONPath', 'one path of names with dots, such as items.sku');
+  }
   if (types !== null) {
     validateCount(types.length, 1, limits.indexTypes, 'types', () => 'types');
     for (const [at, type] of types.entries()) validateText(type, 1, limits.eventTypeBytes, () => `types[${at}]`);

@@ -2,8 +2,10 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { hasFieldValue } from '../../../../src/domain/query/field-value.ts';
+import { NO_CHOICES } from '../../../../src/domain/query/index-definition.ts';
 import { JsonPaths } from '../../../../src/domain/query/json-paths.ts';
 import { lookupsOf } from '../../../../src/domain/query/lookup.ts';
+import { withIndex } from '../../../../src/domain/validate/index-changes.ts';
 
 it.each([
   ['^order-', ['order']],
@@ -46,4 +48,10 @@ it('the scanner finds every value that a search matches', () => {
     }
   });
   fc.assert(property, { numRuns: 300 });
+});
+
+it.each(['a,b', '$.a', 'a[0]', 'a[*].b'])('an index of %s is refused', (path) => {
+  const create = (one: string) => withIndex(NO_CHOICES, { name: 'a', source: 'data', paths: [one], types: null });
+  expect(() => create(path)).toThrow('is a list or a JSONPath');
+  expect(create('$a.b').fields).toHaveLength(1);
 });

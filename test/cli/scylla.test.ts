@@ -77,7 +77,9 @@ it('init makes a keyspace without tablets, in which only expired nodes skip the 
   expect(scylla.hasTablets).toBe(false);
   for (const table of scylla.tables) expect(table).toContain("WITH speculative_retry = '50ms'");
   expect(scylla.tables.filter((table) => table.includes('gc'))).toEqual([
-    expect.stringMatching(/ nodes .* AND gc_grace_seconds = 60 AND tombstone_gc = {'mode': 'timeout'}$/),
+    expect.stringMatching(
+      / nodes .* WITH gc_grace_seconds = 60 AND speculative_retry = '50ms' AND tombstone_gc = {'mode': 'timeout'}$/,
+    ),
   ]);
 });
 

@@ -70,10 +70,6 @@ it('0.3.0 finishes a sweep, uses the new states, and does not emit imported hist
   await whileServing('057f8db3', options, async ({ address }) => {
     using client = new GraveyarClient(address);
     const projections = client.serverProjections;
-    console.log(
-      'TMP',
-      (await projections.list()).map(({ name }) => name),
-    );
     await add(client, 'few', 8);
     expect([await collected(client, 'wide', 'p7'), await collected(client, 'wide', 'p8')]).toEqual([[7, 8], undefined]);
     await expect.poll(() => projections.list()).toMatchObject([{ status: 'stopped' }, { status: 'running' }]);

@@ -16,6 +16,7 @@ const LISTS = names(`
   initial-members join jwt-roles lineage member namespaces prefix revisions roles stream-prefix stream-regex tag trust
   trusted-proxies type type-prefix type-regex web-hosts workload
   export:metadata query:metadata read:metadata tail:metadata text
+  create:data create:metadata export:data query:data read:data tail:data
 `);
 const ONE_VALUE = names(`
   append:id append:type delete:id erase:id drill:lineage extract:lineage restore:lineage retire:lineage
@@ -23,7 +24,7 @@ const ONE_VALUE = names(`
   export:archive export:lineage
   address admin-password-file advertise-client advertise-peer after after-parked archive-keep archive-key-file
   archive-to as at at-least at-position audit audit-retention authentication await-import
-  emit-from event-cache-size event-id since store
+  correlation-id emit-from event-cache-size event-id since store
   before buffer call-timeout change-timeout
   checkpoint-events checkpoint-interval cluster-id concurrency config connection-directory consumers content-type
   cql-accept-unsynced cql-consistency cql-datacenter cql-keyspace cql-password-file cql-timeout cql-tls-authority

@@ -75,7 +75,7 @@ it('init makes a keyspace without tablets, in which only expired nodes skip the 
   expect(stderr).toBe('');
   expect({ code, last: stdout.split('\n').at(-2) }).toEqual({ code: 0, last: 'servers can use the keyspace shop' });
   expect(scylla.hasTablets).toBe(false);
-  for (const table of scylla.tables) expect(table).toContain("WITH speculative_retry = '50ms'");
+  for (const table of scylla.tables) expect(table).toContain("speculative_retry = '50ms'");
   expect(scylla.tables.filter((table) => table.includes('gc'))).toEqual([
     expect.stringMatching(
       / nodes .* WITH gc_grace_seconds = 60 AND speculative_retry = '50ms' AND tombstone_gc = {'mode': 'timeout'}$/,

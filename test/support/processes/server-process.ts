@@ -86,7 +86,9 @@ export function spawnServer(options: ServerProcessOptions): SpawnedServer {
   const defaults = { '--data-directory': dataDirectory, '--port': '0', '--metrics-port': '0', '--log-format': 'json' };
   // A repeated flag would put a warning into the log.
   const fixed = Object.entries(defaults).flatMap((pair) => (flags.includes(pair[0]) ? [] : pair));
-  const [command = '', ...args] = [...wrapper, process.execPath, ...NODE_FLAGS, main, 'serve', ...fixed, ...flags];
+  // An installed package or an earlier release must run as it was shipped.
+  const nodeFlags = main === MAIN ? NODE_FLAGS : [];
+  const [command = '', ...args] = [...wrapper, process.execPath, ...nodeFlags, main, 'serve', ...fixed, ...flags];
   const child = spawn(command, args, {
     env: cleanEnvironment({}, main),
     ...options.spawn,

@@ -2,6 +2,7 @@
 // the spec. A volume is lost only while a majority of the members keeps theirs, because nothing
 // could repair the store otherwise.
 import type { World, WorldPod } from './objects.ts';
+import { isFull } from './objects.ts';
 
 export const DISTURBANCES = [
   'nothing',
@@ -219,6 +220,12 @@ export function endDisturbances(world: World): void {
   // Members with full disks start again when their volumes grow.
   const enough = [...world.api.claims.values()].map(({ fullAt }) => (fullAt === null ? 0 : fullAt + 100));
   resource.storageBytes = Math.max(resource.storageBytes, ...enough);
+  // A claim that is being deleted cannot grow. Before it has adopted a cluster, the operator keeps
+  // the pod that holds such a claim of unknown content, so whoever began the deletion must end it.
+  for (const claim of world.api.claims.values()) {
+    const isStuck = claim.deleting && isFull(claim) && resource.status.clusterId === undefined;
+    if (isStuck) world.api.pods.delete(claim.member);
+  }
   resource.paused = false;
   resource.generation += 1;
   resource.resourceVersion += 1;

@@ -8,7 +8,7 @@
  *
  * Invariants: recording an entry never blocks, and never fails a call. Memory is bounded: beyond a
  * number of different entries, the rest of a second is only counted. Other members send their
- * entries to the leader, which appends them.
+ * entries to the leader, which appends them. The log never waits for the stream.
  */
 import { randomUUID } from 'node:crypto';
 import type { StreamAppend } from '../../domain/append.ts';
@@ -20,6 +20,7 @@ import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
+import { FailureLog } from '../../telemetry/keep-trying.ts';
 import type { LogFields, Logger } from '../../telemetry/logger.ts';
 
 /** Where the audit is kept besides the log. */
@@ -54,8 +55,9 @@ export const DIFFERENT_MAX = 1_000;
 const PAUSE_MILLIS = 1_000;
 const STORE_MILLIS = 10_000;
 const FLUSH_MILLIS = 1_000;
-/** How often the entries of a second are appended again, with the same event ids. */
-const ATTEMPTS_MAX = 5;
+/** During an outage, entries wait this long for the stream, and in at most this many bytes. */
+export const BACKLOG_MILLIS_MAX = 10 * 60_000;
+export const BACKLOG_BYTES_MAX = 2 * 1024 * 1024;
 /** Entries are stored in parts of at most this size, which fit into a request between members. */
 export const PART_BYTES = 64 * 1024;
 
@@ -63,6 +65,14 @@ interface Counted {
   readonly fields: LogFields;
   readonly isLogged: boolean;
   count: number;
+}
+
+/** Entries that are appended together. Each attempt has the same event ids. */
+interface Part {
+  readonly entries: StreamEntry[];
+  bytes: number;
+  /** On the monotonic clock. */
+  readonly deadline: number;
 }
 
 export class AuditTrail {
@@ -75,6 +85,10 @@ export class AuditTrail {
   readonly #hurry = new AbortController();
   /** Null: there is nothing to write. */
   #running: Promise<void> | null = null;
+  /** What is in the log and waits for the stream, oldest first. */
+  readonly #backlog: Part[] = [];
+  /** Null: the backlog is empty. */
+  #storing: Promise<void> | null = null;
   /** Whether this process has seen that the stream has the right retention. */
   #hasRetention = false;
 
@@ -111,11 +125,12 @@ export class AuditTrail {
     this.#hurry.abort(new Error('the server is stopping'));
     const late = (): Error => new Error(`not stored within ${describeDuration(FLUSH_MILLIS)}`);
     const { clock, logger } = this.#parts;
-    await withDeadline(clock, FLUSH_MILLIS, this.#stopped.signal, late, async () => this.#running).catch(
-      (error: unknown) => {
-        logger.warn('audit: the last entries are in the log, but may not be in the stream $audit', { error });
-      },
-    );
+    await withDeadline(clock, FLUSH_MILLIS, this.#stopped.signal, late, async () => {
+      await this.#running;
+      await this.#storing;
+    }).catch((error: unknown) => {
+      logger.warn('audit: the last entries are in the log, but may not be in the stream $audit', { error });
+    });
   }
 
   /** Stops writing. Without {@link flush}, the last second may be missing from the stream. */
@@ -139,7 +154,7 @@ export class AuditTrail {
         this.#stopped.signal.throwIfAborted();
         const entries = this.#take();
         this.#log(entries);
-        await this.#store(entries);
+        this.#enqueue(entries);
       }
     } catch (error) {
       if (!this.#stopped.signal.aborted) this.#parts.logger.error('the audit stopped', { error });
@@ -163,29 +178,47 @@ export class AuditTrail {
     }
   }
 
-  /** Stores the entries in the stream. Rejects only when it is stopped. */
-  async #store(entries: readonly Counted[]): Promise<void> {
-    const { clock, logger } = this.#parts;
+  #enqueue(counted: readonly Counted[]): void {
     const stream = this.#stream;
     if (stream === null) return;
-    const parts = inParts(entries.map(({ fields, count }) => entryOf({ ...fields, count })));
-    for (let attempt = 1; ; attempt++) {
-      try {
-        for (let [part] = parts; part !== undefined; [part] = parts) {
-          await this.#storePart(stream, part);
-          parts.shift();
-        }
-        return;
-      } catch (error) {
-        this.#stopped.signal.throwIfAborted();
-        if (attempt === ATTEMPTS_MAX) {
-          const count = parts.flat().length;
-          logger.warn('audit: entries are in the log, but not in the stream $audit', { count, error });
-          return;
-        }
-        await delay(clock, PAUSE_MILLIS, this.#stopped.signal);
+    const entries = counted.map(({ fields, count }) => entryOf({ ...fields, count }));
+    for (const part of inParts(entries, this.#parts.clock.monotonicMillis() + BACKLOG_MILLIS_MAX)) {
+      if (this.#backlog.reduce((sum, { bytes }) => sum + bytes, part.bytes) > BACKLOG_BYTES_MAX) {
+        this.#giveUp(part, new Error(`at most ${BACKLOG_BYTES_MAX} bytes of entries can wait`));
+        continue;
       }
+      this.#backlog.push(part);
+      this.#storing ??= this.#store(stream);
     }
+  }
+
+  /** Stores the backlog in the stream. Never rejects. */
+  async #store(stream: AuditStreamOptions): Promise<void> {
+    const { clock } = this.#parts;
+    const { signal } = this.#stopped;
+    const failures = new FailureLog('store audit entries', this.#parts);
+    for (let [part] = this.#backlog; part !== undefined; [part] = this.#backlog) {
+      try {
+        signal.throwIfAborted();
+        await this.#storePart(stream, part.entries);
+        failures.succeeded();
+      } catch (error) {
+        if (signal.aborted) return;
+        failures.failed(error);
+        if (clock.monotonicMillis() < part.deadline) {
+          await delay(clock, PAUSE_MILLIS, signal).catch(() => undefined);
+          continue;
+        }
+        this.#giveUp(part, error);
+      }
+      this.#backlog.shift();
+    }
+    this.#storing = null;
+  }
+
+  #giveUp({ entries }: Part, error: unknown): void {
+    const fields = { count: entries.length, error };
+    this.#parts.logger.warn('audit: entries are in the log, but not in the stream $audit', fields);
   }
 
   #storePart({ leads, send }: AuditStreamOptions, part: readonly StreamEntry[]): Promise<void> {
@@ -219,17 +252,17 @@ function entryOf(content: unknown): StreamEntry {
   return { id: randomUUID(), json: JSON.stringify(content) };
 }
 
-function inParts(entries: readonly StreamEntry[]): StreamEntry[][] {
-  const parts: StreamEntry[][] = [];
-  let room = 0;
+function inParts(entries: readonly StreamEntry[], deadline: number): Part[] {
+  const parts: Part[] = [];
   for (const entry of entries) {
     const bytes = entry.id.length + Buffer.byteLength(entry.json);
-    if (bytes > room) {
-      parts.push([]);
-      room = PART_BYTES;
+    let part = parts.at(-1);
+    if (part === undefined || part.bytes + bytes > PART_BYTES) {
+      part = { entries: [], bytes: 0, deadline };
+      parts.push(part);
     }
-    parts.at(-1)?.push(entry);
-    room -= bytes;
+    part.entries.push(entry);
+    part.bytes += bytes;
   }
   return parts;
 }

@@ -19,7 +19,7 @@ import type { AuditStreamOptions, StreamEntry } from '../../security/audit/audit
 import type { OperatorToken } from '../../security/authentication/operator-token.ts';
 import { PasswordHasher } from '../../security/authentication/password-hasher.ts';
 import { UserLimits } from '../../security/user-limits.ts';
-import { keepRepeating } from '../../telemetry/keep-trying.ts';
+import { FailureLog, keepRepeating } from '../../telemetry/keep-trying.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { MetricsRegistry } from '../../telemetry/metrics/metrics-registry.ts';
 import { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
@@ -133,9 +133,17 @@ async function collectAudit({ trail, stopped }: AccessControl, { node, clock, lo
   const { admin, auditMailbox } = node;
   if (auditMailbox === undefined) return;
   const task = 'store the audit entries of other servers';
+  // A round in which this server does not lead says nothing about a recovery.
+  const failures = new FailureLog(task, { clock, logger });
   await keepRepeating({ task, clock, logger, signal: stopped, pauseMillis: COLLECT_MILLIS }, async () => {
-    // Entries keep their event ids, so a message that arrives again is stored only once.
-    if (admin.leader().self) await auditMailbox.collect((text) => trail.append(JSON.parse(text) as StreamEntry[]));
+    if (!admin.leader().self) return;
+    try {
+      // Entries keep their event ids, so a message that arrives again is stored only once.
+      await auditMailbox.collect((text) => trail.append(JSON.parse(text) as StreamEntry[]));
+      failures.succeeded();
+    } catch (error) {
+      if (!stopped.aborted) failures.failed(error);
+    }
   });
 }
 

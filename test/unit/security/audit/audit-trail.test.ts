@@ -1,11 +1,19 @@
 // The stream `$audit` and the lines about appends and reads: nothing twice, and bounded.
+import { setImmediate } from 'node:timers/promises';
 import { expect, it, onTestFinished } from 'vitest';
 import { StoreError } from '../../../../src/domain/errors.ts';
 import type { RecordedEvent } from '../../../../src/domain/event.ts';
 import { readMetadataRules } from '../../../../src/domain/removal/stream-metadata.ts';
 import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';
 import type { CallerPipeline } from '../../../../src/pipeline/event-pipeline.ts';
-import { AUDIT_STREAM, AuditTrail, DIFFERENT_MAX, PART_BYTES } from '../../../../src/security/audit/audit-trail.ts';
+import {
+  AUDIT_STREAM,
+  AuditTrail,
+  BACKLOG_BYTES_MAX,
+  BACKLOG_MILLIS_MAX,
+  DIFFERENT_MAX,
+  PART_BYTES,
+} from '../../../../src/security/audit/audit-trail.ts';
 import type { AuditStreamOptions } from '../../../../src/security/audit/audit-trail.ts';
 import { MemoryStore } from '../../../support/store/memory-store.ts';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';
@@ -24,7 +32,12 @@ async function scene(stream: Partial<AuditStreamOptions> | null, wrap: Wrap = (p
   const pipeline = createPipeline(store);
   const clock = new ManualClock();
   const lines: LogFields[] = [];
-  const logger = { ...silentLogger, info: (_: string, fields: LogFields = {}) => void lines.push(fields) };
+  const warnings: LogFields[] = [];
+  const logger = {
+    ...silentLogger,
+    info: (message: string, fields: LogFields = {}) => message === 'audit' && lines.push(fields),
+    warn: (message: string, fields: LogFields = {}) => message.startsWith('audit') && warnings.push(fields),
+  };
   const events: RecordedEvent[] = [];
   const follower = pipeline.follow(AUDIT_STREAM, (event) => void events.push(event));
   const options =
@@ -36,7 +49,7 @@ async function scene(stream: Partial<AuditStreamOptions> | null, wrap: Wrap = (p
     await pipeline.stop();
   });
   const stored = (): unknown[] => events.map(({ data }) => JSON.parse(new TextDecoder().decode(data)) as unknown);
-  return { trail, clock, lines, stored, pipeline };
+  return { trail, clock, lines, warnings, stored, pipeline };
 }
 
 it('makes one event of equal entries, and keeps it for the retention', async () => {
@@ -102,6 +115,43 @@ it('sends the entries of a follower to the leader in parts, and stores none twic
     .toEqual(entries.map((entry) => ({ ...entry, count: 1 })));
   expect(sizes.length).toBeGreaterThan(3);
   expect(Math.max(...sizes)).toBeLessThanOrEqual(PART_BYTES);
+});
+
+it('logs each second while the leader does not answer', async () => {
+  const { trail, clock, lines } = await scene({ leads: () => false, send: () => new Promise(() => undefined) });
+  for (const user of ['ann', 'bob']) {
+    trail.record({ user }, false);
+    clock.advance(1_000);
+    await setImmediate();
+    expect(lines.at(-1)).toEqual({ user, count: 1 });
+  }
+});
+
+/** The event id, and the JSON around the target. */
+const OVERHEAD_BYTES = 36 + JSON.stringify({ target: '', count: 1 }).length;
+
+it.each([
+  { millis: BACKLOG_MILLIS_MAX, bytes: 100, kept: 1 },
+  { millis: BACKLOG_MILLIS_MAX + 1_000, bytes: 100, kept: 0 },
+  { millis: 1_000, bytes: BACKLOG_BYTES_MAX, kept: 1 },
+  { millis: 1_000, bytes: BACKLOG_BYTES_MAX + 1, kept: 0 },
+])('keeps $kept entry of $bytes bytes over an outage of $millis ms', async ({ millis, bytes, kept }) => {
+  let sent = 0;
+  let passed = 0;
+  const { trail, clock, warnings } = await scene({
+    leads: () => false,
+    send: async (entries) => {
+      if (passed < millis) throw new Error('there is no leader');
+      sent += await Promise.resolve(entries.length);
+    },
+  });
+  trail.record({ target: 'x'.repeat(bytes - OVERHEAD_BYTES) }, true);
+  for (; passed <= millis; passed += 1_000) {
+    clock.advance(1_000);
+    await setImmediate();
+  }
+  expect(sent).toBe(kept);
+  expect(warnings).toMatchObject(kept === 1 ? [] : [{ count: 1 }]);
 });
 
 it('stores nothing on a follower that cannot send to the leader', async () => {

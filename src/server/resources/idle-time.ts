@@ -14,6 +14,7 @@ import { textFile } from '../../storage/files/directory/text-file.ts';
 import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
 import { keepRepeating } from '../../telemetry/keep-trying.ts';
 import type { Logger } from '../../telemetry/logger.ts';
+import { watchClock } from './clock-watch.ts';
 
 const FILE = 'clock';
 const PAUSE_MILLIS_MAX = 10 * 60_000;
@@ -26,8 +27,8 @@ export interface IdleTimeParts {
 }
 
 /**
- * Recalls the note, and keeps it current. Await it before anything appends. Resolves with a
- * function that stops this, and waits for the write in progress.
+ * Recalls the note, keeps it current, and watches the clock. Await it before anything appends.
+ * Resolves with a function that stops this, and waits for the write in progress.
  */
 export async function keepIdleTime(
   { dataDirectory, maxClockStep }: Pick<Settings, 'dataDirectory' | 'maxClockStep'>,
@@ -42,6 +43,7 @@ export async function keepIdleTime(
     logger.warn('cannot read the time at which the store last ran', { reason: errorMessage(error) });
   }
   const stopped = new AbortController();
+  void watchClock(node.admin, { clock, logger, signal: stopped.signal });
   // Most of the allowed step must be left for the restart.
   const pauseMillis = Math.min(PAUSE_MILLIS_MAX, maxClockStep / 8);
   const task = { task: 'note the time of an idle store', clock, logger, signal: stopped.signal, pauseMillis };

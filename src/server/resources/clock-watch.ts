@@ -1,0 +1,39 @@
+/**
+ * Warns when this server's clock is ahead of the leader's. Its reads measure the age of events with
+ * that clock, so they hide events too early, and no caller can tell.
+ *
+ * Old events also arrive during a catch-up or an import. But only with a wrong clock, or a steady
+ * lag, are they always equally old.
+ */
+import { AHEAD_MICROS } from '../../pipeline/append/event-clock.ts';
+import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
+import { keepRepeating, REMINDER_MILLIS } from '../../telemetry/keep-trying.ts';
+import type { BackgroundTask } from '../../telemetry/keep-trying.ts';
+
+const PAUSE_MILLIS = 5_000;
+
+/** Compares the clock with the times of arriving events, until the signal is aborted. */
+export function watchClock(
+  admin: Pick<ClusterAdmin, 'status'>,
+  { clock, logger, signal }: Pick<BackgroundTask, 'clock' | 'logger' | 'signal'>,
+): Promise<void> {
+  let newest: number | null = null;
+  let ageMicros = -Infinity;
+  let warnedAt = -Infinity;
+  const compare = (): void => {
+    const { newestEventAt } = admin.status();
+    if (newestEventAt === null || newestEventAt === newest) return;
+    const earlierAge = ageMicros;
+    newest = newestEventAt;
+    ageMicros = clock.nowMicros() - newest;
+    const isSteady = Math.abs(ageMicros - earlierAge) < PAUSE_MILLIS * 1000;
+    if (!isSteady || ageMicros <= AHEAD_MICROS || clock.monotonicMillis() < warnedAt + REMINDER_MILLIS) return;
+    warnedAt = clock.monotonicMillis();
+    logger.warn('new events are already old by the clock of this server, so its reads may expire events too early', {
+      aheadSeconds: Math.round(ageMicros / 1e6),
+      advice: "unless this server is catching up or importing, compare its clock with the leader's",
+    });
+  };
+  const task = { task: 'compare the clock with new events', clock, logger, signal, pauseMillis: PAUSE_MILLIS };
+  return keepRepeating(task, () => Promise.resolve().then(compare));
+}

@@ -53,6 +53,7 @@ const WALL_CLOCK_READERS = new Set([
   'src/cluster/membership/healing.ts',
   'src/cluster/replicated-store.ts',
   'src/cluster/progress/progress-watch.ts',
+  'src/server/resources/clock-watch.ts',
   'src/security/accounts/accounts.ts',
   'src/security/accounts/admin-reset.ts',
   'src/cli/access/reset-admin.ts',

@@ -1,6 +1,6 @@
 /**
- * Warns when this server's clock is ahead of the leader's. Its reads measure the age of events with
- * that clock, so they hide events too early, and no caller can tell.
+ * Warns when this server's clock differs from the leader's. Its reads measure the age of events
+ * with that clock, so they hide events too early or too late, and no caller can tell.
  *
  * Old events also arrive during a catch-up or an import. But only with a wrong clock, or a steady
  * lag, are they always equally old.
@@ -27,9 +27,10 @@ export function watchClock(
     newest = newestEventAt;
     ageMicros = clock.nowMicros() - newest;
     const isSteady = Math.abs(ageMicros - earlierAge) < PAUSE_MILLIS * 1000;
-    if (!isSteady || ageMicros <= AHEAD_MICROS || clock.monotonicMillis() < warnedAt + REMINDER_MILLIS) return;
+    if (!isSteady || Math.abs(ageMicros) <= AHEAD_MICROS) return;
+    if (clock.monotonicMillis() < warnedAt + REMINDER_MILLIS) return;
     warnedAt = clock.monotonicMillis();
-    logger.warn('new events are already old by the clock of this server, so its reads may expire events too early', {
+    logger.warn('this clock differs from the times of new events, so reads may expire events at the wrong time', {
       aheadSeconds: Math.round(ageMicros / 1e6),
       advice: "unless this server is catching up or importing, compare its clock with the leader's",
     });

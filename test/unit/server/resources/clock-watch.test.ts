@@ -1,4 +1,4 @@
-// A server whose clock is ahead of the leader's says so.
+// A server whose clock differs from the leader's says so.
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import type { ClusterAdmin } from '../../../../src/ports/cluster-admin.ts';
@@ -10,6 +10,8 @@ import { ManualClock } from '../../../support/manual-clock.ts';
 it.each([
   ['a minute ahead', [60, 60, 60], []],
   ['more than a minute ahead', [61, 61, 61], [61]],
+  ['a minute behind', [-60, -60, -60], []],
+  ['more than a minute behind', [-61, -61, -61], [-61]],
   ['idle', [1000, 1005, 1010], []],
   ['catching up', [9000, 6000, 3000], []],
 ])('a server that is %s sees events of the ages %j, and warns of %j', async (_, ages, expected) => {

@@ -70,7 +70,7 @@ export class IndexesClient {
   readonly #call: Caller['call'] = (...call) =>
     this.#caller.call(...call).catch((cause: unknown) => {
       if (!(cause instanceof GraveyarError) || cause.code !== 'UNIMPLEMENTED') throw cause;
-      const message = 'indexes need 0.4.0 or later, on the member that answers and on the leader';
+      const message = `indexes need 0.4.0 or later, on the member that answers and on the leader: ${cause.message}`;
       throw new GraveyarError(cause.code, message, false, { cause });
     });
 }

@@ -207,5 +207,5 @@ it.each(RELEASES)('imports, transactions and reads of this version work with a s
   for (const events of [client.readAll({ filter: byData }), client.subscribe({ filter: byData })]) {
     await expect(take(events, 1)).rejects.toThrow('which this server does not know');
   }
-  await expect(client.indexes.list()).rejects.toThrow('indexes need 0.4.0');
+  await expect(client.indexes.list()).rejects.toThrow(/indexes need 0\.4\.0.*asked \S+:\d+/);
 });

@@ -78,6 +78,7 @@ export class IndexBuilder implements IndexRemoval {
   /** The last error of each task that fails. */
   readonly #failures = new Map<string, string>();
   #isOpen = false;
+  #isPaused = false;
   #choicesVersion = -1;
   #needsSweep = false;
 
@@ -115,7 +116,7 @@ export class IndexBuilder implements IndexRemoval {
       const hadWork = this.#canExtend();
       await this.#followChoices();
       for (const index of indexes.list) if (index.damagedRun !== null) this.#rebuild(index, index.damagedRun, DAMAGED);
-      if (!hadWork || obstacle(0) !== '') return false;
+      if (!hadWork || this.#pauses()) return false;
       await this.#storeTails();
       this.#recent.feed(indexes.list);
       // An index that is nearly complete goes first, so that a new one does not hold it up.
@@ -232,6 +233,16 @@ export class IndexBuilder implements IndexRemoval {
       }
       indexes.changes.changed();
     }
+  }
+
+  /** Returns whether there is an obstacle, and logs when that changes. */
+  #pauses(): boolean {
+    const { indexes, obstacle, logger } = this.#parts;
+    const reason = indexes.list.length === 0 ? '' : obstacle(0);
+    if (reason !== '' && !this.#isPaused) logger.warn('indexes are paused, so reads scan the newer events', { reason });
+    if (reason === '' && this.#isPaused) logger.info('indexes are being built again');
+    this.#isPaused = reason !== '';
+    return this.#isPaused;
   }
 
   async #open(): Promise<void> {

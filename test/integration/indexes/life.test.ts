@@ -9,6 +9,7 @@ import { openState } from '../../../src/storage/rocks/open-state.ts';
 import { Entries } from '../../../src/storage/state/indexes/entries.ts';
 import { DOCUMENT_BYTES_MAX, hashValue, VALUES_MAX } from '../../../src/storage/state/indexes/value-hashes.ts';
 import { INDEX_BLOCKS, indexBlockKey } from '../../../src/storage/state/keys.ts';
+import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { ReadResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { ANY, eventId, proposed, transaction } from '../../support/events.ts';
 import { filesWith } from '../../support/files-with.ts';
@@ -195,7 +196,9 @@ it('reclaiming removes the entries of deleted events, and dropping removes all',
 it('without space, the build pauses, answers stay complete, and an erasure still works', async () => {
   const keyValue = new CountingKeyValue();
   let obstacle = '';
-  const node = await filled(30, keyValue, { obstacle: () => obstacle });
+  const warnings: unknown[] = [];
+  const logger = { ...silentLogger, warn: (...line: unknown[]) => warnings.push(line) };
+  const node = await filled(30, keyValue, { obstacle: () => obstacle, logger });
   obstacle = 'the disk is full';
   await node.change(ERASE);
   await node.reclaimer.erase(signal);
@@ -207,6 +210,7 @@ it('without space, the build pauses, answers stay complete, and an erasure still
   const status = async () => (await node.store.indexes()).at(-1);
   expect(await node.find(byCustomer('7'))).toEqual([10]);
   expect(await status()).toMatchObject({ state: 'paused', reason: obstacle, end: 0 });
+  await expect.poll(() => warnings).toContainEqual([expect.stringContaining('paused'), { reason: obstacle }]);
   obstacle = '';
   await expect.poll(status).toMatchObject({ state: 'ready', end: node.store.appliedEnd });
 });

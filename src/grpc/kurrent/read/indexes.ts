@@ -62,7 +62,9 @@ export async function fieldSearch(
   signal: AbortSignal,
 ): Promise<Search> {
   const index = (await catalog?.list(signal))?.indexes.find((one) => one.name === name);
-  if (index === undefined || BUILT_IN_NAMES.includes(name)) throw notFound(`$idx-user-${name}`);
+  if (index === undefined || BUILT_IN_NAMES.includes(name)) {
+    throw notFound(`$idx-user-${name}${value === undefined ? '' : `:${value}`}`);
+  }
   const { paths: keys, types } = index;
   const source = index.source === 'data' ? 'data' : 'metadata';
   const ofTypes: Filter[] = types === null ? [] : [{ kind: 'query', query: { items: [{ types, tags: [] }] } }];

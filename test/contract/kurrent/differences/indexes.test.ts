@@ -73,7 +73,7 @@ it.each([
 
 it.each([
   [index('$idx-user-heavy'), "Index '$idx-user-heavy' not found."],
-  [index('$idx-user-correlation:a'), 'not found'],
+  [index('$idx-user-correlation:a'), "Index '$idx-user-correlation:a' not found."],
   [index('$idx-ce-'), 'not found'],
   [index('box', '$idx-all'), 'one index alone'],
   [eventTypeFilter({ regex: 'a+|'.repeat(500) }), 'only a list of plain names'],

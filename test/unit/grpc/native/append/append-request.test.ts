@@ -11,6 +11,7 @@ import {
 import { EVENT_PATHS, prepareEvents } from '../../../../../src/grpc/native/append/prepared-events.ts';
 import { AppendEventRequest, AppendTransactionRequest } from '../../../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { appendRequest, expectedAppend, plainAppend } from '../../../../support/grpc/append-requests.ts';
+import { runs } from '../../../../support/runs.ts';
 
 function rejection(run: () => unknown): StoreError<'INVALID_ARGUMENT'> {
   try {
@@ -46,7 +47,7 @@ describe('append requests', () => {
         const decoded = plainAppend(readAppendEvent(AppendEventRequest.encode({ ...message, createdAt }).finish()));
         expect(decoded).toEqual([{ ...expectedAppend(message), createdAt }]);
       }),
-      { numRuns: 300 },
+      { numRuns: runs(300) },
     );
   });
 
@@ -62,7 +63,7 @@ describe('append requests', () => {
         }).finish();
         expect(plainAppend(readAppendTransaction(both))).toEqual([expectedAppend(message), expectedAppend(other)]);
       }),
-      { numRuns: 100 },
+      { numRuns: runs(100) },
     );
   });
 

@@ -6,13 +6,19 @@ import { randomUUID } from 'node:crypto';
 import { isStoreError } from '../../src/domain/errors.ts';
 import { defined } from '../../src/lib/assert.ts';
 import { systemClock } from '../../src/lib/clock.ts';
+import { createPipeline } from '../../src/pipeline/create-pipeline.ts';
 import { FencedLog } from '../../src/storage/cql/log/fenced-log.ts';
 import type { LogTable } from '../../src/storage/cql/log/log-table.ts';
 import { CqlFailure } from '../../src/storage/cql/log/log-table.ts';
 import { rewrittenId } from '../../src/storage/cql/log/row-version.ts';
 import { IntentLog } from '../../src/storage/cql/removal/intent-log.ts';
+import { keyKinds } from '../../src/storage/state/keys.ts';
 import { ensure } from '../simulation/virtual/violation.ts';
+import { EAGER, openPatientStore, untilRemoved } from '../support/cql/cql-subjects.ts';
 import { memoryTables } from '../support/cql/memory-tables.ts';
+import { ANY, proposed } from '../support/events.ts';
+import { eventually } from '../support/eventually.ts';
+import { appendOfStep } from '../support/store/life-steps.ts';
 
 const { signal } = new AbortController();
 const RETRIES = { clock: systemClock, random: () => 0.5 };
@@ -69,4 +75,41 @@ export async function unansweredCommitStaysUnknown(): Promise<void> {
     .commit({ id: row.group, count: 1, rows: [row], chunks: [] }, Uint8Array.of(0), waiting.signal)
     .catch((error: unknown) => (isStoreError(error) ? error.code : String(error)));
   ensure(outcome === 'OUTCOME_UNKNOWN', 'a commit that took effect is not reported as refused', () => outcome);
+}
+
+/** A leader removes a record from its page, and stops before it deletes the entry of its stream. */
+export async function interruptedRewriteIsFinished(): Promise<void> {
+  const tables = memoryTables();
+  const { state } = tables;
+  const working = { write: state.write.bind(state), drop: state.drop.bind(state) };
+  let isInterrupted = false;
+  const refuse = (): Promise<void> => {
+    isInterrupted = true;
+    return Promise.reject(new CqlFailure('nothing-done', 'unavailable'));
+  };
+  state.drop = (range, stamp) => (range.part[0] === keyKinds.streamIndex ? refuse() : working.drop(range, stamp));
+  state.write = (changes, stamp) =>
+    changes.some(({ part, value }) => part[0] === keyKinds.streamIndex && value === null)
+      ? refuse()
+      : working.write(changes, stamp);
+  const first = await openPatientStore(tables, 1, EAGER);
+  await first.grant(signal);
+  const pipeline = createPipeline(first);
+  // The last record of a deleted stream keeps its entry.
+  for (const id of [1, 2]) {
+    const part = { streamId: 's', events: [proposed(id)], expectedVersion: ANY };
+    await pipeline.append({ streams: [part], condition: null }, signal);
+  }
+  await pipeline.append(appendOfStep({ kind: 'soft', name: 's', expected: 'any' }, [3]), signal);
+  await eventually('the deletion of the entry', () => isInterrupted);
+  await pipeline.stop();
+  await first.close();
+  const before = state.count(keyKinds.streamIndex).rows;
+
+  Object.assign(state, working);
+  const next = await openPatientStore(tables, 2, EAGER);
+  await next.grant(signal);
+  await untilRemoved(next).finally(() => next.close());
+  const { rows } = state.count(keyKinds.streamIndex);
+  ensure(rows === before - 1, 'a removed record has no index entry', () => `${rows} of ${before} entries are left`);
 }

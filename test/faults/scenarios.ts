@@ -302,6 +302,7 @@ export const SCENARIOS = {
   'leaders share the log of a CQL database': () => seeded(simulateLog, 200),
   'nodes share a CQL database': () => seeded(simulateStore, 60),
   'a deposed leader rewrites nothing': cql.deposedLeaderRewritesNothing,
+  'an interrupted rewrite is finished': cql.interruptedRewriteIsFinished,
   'a rewritten commit is recognized': cql.rewrittenCommitIsRecognized,
   'an unanswered commit stays unknown': cql.unansweredCommitStaysUnknown,
   'reclaiming waits for the archive': archive.reclaimingWaits,

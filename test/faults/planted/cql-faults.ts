@@ -131,7 +131,7 @@ export const CQL_FAULTS: readonly PlantedFault[] = [
     mistake: 'a new leader does not delete the index entries of an interrupted rewrite',
     find: 'if (keys.length === 0) return;\n    await this.#untilPassed(0);',
     replace: 'return;',
-    caughtBy: STORE,
+    caughtBy: { scenario: 'an interrupted rewrite is finished' },
   },
   {
     name: 'cql-range-over-live-entries',

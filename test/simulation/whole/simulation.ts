@@ -207,6 +207,8 @@ class WholeSimulation extends Simulation<WholeProfile> implements WholeWorld {
       if (own === undefined || own.appliedIndex < status.lastIndex || own.appliedEnd !== this.ledger.end) {
         return `${machine.run} is behind`;
       }
+      // A member that has caught up refuses reads until its next probe has finished.
+      if (typeof own.stuck === 'string') return `${machine.run} is stuck: ${own.stuck}`;
     }
     const late = this.#subscribers.find(({ stream, next }) => stream === null && next < this.ledger.plainEnd);
     return late === undefined ? null : `${late.name} is at ${late.next} of ${this.ledger.plainEnd}`;

@@ -128,6 +128,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     ...reportOnData(parts),
     stuck: progress.stuck,
     storageLagMillis: progress.storageLagMillis,
+    reached: parts.contacts.reached,
     priority: handover.priority,
     snapshot: snapshots.progress,
   }));

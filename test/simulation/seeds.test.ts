@@ -27,7 +27,11 @@ describe(`simulated clusters from seed ${SAMPLE_SEED}`, () => {
 
 // The seeds are fixed, because elections are random: any bound on pauses has rare exceptions.
 describe('a healthy majority', () => {
-  const cases = [1, 2, 3, 4, 7, 11, 18, 19].map((seed) => ({ seed, trial: livenessProfileOf(seed).trial }));
+  // In the last seed, the leader reaches two of four followers, and the log of one of them hangs.
+  const cases = [1, 2, 3, 4, 7, 11, 18, 19, 249_153_133].map((seed) => ({
+    seed,
+    trial: livenessProfileOf(seed).trial,
+  }));
 
   it.each(cases)('keeps serving in seed $seed, $trial', async ({ seed }) => {
     const twice = seed === 2 ? 1 : 0;

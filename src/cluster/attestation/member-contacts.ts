@@ -39,6 +39,11 @@ export class MemberContacts {
     return this.#contacts.get(id) ?? null;
   }
 
+  /** The members with which this one is in contact in both directions. */
+  get reached(): number[] {
+    return [...this.#contacts].flatMap(([id, { kind }]) => (kind === 'two-way' ? id : []));
+  }
+
   /** Sets the function that is called after each request of this member. */
   onOutcome(listener: () => void): void {
     this.#listener = listener;

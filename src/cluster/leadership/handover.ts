@@ -1,9 +1,9 @@
 /**
  * Lets a leader hand over to a better voter: at once if its own storage stalls and the other's does
- * not, and after a probation if the other has a higher priority. Elections know neither rule, so
- * any voter leads when it must.
+ * not, or if only the other reaches a majority that can write; and after a probation if the other
+ * has a higher priority. Elections know none of these rules, so any voter leads when it must.
  *
- * Invariant: leadership never goes back and forth. Both rules hold in one direction only, and each
+ * Invariant: leadership never goes back and forth. Each rule holds in one direction only, and each
  * handover to a voter doubles its next probation.
  */
 import { errorMessage } from '../../lib/error-message.ts';
@@ -16,7 +16,7 @@ import { clusterStatus } from '../membership/cluster-status.ts';
 import { SLOWER_FACTOR } from '../progress/progress-watch.ts';
 import type { ProgressWatch } from '../progress/progress-watch.ts';
 import type { Leadership } from './leadership.ts';
-import { isFitToLead } from './successor.ts';
+import { betterConnected, isFitToLead } from './successor.ts';
 import { transferLeadershipTo } from './transfer.ts';
 
 /** A leader hands over when its storage has stalled for this many election timeouts. */
@@ -65,18 +65,34 @@ export class Handover {
 
   /** To be called with each tick. */
   tick(): void {
-    const { driver, leadership, progress, clock, logger, failure, signal } = this.#parts;
+    const { driver, leadership, clock, logger, failure, signal } = this.#parts;
     if (!driver.leading) this.#preferred = null;
     if (!driver.leading || driver.isOnlyVoter || leadership.transferring) return;
     if (clock.monotonicMillis() < this.#nextLookAt) return;
     this.#nextLookAt = Infinity;
-    const look = progress.stalledMillis > driver.electionMillis ? this.#leaveStall() : this.#followPriority();
-    void look
+    void this.#look()
       .catch((error: unknown) => {
         if (isBug(error)) failure.raise(error);
         else if (!signal.aborted) logger.warn('leadership not transferred', { reason: errorMessage(error) });
       })
       .finally(() => (this.#nextLookAt = clock.monotonicMillis() + driver.electionMillis / 4));
+  }
+
+  #look(): Promise<void> {
+    const { driver, progress } = this.#parts;
+    if (progress.stalledMillis > driver.electionMillis) return this.#leaveStall();
+    const id = this.#betterConnected();
+    return id === null
+      ? this.#followPriority()
+      : this.#handOver(id, 'only that voter reaches a majority that can write');
+  }
+
+  #betterConnected(): number | null {
+    const { driver, reports } = this.#parts;
+    if (!reports.some(({ stuck }) => stuck !== null)) return null;
+    const { members } = clusterStatus(this.#parts, false);
+    const activeIds = members.flatMap(({ id, active }) => (active === true || id === driver.id ? id : []));
+    return betterConnected(reports, driver.configuration.confState, driver.id, activeIds);
   }
 
   async #leaveStall(): Promise<void> {

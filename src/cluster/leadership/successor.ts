@@ -1,6 +1,8 @@
 /**
  * Ranks the voters that could lead next, by what they report about themselves. Pure.
  */
+import { isMajority } from '../attestation/judge-start.ts';
+import type { Voters } from '../attestation/told-voters.ts';
 import type { MemberReport, MemberReports } from '../membership/member-report.ts';
 
 /** The lowest priority. A member that is stopping has it, so that no leader hands over to it. */
@@ -16,6 +18,27 @@ export function bySuitability(reports: MemberReports, electionMillis: number): (
   const flaw = (id: number): number => flawOf(reports.of(id), reports.own, electionMillis);
   const priority = (id: number): number => reports.of(id)?.priority ?? 0;
   return (a, b) => flaw(a) - flaw(b) || priority(b) - priority(a);
+}
+
+/**
+ * Returns a voter that could commit, if the leader cannot with the `active` members; otherwise
+ * null. A follower whose storage is stuck still answers heartbeats, so Raft keeps such a leader.
+ */
+export function betterConnected(
+  reports: MemberReports,
+  confState: Voters,
+  leaderId: number,
+  active: readonly number[],
+): number | null {
+  // A member that lacks only a leader would work under another one.
+  const works = (id: number): boolean => (reports.of(id)?.stuck ?? 'leader') === 'leader';
+  const canCommit = (ids: readonly number[]): boolean => isMajority(confState, new Set(ids.filter(works)));
+  if (active.every(works) || canCommit(active)) return null;
+  const isBetter = (id: number): boolean => {
+    const report = reports.of(id);
+    return report?.stuck === null && report.quarantine === null && canCommit([id, ...report.reached]);
+  };
+  return active.find((id) => id !== leaderId && confState.voters.includes(id) && isBetter(id)) ?? null;
 }
 
 /** The weight of the member's worst flaw, or 0 if none is known. */

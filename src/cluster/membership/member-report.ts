@@ -48,6 +48,8 @@ export const MEMBER_REPORT = {
   stuck: z.string().max(64).nullable().default(null),
   /** See `ProgressWatch.storageLagMillis`. */
   storageLagMillis: z.int().nonnegative().default(0),
+  /** See `MemberContacts.reached`. */
+  reached: z.array(z.int().nonnegative()).default([]),
   /** A leader hands over to a voter whose priority is higher than its own. */
   priority: z.int32().default(0),
   /** The progress of the snapshot that the member receives, in positions. Null: there is none. */

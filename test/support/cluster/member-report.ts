@@ -13,6 +13,7 @@ export const SOUND_REPORT: MemberReport = {
   disk: null,
   stuck: null,
   storageLagMillis: 0,
+  reached: [],
   priority: 0,
   snapshot: null,
 };

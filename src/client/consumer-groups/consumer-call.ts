@@ -38,6 +38,8 @@ const LEAVE_MILLIS = 2_000;
 /** How a consumer joins. */
 export interface ConsumerOptions {
   readonly group: string;
+  /** Stays the same when the consumer joins again. */
+  readonly id: string;
   /** For people. */
   readonly name: string;
   /** How many deliveries may be unsettled. */
@@ -76,7 +78,7 @@ export class ConsumerCall implements Settler {
   #cancelExtension: CancelTimer | null = null;
   #cancelWatch: CancelTimer | null = null;
 
-  constructor({ call, failed }: OpenedCall, clock: Clock, { group, name, window }: ConsumerOptions) {
+  constructor({ call, failed }: OpenedCall, clock: Clock, { group, id, name, window }: ConsumerOptions) {
     this.#call = call;
     this.#clock = clock;
     call.on('data', (message: Buffer) => {
@@ -88,7 +90,7 @@ export class ConsumerCall implements Settler {
     call.on('end', () => {
       this.#end(new UnavailableError('UNAVAILABLE', 'the server ended the call'));
     });
-    call.write(encode({ group, consumer: name, credits: window, acceptsNotices: true }));
+    call.write(encode({ group, consumer: name, consumerId: id, credits: window, acceptsNotices: true }));
   }
 
   /** The next event, if it has arrived. */

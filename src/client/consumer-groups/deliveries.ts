@@ -1,6 +1,7 @@
 /**
  * The events that a consumer group delivers to this client. Joins it again after each interruption.
  */
+import { randomUUID } from 'node:crypto';
 import { CREDITS_MAX } from '../../domain/consumer-group.ts';
 import { ConsumerGroupsService } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { checkFunction, checkOptions, checkText, checkWhole } from '../arguments.ts';
@@ -31,6 +32,7 @@ const WINDOW = 100;
 export class Deliveries implements AsyncIterable<Delivery> {
   readonly #caller: Caller;
   readonly #group: string;
+  readonly #id = randomUUID();
   readonly #options: DeliveriesOptions;
   readonly #stopped = new AbortController();
   #call: ConsumerCall | null = null;
@@ -117,6 +119,7 @@ export class Deliveries implements AsyncIterable<Delivery> {
     if (onInterruption !== undefined) checkFunction(onInterruption, 'onInterruption');
     const consumer = {
       group: checkText(this.#group, 'group'),
+      id: this.#id,
       window: checkWhole(window, 'window', 1, CREDITS_MAX),
       name: checkText(name, 'name'),
     };

@@ -413,6 +413,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "ConsumeRequest.acceptsNotices": "Whether the server may send notices. Only in the first request. Servers before 0.3.0 send none.",
   "ConsumeRequest.stuck": "The consumer holds deliveries that it cannot begin, because its handlers are busy. If another consumer could take them, the server sends a notice with `recall`.",
   "ConsumeRequest.returned": "Deliveries that the consumer has not begun, and gives back after a recall. They do not count as attempts. The consumer gets no more events until a later request has credits.",
+  "ConsumeRequest.consumerId": "A random id of up to 256 bytes, which a consumer keeps when it joins again. Only in the first request. It ends the same user's earlier call to this group, whose connection may have broken unnoticed. Servers before 0.4.0 ignore it.",
   "ConsumeRequest.Returned.deliveries": "The ids of the deliveries.",
   "Refusal.delivery": "The delivery.",
   "Refusal.retryAfterMillis": "It is delivered again after this time, up to 1 h.",

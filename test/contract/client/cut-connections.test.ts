@@ -42,6 +42,18 @@ describe('a client whose connection is cut', () => {
     for (const [n, { firstPosition }] of results.entries()) expect(all[firstPosition]?.type).toBe(`t${n}`);
   });
 
+  it('gets the events of its consumer again, although the server has not noticed the cut', async () => {
+    await client.groups.create('g', { settings: { acknowledgeMillis: 600_000, firstRetryMillis: 1 } });
+    await client.append('s', [{ type: 'held' }]);
+    const deliveries = client.deliveries('g');
+    await deliveries.next();
+    cutter.cutAtClient();
+    // The server's own pings would end the old call after 50 s.
+    expect(await deliveries.next()).toMatchObject({ event: { type: 'held' } });
+    expect((await client.groups.get('g')).consumers).toHaveLength(1);
+    await deliveries.close();
+  }, 25_000);
+
   it('keeps the order of a session', async () => {
     const session = client.session({ window: 16 });
     const results: Promise<AppendResult>[] = [];

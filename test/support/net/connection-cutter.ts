@@ -8,6 +8,7 @@ import type { AddressInfo, Server, Socket } from 'node:net';
 export class Cutter {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
+  #newestClient: Socket | null = null;
   cuts = 0;
 
   private constructor(server: Server) {
@@ -30,12 +31,18 @@ export class Cutter {
       socket.on('error', () => undefined);
       socket.on('close', () => this.#sockets.delete(socket));
     }
+    this.#newestClient = left;
     left.pipe(right).pipe(left);
   }
 
   cut(): void {
     this.cuts++;
     for (const socket of this.#sockets) socket.destroy();
+  }
+
+  /** Cuts the newest connection so that only its client notices. */
+  cutAtClient(): void {
+    this.#newestClient?.unpipe().destroy();
   }
 
   stop(): void {

@@ -14,6 +14,7 @@ it.each([
   const call = Object.assign(new EventEmitter(), { write: () => true }) as unknown as DuplexCall;
   const consumer = new ConsumerCall({ call, failed: (error) => error as Error }, clock, {
     group: 'g',
+    id: 'one',
     name: '',
     window: 2,
   });

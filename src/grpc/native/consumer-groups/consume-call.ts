@@ -2,12 +2,17 @@
  * Consume: one consumer of a consumer group. The first request joins it; the others settle events
  * and ask for more. The call is the consumer: when it ends, others get its events.
  */
+import { notServing } from '../../../domain/errors.ts';
+import type { ConsumerGroups } from '../../../jobs/consumer-groups/consumer-groups.ts';
 import type { GroupConsumer } from '../../../jobs/consumer-groups/group-consumer.ts';
 import { ConsumeResponse } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { checkDeliveries } from './check-deliveries.ts';
 import { encodeDeliveries, readConsume } from './consume-messages.ts';
 import type { ConsumerRequest } from './consume-messages.ts';
 import { ConsumingCall } from './consuming-call.ts';
+
+/** The open calls of each server that have a consumer id, by user, consumer group and id. */
+const identified = new WeakMap<ConsumerGroups, Map<string, ConsumeCall>>();
 
 export class ConsumeCall extends ConsumingCall {
   onReceiveMessage(message: Uint8Array): void {
@@ -28,12 +33,24 @@ export class ConsumeCall extends ConsumingCall {
     this.hasRequest = true;
     try {
       await this.authorize(request.group);
+      this.#replaceEarlier(request);
       const consumer = await this.groups.join(request.group, request.consumer);
       consumer.acceptsNotices = request.acceptsNotices === true;
       if (this.attach(consumer, () => this.#deliver(request.group, consumer))) this.#settle(consumer, request);
     } catch (error) {
       this.fail(error);
     }
+  }
+
+  /** A call whose connection has broken unnoticed would hold its events until they are overdue. */
+  #replaceEarlier({ group, consumerId = '' }: ConsumerRequest): void {
+    if (consumerId === '' || this.ended) return;
+    const calls = identified.get(this.groups) ?? new Map<string, ConsumeCall>();
+    identified.set(this.groups, calls);
+    const key = JSON.stringify([this.admitted?.caller?.user, group, consumerId]);
+    calls.get(key)?.fail(notServing('a later call has joined with the same consumer_id'));
+    calls.set(key, this);
+    this.signal.addEventListener('abort', () => calls.get(key) === this && calls.delete(key), { once: true });
   }
 
   #settle(consumer: GroupConsumer, request: ConsumerRequest): void {

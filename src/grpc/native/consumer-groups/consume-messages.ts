@@ -35,6 +35,7 @@ export function readConsume(message: Uint8Array, isFirst: boolean): ConsumerRequ
   if (isFirst) validateGroupName(group, 'group');
   else if (group !== '') throw invalidArgument('group', 'is set again', 'only in the first request');
   validateText(consumer, 0, NAME_BYTES_MAX, () => 'consumer');
+  validateText(request.consumerId ?? '', 0, NAME_BYTES_MAX, () => 'consumer_id');
   if (credits > CREDITS_MAX) throw invalidArgument('credits', `is ${credits}`, `at most ${CREDITS_MAX}`);
   return { ...request, refused: refused.map(toRefused) };
 }

@@ -80,5 +80,7 @@ export abstract class ConsumingCall extends RequestStreamCall {
   #leave(consumer: GroupConsumer): void {
     consumer.leave(true);
     this.succeed();
+    // Success does not abort the signal, whose listeners forget this call.
+    this.callOff(notServing('the consumer has left'));
   }
 }

@@ -67,6 +67,7 @@ describe('a request of a consumer', () => {
     ['group', () => read({}), () => read({ group: 'g' })],
     ['group', () => read({ group: 'parked' }, true), () => read({ group: 'g-parked' }, true)],
     ['consumer', () => read({ consumer: 'c'.repeat(256) }), () => read({ consumer: 'c'.repeat(257) })],
+    ['consumer_id', () => read({ consumerId: 'c'.repeat(256) }), () => read({ consumerId: 'c'.repeat(257) })],
     ['credits', () => read({ credits: 1_000_000 }), () => read({ credits: 1_000_001 })],
     ['refused[0].reason', () => read(refusal('r'.repeat(1024), 0)), () => read(refusal('r'.repeat(1025), 0))],
     ['refused[0].retry_after_millis', () => read(refusal('', 3_600_000)), () => read(refusal('', 3_600_001))],

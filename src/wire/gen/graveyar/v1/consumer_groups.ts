@@ -409,7 +409,15 @@ export interface ConsumeRequest {
    * Deliveries that the consumer has not begun, and gives back after a recall. They do not count as
    * attempts. The consumer gets no more events until a later request has credits.
    */
-  returned?: ConsumeRequest_Returned | undefined;
+  returned?:
+    | ConsumeRequest_Returned
+    | undefined;
+  /**
+   * A random id of up to 256 bytes, which a consumer keeps when it joins again. Only in the first
+   * request. It ends the same user's earlier call to this group, whose connection may have broken
+   * unnoticed. Servers before 0.4.0 ignore it.
+   */
+  consumerId?: string | undefined;
 }
 
 /** See returned. */
@@ -2058,6 +2066,7 @@ function createBaseConsumeRequest(): ConsumeRequest {
     acceptsNotices: undefined,
     stuck: undefined,
     returned: undefined,
+    consumerId: undefined,
   };
 }
 
@@ -2097,6 +2106,9 @@ export const ConsumeRequest: MessageFns<ConsumeRequest> = {
     }
     if (message.returned !== undefined) {
       ConsumeRequest_Returned.encode(message.returned, writer.uint32(74).fork()).join();
+    }
+    if (message.consumerId !== undefined) {
+      writer.uint32(82).string(message.consumerId);
     }
     return writer;
   },
@@ -2204,6 +2216,14 @@ export const ConsumeRequest: MessageFns<ConsumeRequest> = {
             }
 
             message.returned = ConsumeRequest_Returned.decode(reader, reader.uint32());
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.consumerId = reader.string();
             continue;
           }
         }

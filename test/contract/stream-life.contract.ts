@@ -10,7 +10,6 @@ import { metadataStreamOf } from '../../src/domain/removal/stream-metadata.ts';
 import type { EventPipeline } from '../../src/pipeline/event-pipeline.ts';
 import { collectEvents } from '../support/pipeline/decoded-batch.ts';
 import { ANY, proposed } from '../support/events.ts';
-import { runs } from '../support/runs.ts';
 import { LifeModel } from '../support/store/life-model.ts';
 import type { Expectation } from '../support/store/life-model.ts';
 import { appendOfStep, applyStep } from '../support/store/life-steps.ts';
@@ -78,8 +77,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 3, arbitrary: fc.record({ kind: fc.constant('wait' as const), seconds: fc.integer({ min: 1, max: 10 }) }) },
 );
 
-/** Defines the suite. CI runs this many programs, each on its own store. */
-export function streamLifeContract(title: string, open: () => Promise<LifeSubject>, programs: number): void {
+/** Defines the suite. It runs `runs` programs, each on its own store. */
+export function streamLifeContract(title: string, open: () => Promise<LifeSubject>, runs: number): void {
   describe(`stream metadata, retention, deletion and erasure on ${title}`, () => {
     it('match the model after every step of a random program', async () => {
       await fc.assert(
@@ -91,7 +90,7 @@ export function streamLifeContract(title: string, open: () => Promise<LifeSubjec
             await subject.close();
           }
         }),
-        { numRuns: runs(programs) },
+        { numRuns: runs },
       );
     });
   });

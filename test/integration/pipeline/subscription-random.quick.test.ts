@@ -5,7 +5,6 @@ import { describe, expect, it } from 'vitest';
 import type { Filter } from '../../../src/domain/query/filter.ts';
 import { createSubscriptions } from '../../../src/pipeline/subscribe/create-subscriptions.ts';
 import type { SubscriptionStart, SubscriptionTarget } from '../../../src/pipeline/event-pipeline.ts';
-import { runs } from '../../support/runs.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
@@ -146,7 +145,7 @@ describe('random subscriptions', () => {
   it('get exactly the events that a naive filter over the log finds, within their limits', async () => {
     const first = Number(process.env['SUBSCRIPTION_SEED'] ?? Date.now());
     const rounds = Number(
-      process.env['SUBSCRIPTION_ROUNDS'] ?? (process.env['SUBSCRIPTION_SEED'] === undefined ? runs(60) : 1),
+      process.env['SUBSCRIPTION_ROUNDS'] ?? (process.env['SUBSCRIPTION_SEED'] === undefined ? 60 : 1),
     );
     const total = { fellBehind: 0, checkpoints: 0, delivered: 0 };
     for (let seed = first; seed < first + rounds; seed++) {

@@ -9,7 +9,6 @@ import { EMPTY_HARD_STATE } from '../../../src/raft/messages.ts';
 import type { RaftLogStore } from '../../../src/storage/log/raft-log/raft-log-store.ts';
 import type { PersistBatch } from '../../../src/storage/log/raft-log/types.ts';
 import { MemoryFileSystem } from '../../support/disk/memory-file-system.ts';
-import { runs } from '../../support/runs.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import { CONF, entry, openRaftLog as openLog, plain } from '../../support/disk/raft-logs.ts';
 
@@ -142,7 +141,7 @@ describe('Raft log after a crash', () => {
           expect(states.some((state) => shows(log, state))).toBe(true);
         },
       ),
-      { numRuns: runs(300) },
+      { numRuns: 300 },
     );
   });
 });

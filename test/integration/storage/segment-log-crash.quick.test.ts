@@ -5,7 +5,6 @@ import { describe, expect, it } from 'vitest';
 
 import { StoreError } from '../../../src/domain/errors.ts';
 import { MemoryFileSystem } from '../../support/disk/memory-file-system.ts';
-import { runs } from '../../support/runs.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import type { OpenedSegmentLog } from '../../support/disk/segment-logs.ts';
 import { openSegmentLog as openLog, payload } from '../../support/disk/segment-logs.ts';
@@ -102,7 +101,7 @@ describe('segment log after a crash', () => {
         const { found } = await openLog(fileSystem);
         check(model, found, cutBefore);
       }),
-      { numRuns: runs(500) },
+      { numRuns: 500 },
     );
   });
 

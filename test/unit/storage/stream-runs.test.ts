@@ -22,7 +22,6 @@ import { recordsIn, RemovedRange, stubOf } from '../../../src/record/removed-rec
 import type { PageItem } from '../../../src/record/removed-records.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
 import { History } from '../../support/backup/histories.ts';
-import { runs } from '../../support/runs.ts';
 
 type Fill = (batch: WriteBatch) => void;
 
@@ -97,27 +96,27 @@ describe('a store with the stream index in runs', () => {
         await write(fill);
         recovered.push(await contentOf(await StreamRuns.open(engine, 'here', LIMITS)));
       };
-      const store = await StreamRuns.open(engine, 'here', LIMITS);
+      const runs = await StreamRuns.open(engine, 'here', LIMITS);
       for (const { appended, deleted, keys, range, options } of steps) {
         const remove: Fill = (batch) => deleted?.forEach((key) => batch.delete(key));
         for (const fill of [append(appended), remove]) {
           const before = await contentOf(model);
           recovered = [];
-          await Promise.all([store.write(fill), model.write(fill)]);
+          await Promise.all([runs.write(fill), model.write(fill)]);
           expect(recovered).toEqual([...recovered.slice(1).fill(before), await contentOf(model)]);
-          expect((await store.getMany(keys)).map(hex)).toEqual((await model.getMany(keys)).map(hex));
-          expect(shown(await store.scan(range, options))).toEqual(shown(await model.scan(range, options)));
+          expect((await runs.getMany(keys)).map(hex)).toEqual((await model.getMany(keys)).map(hex));
+          expect(shown(await runs.scan(range, options))).toEqual(shown(await model.scan(range, options)));
         }
       }
     });
-    await fc.assert(property, { numRuns: runs(300) });
+    await fc.assert(property, { numRuns: 300 });
   });
 
   it('shows each surviving entry once to a read that runs concurrently with merges and deletions', async () => {
     const property = fc.asyncProperty(fc.scheduler(), fc.nat(9), fc.boolean(), async (scheduler, from, reverse) => {
       const [engine, append] = [await emptyEngine(), appender()];
-      const store = await StreamRuns.open(engine, 'here', LIMITS);
-      for (let n = 0; n < 12; n++) await store.write(append(one(0)));
+      const runs = await StreamRuns.open(engine, 'here', LIMITS);
+      for (let n = 0; n < 12; n++) await runs.write(append(one(0)));
       for (const name of ['scan', 'getMany', 'write'] as const) {
         const call = (engine[name] as (...args: unknown[]) => Promise<unknown>).bind(engine);
         const turn = (): Promise<unknown> => scheduler.schedule(Promise.resolve());
@@ -130,41 +129,36 @@ describe('a store with the stream index in runs', () => {
       const deleted = [from, from + 1].map((revision) => streamIndexKey(0, revision));
       const surviving = Array.from({ length: 10 - from }, (_, i) => streamIndexKey(0, from + 2 + i));
       const range = { gte: streamIndexKey(0, from), lt: streamIndexKey(0, 12) };
-      const writes = deleted.map((key) => store.write((batch) => batch.delete(key)));
+      const writes = deleted.map((key) => runs.write((batch) => batch.delete(key)));
       const later = <T>(read: () => Promise<T>): Promise<T> => scheduler.schedule(Promise.resolve()).then(read);
-      const reads = [
-        later(() => store.scan(range, { ...ALL, reverse })),
-        later(() => store.getMany(surviving)),
-      ] as const;
-      const [entries, values] = await scheduler.waitFor(
-        Promise.all([...reads, ...writes, store.write(append(one(0)))]),
-      );
+      const reads = [later(() => runs.scan(range, { ...ALL, reverse })), later(() => runs.getMany(surviving))] as const;
+      const [entries, values] = await scheduler.waitFor(Promise.all([...reads, ...writes, runs.write(append(one(0)))]));
       const found = entries.map(({ key }) => hex(key)).filter((key) => !deleted.map(hex).includes(key));
       expect(reverse ? found.reverse() : found).toEqual(surviving.map(hex));
       expect(values).not.toContain(null);
-      expect(await scheduler.waitFor(store.getMany(deleted))).toEqual([null, null]);
+      expect(await scheduler.waitFor(runs.getMany(deleted))).toEqual([null, null]);
     });
-    await fc.assert(property, { numRuns: runs(300) });
+    await fc.assert(property, { numRuns: 300 });
   });
 
   it('shows nothing of a write before the engine has it', async () => {
     const engine = await emptyEngine();
-    const store = await StreamRuns.open(engine, 'here');
+    const runs = await StreamRuns.open(engine, 'here');
     engine.write = () => new Promise(() => undefined);
-    void store.write(appender()(one(0)));
+    void runs.write(appender()(one(0)));
     await yieldToEventLoop();
-    expect(await contentOf(store)).toBe('');
+    expect(await contentOf(runs)).toBe('');
   });
 
   it('costs the engine two keys for a stream and a run, and keeps older versions out', async () => {
     const [engine, append] = [await emptyEngine(), appender()];
-    const store = await StreamRuns.open(engine, 'here', { ...LIMITS, packEntries: 5 });
-    for (let n = 0; n < 5; n++) await store.write(append(one(0)));
+    const runs = await StreamRuns.open(engine, 'here', { ...LIMITS, packEntries: 5 });
+    for (let n = 0; n < 5; n++) await runs.write(append(one(0)));
     const kinds = [INDEX, HEADS, kindRange('streamJournal')];
     const counts = (): Promise<number[]> =>
       Promise.all(kinds.map(async (kind) => (await engine.scan(kind, ALL)).length));
     expect(await counts()).toEqual([0, 0, 5]);
-    await store.write(append(one(0)));
+    await runs.write(append(one(0)));
     expect(await counts()).toEqual([1, 1, 1]);
     expect((await readMeta(engine, 'here'))?.format).toBe(STATE_FORMAT);
   });
@@ -174,22 +168,22 @@ describe('a store with the stream index in runs', () => {
     const groups = fc.array(fc.array(item, { minLength: 1, maxLength: 40 }), { minLength: 1, maxLength: 6 });
     const property = fc.asyncProperty(groups, async (wanted) => {
       const [engine, model, history] = [await emptyEngine(), new MemoryKeyValue(), new History()];
-      const store = await StreamRuns.open(engine, 'here', { ...BULK_LIMITS, bytes: 4096 });
-      const states = [await EventState.open(store), await EventState.open(model)];
+      const runs = await StreamRuns.open(engine, 'here', { ...BULK_LIMITS, bytes: 4096 });
+      const states = [await EventState.open(runs), await EventState.open(model)];
       for (const records of wanted) {
         const items = records.flatMap(([streamId, left]) =>
           recordsIn(history.append(streamId).items.slice(-1)).map(left),
         );
         for (const state of states) await state.applyRecords(joinGroup(items));
-        for (const one of [store, await StreamRuns.open(engine, 'here')]) {
+        for (const one of [runs, await StreamRuns.open(engine, 'here')]) {
           expect(await contentOf(one)).toBe(await contentOf(model));
         }
       }
-      await store.flush();
+      await runs.flush();
       expect(await engine.scan(kindRange('streamJournal'), ALL)).toEqual([]);
       expect(await contentOf(await StreamRuns.open(engine, 'here'))).toBe(await contentOf(model));
     });
-    await fc.assert(property, { numRuns: runs(50) });
+    await fc.assert(property, { numRuns: 50 });
   });
 
   it.each<[string, Fill, string]>([
@@ -199,8 +193,8 @@ describe('a store with the stream index in runs', () => {
     ['is of a newer format', (batch) => writeFormat(batch, STATE_FORMAT + 1), 'STORAGE_FORMAT_TOO_NEW'],
   ])('is refused when its journal %s', async (_, damage, code) => {
     const [engine, append] = [await emptyEngine(), appender()];
-    const store = await StreamRuns.open(engine, 'here');
-    for (const number of [0, 1]) await store.write(append(one(number)));
+    const runs = await StreamRuns.open(engine, 'here');
+    for (const number of [0, 1]) await runs.write(append(one(number)));
     await engine.write(damage);
     await expect(StreamRuns.open(engine, 'here')).rejects.toMatchObject({ code });
   });

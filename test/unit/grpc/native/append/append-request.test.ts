@@ -11,7 +11,6 @@ import {
 import { EVENT_PATHS, prepareEvents } from '../../../../../src/grpc/native/append/prepared-events.ts';
 import { AppendEventRequest, AppendTransactionRequest } from '../../../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { appendRequest, expectedAppend, plainAppend } from '../../../../support/grpc/append-requests.ts';
-import { runs } from '../../../../support/runs.ts';
 
 function rejection(run: () => unknown): StoreError<'INVALID_ARGUMENT'> {
   try {
@@ -47,7 +46,7 @@ describe('append requests', () => {
         const decoded = plainAppend(readAppendEvent(AppendEventRequest.encode({ ...message, createdAt }).finish()));
         expect(decoded).toEqual([{ ...expectedAppend(message), createdAt }]);
       }),
-      { numRuns: runs(300) },
+      { numRuns: 300 },
     );
   });
 
@@ -63,7 +62,7 @@ describe('append requests', () => {
         }).finish();
         expect(plainAppend(readAppendTransaction(both))).toEqual([expectedAppend(message), expectedAppend(other)]);
       }),
-      { numRuns: runs(100) },
+      { numRuns: 100 },
     );
   });
 

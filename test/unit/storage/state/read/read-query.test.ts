@@ -7,7 +7,6 @@ import type { Query } from '../../../../../src/domain/query/query.ts';
 import { EventState } from '../../../../../src/storage/state/event-state.ts';
 import { encodeGroup } from '../../../../../src/record/group.ts';
 import { proposed } from '../../../../support/events.ts';
-import { runs } from '../../../../support/runs.ts';
 import { CountingKeyValue } from '../../../../support/store/counting-key-value.ts';
 import { Decider } from '../../../../support/store/decided.ts';
 
@@ -60,7 +59,7 @@ describe('queries over many pages', () => {
           expect(await found({ items }, from, direction)).toEqual(expected);
         },
       ),
-      { numRuns: runs(150) },
+      { numRuns: 150 },
     );
   });
 

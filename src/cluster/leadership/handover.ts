@@ -78,7 +78,7 @@ export class Handover {
       .finally(() => (this.#nextLookAt = clock.monotonicMillis() + driver.electionMillis / 4));
   }
 
-  #look(): Promise<void> {
+  async #look(): Promise<void> {
     const { driver, progress } = this.#parts;
     if (progress.stalledMillis > driver.electionMillis) return this.#leaveStall();
     const id = this.#betterConnected();

@@ -44,7 +44,7 @@ const HANDSHAKE_MILLIS = 2_500;
 /**
  * A ping waits behind the data of its connection, so on a long or thin link a large message looks
  * like silence, and grpc-js does not show that bytes arrive. A retry then fails on one of the first
- * pings of its connection: those within this time. The next connection waits longer for pings.
+ * pings of its connection: those within this time. Its successor waits longer for pings.
  */
 const FIRST_PINGS_MILLIS = 5_000;
 const PATIENCE_STEP = 4;
@@ -65,8 +65,6 @@ export class Connection {
   #client: Client | null = null;
   #opening: Promise<Client> | null = null;
   #resolving = false;
-  /** Multiplies the time limit of pings. */
-  #patience = 1;
   #closed = false;
 
   constructor(place: HostPort, options: ConnectionOptions) {
@@ -89,9 +87,10 @@ export class Connection {
   /**
    * Resolves with the gRPC client once there is a connection. Rejects with {@link NotConnected}.
    * Also resolves when the TLS handshake fails: the first call then reports the reason.
+   * `patience` multiplies the time limit of pings.
    */
-  open(): Promise<Client> {
-    this.#opening ??= this.#open().finally(() => {
+  open(patience = 1): Promise<Client> {
+    this.#opening ??= this.#open(patience).finally(() => {
       this.#opening = null;
     });
     return this.#opening;
@@ -115,10 +114,7 @@ export class Connection {
     this.#sockets.abort(new NotConnected(CLOSED));
   }
 
-  async #open(): Promise<Client> {
-    const patience = this.#patience;
-    // If no connection comes about, the host was really gone.
-    this.#patience = 1;
+  async #open(patience: number): Promise<Client> {
     const pingMillis = patience * (this.#options.channel['grpc.keepalive_timeout_ms'] ?? PING_MILLIS);
     const address = await this.#reach();
     // A disconnected client would wait before it reconnects.
@@ -133,7 +129,10 @@ export class Connection {
     this.ready?.getChannel().watchConnectivityState(connectivityState.READY, Infinity, () => {
       const pingedAfter = clock.monotonicMillis() - timesOutFrom;
       const isEarly = client === this.#client && pingedAfter >= 0 && pingedAfter < FIRST_PINGS_MILLIS;
-      if (isEarly) this.#patience = Math.min(PATIENCE_STEP * patience, PATIENCE_MAX);
+      if (!isEarly) return;
+      // Only an attempt at this moment tells a slow link from a host that is gone. If it fails, the
+      // next call makes its own attempt, and reports why that fails.
+      this.open(Math.min(PATIENCE_STEP * patience, PATIENCE_MAX)).catch(() => undefined);
     });
     return client;
   }

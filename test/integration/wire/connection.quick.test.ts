@@ -1,10 +1,13 @@
 // A connection to one address: opened in bounded time, reopened after a failure, and gone after it
 // is closed.
+import { Channel } from '@grpc/grpc-js';
+import type { ClientOptions } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { Connection, NotConnected } from '../../../src/wire/connection.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
+import { ManualClock } from '../../support/manual-clock.ts';
 import { openSockets } from '../../support/net/open-sockets.ts';
 import { silentAddress } from '../../support/net/silent-address.ts';
 
@@ -29,6 +32,31 @@ describe('a connection', () => {
     await service.stop();
     await eventually('the end to be noticed', () => connection.ready === null);
     await expect(connection.open()).rejects.toThrow('connection refused');
+  });
+
+  it('does not wait longer for the pings of a host that was gone, when it is needed again', async () => {
+    const service = await startService();
+    const clock = new ManualClock();
+    const timeouts: unknown[] = [];
+    const channel: ClientOptions = {
+      'grpc.keepalive_timeout_ms': 1_500,
+      channelFactoryOverride(address, credentials, options) {
+        timeouts.push(options['grpc.keepalive_timeout_ms']);
+        return new Channel(address, credentials, options);
+      },
+    };
+    const { port } = service;
+    const connection = new Connection({ host: '127.0.0.1', port }, { tls: null, clock, channel, proxy: null });
+    open.push(connection);
+    await connection.open();
+    // The connection ends when its first ping would fail.
+    clock.advance(2_500);
+    await service.stop();
+    await eventually('the end to be noticed', () => connection.ready === null && openSockets() === 0);
+    const returned = await startService({ port });
+    onTestFinished(() => returned.stop());
+    await connection.open();
+    expect(timeouts.at(-1)).toBe(1_500);
   });
 
   it('gives up on a host that stops answering after the first connection, and leaves no socket open', async () => {

@@ -24,6 +24,7 @@ const ISOLATED = [
   'test/integration/grpc/{missing-hooks,worker-validation}.*',
   'test/integration/{net/*,wire/*,security/admin-reset,web/page-*}.*',
   'test/simulation/**',
+  'test/unit/client/long-operations.*',
 ];
 /** These run a second time, against servers with a worker thread. */
 const WITH_WORKER_THREADS = [
@@ -45,8 +46,7 @@ function projectOf(path: string): string {
   const isIn = (folders: string): boolean => matchesGlob(path, `test/${folders}/**`);
   if (tier === 'quick') {
     if (ISOLATED.some((glob) => matchesGlob(path, glob))) return 'isolated';
-    // KurrentDB's clients define their messages as globals, so they stay out of `contract`.
-    return isIn('contract/kurrent') ? tier : (['unit', 'tidy', 'contract'].find(isIn) ?? tier);
+    return isIn('tidy') ? 'tidy' : tier;
   }
   if (tier === 'system' && isIn('e2e')) return 'e2e';
   if (tier === 'long' && isIn('{cql,kurrent}')) return 'serial';
@@ -77,11 +77,8 @@ export default defineConfig({
     reporters: ['default'],
     passWithNoTests: false,
     projects: [
-      // Starting a worker takes longer than most unit test files.
-      project('unit', { pool: 'threads', isolate: false, globalSetup: [] }),
       project('tidy', { pool: 'threads', isolate: false, globalSetup: [] }),
-      // Their servers live in the test's process, so files that share a worker load it once.
-      project('contract', { isolate: false }),
+      // Each further project would start new workers, which load and optimize the server again.
       project('quick', { isolate: false }),
       ...['isolated', 'slow', 'system', 'long'].map((name) => project(name)),
       // These two need the whole machine.

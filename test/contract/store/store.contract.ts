@@ -8,6 +8,7 @@ import { defined } from '../../../src/lib/assert.ts';
 import type { ReadDirection } from '../../../src/ports/store-reads.ts';
 import type { Store } from '../../../src/ports/store.ts';
 import { eventId, proposed } from '../../support/events.ts';
+import { runs } from '../../support/runs.ts';
 import { storeReads } from './store-reads.contract.ts';
 import { collect, StoreSubject } from '../../support/store/store-subject.ts';
 
@@ -36,7 +37,7 @@ function event(overrides: Partial<ProposedEvent> = {}): Omit<ProposedEvent, 'id'
 export function storeContract(
   name: string,
   open: () => Promise<OpenedStore>,
-  numRuns = 30,
+  numRuns = runs(30),
   outlivesClose = true,
 ): void {
   describe(`store: ${name}`, () => {

@@ -12,21 +12,21 @@ const SYSTEM_NOTICE = `Where it is missing, these tests install:
  - into ~/.cache/graveyar-db and the caches of Maven and Go: Cassandra, SeaweedFS, etcd, Kubernetes and Helm
 They mount small file systems, create network namespaces and run pods.`;
 
-const QUICK = ['unit', 'contract', 'quick', 'isolated'];
+const QUICK = ['quick', 'isolated'];
 
 /** Needs only Node, and downloads nothing. */
 async function runQuick(filter: readonly string[]): Promise<Step[]> {
   if (filter.length > 0) return [await test([...QUICK, 'tidy', 'slow'], filter)];
-  const checks = await Promise.all([
+  // Tests often wait for timers, so two cores carry the checks and a third worker meanwhile.
+  return Promise.all([
     check('format', 'oxfmt', ['--check']),
     check('lint and types', 'npm', ['run', '--silent', 'lint']),
     check('proto files', 'buf', ['lint', 'proto']),
     check('generated code', 'node', ['src/build/generate-code.ts', '--check']),
     // Each worker would parse all sources again.
     test(['tidy'], ['--maxWorkers=1']),
+    test(QUICK, ['--maxWorkers=3']),
   ]);
-  // These files start few processes and often wait for timers, so two cores carry a third worker.
-  return [...checks, await test(QUICK, ['--maxWorkers=3'])];
 }
 
 async function runSystem(filter: readonly string[]): Promise<Step[]> {

@@ -108,7 +108,11 @@ describe('event id index', () => {
           if ((meta?.eventIds.progress.made[2] ?? 0) > 0) merged += 1;
         },
       ),
-      { numRuns: runs(60) },
+      // The example merges twice, which a small random sample may not do.
+      {
+        numRuns: runs(60),
+        examples: [[{ runBits: 1, bucketBits: 1, mergeBits: 1 }, Array.from({ length: 8 }, () => [[[0, 5]], true])]],
+      },
     );
     expect(merged).toBeGreaterThan(0);
   });

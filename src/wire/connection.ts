@@ -31,6 +31,8 @@ export interface ConnectionOptions {
   readonly channel: ChannelOptions;
   /** Null to connect directly. */
   readonly proxy: Proxy | null;
+  /** When a connection last broke. The connections among which retries move share this object. */
+  readonly lastBreak?: { at: number };
 }
 
 /** There was no connection, so the call never started. The message says why. */
@@ -43,8 +45,8 @@ const HANDSHAKE_MILLIS = 2_500;
 
 /**
  * A ping waits behind the data of its connection, so on a long or thin link a large message looks
- * like silence, and grpc-js does not show that bytes arrive. A retry then fails on one of the first
- * pings of its connection: those within this time. Its successor waits longer for pings.
+ * like silence, and grpc-js does not show that bytes arrive. A retry then fails on one of its first
+ * pings: those within this time. The successor of its connection waits longer for pings.
  */
 const FIRST_PINGS_MILLIS = 5_000;
 const PATIENCE_STEP = 4;
@@ -124,12 +126,16 @@ export class Connection {
     const client = this.#createClient(address, pingMillis);
     this.#client = client;
     if (!(await this.#settled(client))) throw new NotConnected(this.#sockets.signal.aborted ? CLOSED : SILENCE);
-    const { clock } = this.#options;
-    const timesOutFrom = clock.monotonicMillis() + pingMillis;
+    const { clock, lastBreak = { at: -Infinity } } = this.#options;
+    const openedAt = clock.monotonicMillis();
     this.ready?.getChannel().watchConnectivityState(connectivityState.READY, Infinity, () => {
-      const pingedAfter = clock.monotonicMillis() - timesOutFrom;
-      const isEarly = client === this.#client && pingedAfter >= 0 && pingedAfter < FIRST_PINGS_MILLIS;
-      if (!isEarly) return;
+      if (client !== this.#client) return;
+      const now = clock.monotonicMillis();
+      const pingedAt = now - pingMillis;
+      // A retry begins on a new connection, or on an open one when that to another member breaks.
+      const isEarly = [openedAt, lastBreak.at].some((at) => pingedAt >= at && pingedAt < at + FIRST_PINGS_MILLIS);
+      lastBreak.at = now;
+      if (!isEarly || pingedAt < openedAt) return;
       // Only an attempt at this moment tells a slow link from a host that is gone. If it fails, the
       // next call makes its own attempt, and reports why that fails.
       this.open(Math.min(PATIENCE_STEP * patience, PATIENCE_MAX)).catch(() => undefined);

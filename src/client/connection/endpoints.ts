@@ -81,6 +81,7 @@ export class Endpoints {
   readonly #tls: OpenTls | null;
   readonly #clock: Clock;
   readonly #connections = new Map<string, Connection>();
+  readonly #lastBreak = { at: -Infinity };
   readonly #reachability: Reachability;
   /** Until when reads avoid an address, and for how long they have avoided it then. */
   readonly #avoided = new Map<string, { readonly until: number; readonly millis: number }>();
@@ -229,6 +230,7 @@ export class Endpoints {
         tls: this.#tls,
         clock: this.#clock,
         channel: CHANNEL_OPTIONS,
+        lastBreak: this.#lastBreak,
         proxy: this.#useProxy ? proxyFor(place, process.env) : null,
       });
       this.#connections.set(address, connection);

@@ -1,5 +1,9 @@
 // A connection to one address: opened in bounded time, reopened after a failure, and gone after it
 // is closed.
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
+import type { AddressInfo, Socket } from 'node:net';
+import { pipeline } from 'node:stream';
 import { Channel } from '@grpc/grpc-js';
 import type { ClientOptions } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
@@ -23,6 +27,40 @@ function connectionTo(port: number, host = '127.0.0.1'): Connection {
   return connection;
 }
 
+/** `timeouts` gets the time limit for pings of each channel that the connection creates. */
+function pingedConnection(port: number, clock = new ManualClock(), lastBreak = { at: -Infinity }) {
+  const timeouts: unknown[] = [];
+  const channel: ClientOptions = {
+    'grpc.keepalive_timeout_ms': 1_500,
+    channelFactoryOverride(address, credentials, options) {
+      timeouts.push(options['grpc.keepalive_timeout_ms']);
+      return new Channel(address, credentials, options);
+    },
+  };
+  const connection = new Connection({ host: '127.0.0.1', port }, { tls: null, clock, channel, proxy: null, lastBreak });
+  open.push(connection);
+  return { connection, clock, timeouts };
+}
+
+/** Opens a connection. The result breaks it, and returns its successor's time limit for pings. */
+async function breakable(port: number, clock: ManualClock, lastBreak: { at: number }) {
+  const sockets: Socket[] = [];
+  const link = createServer((socket) => {
+    sockets.push(socket);
+    pipeline(socket, connect(port, '127.0.0.1'), socket, () => undefined);
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void link.close());
+  await once(link, 'listening');
+  const { connection, timeouts } = pingedConnection((link.address() as AddressInfo).port, clock, lastBreak);
+  const client = await connection.open();
+  return async () => {
+    for (const socket of sockets) socket.destroy();
+    await eventually('the end to be noticed', () => connection.ready !== client);
+    if (connection.ready === null) await connection.open();
+    return timeouts.at(-1);
+  };
+}
+
 describe('a connection', () => {
   it('is ready once it is open, and is reopened when it breaks', async () => {
     const service = await startService();
@@ -36,18 +74,8 @@ describe('a connection', () => {
 
   it('does not wait longer for the pings of a host that was gone, when it is needed again', async () => {
     const service = await startService();
-    const clock = new ManualClock();
-    const timeouts: unknown[] = [];
-    const channel: ClientOptions = {
-      'grpc.keepalive_timeout_ms': 1_500,
-      channelFactoryOverride(address, credentials, options) {
-        timeouts.push(options['grpc.keepalive_timeout_ms']);
-        return new Channel(address, credentials, options);
-      },
-    };
     const { port } = service;
-    const connection = new Connection({ host: '127.0.0.1', port }, { tls: null, clock, channel, proxy: null });
-    open.push(connection);
+    const { connection, clock, timeouts } = pingedConnection(port);
     await connection.open();
     // The connection ends when its first ping would fail.
     clock.advance(2_500);
@@ -58,6 +86,26 @@ describe('a connection', () => {
     await connection.open();
     expect(timeouts.at(-1)).toBe(1_500);
   });
+
+  it.each([
+    { after: 1_499, expected: 1_500 },
+    { after: 1_500, expected: 6_000 },
+    { after: 6_499, expected: 6_000 },
+    { after: 6_500, expected: 1_500 },
+  ])(
+    'waits $expected ms for pings once it broke $after ms after that to another member',
+    async ({ after, expected }) => {
+      const service = await startService();
+      onTestFinished(() => service.stop());
+      const [clock, lastBreak] = [new ManualClock(), { at: -Infinity }];
+      const breakFirst = await breakable(service.port, clock, lastBreak);
+      const breakSecond = await breakable(service.port, clock, lastBreak);
+      clock.advance(60_000);
+      expect(await breakFirst()).toBe(1_500);
+      clock.advance(after);
+      expect(await breakSecond()).toBe(expected);
+    },
+  );
 
   it('gives up on a host that stops answering after the first connection, and leaves no socket open', async () => {
     const silent = await silentAddress('127.0.0.2', { taken: 1 });

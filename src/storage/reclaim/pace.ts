@@ -9,12 +9,18 @@ import type { Clock } from '../../lib/clock.ts';
 const WAIT_MIN_MILLIS = 10;
 /** While events are appended, the work rests this many times as long as it took. */
 const REST = 4;
+/**
+ * A step counts as at most this long. It may have waited for a snapshot or a hung disk, and an hour
+ * of that must not hold up erasures for four more.
+ */
+const STEP_MILLIS_MAX = 2000;
 
 export class Pace {
   readonly #clock: Clock;
   readonly #bytesPerSecond: number;
   readonly #eventCount: () => number;
   #owedMillis = 0;
+  #stalledMillis = 0;
   #workSince = 0;
   #eventsBefore = 0;
 
@@ -23,6 +29,11 @@ export class Pace {
     this.#clock = clock;
     this.#bytesPerSecond = bytesPerSecond;
     this.#eventCount = eventCount;
+  }
+
+  /** The time of the clock, without what finished steps took beyond their limit. */
+  get activeMillis(): number {
+    return this.#clock.monotonicMillis() - this.#stalledMillis;
   }
 
   /** Call this when work begins after a pause. */
@@ -37,7 +48,9 @@ export class Pace {
    */
   async spend(bytes: number, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
-    const worked = this.#clock.monotonicMillis() - this.#workSince;
+    const elapsed = this.#clock.monotonicMillis() - this.#workSince;
+    const worked = Math.min(elapsed, STEP_MILLIS_MAX);
+    this.#stalledMillis += elapsed - worked;
     const rest = this.#eventCount() === this.#eventsBefore ? 0 : REST * worked;
     this.#owedMillis += Math.max(rest, (bytes * 1000) / this.#bytesPerSecond);
     if (this.#owedMillis < WAIT_MIN_MILLIS) await yieldToEventLoop();

@@ -98,8 +98,9 @@ export class Reclaimer {
   readonly #reclaimed = new ForgottenPositions();
   #task: 'idle' | 'reclaiming' | 'erasing' = 'idle';
   #progress: ReclaimProgress = NOTHING_RECLAIMED;
-  /** When the next pass over everything is due, and when the current one began, if there is one. */
+  /** When the next pass over everything is due. */
   #fullPassAt = 0;
+  /** When the current one began, if there is one, in the active time of the pace. */
   #fullPassSince: number | null = null;
   /** Whether an operator waits for a pass over everything that has not begun yet. */
   #isRequested = false;
@@ -190,7 +191,8 @@ export class Reclaimer {
     const isResumed = this.#progress.next < this.#progress.end;
     const begin = isResumed ? this.#progress : { next: from, end, since: known.since };
     const started = clock.monotonicMillis();
-    if (begin.next === 0) this.#fullPassSince = started;
+    const activeSince = this.#pace.activeMillis;
+    if (begin.next === 0) this.#fullPassSince = activeSince;
     if (begin.next === 0 && !isResumed) this.#isRequested = false;
     this.#progress = begin;
     const pass = new PagePass(state, begin, { clock, signal });
@@ -229,12 +231,12 @@ export class Reclaimer {
     this.#task = 'idle';
     const now = clock.monotonicMillis();
     if (pass.done && this.#fullPassSince !== null) {
-      const rest = FULL_PASS_REST * (now - this.#fullPassSince);
+      const rest = FULL_PASS_REST * (this.#pace.activeMillis - this.#fullPassSince);
       this.#fullPassAt = now + Math.max(this.#everythingMillis, rest);
       this.#urgentPassAt = now + Math.max(DISK_FULL_MILLIS, rest);
       this.#fullPassSince = null;
     }
-    this.#restUntil = now + (now - started);
+    this.#restUntil = now + (this.#pace.activeMillis - activeSince);
     report('space reclaimed', {
       readBytes: pass.readBytes,
       freedBytes: pass.freedBytes,

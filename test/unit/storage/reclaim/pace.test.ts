@@ -40,6 +40,23 @@ describe('background work', () => {
     expect(await restAfter(200_000, 25, 1)).toBe(200);
   });
 
+  it.each([
+    [1_999, 7_996],
+    [2_001, 8_000],
+  ])('after a step of %i ms, rests for %i ms', async (worked, rest) => {
+    expect(await restAfter(0, worked, 1)).toBe(rest);
+  });
+
+  it('leaves a long wait out of the time that it has taken', async () => {
+    const clock = new ManualClock();
+    const pace = new Pace(clock, Infinity);
+    const started = pace.activeMillis;
+    pace.begin();
+    clock.advance(3_600_000);
+    await pace.spend(0, SIGNAL);
+    expect(pace.activeMillis - started).toBe(2_000);
+  });
+
   it('ends at once when it is aborted', async () => {
     const pace = new Pace(new ManualClock(), 1);
     const reason = new Error('stopped');

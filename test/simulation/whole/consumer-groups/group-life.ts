@@ -3,8 +3,10 @@
  * until every event was handled.
  */
 import { isStoreError } from '../../../../src/domain/errors.ts';
+import type { StoreError } from '../../../../src/domain/errors.ts';
 import { eventId } from '../../../support/events.ts';
 import { SeededRandom } from '../../../support/seeded-random.ts';
+import type { NodeProcess } from '../node-process.ts';
 import type { WholeWorld } from '../world.ts';
 import { DeliveryRecord } from './delivery-record.ts';
 import { GROUP, SimulatedConsumer } from './group-consumer.ts';
@@ -53,7 +55,7 @@ export class GroupLife {
   }
 
   /**
-   * A member lost its disk before it announced its upgrade. The cluster refuses consumer groups
+   * A member lost its disk before it announced its version. The cluster refuses consumer groups
    * until an operator removes that member, and the end of a run has no operator.
    */
   get #needsOperator(): boolean {
@@ -81,7 +83,7 @@ export class GroupLife {
               return;
             }
             leader.note('group not created', error.code);
-            this.#outdatedId = error.is('MEMBER_OUTDATED') ? Number(error.details.memberId) : null;
+            this.#outdatedId = blockingMember(error, process);
           },
         );
       });
@@ -90,4 +92,12 @@ export class GroupLife {
       this.#create();
     });
   }
+}
+
+/** Returns the id of the member whose version the error calls outdated or unknown, or null. */
+function blockingMember(error: StoreError, { node }: NodeProcess): number | null {
+  const { message } = error;
+  if (error.is('MEMBER_OUTDATED')) return Number(error.details.memberId);
+  const members = node?.admin.status().members ?? [];
+  return members.find(({ name }) => message.includes(`member ${name} has not reported its version`))?.id ?? null;
 }

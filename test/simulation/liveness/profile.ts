@@ -47,6 +47,9 @@ export function livenessProfileOf(seed: number): LivenessProfile {
   // On a thin link within the majority, a large append must hold up all others.
   const bandwidths = isBulk ? [1_000] : pick(random, [[1], [1, 10, 1_000], [1_000]]);
   const hasShortLog = isBulk ? trial === 'bulkBySnapshot' : random.chance(0.3);
+  // A client may meet two sick members in a row, or lose a leader again that was elected again.
+  // Each new connection costs four round trips.
+  const mayFailTwice = voters === 5 || trial === 'flappingLinks';
   return {
     ...wholeProfileOf(seed),
     voters,
@@ -58,8 +61,7 @@ export function livenessProfileOf(seed: number): LivenessProfile {
     trial,
     secondFault: voters === 5 ? pick(random, LASTING_FAULTS) : null,
     strikesLeader: !isBulk && random.chance(0.65),
-    // A client may meet two sick members in a row, and each new connection costs four round trips.
-    pauseSecondsMax: voters === 5 && Math.max(...roundTripsMillis) > 200 ? 15 : 10,
+    pauseSecondsMax: mayFailTwice && Math.max(...roundTripsMillis) >= 200 ? 15 : 10,
     hasLearner: random.chance(0.2),
     hasTlsDelay: random.chance(0.5),
     // With this limit, a few appends wait for the leader's disk as those of a heavy load do.

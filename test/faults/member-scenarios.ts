@@ -2,6 +2,7 @@
  * Scenarios of whole members, for orders of events that simulated seeds rarely or never reach. Each
  * throws if its promise is broken.
  */
+import assert from 'node:assert/strict';
 import { LEVEL_0_3 } from '../../src/domain/feature-level.ts';
 import { creationParts, firstCheckpoint } from '../../src/jobs/projections/records.ts';
 import type { Definition } from '../../src/jobs/projections/records.ts';
@@ -12,6 +13,7 @@ import { watchOlderMembers } from '../../src/server/older-members.ts';
 import { silentLogger } from '../../src/telemetry/logger.ts';
 import { ensure } from '../simulation/virtual/violation.ts';
 import { MemoryCluster, untilNotRefused } from '../support/cluster/memory-cluster.ts';
+import { append } from '../support/events.ts';
 import { eventually } from '../support/eventually.ts';
 
 /**
@@ -39,6 +41,22 @@ export async function setBackMemberElectsNobody(): Promise<void> {
     const hasLeader = (): boolean => admin.leader().leaderId !== null;
     await eventually('a quarantine or a leader', () => admin.status().quarantine !== null || hasLeader());
     ensure(!hasLeader(), 'a leader has every acknowledged event', () => 'one was elected without the second event');
+  } finally {
+    await cluster.stop();
+  }
+}
+
+/** A leader that is cut off must not judge an expected version, which a successor may have met. */
+export async function cutOffLeaderJudgesNothing(): Promise<void> {
+  // With the default election timeout, the member still leads when it decides.
+  const cluster = await MemoryCluster.start(['a', 'b', 'c'], { electionTicks: 100 });
+  try {
+    const { name, pipeline } = await cluster.leader();
+    const { signal } = new AbortController();
+    const attempt = () => pipeline.append(append('s', [1], { kind: 'stream-exists' }), signal);
+    await assert.rejects(attempt(), { code: 'WRONG_EXPECTED_VERSION' });
+    for (const other of cluster.members.keys()) cluster.network.cut(name, other);
+    await assert.rejects(attempt(), { code: 'NOT_LEADER' }, 'a leader without a majority judged an append');
   } finally {
     await cluster.stop();
   }

@@ -17,7 +17,12 @@ import { runOrderedSession, runSharedAppends } from '../support/client/session-r
 import { runLoads } from '../support/pipeline/load-runs.ts';
 import { cqlNodes, reclaimingNode } from '../support/pipeline/load-subjects.ts';
 import { runRestores } from '../support/restore/restore-runs.ts';
-import { failedStartEnds, olderLeaderGivesWay, setBackMemberElectsNobody } from './member-scenarios.ts';
+import {
+  cutOffLeaderJudgesNothing,
+  failedStartEnds,
+  olderLeaderGivesWay,
+  setBackMemberElectsNobody,
+} from './member-scenarios.ts';
 import { chunksAreWholeTransactions, configurationIsKept, timeNeverGoesBack } from './state-scenarios.ts';
 import * as archive from './archive-scenarios.ts';
 import * as backup from './backup-scenarios.ts';
@@ -298,6 +303,7 @@ export const SCENARIOS = {
   'a member that was set back elects nobody': setBackMemberElectsNobody,
   'a start that fails ends': failedStartEnds,
   'an older leader gives way': olderLeaderGivesWay,
+  'a leader that is cut off judges nothing': cutOffLeaderJudgesNothing,
   'time never goes back': timeNeverGoesBack,
   'leaders share the log of a CQL database': () => seeded(simulateLog, 200),
   'nodes share a CQL database': () => seeded(simulateStore, 60),

@@ -195,7 +195,7 @@ export const NODE_FAULTS: readonly PlantedFault[] = [
     mistake: 'a leader that may have been deposed answers with a refusal or a detected duplicate',
     find: 'encoded === null ? this.#confirm(epoch) :',
     replace: "encoded === null ? Promise.resolve('empty' as const) :",
-    caughtBy: whole(1_500),
+    caughtBy: { scenario: 'a leader that is cut off judges nothing' },
   },
   {
     name: 'time-goes-back',

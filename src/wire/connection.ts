@@ -132,8 +132,10 @@ export class Connection {
       if (client !== this.#client) return;
       const now = clock.monotonicMillis();
       const pingedAt = now - pingMillis;
-      // A retry begins on a new connection, or on an open one when that to another member breaks.
-      const isEarly = [openedAt, lastBreak.at].some((at) => pingedAt >= at && pingedAt < at + FIRST_PINGS_MILLIS);
+      // A successor lies unused until the retry has failed at the other members. For any other
+      // connection, a row of breaks more likely means a partition.
+      const retryTimes = patience === 1 ? [openedAt] : [openedAt, lastBreak.at];
+      const isEarly = retryTimes.some((at) => pingedAt >= at && pingedAt < at + FIRST_PINGS_MILLIS);
       lastBreak.at = now;
       if (!isEarly || pingedAt < openedAt) return;
       // Only an attempt at this moment tells a slow link from a host that is gone. If it fails, the

@@ -52,11 +52,11 @@ async function breakable(port: number, clock: ManualClock, lastBreak: { at: numb
   onTestFinished(() => void link.close());
   await once(link, 'listening');
   const { connection, timeouts } = pingedConnection((link.address() as AddressInfo).port, clock, lastBreak);
-  const client = await connection.open();
+  let client = await connection.open();
   return async () => {
     for (const socket of sockets) socket.destroy();
     await eventually('the end to be noticed', () => connection.ready !== client);
-    if (connection.ready === null) await connection.open();
+    client = connection.ready ?? (await connection.open());
     return timeouts.at(-1);
   };
 }
@@ -88,24 +88,25 @@ describe('a connection', () => {
   });
 
   it.each([
-    { after: 1_499, expected: 1_500 },
-    { after: 1_500, expected: 6_000 },
-    { after: 6_499, expected: 6_000 },
-    { after: 6_500, expected: 1_500 },
-  ])(
-    'waits $expected ms for pings once it broke $after ms after that to another member',
-    async ({ after, expected }) => {
-      const service = await startService();
-      onTestFinished(() => service.stop());
-      const [clock, lastBreak] = [new ManualClock(), { at: -Infinity }];
-      const breakFirst = await breakable(service.port, clock, lastBreak);
-      const breakSecond = await breakable(service.port, clock, lastBreak);
-      clock.advance(60_000);
-      expect(await breakFirst()).toBe(1_500);
-      clock.advance(after);
-      expect(await breakSecond()).toBe(expected);
-    },
-  );
+    // A partition also breaks connections one after another.
+    { isSlow: false, after: 2_500, expected: 1_500 },
+    { isSlow: true, after: 5_999, expected: 1_500 },
+    { isSlow: true, after: 6_000, expected: 24_000 },
+    { isSlow: true, after: 10_999, expected: 24_000 },
+    { isSlow: true, after: 11_000, expected: 1_500 },
+  ])('waits $expected ms for pings once it broke $after ms after another', async ({ isSlow, after, expected }) => {
+    const service = await startService();
+    onTestFinished(() => service.stop());
+    const [clock, lastBreak] = [new ManualClock(), { at: -Infinity }];
+    const breakFirst = await breakable(service.port, clock, lastBreak);
+    const breakSecond = await breakable(service.port, clock, lastBreak);
+    clock.advance(isSlow ? 2_500 : 60_000);
+    expect(await breakSecond()).toBe(isSlow ? 6_000 : 1_500);
+    clock.advance(60_000);
+    expect(await breakFirst()).toBe(1_500);
+    clock.advance(after);
+    expect(await breakSecond()).toBe(expected);
+  });
 
   it('gives up on a host that stops answering after the first connection, and leaves no socket open', async () => {
     const silent = await silentAddress('127.0.0.2', { taken: 1 });

@@ -17,7 +17,7 @@ const QUICK = ['quick', 'isolated'];
 /** Needs only Node, and downloads nothing. */
 async function runQuick(filter: readonly string[]): Promise<Step[]> {
   if (filter.length > 0) return [await test([...QUICK, 'tidy', 'slow'], filter)];
-  // Tests often wait for timers, so two cores carry the checks and a third worker meanwhile.
+  // Tests often wait for timers, so two cores carry the checks and two more workers meanwhile.
   return Promise.all([
     check('format', 'oxfmt', ['--check']),
     check('lint and types', 'npm', ['run', '--silent', 'lint']),
@@ -25,7 +25,7 @@ async function runQuick(filter: readonly string[]): Promise<Step[]> {
     check('generated code', 'node', ['src/build/generate-code.ts', '--check']),
     // Each worker would parse all sources again.
     test(['tidy'], ['--maxWorkers=1']),
-    test(QUICK, ['--maxWorkers=3']),
+    test(QUICK, ['--maxWorkers=4']),
   ]);
 }
 

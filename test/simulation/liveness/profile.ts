@@ -47,20 +47,23 @@ export function livenessProfileOf(seed: number): LivenessProfile {
   // On a thin link within the majority, a large append must hold up all others.
   const bandwidths = isBulk ? [1_000] : pick(random, [[1], [1, 10, 1_000], [1_000]]);
   const hasShortLog = isBulk ? trial === 'bulkBySnapshot' : random.chance(0.3);
+  const restMicros = pick(random, [300_000, 600_000]);
+  const secondFault = voters === 5 ? pick(random, LASTING_FAULTS) : null;
+  const strikesLeader = !isBulk && random.chance(0.65);
   // A client may meet two sick members in a row, or lose a leader again that was elected again.
   // Each new connection costs four round trips.
-  const mayFailTwice = voters === 5 || trial === 'flappingLinks';
+  const mayFailTwice = secondFault !== null || (strikesLeader && trial === 'flappingLinks');
   return {
     ...wholeProfileOf(seed),
     voters,
     settings: { ...DEFAULT_DRIVER_SETTINGS, ...(hasShortLog ? SHORT_LOG : {}) },
     segmentBytes: 128 * KiB,
-    restMicros: pick(random, [300_000, 600_000]),
+    restMicros,
     groupsInFlight: 2,
     extraGroups: 128,
     trial,
-    secondFault: voters === 5 ? pick(random, LASTING_FAULTS) : null,
-    strikesLeader: !isBulk && random.chance(0.65),
+    secondFault,
+    strikesLeader,
     pauseSecondsMax: mayFailTwice && Math.max(...roundTripsMillis) >= 200 ? 15 : 10,
     hasLearner: random.chance(0.2),
     hasTlsDelay: random.chance(0.5),

@@ -9,6 +9,7 @@
  * - 4: also the definitions that release 0.3.0 adds, such as webhooks. A leader of a lower level
  *   would ignore or misread them. Such an append names its level itself.
  * - 5: likewise the definitions that release 0.4.0 adds.
+ * - 6: likewise those of release 0.5.0.
  */
 import type { Append } from './append.ts';
 import { StoreError } from './errors.ts';
@@ -18,13 +19,16 @@ import { isSystemStream, SYSTEM_PREFIX } from './removal/stream-metadata.ts';
 export const FIRST_LEVEL = 1;
 
 /** The level of this version. */
-export const FEATURE_LEVEL = 5;
+export const FEATURE_LEVEL = 6;
 
 /** The level for {@link Append.level} of what only release 0.3.0 and later understand. */
 export const LEVEL_0_3 = 4;
 
 /** The level for {@link Append.level} of what only release 0.4.0 and later understand. */
 export const LEVEL_0_4 = 5;
+
+/** The level for {@link Append.level} of what only release 0.5.0 and later understand. */
+export const LEVEL_0_5 = 6;
 
 /** What people call the features of each level. */
 const FEATURES = [

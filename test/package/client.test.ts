@@ -215,6 +215,7 @@ it.each([
   ['today', ROOT],
   ['0.2.0', checkOutRelease('8288002e').root],
   ['0.3.0', checkOutRelease('057f8db3').root],
+  ['0.4.0', checkOutRelease('d5dd0d9f').root],
 ])('the example application of %s compiles, passes its tests and runs', async (manual, root) => {
   const folder = join(scratch.path, `accounts-${manual}`);
   await install(folder, { type: 'module' });

@@ -13,7 +13,7 @@ import { imageValues, OPERATOR, OPERATOR_NAMESPACE, STORE } from '../test-cluste
 import type { Image } from '../test-cluster.ts';
 import { clientOptions, secretOf } from './secured-store.ts';
 
-export const RELEASE = '057f8db3';
+export const RELEASE = 'd5dd0d9f';
 /** The namespace of the store. */
 export const RELEASED = 'released';
 

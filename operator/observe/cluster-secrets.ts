@@ -124,7 +124,7 @@ export function observeSecrets(cluster: GraveyarCluster, objects: SecretObjects)
     certificate: own === null || textIn(certificate, 'tls.key') === '' ? null : certificateOf(own, signer),
     trusted: certificatesIn(textIn(certificate, 'ca.crt')).map(authorityOf),
     hasPassword: textIn(admin, 'password') !== '',
-    passwordError: passwordError(textIn(admin, 'password')),
+    passwordError: passwordError(cluster, textIn(admin, 'password')),
     hasToken: textIn(operator, 'token') !== '',
     foreign: (['certificate', 'admin', 'operator'] as const).filter((which) => {
       const secret = objects[which];
@@ -165,8 +165,9 @@ function isMadeFor(cluster: GraveyarCluster, secret: Secret | null): boolean {
   return isLabelledFor(cluster, secret) && secret?.metadata?.labels?.['app.kubernetes.io/managed-by'] === FIELD_MANAGER;
 }
 
-function passwordError(password: string): string | null {
-  const { passwordBytesMin: min, passwordBytes: max } = storeLimits;
+function passwordError({ spec }: GraveyarCluster, password: string): string | null {
+  const min = Number(spec.config?.['minPasswordLength'] ?? storeLimits.passwordBytesMin);
+  const max = storeLimits.passwordBytes;
   const bytes = Buffer.byteLength(password);
   return bytes === 0 || (bytes >= min && bytes <= max) ? null : `must have ${min} to ${max} bytes`;
 }

@@ -2,6 +2,7 @@
  * Every setting of a server, in one table. `--help`, the environment variables, the configuration
  * file and `--print-config` are derived from it.
  */
+import { limits } from '../domain/limits.ts';
 import {
   addressListSetting,
   destinationListSetting,
@@ -256,6 +257,11 @@ export const settings = {
   adminPasswordFile: optionalTextSetting(
     'file with the password of the user "admin", which is created if there has never been a user; or set GRAVEYAR_ADMIN_PASSWORD; in a pod of the operator (--operator-token-file with --kubernetes-pod or --kubernetes-pod-ip), the password follows every change of the file',
     '<path>',
+  ),
+  minPasswordLength: integerSetting(
+    "the minimum length of a new password, in bytes; existing passwords keep working; in a cluster, the leader's value counts",
+    { min: 1, max: limits.passwordBytes },
+    limits.passwordBytesMin,
   ),
   audit: wordSetting(
     'what the audit log records besides refused calls: administration records administrative calls, appends also records appends, and everything also records reads; needs --authentication',

@@ -48,7 +48,7 @@ export const limits = {
   roles: 1000,
   /** The grants of one role. */
   grantsPerRole: 100,
-  /** The minimum length of a password. */
+  /** The minimum length of a password, unless `--min-password-length` sets another. */
   passwordBytesMin: 8,
   /** The maximum length of a password. */
   passwordBytes: 1024,

@@ -55,6 +55,8 @@ export interface AccessControlOptions {
   readonly required: boolean;
   /** The password of the first administrator, if there has never been a user. Null: none. */
   readonly adminPassword?: string | null;
+  /** In bytes. Default: `limits.passwordBytesMin`. */
+  readonly minPasswordLength?: number;
   /**
    * Whether this member waits to be bootstrapped: until then, it needs no cluster to refuse a call
    * that manages it. Other callers may be users of a cluster that it will join. Default: false.
@@ -189,7 +191,10 @@ export class AccessControl {
       AccessStream,
       SystemStream
     >;
-    this.accounts = new Accounts({ pipeline, directory, streams: this.#streams, hasher, clock });
+    this.accounts = new Accounts(
+      { pipeline, directory, streams: this.#streams, hasher, clock },
+      options.minPasswordLength,
+    );
     this.#keys = required && jwt !== null ? new IssuerKeys(jwt.keys, clock, logger) : null;
     const jwts = this.#keys === null || jwt === null ? null : new JwtVerifier(jwt.rules, this.#keys, clock);
     this.#jwtRules = jwt?.rules ?? null;

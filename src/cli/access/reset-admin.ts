@@ -4,8 +4,10 @@
  */
 import { lchown, rename, rm, stat, writeFile } from 'node:fs/promises';
 import type { Command } from 'commander';
+import { limits } from '../../domain/limits.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { countArgument } from '../server-address.ts';
 import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { readPassword } from './read-password.ts';
@@ -25,6 +27,7 @@ Example:
 interface ResetFlags {
   readonly user: string;
   readonly passwordFile: string;
+  readonly minPasswordLength: number;
   readonly cql?: boolean;
 }
 
@@ -35,6 +38,12 @@ export function addResetAdminCommand(users: Command, terminal: Terminal): void {
     .description('give an administrator a new password, without credentials')
     .requiredOption('--password-file <path>', 'file with the new password; - for standard input')
     .option('--user <name>', 'the user who gets the password and the role admin', 'admin')
+    .option(
+      '--min-password-length <number>',
+      'the minimum length of the password, in bytes',
+      countArgument,
+      limits.passwordBytesMin,
+    )
     .option('--cql', 'accept a directory without data, for a server that runs with --storage cql')
     .addHelpText('after', HELP)
     .action((directory: string, flags: ResetFlags) => reset(directory, flags, terminal));
@@ -61,7 +70,7 @@ async function reset(directory: string, flags: ResetFlags, terminal: Terminal): 
   const { RESET_FILE } = await import('../../security/accounts/admin-reset.ts');
   const { PasswordHasher } = await import('../../security/authentication/password-hasher.ts');
   try {
-    checkUserChange({ name, password, roles: undefined });
+    checkUserChange({ name, password, roles: undefined }, flags.minPasswordLength);
   } catch (cause) {
     throw new CommandFailure((cause as Error).message, EXIT.usage, { cause });
   }

@@ -65,9 +65,12 @@ export const TOKEN_ID = /^[0-9a-f]{16}$/;
 export const TOKEN_PREFIX = 'graveyar-token-';
 
 export class Accounts {
+  /** The minimum length of a new password, in bytes. */
+  readonly minPasswordLength: number;
   readonly #parts: AccountParts;
 
-  constructor(parts: AccountParts) {
+  constructor(parts: AccountParts, minPasswordLength: number = limits.passwordBytesMin) {
+    this.minPasswordLength = minPasswordLength;
     this.#parts = parts;
   }
 
@@ -82,7 +85,7 @@ export class Accounts {
   /** Creates or changes a user. `by`: who does it, if known. */
   async setUser(change: UserChange, by: string | null, signal: AbortSignal): Promise<void> {
     const { name, password, roles, check } = change;
-    checkUserChange(change);
+    checkUserChange(change, this.minPasswordLength);
     const hash = password === undefined ? undefined : await this.#parts.hasher.hash(password);
     await this.#change(by, signal, (directory) => {
       const known = directory.user(name);
@@ -274,11 +277,11 @@ export class Accounts {
 const NO_STREAM = { kind: 'no-stream' } as const;
 
 /** Throws INVALID_ARGUMENT for a name, a password or roles that no user can have. */
-export function checkUserChange({ name, password, roles = [] }: UserChange): void {
+export function checkUserChange({ name, password, roles = [] }: UserChange, minPasswordLength: number): void {
   checkName(name, 'name');
   validateCount(roles.length, 0, limits.rolesPerUser, 'roles', () => 'roles');
   for (const [i, role] of roles.entries()) checkName(role, `roles[${i}]`);
-  if (password !== undefined) validateText(password, limits.passwordBytesMin, limits.passwordBytes, () => 'password');
+  if (password !== undefined) validateText(password, minPasswordLength, limits.passwordBytes, () => 'password');
 }
 
 function checkRoles(roles: readonly string[], known: User | null, directory: Directory): void {

@@ -56,7 +56,7 @@ async function restore(parts: KeeperParts, known: Verified | null, signal: Abort
   const { access, hasher, logger } = parts;
   const password = await parts.read();
   if (known?.password === password && known.directory.user(NAME) === known.user) return known;
-  checkUserChange({ name: NAME, password, roles: undefined });
+  checkUserChange({ name: NAME, password, roles: undefined }, access.accounts.minPasswordLength);
   const directory = await access.accounts.current(signal);
   const user = directory.user(NAME);
   const isRight = user !== null && (await hasher.verify(password, user.password));

@@ -2,13 +2,12 @@
  * Reads the password of the first administrator.
  */
 import type { Settings } from '../../config/settings.ts';
-import { limits } from '../../domain/limits.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { readSecretFile } from './secret-file.ts';
 
 type PodSettings = Pick<Settings, 'adminPasswordFile' | 'operatorTokenFile' | 'kubernetesPod' | 'kubernetesPodIp'>;
-type PasswordSettings = PodSettings & Pick<Settings, 'adminPassword' | 'dataDirectory'>;
+type PasswordSettings = PodSettings & Pick<Settings, 'adminPassword' | 'dataDirectory' | 'minPasswordLength'>;
 
 /**
  * Returns the file whose password must always work. In a pod of the operator, this is the file of
@@ -37,8 +36,10 @@ export function readAdminPassword(settings: PasswordSettings): string | null {
   }
 }
 
-function readValidPassword({ adminPassword, adminPasswordFile, dataDirectory }: PasswordSettings): string | null {
+function readValidPassword(settings: PasswordSettings): string | null {
+  const { adminPassword, adminPasswordFile, dataDirectory, minPasswordLength } = settings;
   const password = adminPassword ?? readSecretFile('--admin-password-file', adminPasswordFile, dataDirectory);
-  if (password === null || Buffer.byteLength(password) >= limits.passwordBytesMin) return password;
-  throw new CommandFailure(`the password of "admin" must have at least ${limits.passwordBytesMin} bytes`, EXIT.usage);
+  if (password === null || Buffer.byteLength(password) >= minPasswordLength) return password;
+  const message = `the password of "admin" must have at least ${minPasswordLength} bytes (--min-password-length)`;
+  throw new CommandFailure(message, EXIT.usage);
 }

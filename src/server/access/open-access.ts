@@ -58,6 +58,7 @@ export function openAccess(settings: Settings, parts: AccessParts): AccessContro
     logger,
     auditLogger,
     adminPassword,
+    minPasswordLength: settings.minPasswordLength,
     hasher,
     mayBootstrap: settings.waitForCluster,
     // One of the initial members may have lost its disk, and cannot tell that from a first start.

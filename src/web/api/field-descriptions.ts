@@ -50,7 +50,8 @@ const ranges = (message: string, all: Readonly<Record<string, { min: number; max
 const groupName = text(1, GROUP_NAME_BYTES_MAX);
 const indexName = { ...text(1, limits.indexNameBytes), pattern: INDEX_NAME.source };
 const accountName = { type: 'string', pattern: NAME.source };
-const password = text(limits.passwordBytesMin, limits.passwordBytes);
+/** The minimum is a setting of the server. */
+const password = text(1, limits.passwordBytes);
 const aclNames = { maxItems: limits.aclNames, items: text(1, limits.aclNameBytes) };
 const UUID = '[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}';
 

@@ -64,6 +64,16 @@ describe('limits of users, roles and tokens', () => {
     await expect(tooShort).rejects.toThrow(`is shorter than ${min} bytes`);
   });
 
+  it.each([1, 12])('--min-password-length %i', async (minPasswordLength) => {
+    const { access } = (await startSecured({}, { minPasswordLength })).as();
+    const password = 'p'.repeat(minPasswordLength);
+    await access.setUser('ann', { password });
+    await expect(access.setUser('ann', { password: password.slice(1) })).rejects.toMatchObject({ field: 'password' });
+    const change = (next: string): Promise<void> => access.changePassword(password, next, { user: 'ann' });
+    await expect(change(password.slice(1))).rejects.toMatchObject({ field: 'password' });
+    await change('q'.repeat(minPasswordLength));
+  });
+
   it('users', async () => {
     const { as, pipeline } = await startSecured();
     const { access } = as();

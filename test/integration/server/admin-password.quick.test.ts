@@ -13,7 +13,7 @@ async function scene(
   const { path: dataDirectory, remove } = await temporaryDirectory();
   onTestFinished(remove);
   const adminPasswordFile = join(dataDirectory, 'admin.txt');
-  const settings = { ...NO_POD, ...pod, adminPassword: null, adminPasswordFile, dataDirectory };
+  const settings = { ...NO_POD, minPasswordLength: 8, ...pod, adminPassword: null, adminPasswordFile, dataDirectory };
   return { dataDirectory, adminPasswordFile, read: () => readAdminPassword(settings) };
 }
 
@@ -22,6 +22,14 @@ it.each(['identity.json', 'rejoin.json'])('may be missing when the data director
   expect(read).toThrow('--admin-password-file: ENOENT');
   writeFileSync(join(dataDirectory, name), '');
   expect(read()).toBeNull();
+});
+
+it('may be as short as --min-password-length allows', async () => {
+  const { adminPasswordFile, read } = await scene({ minPasswordLength: 3 });
+  writeFileSync(adminPasswordFile, 'abc');
+  expect(read()).toBe('abc');
+  writeFileSync(adminPasswordFile, 'ab');
+  expect(read).toThrow('at least 3 bytes');
 });
 
 it('contains the password with its spaces, and may end with a line break', async () => {

@@ -25,7 +25,7 @@ async function fileWith(bytes: Buffer): Promise<string> {
 
 it.each(savedForms(SECRET))('passwords and tokens may have %s', async (_, bytes) => {
   const file = await fileWith(bytes);
-  const noPod = { operatorTokenFile: null, kubernetesPod: null, kubernetesPodIp: null };
+  const noPod = { operatorTokenFile: null, kubernetesPod: null, kubernetesPodIp: null, minPasswordLength: 8 };
   expect(readAdminPassword({ ...noPod, adminPassword: null, adminPasswordFile: file, dataDirectory: '' })).toBe(SECRET);
   const shown = { authorization: `Bearer ${SECRET}`, address: '', certificateNames: () => [] };
   const operator = openOperatorToken({ ...noPod, operatorTokenFile: file }, { clock, logger });
@@ -37,7 +37,7 @@ it.each(savedForms(SECRET))('passwords and tokens may have %s', async (_, bytes)
 
 it.each(['short', '\0\xff\0'])('%j in a password or a token stops no pod of the operator', async (text) => {
   const file = await fileWith(Buffer.from(text, 'latin1'));
-  const pod = { operatorTokenFile: file, kubernetesPod: 'a-1-0', kubernetesPodIp: null };
+  const pod = { operatorTokenFile: file, kubernetesPod: 'a-1-0', kubernetesPodIp: null, minPasswordLength: 8 };
   expect(readAdminPassword({ ...pod, adminPassword: null, adminPasswordFile: file, dataDirectory: '' })).toBeNull();
   const parts = { clock: new ManualClock(), logger };
   expect(() => openOperatorToken({ ...pod, kubernetesPod: null }, parts)).toThrow('--operator-token-file');

@@ -68,7 +68,7 @@ function EditUser({ user, users, roles }: Pick<Access, 'users' | 'roles'> & { us
   };
   // A user may still have a role that was removed.
   const names = new Set([...roles.map(({ name }) => name), ...(user?.roles ?? [])]);
-  const hint = `At least 8 bytes. Empty: ${user?.hasPassword ? 'it stays as it is' : 'only tokens and certificates'}.`;
+  const hint = `By default, at least 8 bytes. Empty: ${user?.hasPassword ? 'it stays as it is' : 'only tokens and certificates'}.`;
   return (
     <Action
       label={user ? 'Edit' : 'New user'}

@@ -90,7 +90,10 @@ export interface Token {
 export interface SetUserRequest {
   /** The user. */
   name: string;
-  /** The new password, 8 to 1,024 bytes. Not set: unchanged; a new user has none. */
+  /**
+   * The new password, of 8 to 1,024 bytes; --min-password-length sets another minimum. If this is not
+   * set, the password stays unchanged, and a new user has none.
+   */
   password?:
     | string
     | undefined;
@@ -111,7 +114,7 @@ export interface ChangePasswordRequest {
   name: string;
   /** The password that the user has now. */
   currentPassword: string;
-  /** The new password, of 8 to 1,024 bytes. */
+  /** The new password, of 8 to 1,024 bytes; --min-password-length sets another minimum. */
   newPassword: string;
 }
 

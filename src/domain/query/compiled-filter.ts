@@ -78,7 +78,7 @@ function prefixFilter(filter: Filter, scope: TextFilter['scope'], prefix: string
 }
 
 function patternFilter(filter: Filter, scope: TextFilter['scope'], text: string, field: string): TextFilter {
-  const pattern = compilePattern(text, field);
+  const pattern = compilePattern(text, field, filter.moreLookAheads);
   const memo = new BoundedMemo(MEMO_CAPACITY, (input: string) => pattern.test(input));
   return { filter, key: keyOf(filter, text), cost: pattern.cost, scope, test: (input) => memo.get(input) };
 }

@@ -27,6 +27,11 @@ export type Filter = (
    * for queries. Consumer groups do not keep it.
    */
   readonly showsTombstones?: true;
+  /**
+   * The pattern has the further look-aheads of `look-aheads.ts`, which only KurrentDB's API takes.
+   * Releases before 0.5.0 cannot run it.
+   */
+  readonly moreLookAheads?: true;
 };
 
 /** The type of a tombstone for a filter that shows them. */

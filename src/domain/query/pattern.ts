@@ -7,6 +7,8 @@ import { RE2JS, RE2JSException, RE2Set } from 're2js';
 import { StoreError } from '../errors.ts';
 import { limits } from '../limits.ts';
 import { patternBytesMax } from './filter.ts';
+import { atomEnd, hasMoreLookAheads, splitLookAheads } from './look-aheads.ts';
+import type { Condition } from './look-aheads.ts';
 import { NameList, splitNames } from './name-list.ts';
 import type { Alternatives } from './name-list.ts';
 
@@ -22,16 +24,16 @@ export interface Pattern {
  * Compiles a pattern. Throws INVALID_ARGUMENT with `field` and the reason when the pattern is
  * empty, longer than `limits.regexBytes`, not valid RE2 syntax, or compiles to more than
  * `limits.regexInstructions`. Alternatives that are plain names count only for
- * `limits.nameListBytes`.
+ * `limits.nameListBytes`. Without `moreLookAheads`, only that of `^(?!A)B` is valid.
  */
-export function compilePattern(text: string, field: string): Pattern {
-  return compileWith(splitNames, text, field);
+export function compilePattern(text: string, field: string, moreLookAheads = false): Pattern {
+  return compileWith(splitNames, text, field, moreLookAheads);
 }
 
 /** Returns whether a valid pattern would exceed a limit if RE2 had to run its plain names too. */
 export function needsNameList(text: string): boolean {
   try {
-    compileWith((rest) => ({ names: [], rest }), text, 'pattern');
+    compileWith((rest) => ({ names: [], rest }), text, 'pattern', true);
     return false;
   } catch (error) {
     if (error instanceof StoreError) return true;
@@ -39,28 +41,32 @@ export function needsNameList(text: string): boolean {
   }
 }
 
-function compileWith(split: typeof splitNames, text: string, field: string): Pattern {
+function compileWith(split: typeof splitNames, text: string, field: string, moreLookAheads: boolean): Pattern {
   checkBytes(text, patternBytesMax(text), field);
-  const parts = splitLookAhead(text);
-  const accepted = split(parts?.rest ?? text);
-  const rejected = parts === null ? null : split(parts.rejected);
-  const hasNames = accepted.names.length + (rejected?.names.length ?? 0) > 0;
-  const expressions = hasNames ? (rejected?.rest ?? '') + (accepted.rest ?? '') : text;
+  const conditions: Condition[] =
+    moreLookAheads || !hasMoreLookAheads(text)
+      ? splitLookAheads(text)
+      : [{ pattern: text, place: 'anywhere', mustMatch: true }];
+  const parts = conditions.map((condition) => ({ ...condition, ...split(condition.pattern) }));
+  const hasNames = parts.some(({ names }) => names.length > 0);
+  const expressions = hasNames ? parts.map(({ rest }) => rest ?? '').join('') : text;
   if (expressions !== '') checkBytes(expressions, limits.regexBytes, field);
+  if (parts.length > limits.regexInstructions) {
+    throw invalid(field, `is too large: its look-aheads need more than ${limits.regexInstructions} instructions`);
+  }
   if (estimateInstructions(expressions) > limits.regexInstructions * ESTIMATE_SLACK) {
     throw invalid(field, `is too large: its repeats expand to more than ${limits.regexInstructions} instructions`);
   }
-  const wanted = compileAlternatives(accepted, parts !== null, field);
-  const unwanted = rejected === null ? null : compileAlternatives(rejected, true, field);
-  const instructions = wanted.instructions + (unwanted?.instructions ?? 0);
+  const compiled = parts.map((part) => compileCondition(part, field));
+  const instructions = compiled.reduce((sum, part) => sum + part.instructions, 0);
   if (instructions > limits.regexInstructions) {
     throw invalid(
       field,
       `is too large: it compiles to ${instructions} instructions, at most ${limits.regexInstructions} are allowed`,
     );
   }
-  if (unwanted === null) return wanted;
-  return { cost: wanted.cost + unwanted.cost, test: (input) => wanted.test(input) && !unwanted.test(input) };
+  const cost = compiled.reduce((sum, part) => sum + part.cost, 0);
+  return { cost, test: (input) => compiled.every((part) => part.test(input)) };
 }
 
 function checkBytes(text: string, max: number, field: string): void {
@@ -71,38 +77,16 @@ function checkBytes(text: string, max: number, field: string): void {
 }
 
 /** `instructions` counts only what RE2 runs. */
-function compileAlternatives(
-  { names, rest }: Alternatives,
-  isAnchored: boolean,
+function compileCondition(
+  { names, rest, place, mustMatch }: Alternatives & Condition,
   field: string,
 ): Pattern & { readonly instructions: number } {
-  const others = rest === null ? null : compile(isAnchored ? `^(?:${rest})` : rest, field);
+  const isAnchored = place === 'start';
+  const others = rest === null ? null : compile(isAnchored ? `^(?:${rest})` : rest, field, place === 'before-end');
   const list = names.length === 0 ? null : new NameList(names, isAnchored);
   const instructions = others?.cost ?? 0;
-  const test = (input: string): boolean => list?.test(input) === true || others?.test(input) === true;
+  const test = (input: string): boolean => (list?.test(input) === true || others?.test(input) === true) === mustMatch;
   return { instructions, cost: instructions + (list?.cost ?? 0), test };
-}
-
-const LOOK_AHEAD = '^(?!';
-
-/**
- * The parts A and B of `^(?!A)B`, with which clients exclude names. RE2 has no look-ahead, but this
- * one means that the text begins with B and not with A. Null: the pattern has another form.
- */
-function splitLookAhead(pattern: string): { readonly rejected: string; readonly rest: string } | null {
-  if (!pattern.startsWith(LOOK_AHEAD)) return null;
-  let depth = 1;
-  let closed = -1;
-  for (let at = LOOK_AHEAD.length; at < pattern.length; at = atomEnd(pattern, at)) {
-    const character = pattern.charAt(at);
-    if (character === '(') depth += 1;
-    else if (character === ')') depth -= 1;
-    // Outside of groups, B would be only one of several alternatives.
-    else if (character === '|' && depth === 0) return null;
-    if (depth === 0 && closed < 0) closed = at;
-  }
-  if (depth !== 0) return null;
-  return { rejected: pattern.slice(LOOK_AHEAD.length, closed), rest: pattern.slice(closed + 1) };
 }
 
 /**
@@ -117,17 +101,29 @@ const ESTIMATE_SLACK = 4;
  */
 const CACHE_BYTES = 4096;
 
-function compile(text: string, field: string): Pattern {
+/** With `isBeforeEnd`, an empty match at the end of the input does not count. */
+function compile(text: string, field: string, isBeforeEnd: boolean): Pattern {
   try {
-    const cost = RE2JS.compile(text).programSize();
+    const single = RE2JS.compile(text);
+    const cost = single.programSize();
     // Only a set takes a limit for its cache. A single pattern may keep 8 MiB.
     const set = new RE2Set(RE2Set.UNANCHORED, 0, cost * CACHE_BYTES);
     set.add(text);
-    return { cost, test: (input) => set.match(input).length > 0 };
+    const test = (input: string): boolean => set.match(input).length > 0;
+    return { cost, test: isBeforeEnd ? beforeEnd(single, test) : test };
   } catch (error) {
     if (error instanceof RE2JSException) throw invalid(field, `is not valid RE2 syntax: ${error.message}`, error);
     throw error;
   }
+}
+
+/** A set does not say where a match begins. A search for the place is slower, but has no cache. */
+function beforeEnd(single: RE2JS, test: Pattern['test']): Pattern['test'] {
+  return (input) => {
+    if (!test(input)) return false;
+    const matcher = single.matcher(input);
+    return matcher.find() && matcher.start() < input.length;
+  };
 }
 
 function invalid(field: string, rule: string, cause?: Error): StoreError<'INVALID_ARGUMENT'> {
@@ -173,27 +169,3 @@ export function estimateInstructions(pattern: string): number {
 }
 
 const REPEAT = /^\{(\d{1,4})(?:,(\d{1,4})?)?\}/;
-
-/**
- * The end of the atom that begins at `at`: an escape, a quoted run, a character class or a single
- * character.
- */
-function atomEnd(pattern: string, at: number): number {
-  const character = pattern.charAt(at);
-  if (character === '\\') {
-    if (pattern.charAt(at + 1) !== 'Q') return at + 2;
-    const end = pattern.indexOf('\\E', at + 2);
-    return end < 0 ? pattern.length : end + 2;
-  }
-  if (character !== '[') return at + 1;
-  let end = at + 1;
-  if (pattern.charAt(end) === '^') end += 1;
-  if (pattern.charAt(end) === ']') end += 1;
-  while (end < pattern.length && pattern.charAt(end) !== ']') {
-    if (pattern.startsWith('[:', end)) {
-      const closed = pattern.indexOf(':]', end + 2);
-      end = closed < 0 ? end + 1 : closed + 2;
-    } else end += pattern.charAt(end) === '\\' ? 2 : 1;
-  }
-  return end + 1;
-}

@@ -11,7 +11,7 @@ import type { StreamAppend } from '../../domain/append.ts';
 import { groupStreams } from '../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../domain/consumer-group.ts';
 import { groupExists, groupNotFound, notServing, StoreError } from '../../domain/errors.ts';
-import { LEVEL_0_3, LEVEL_0_4 } from '../../domain/feature-level.ts';
+import { LEVEL_0_3, LEVEL_0_4, LEVEL_0_5 } from '../../domain/feature-level.ts';
 import type { Feature } from '../../domain/feature-level.ts';
 import { needsNameList } from '../../domain/query/pattern.ts';
 import { keepNewest } from '../job-events.ts';
@@ -231,8 +231,8 @@ export class GroupDirectory implements JobInstance {
     const part: StreamAppend = { streamId: GROUPS_STREAM, events: [changeEvent(change)], expectedVersion };
     const { name, webhook = null }: Pick<GroupDefinition, 'name' | 'webhook'> =
       change.kind === 'created' ? change.definition : change;
-    const isLong = change.kind === 'created' && hasLongFilter(change.definition);
-    const level = isLong ? LEVEL_0_4 : webhook === null ? undefined : LEVEL_0_3;
+    const ofFilter = change.kind === 'created' ? filterLevel(change.definition) : undefined;
+    const level = ofFilter ?? (webhook === null ? undefined : LEVEL_0_3);
     const before = this.#groups.get(name);
     const [result] = await this.#pipeline.append({ streams: [part, ...others], condition: null, level }, this.signal);
     this.#revision = result?.lastRevision ?? this.#revision;
@@ -291,7 +291,18 @@ export async function featuresOfGroups(pipeline: EventPipeline, signal: AbortSig
   const features: Feature[] = [];
   if (definitions.some(({ webhook = null }) => webhook !== null)) features.push('webhooks');
   if (definitions.some(hasLongFilter)) features.push('long filters of consumer groups');
+  if (definitions.some(hasMoreLookAheads)) features.push('look-aheads in filters of persistent subscriptions');
   return features;
+}
+
+/** The feature level that a leader needs for the filter; undefined if every release can run it. */
+function filterLevel(definition: GroupDefinition): number | undefined {
+  if (hasMoreLookAheads(definition)) return LEVEL_0_5;
+  return hasLongFilter(definition) ? LEVEL_0_4 : undefined;
+}
+
+function hasMoreLookAheads({ source }: GroupDefinition): boolean {
+  return source.kind === 'all' && source.filter?.moreLookAheads === true;
 }
 
 /** Whether the filter lists more names than releases before 0.4.0 can run. */

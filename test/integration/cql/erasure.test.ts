@@ -140,6 +140,7 @@ it('refuses feature level 4 only beside a server that does not report it', async
       "KurrentDB's rules for scripts",
       'long filters of consumer groups',
       'projections with --emit-from',
+      'look-aheads in filters of persistent subscriptions',
     ],
   ]);
 });

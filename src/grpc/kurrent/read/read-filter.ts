@@ -3,6 +3,7 @@
  */
 import { anyPrefixPattern } from '../../../domain/query/filter.ts';
 import type { Filter } from '../../../domain/query/filter.ts';
+import { hasMoreLookAheads } from '../../../domain/query/look-aheads.ts';
 import { limits } from '../../../domain/limits.ts';
 import { validateFilter } from '../../../domain/validate/validate-query.ts';
 import { invalidArgument, validateCount } from '../../../domain/validate/validate-text.ts';
@@ -24,7 +25,7 @@ export function readFilter(option: FilterOptions['filter']): Filter {
   const pattern = regex === '' && others.length > 0 ? anyPrefix(prefixes) : regex;
   const filter: Filter = pattern === '' ? { kind: `${scope}-prefix`, prefix } : { kind: `${scope}-regex`, pattern };
   validateFilter(filter, PATH);
-  return filter;
+  return hasMoreLookAheads(pattern) ? { ...filter, moreLookAheads: true } : filter;
 }
 
 function anyPrefix(prefixes: readonly string[]): string {

@@ -160,6 +160,11 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
       observer.connectionRefused();
     },
   });
+  const setServing = (serving: boolean): void => {
+    health.setServing(serving);
+    // As in KurrentDB, the check keeps passing without a leader, since it may be a liveness probe.
+    if (serving) front.goLive();
+  };
   let stopped: Promise<void> | null = null;
   const stop = async (graceMillis: number, otherCalls?: Promise<void>): Promise<void> => {
     health.setServing(false);
@@ -176,14 +181,12 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   return {
     async start() {
       const bound = await front.start(() => gate.listen(options.host, options.port));
-      health.setServing(options.serving ?? true);
+      setServing(options.serving ?? true);
       return bound;
     },
     handlers: { methods, context },
     addPort: (port) => gate.listen(options.host, port),
-    setServing: (serving) => {
-      health.setServing(serving);
-    },
+    setServing,
     get liveCalls() {
       return context.liveCalls;
     },

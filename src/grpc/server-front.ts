@@ -4,9 +4,11 @@
 import { defined } from '../lib/assert.ts';
 import type { InvariantViolation } from '../lib/assert.ts';
 import type { Clock } from '../lib/clock.ts';
-import type { ConnectionGateOptions } from '../net/connection-gate.ts';
+import type { ClosedConnection, ConnectionGateOptions } from '../net/connection-gate.ts';
 import type { TlsSource } from '../net/tls/tls-source.ts';
 import type { AccessControl } from '../security/access-control.ts';
+import type { Logger } from '../telemetry/logger.ts';
+import { RepeatedWarnings } from '../telemetry/repeated-warnings.ts';
 import { openTransport } from './grpc-js/call-transport.ts';
 import type { TransportSettings } from './grpc-js/call-transport.ts';
 import { startCall } from './calls/start-call.ts';
@@ -19,6 +21,7 @@ import type { WorkerPlan } from './workers/worker-pool.ts';
 /** See `GrpcServerOptions`. */
 interface FrontOptions extends Partial<Pick<TransportSettings, 'tlsOptional' | 'streamsPerConnectionMax'>> {
   readonly clock: Clock;
+  readonly logger: Logger;
   readonly tls?: TlsSource;
   readonly access?: AccessControl;
   readonly workers?: WorkerPlan | null;
@@ -28,9 +31,11 @@ interface FrontOptions extends Partial<Pick<TransportSettings, 'tlsOptional' | '
 /** What lies between the sockets and the calls of a server. */
 export interface ServerFront {
   /** Where the connection gate passes connections. */
-  readonly connections: Pick<ConnectionGateOptions, 'accepted' | 'standInFor'>;
+  readonly connections: Pick<ConnectionGateOptions, 'accepted' | 'closed' | 'standInFor'>;
   /** Calls `listen` when connections can be served. Leaves nothing running if it rejects. */
   start<T>(listen: () => Promise<T>): Promise<T>;
+  /** Lets the health check over HTTP pass from now on. */
+  goLive(): void;
   /** Tells clients to start no more calls. A connection closes with its last call. */
   shutDown(): void;
   /** To be called when all connections have closed. */
@@ -39,7 +44,7 @@ export interface ServerFront {
 
 /** Creates the front, which does not run yet. */
 export function openFront(
-  { clock, tls: source, access, workers = null, onFatal, ...limits }: FrontOptions,
+  { clock, logger, tls: source, access, workers = null, onFatal, ...limits }: FrontOptions,
   { requestBytesMax, uploadWindowBytes = 0 }: ServerMemory,
   handlers: CallHandlers,
 ): ServerFront {
@@ -48,16 +53,25 @@ export function openFront(
   const handshakeRefused = (address: string, target: string): void => {
     access?.audit.refused({ caller: null, address, method: 'TLS handshake', target, forwarded: false, client: null });
   };
-  const shared = { clock, tls: source ?? null, handshakeRefused, ...handlers };
+  const warnings = new RepeatedWarnings(logger, clock);
+  const closed: ClosedConnection = (address, reason) => {
+    warnings.warn(reason, 'closed the connection of a client', { address, reason });
+  };
+  const shared = { clock, tls: source ?? null, handshakeRefused, closed, ...handlers };
   if (workers === null) {
     const byPath = new Map(handlers.methods.map((method) => [method.path, method]));
     const receive: CallReceiver = (call, { path }) => startCall(call, defined(byPath.get(path), 'a method'), handlers);
-    const { accept, shutDown } = openTransport({ ...settings, ...shared, receive, turns: handlers.context.turns });
-    return { connections: { accepted: accept }, start: (listen) => listen(), shutDown, stop: () => Promise.resolve() };
+    const { accept, ...transport } = openTransport({ ...settings, ...shared, receive, turns: handlers.context.turns });
+    return {
+      ...transport,
+      connections: { accepted: accept, closed },
+      start: (listen) => listen(),
+      stop: () => Promise.resolve(),
+    };
   }
   const pool = new WorkerPool(workers, { ...shared, settings, onFatal });
   return {
-    connections: { accepted: () => undefined, standInFor: pool.standInFor },
+    connections: { accepted: () => undefined, closed, standInFor: pool.standInFor },
     start: (listen) =>
       pool
         .start()
@@ -66,6 +80,7 @@ export function openFront(
           await pool.stop();
           throw error;
         }),
+    goLive: () => pool.goLive(),
     shutDown: () => pool.shutDown(),
     stop: () => pool.stop(),
   };

@@ -10,6 +10,9 @@ import type { Connection } from './connection-slots.ts';
 import { listen } from './listen.ts';
 import type { BoundAddress } from './listen.ts';
 
+/** Is told that this side closes a connection. Many connections have the same `reason`. */
+export type ClosedConnection = (address: string, reason: string) => void;
+
 export interface ConnectionGateOptions {
   /** Maximum number of open connections. */
   readonly max: number;
@@ -21,6 +24,8 @@ export interface ConnectionGateOptions {
   readonly accepted: (socket: Socket) => void;
   /** Called for each connection that was closed because there are too many. */
   readonly refused: () => void;
+  /** Called for each connection that the gate closes, except by {@link ConnectionGate.cut}. */
+  readonly closed?: ClosedConnection;
   /**
    * For connections that another thread serves. The gate then reads nothing from a socket, keeps
    * its stand-in, and does not call `accepted`.
@@ -59,26 +64,32 @@ export class ConnectionGate {
   /** Open connections by {@link keyOf} their remote end. */
   readonly #byRemote = new Map<string, Connection>();
   readonly #accepted: (socket: Socket) => void;
+  readonly #closed: ClosedConnection;
   /** Connections in other threads. Node's servers no longer count them. */
   readonly #distant = new Set<Promise<void>>();
   #cancelSweep: CancelTimer | null = null;
 
-  constructor({ max, clock, accepted, refused, standInFor }: ConnectionGateOptions) {
+  constructor({ max, clock, accepted, refused, closed = () => undefined, standInFor }: ConnectionGateOptions) {
     this.#clock = clock;
-    this.#slots = new ConnectionSlots(max, refused);
+    this.#closed = closed;
+    const noRoom = (remote?: RemoteEnd): void => {
+      refused();
+      closed(remote?.remoteAddress ?? '', `the server takes ${max} connections, and fewer from one address`);
+    };
+    this.#slots = new ConnectionSlots(max, noRoom);
     this.#accepted = accepted;
     const take = (socket: Socket): void => {
       if (standInFor === undefined) this.adopt(socket);
       else if (this.#distant.size < max + LEAVING) this.#handOver(standInFor(socket));
       else {
+        noRoom(socket);
         socket.destroy();
-        refused();
       }
     };
     this.#createServer = () => {
       const server = createServer({ noDelay: true, pauseOnConnect: standInFor !== undefined }, take);
       server.maxConnections = max + LEAVING;
-      return server.on('drop', refused);
+      return server.on('drop', noRoom);
     };
   }
 
@@ -159,9 +170,11 @@ export class ConnectionGate {
   #sweepLater(): CancelTimer {
     return this.#clock.setTimer(GREETING_MILLIS / 4, () => {
       const before = this.#clock.monotonicMillis() - GREETING_MILLIS;
-      this.#slots.closeIdle(
-        (socket) => (this.#acceptedAt.get(socket) ?? 0) <= before && socket.bytesRead < GREETING_BYTES,
-      );
+      this.#slots.closeIdle((socket) => {
+        const isSilent = (this.#acceptedAt.get(socket) ?? 0) <= before && socket.bytesRead < GREETING_BYTES;
+        if (isSilent) this.#closed(socket.remoteAddress ?? '', `the client was silent for ${GREETING_MILLIS / 1000} s`);
+        return isSilent;
+      });
       this.#cancelSweep = this.#slots.count > 0 ? this.#sweepLater() : null;
     });
   }

@@ -32,7 +32,7 @@ interface Neighbours {
 
 export class ConnectionSlots {
   readonly #max: number;
-  readonly #refused: () => void;
+  readonly #refused: (socket: Connection) => void;
   readonly #sockets = new Map<Connection, Neighbours>();
   readonly #byAddress = new Map<string, Neighbours>();
 
@@ -40,7 +40,7 @@ export class ConnectionSlots {
    * `max`: maximum number of open connections. `refused` is called for each connection that is
    * closed for lack of a slot.
    */
-  constructor(max: number, refused: () => void = () => undefined) {
+  constructor(max: number, refused: (socket: Connection) => void = () => undefined) {
     this.#max = max;
     this.#refused = refused;
   }
@@ -65,7 +65,7 @@ export class ConnectionSlots {
     const free = this.#max - this.#sockets.size;
     if (neighbours.count >= SHARE_OF_FREE * free && !this.#closeOneOf(free > 0 ? neighbours : this.#mostIdle())) {
       socket.destroy();
-      this.#refused();
+      this.#refused(socket);
       return false;
     }
     this.#byAddress.set(address, neighbours);
@@ -106,7 +106,7 @@ export class ConnectionSlots {
     const [longest] = neighbours?.idle ?? [];
     if (longest === undefined) return false;
     longest.destroy();
-    this.#refused();
+    this.#refused(longest);
     // The close event comes later, but the slot is free now.
     this.#leave(longest);
     return true;

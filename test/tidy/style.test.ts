@@ -11,8 +11,10 @@ const FOREIGN_NAMES = new Set([
   ...['maxLength', 'maxProperties', 'maxSchemaAgreementWaitSeconds', 'maxSessionMemory', 'MAX_SAFE_INTEGER'],
   ...[
     'maxAttempts',
+    'maxConcurrentStreams',
     'maxItems',
     'maxOutputLength',
+    'maxSendHeaderBlockLength',
     'maxSockets',
     'maxYoungGenerationSizeMb',
     'maxOldGenerationSizeMb',

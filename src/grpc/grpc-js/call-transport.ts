@@ -9,16 +9,20 @@ import type { MethodDefinition, ServerOptions } from '@grpc/grpc-js';
 import { limits } from '../../domain/limits.ts';
 import { InvariantViolation } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
+import type { ClosedConnection } from '../../net/connection-gate.ts';
+import type { FailedHandshake } from '../../net/tls/failed-handshake.ts';
+import { tlsServer } from '../../net/tls/optional-tls.ts';
 import { speaksTls } from '../../net/tls/speaks-tls.ts';
 import type { TlsSource } from '../../net/tls/tls-source.ts';
-import { followClientCertificates } from './client-certificates.ts';
 import type { CallTurns } from '../calls/limits/call-turns.ts';
 import type { MethodShape } from '../calls/call.ts';
+import { kurrentHttpAnswers } from './http-answers.ts';
+import { HttpRequests } from './http-requests.ts';
+import { serveSessions } from './http2-sessions.ts';
 import { interceptWith } from './library-call.ts';
 import type { CallReceiver } from './library-call.ts';
 import { receiveCalls } from './new-calls.ts';
 import { UploadWindows } from './upload-windows.ts';
-import { serverCredentials } from './tls-credentials.ts';
 
 /** See `GrpcServerOptions`. */
 export interface TransportSettings {
@@ -36,36 +40,41 @@ export interface TransportOptions extends TransportSettings {
   readonly turns: CallTurns;
   /** Called for each client whose certificate is missing or refused. */
   readonly handshakeRefused: (address: string, reason: string) => void;
+  readonly closed: ClosedConnection;
 }
 
 export interface CallTransport {
   /** Serves a connection whose first bytes can be read. */
   readonly accept: (socket: Socket) => void;
+  /** Lets the health check over HTTP pass from now on. */
+  readonly goLive: () => void;
   /** Tells clients to start no more calls. A connection closes with its last call. */
   readonly shutDown: () => void;
 }
 
-/** The calls of a client that does not answer a ping are cancelled. */
-const KEEPALIVE_MILLIS = 30_000;
-const KEEPALIVE_TIMEOUT_MILLIS = 20_000;
-
 /** Creates a transport, which has no listening socket. */
 export function openTransport(options: TransportOptions): CallTransport {
-  const { turns } = options;
+  const { turns, clock, closed } = options;
+  let isLive = false;
+  const answers = kurrentHttpAnswers(() => isLive);
+  const http = new HttpRequests(answers, clock, closed);
   const server = new Server({ ...channelOptions(options), interceptors: [interceptWith(options.receive)] });
   registerMethods(server, options.methods);
-  receiveCalls(server, turns, new UploadWindows(options.clock, options.uploadWindowBytes));
-  const injector = server.createConnectionInjector(serverCredentials(options.tls));
-  followClientCertificates(server, options.clock, options.handshakeRefused);
-  const plain = options.tlsOptional ? server.createConnectionInjector(serverCredentials(null)) : null;
+  receiveCalls(server, { turns, clock, http, windows: new UploadWindows(clock, options.uploadWindowBytes) });
+  const http2 = serveSessions(server, options.streamsPerConnectionMax, clock, closed);
+  const serve = (socket: Socket, isHttp2: boolean): void => (isHttp2 ? http2(socket) : http.accept(socket));
+  const secure = options.tls === null ? null : handshakes(options.tls, options, serve);
   return {
     accept: (socket) => {
       // The library reads at once what has already arrived, which may be hundreds of calls.
       turns.run(socket.remoteAddress ?? '', () => {
         if (socket.destroyed) return;
-        const isPlain = plain !== null && !speaksTls(socket);
-        (isPlain ? plain : injector).injectConnection(socket);
+        if (secure !== null && (!options.tlsOptional || speaksTls(socket))) secure(socket);
+        else serve(socket, speaksHttp2(socket));
       });
+    },
+    goLive: () => {
+      isLive = true;
     },
     shutDown: () => {
       // The callback is useless: on Node 24 it runs while calls are still live. forceShutdown
@@ -75,13 +84,36 @@ export function openTransport(options: TransportOptions): CallTransport {
   };
 }
 
-function channelOptions({ streamsPerConnectionMax, requestBytesMax }: TransportSettings): ServerOptions {
+/** Returns the function that begins TLS on a socket. The client chooses the version of HTTP. */
+function handshakes(
+  tls: TlsSource,
+  { handshakeRefused, closed }: TransportOptions,
+  serve: (socket: Socket, isHttp2: boolean) => void,
+): (socket: Socket) => void {
+  const failed = ({ address, reason, isCertificate, hasLeft }: FailedHandshake): void => {
+    if (isCertificate) handshakeRefused(address, reason);
+    if (!hasLeft) closed(address, `the TLS handshake has failed: ${reason.trim()}`);
+  };
+  const server = tlsServer(tls, failed, { ALPNProtocols: ['h2', 'http/1.1'] });
+  server.on('secureConnection', (socket) => {
+    // An error without a listener ends the process, and a session that has closed has none.
+    socket.on('error', () => undefined);
+    serve(socket, socket.alpnProtocol === 'h2');
+  });
+  return (socket) => server.emit('connection', socket);
+}
+
+/** Whether the first bytes, which stay in the socket, begin the preface of HTTP/2. */
+function speaksHttp2(socket: Socket): boolean {
+  const first = socket.read() as Buffer;
+  socket.unshift(first);
+  return 'PRI '.startsWith(first.toString('latin1', 0, 4));
+}
+
+function channelOptions({ requestBytesMax }: TransportSettings): ServerOptions {
   return {
     'grpc.max_receive_message_length': requestBytesMax,
     'grpc.max_send_message_length': limits.requestBytes,
-    'grpc.max_concurrent_streams': streamsPerConnectionMax,
-    'grpc.keepalive_time_ms': KEEPALIVE_MILLIS,
-    'grpc.keepalive_timeout_ms': KEEPALIVE_TIMEOUT_MILLIS,
     // Nothing uses the library's introspection, and it costs time in every call.
     'grpc.enable_channelz': 0,
   };

@@ -86,7 +86,7 @@ export class UploadWindows {
       // The window of the connection limits what was sent before the client got the new setting.
       connection.lateBytes += bytes;
       if (connection.lateBytes <= WIDE_WINDOW) return;
-      session.destroy(new Error('the client ignores the window'), constants.NGHTTP2_FLOW_CONTROL_ERROR);
+      session.destroy(new Error('the client ignores the flow control window'), constants.NGHTTP2_FLOW_CONTROL_ERROR);
     }
   }
 

@@ -51,6 +51,8 @@ export interface ToMain extends Lending {
   /** The worker has started, or answers {@link ToWorker.ping}. */
   alive(): void;
   connectionClosed(connection: number): void;
+  /** The worker closes a connection for this reason. */
+  closing(address: string, reason: string): void;
   handshakeRefused(address: string, reason: string): void;
   /** Precedes the first call of an HTTP/2 session. */
   http2Opened(session: number, remote: RemoteEnd, certificate: PeerCertificate | undefined): void;
@@ -85,6 +87,8 @@ export interface ToWorker {
   tls(material: ClonedTls): void;
   adopt(connection: number, socket: Socket): void;
   closeConnection(connection: number): void;
+  /** Lets the health check over HTTP pass. */
+  goLive(): void;
   /** Tells clients to start no more calls. */
   shutDown(): void;
   /** The memory of {@link Lending.wait} was taken for the worker. */

@@ -17,7 +17,7 @@ import type { Lending, ToMain, ToWorker } from './protocol.ts';
 import { RelayedCall } from './relayed-call.ts';
 import type { CallOrigin, RelayedConnection } from './relayed-call.ts';
 
-type CallEvents = Omit<ToMain, keyof Lending | 'alive' | 'connectionClosed' | 'handshakeRefused'>;
+type CallEvents = Omit<ToMain, keyof Lending | 'alive' | 'connectionClosed' | 'closing' | 'handshakeRefused'>;
 
 /** Returns whether workers may read requests before the main thread has admitted their calls. */
 export function readsAtOnce({ context }: CallHandlers): boolean {

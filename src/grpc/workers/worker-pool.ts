@@ -73,6 +73,11 @@ export class WorkerPool {
   readonly standInFor = (socket: Socket): DistantConnection =>
     this.#threads.reduce((best, each) => (each.connections < best.connections ? each : best)).standInFor(socket);
 
+  /** Lets the health check over HTTP pass. */
+  goLive(): void {
+    for (const { link } of this.#threads) link.call('goLive');
+  }
+
   /** Tells clients to start no more calls. */
   shutDown(): void {
     for (const { link } of this.#threads) link.call('shutDown');

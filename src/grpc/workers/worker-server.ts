@@ -35,16 +35,24 @@ export function serveInWorker(port: MessagePort, setup: WorkerSetup): void {
   const relay = new CallRelay(setup, { main, intake, budget });
   const { calls } = relay;
   const tls = setup.tls === null ? null : new RelayedTls(setup.tls);
+  const closed = (address: string, reason: string): void => main.call('closing', address, reason);
   const transport = openTransport({
     ...setup,
     tls,
     clock,
+    closed,
     turns: new CallTurns(clock, setup.waitingCallsMax),
     receive: (call, method) => relay.begin(call, method),
     handshakeRefused: (address, reason) => main.call('handshakeRefused', address, reason),
   });
   // The main thread limits the connections. This gate closes those that stay silent.
-  const gate = new ConnectionGate({ max: Infinity, clock, accepted: transport.accept, refused: () => undefined });
+  const gate = new ConnectionGate({
+    max: Infinity,
+    clock,
+    accepted: transport.accept,
+    refused: () => undefined,
+    closed,
+  });
   const sockets = new Map<number, Socket>();
   const receiver: ToWorker = {
     ping: () => main.call('alive'),
@@ -58,6 +66,7 @@ export function serveInWorker(port: MessagePort, setup: WorkerSetup): void {
       gate.adopt(socket);
     },
     closeConnection: (connection) => sockets.get(connection)?.destroy(),
+    goLive: transport.goLive,
     shutDown: transport.shutDown,
     granted: (waiter, bytes) => budget.granted(waiter, bytes),
     contended: () => intake.contended(),

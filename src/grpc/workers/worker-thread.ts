@@ -9,7 +9,7 @@ import { InvariantViolation } from '../../lib/assert.ts';
 import { afterMicrotasks } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { MiB } from '../../lib/sizes.ts';
-import type { DistantConnection } from '../../net/connection-gate.ts';
+import type { ClosedConnection, DistantConnection } from '../../net/connection-gate.ts';
 import { Backlog } from './backlog.ts';
 import { deliver, Link } from './link.ts';
 import type { Batch } from './link.ts';
@@ -28,6 +28,7 @@ export interface ThreadOptions extends CallHandlers {
   readonly lender: BudgetLender;
   readonly clock: Clock;
   readonly handshakeRefused: (address: string, reason: string) => void;
+  readonly closed: ClosedConnection;
   readonly onFatal: (error: InvariantViolation) => void;
 }
 
@@ -73,6 +74,7 @@ export class WorkerThread {
         this.#connections.delete(id);
         connection?.emit('close');
       },
+      closing: options.closed,
       handshakeRefused: options.handshakeRefused,
     };
     const fail = (what: string, cause?: unknown): void => {

@@ -10,6 +10,8 @@ export interface FailedHandshake {
   readonly reason: string;
   /** Whether the other side's certificate was missing or refused. */
   readonly isCertificate: boolean;
+  /** Whether the other side has closed the connection itself, as probes of load balancers do. */
+  readonly hasLeft: boolean;
 }
 
 /** Takes the arguments of the `tlsClientError` event. */
@@ -19,7 +21,9 @@ export function failedHandshake(error: Error, socket: TLSSocket): FailedHandshak
   // After a refused certificate, `error` says only that the socket was closed.
   const problem = socket.authorizationError as Error | string | null;
   if (problem !== null)
-    return { address, reason: `its certificate is refused: ${String(problem)}`, isCertificate: true };
-  const isMissing = (error as NodeJS.ErrnoException).code === 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE';
-  return { address, reason: isMissing ? 'it has no certificate' : error.message, isCertificate: isMissing };
+    return { address, reason: `its certificate is refused: ${String(problem)}`, isCertificate: true, hasLeft: false };
+  const { code } = error as NodeJS.ErrnoException;
+  const isMissing = code === 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE';
+  const reason = isMissing ? 'it has no certificate' : error.message;
+  return { address, reason, isCertificate: isMissing, hasLeft: code === 'ECONNRESET' };
 }

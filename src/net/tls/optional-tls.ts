@@ -4,9 +4,10 @@
  */
 import type { Socket } from 'node:net';
 import { createServer } from 'node:tls';
-import type { SecureContextOptions } from 'node:tls';
+import type { SecureContextOptions, Server, TlsOptions } from 'node:tls';
 import type { Clock } from '../../lib/clock.ts';
 import { failedHandshake } from './failed-handshake.ts';
+import type { FailedHandshake } from './failed-handshake.ts';
 import { speaksTls } from './speaks-tls.ts';
 import { CLIENT_TLS_PARAMETERS } from './tls-parameters.ts';
 import type { TlsSource } from './tls-source.ts';
@@ -16,25 +17,34 @@ import { trustAnchors } from './trust-anchors.ts';
 export type Upgrade = (socket: Socket, serve: (socket: Socket) => void) => void;
 
 /** The options of a server for clients, with the source's current certificates. */
-export function serverContext({ current: { cert, key, ca } }: TlsSource): SecureContextOptions {
+function serverContext({ current: { cert, key, ca } }: TlsSource): SecureContextOptions {
   return { ...CLIENT_TLS_PARAMETERS, cert, key, ...(ca === null ? {} : { ca: trustAnchors(ca) }) };
+}
+
+/**
+ * Returns a TLS server that does not listen, and always has the source's current certificates. If
+ * the source has authorities, clients must present a certificate that one of them has signed.
+ */
+export function tlsServer(tls: TlsSource, failed: (handshake: FailedHandshake) => void, more?: TlsOptions): Server {
+  const asks = tls.current.ca !== null;
+  const server = createServer({ ...more, ...serverContext(tls), requestCert: asks, rejectUnauthorized: asks });
+  tls.onChange(() => {
+    server.setSecureContext(serverContext(tls));
+  });
+  return server.on('tlsClientError', (error, socket) => {
+    failed(failedHandshake(error, socket));
+    socket.destroy();
+  });
 }
 
 /** `refused` is called for each client whose certificate is missing or refused. */
 export function optionalTls(tls: TlsSource, clock: Clock, refused: (address: string, reason: string) => void): Upgrade {
-  const asksClients = tls.current.ca !== null;
-  const server = createServer({ ...serverContext(tls), requestCert: asksClients, rejectUnauthorized: asksClients });
+  const server = tlsServer(tls, ({ address, reason, isCertificate }) => {
+    if (isCertificate) refused(address, reason);
+  });
   // Node has no public way from a TLS socket to its TCP socket, but both have the same addresses.
   const keyOf = (socket: Socket): string => [socket.remoteAddress, socket.remotePort, socket.localAddress].join();
   const waiting = new Map<string, (socket: Socket) => void>();
-  tls.onChange(() => {
-    server.setSecureContext(serverContext(tls));
-  });
-  server.on('tlsClientError', (error, socket) => {
-    const { address, reason, isCertificate } = failedHandshake(error, socket);
-    if (isCertificate) refused(address, reason);
-    socket.destroy();
-  });
   server.on('secureConnection', (secure) => {
     const serve = waiting.get(keyOf(secure));
     // A resumed session does not check the certificate again.

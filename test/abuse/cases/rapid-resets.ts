@@ -2,6 +2,7 @@
  * Calls that are opened and reset at once, thousands a second (CVE-2023-44487). Each connection
  * stays below the number of resets after which the server closes it.
  */
+import { RAPID_RESETS_MAX } from '../../../src/grpc/calls/limits/rapid-resets.ts';
 import { resetCalls } from '../../support/grpc/reset-calls.ts';
 import type { AbuseCase } from '../abuse-case.ts';
 import { startHonestClient } from '../honest-client.ts';
@@ -10,7 +11,7 @@ import { delayLimit } from '../pace.ts';
 import { startVictim } from '../victim-server.ts';
 
 const CONNECTIONS = 4;
-const RESETS = 900;
+const RESETS = RAPID_RESETS_MAX - 100;
 const WORST_MILLIS = 500;
 
 const rapidResets: AbuseCase = {

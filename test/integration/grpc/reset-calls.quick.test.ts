@@ -1,5 +1,4 @@
 // Calls that their clients reset cost no slots.
-import { once } from 'node:events';
 import { afterEach, describe, expect, it } from 'vitest';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -31,14 +30,5 @@ describe('calls that are reset at once', () => {
     const appended = await service.client({ deadlineMillis: 10_000 }).append('s', [{ type: 't' }]);
     expect(appended).toMatchObject({ firstPosition: 0 });
     await eventually('all calls to end', () => service.server.liveCalls === 0);
-  });
-
-  it('end their connection when there are thousands', async () => {
-    const service = await start();
-    const socket = await resetCalls(service.address, 10_000);
-    release.push(() => socket.destroy());
-    if (!socket.closed) await once(socket, 'close');
-    const appended = await service.client({ deadlineMillis: 10_000 }).append('s', [{ type: 't' }]);
-    expect(appended).toMatchObject({ firstPosition: 0 });
   });
 });

@@ -23,7 +23,7 @@ export class RefusedStreams {
     const own = this.#bySession.get(session) ?? { count: 0 };
     this.#bySession.set(session, own);
     if (this.#count >= REFUSED_MAX && own.count >= REFUSED_EACH_MAX) {
-      session.destroy();
+      session.destroy(new Error('the server is overloaded, and the client keeps beginning calls that are refused'));
       return;
     }
     this.#count += 1;

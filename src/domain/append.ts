@@ -11,7 +11,8 @@ import type { StoreIdentity } from './store-identity.ts';
 export type ExpectedVersion =
   | { readonly kind: 'any' }
   | { readonly kind: 'no-stream' }
-  | { readonly kind: 'stream-exists' }
+  /** With `orMetadata`, a stream that has metadata but never had an event exists too. */
+  | { readonly kind: 'stream-exists'; readonly orMetadata?: boolean }
   | { readonly kind: 'revision'; readonly revision: number };
 
 /** Events for one stream: at least one, and no event id twice. */
@@ -35,6 +36,11 @@ export interface StreamAppend {
    * document, so the document may carry an outdated deletion.
    */
   readonly mayBeWrittenBack?: boolean;
+  /**
+   * This applies to `delete`. The deletion also clears the stream's metadata, except for its ACL.
+   * If the stream has metadata but no events, that is all it does.
+   */
+  readonly clearsMetadata?: boolean;
   /**
    * Set for the stream `$erasures`: what its single event erases. The leader fills in the event's
    * data. The expected version refers to the stream whose events are erased.

@@ -14,7 +14,7 @@ import { checkWriteBack, isRedundantChange, resolveChange, subjectOfPart } from 
 import type { DecisionPlace, DecisionView, StreamView } from './decision-view.ts';
 import { StoreError, streamTombstoned } from './errors.ts';
 import type { ProposedEvent } from './event.ts';
-import { checkVersion } from './expected-version.ts';
+import { checkVersion, holdsByMetadata } from './expected-version.ts';
 import { defined } from '../lib/assert.ts';
 import { decideChecks } from './stream-checks.ts';
 import { wholeStreams } from './whole-streams.ts';
@@ -135,7 +135,8 @@ function checkPart(part: StreamAppend, stream: StreamView | undefined, view: Dec
   const deletes = isDeletion(part);
   const subject = deletes ? subjectOfPart(part) : part.streamId;
   const lastRevision = (deletes ? view.stream(subject) : stream)?.head.lastRevision ?? null;
-  if (part.change === 'delete' && lastRevision === null) {
+  const hasMetadataToClear = part.clearsMetadata === true && stream !== undefined;
+  if (part.change === 'delete' && lastRevision === null && !hasMetadataToClear) {
     return new StoreError('STREAM_NOT_FOUND', `stream "${subject}" does not exist`, { streamId: subject });
   }
   const retention = view.retention(subject);
@@ -147,6 +148,7 @@ function checkPart(part: StreamAppend, stream: StreamView | undefined, view: Dec
     const deleted = checkVersion({ kind: 'stream-exists' }, subject, lastRevision, retention);
     if (deleted !== null) return deleted;
   }
+  if (holdsByMetadata(part.expectedVersion, subject, view)) return null;
   return checkVersion(part.expectedVersion, subject, lastRevision, retention) ?? checkWriteBack(part, view);
 }
 

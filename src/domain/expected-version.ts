@@ -6,9 +6,11 @@
  */
 import { unreachable } from '../lib/assert.ts';
 import type { ExpectedVersion } from './append.ts';
+import type { DecisionView } from './decision-view.ts';
 import { StoreError } from './errors.ts';
 import { streamExists } from './removal/retention.ts';
 import type { Retention } from './removal/retention.ts';
+import { metadataStreamOf } from './removal/stream-metadata.ts';
 
 /**
  * Null when the stream is at the expected version. `lastRevision` is null when the stream never had
@@ -33,6 +35,17 @@ export function checkVersion(
     `stream "${streamId}" is not at the expected version: expected ${wanted}, but ${found}`,
     { streamId, expected: wanted, actualRevision: exists ? lastRevision : null },
   );
+}
+
+/** Whether the expected version depends on the head of the stream's metadata stream. */
+export function countsMetadata(expected: ExpectedVersion): boolean {
+  return expected.kind === 'stream-exists' && expected.orMetadata === true;
+}
+
+/** Whether the expected version holds because the stream has metadata, and is not deleted. */
+export function holdsByMetadata(expected: ExpectedVersion, streamId: string, view: DecisionView): boolean {
+  if (!countsMetadata(expected) || view.retention(streamId).state !== 'open') return false;
+  return view.stream(metadataStreamOf(streamId)) !== undefined;
 }
 
 /**

@@ -5,7 +5,7 @@
 import type { StreamCheck } from './append.ts';
 import type { DecisionView } from './decision-view.ts';
 import { StoreError } from './errors.ts';
-import { checkVersion } from './expected-version.ts';
+import { checkVersion, holdsByMetadata } from './expected-version.ts';
 import { streamExists } from './removal/retention.ts';
 
 /** A check that does not hold. */
@@ -30,6 +30,7 @@ export class ChecksFailed extends StoreError<'WRONG_EXPECTED_VERSION'> {
 /** Null when all checks hold. */
 export function decideChecks(checks: readonly StreamCheck[], view: DecisionView): ChecksFailed | null {
   const failed = checks.flatMap(({ streamId, expectedVersion }, index) => {
+    if (holdsByMetadata(expectedVersion, streamId, view)) return [];
     const actual = stateOf(streamId, view);
     const revision = typeof actual === 'number' ? actual : null;
     const error = checkVersion(expectedVersion, streamId, revision, view.retention(streamId));

@@ -18,6 +18,8 @@ const LARGEST_NUMBER = BigInt(Number.MAX_SAFE_INTEGER);
  */
 export class RequestReader extends BinaryReader {
   readonly #bytes: Buffer;
+  /** Whether {@link uint64} returns every number as it was sent. */
+  keepsLargeNumbers = false;
 
   constructor(message: Uint8Array) {
     super(message);
@@ -43,7 +45,7 @@ export class RequestReader extends BinaryReader {
    */
   override uint64(): bigint | string {
     const value = super.uint64();
-    return BigInt(value) > LARGEST_NUMBER ? LARGEST_NUMBER : value;
+    return !this.keepsLargeNumbers && BigInt(value) > LARGEST_NUMBER ? LARGEST_NUMBER : value;
   }
 
   /** A uint64 as a number. Throws when it is not a safe integer. */
@@ -97,6 +99,16 @@ export function skip(reader: RequestReader, tag: number): void {
 /** Decodes one message type, like the generated modules. */
 export interface MessageDecoder<T> {
   decode(reader: RequestReader): T;
+}
+
+/** The same decoder, for messages of bigints in which large numbers must be told apart. */
+export function withLargeNumbers<T>(decoder: MessageDecoder<T>): MessageDecoder<T> {
+  return {
+    decode(reader) {
+      reader.keepsLargeNumbers = true;
+      return decoder.decode(reader);
+    },
+  };
 }
 
 /** Tags, lengths and numbers in one request. That is 100 for each event of the largest append. */

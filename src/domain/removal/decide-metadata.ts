@@ -9,7 +9,7 @@ import type { StoreError } from '../errors.ts';
 import type { ProposedEvent } from '../event.ts';
 import { changeRetention, encodeRetention, streamExists, tombstone } from './retention.ts';
 import type { Retention } from './retention.ts';
-import { readMetadataRules, subjectOf, withDeletion } from './stream-metadata.ts';
+import { readMetadataRules, subjectOf, withDeletion, withOnlyAcl } from './stream-metadata.ts';
 import { invalidArgument } from '../validate/validate-text.ts';
 
 /** The stream that a part affects: its own, or the one that it changes or erases. */
@@ -29,7 +29,19 @@ export function isRedundantChange(part: StreamAppend, view: DecisionView): boole
   const retention = view.retention(subject);
   if (part.change === 'tombstone') return retention.state === 'tombstoned';
   const head = view.stream(subject)?.head;
-  return head !== undefined && retention.state === 'deleted' && !streamExists(retention, head.lastRevision);
+  if (head !== undefined && streamExists(retention, head.lastRevision)) return false;
+  if (part.clearsMetadata !== true) return head !== undefined;
+  // A stream without events, or a deleted one, may still have metadata to clear.
+  const document = view.document(subject);
+  return document !== null && Buffer.compare(document, deletionDocument(part, view)) === 0;
+}
+
+/** The metadata that a deletion or a tombstone leaves. */
+function deletionDocument(part: StreamAppend, view: DecisionView): Uint8Array {
+  const subject = subjectOfPart(part);
+  if (part.clearsMetadata !== true) return withDeletion(view.document(subject));
+  const cleared = withOnlyAcl(view.document(subject));
+  return view.stream(subject) === undefined ? cleared : withDeletion(cleared);
 }
 
 /**
@@ -60,7 +72,7 @@ export function resolveChange(
 ): ProposedEvent {
   const event = defined(part.events[0], 'the event of a metadata change');
   const subject = subjectOfPart(part);
-  const data = change === 'set' ? event.data : withDeletion(view.document(subject));
+  const data = change === 'set' ? event.data : deletionDocument(part, view);
   const lastRevision = view.stream(subject)?.head.lastRevision ?? null;
   const resolve = (): Retention => {
     switch (change) {

@@ -74,14 +74,22 @@ export function withTruncation(document: Uint8Array | null, digits: string): Uin
 
 /** The document with this JSON as a member; null removes the member. Keeps all others unchanged. */
 export function withMember(document: Uint8Array | null, key: string, json: string | null): Uint8Array {
-  const members = new Map<string, string>();
-  if (document !== null && parseDocument(document) !== null) {
-    for (const [name, value] of rawMembers(new TextDecoder().decode(document))) members.set(name, value);
-  }
+  const members = membersOf(document);
   if (json === null) members.delete(key);
   else members.set(key, json);
   const text = [...members].map(([name, value]) => `${JSON.stringify(name)}:${value}`).join(',');
   return new TextEncoder().encode(`{${text}}`);
+}
+
+/** The document without any member but its `$acl`. */
+export function withOnlyAcl(document: Uint8Array | null): Uint8Array {
+  return withMember(null, '$acl', membersOf(document).get('$acl') ?? null);
+}
+
+/** The JSON text of each member. An invalid document has none. */
+function membersOf(document: Uint8Array | null): Map<string, string> {
+  if (document === null || parseDocument(document) === null) return new Map();
+  return new Map(rawMembers(new TextDecoder().decode(document)));
 }
 
 function parseDocument(document: Uint8Array): Readonly<Record<string, unknown>> | null {

@@ -148,6 +148,9 @@ function validatePart(part: StreamAppend, place: Place, checked: CheckedEvents):
 /** The `limit` detail of the error for an oversized append. */
 export const APPEND_BYTES_LIMIT = `${countText(limits.appendBytes)} bytes of data, metadata, types, content types and tags`;
 
+/** Likewise for an oversized event. */
+export const EVENT_BYTES_LIMIT = `at most ${countText(limits.eventBytes)} bytes of data and metadata`;
+
 function tooLarge(prefix: string): Error {
   return invalidArgument(`${prefix}events`, 'are too large in total', APPEND_BYTES_LIMIT);
 }
@@ -171,7 +174,7 @@ export function validateEvent(event: ProposedEvent, prefix: string, index: numbe
     throw invalidArgument(
       `${prefix}events[${index}].data`,
       `has ${countText(payload)} bytes together with metadata`,
-      `at most ${countText(limits.eventBytes)} bytes of data and metadata`,
+      EVENT_BYTES_LIMIT,
     );
   }
   if (event.tags.length > 0) bytes += validateTags(event.tags, prefix, index);

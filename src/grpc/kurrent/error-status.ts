@@ -6,6 +6,8 @@
 import { Metadata, status as Code } from '@grpc/grpc-js';
 import { isStoreError } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
+import { limits } from '../../domain/limits.ts';
+import { APPEND_BYTES_LIMIT, EVENT_BYTES_LIMIT } from '../../domain/validate/validate-append.ts';
 import type { ErrorStatus } from '../calls/identified-call.ts';
 import { parseHostPort } from '../../net/host-port.ts';
 import { clip } from '../../wire/error-details.ts';
@@ -42,7 +44,17 @@ function knownError(error: StoreError): KnownError | null {
     const trailers = { 'required-metadata-properties': 'type,content-type' };
     return new CompatibleError(Code.INVALID_ARGUMENT, error.message, 'missing-required-metadata-property', trailers);
   }
-  return null;
+  const bytesMax = exceededSize(error);
+  if (bytesMax === null) return null;
+  const trailers = { 'maximum-append-size': String(bytesMax) };
+  return new CompatibleError(Code.INVALID_ARGUMENT, error.message, 'maximum-append-size-exceeded', trailers);
+}
+
+/** The limit in bytes, if the error is about an oversized append or event. Otherwise null. */
+export function exceededSize(error: StoreError): number | null {
+  if (!error.is('INVALID_ARGUMENT')) return null;
+  if (error.details.limit === EVENT_BYTES_LIMIT) return limits.eventBytes;
+  return error.details.limit === APPEND_BYTES_LIMIT ? limits.appendBytes : null;
 }
 
 /** Clients search the message for "is deleted". */

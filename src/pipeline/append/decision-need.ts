@@ -2,8 +2,10 @@
  * Third stage: collects what must be loaded to decide the appends of a group, so that one call to
  * the store loads it. Pure.
  */
-import type { DecisionNeed } from '../../domain/append.ts';
+import type { DecisionNeed, StreamCheck } from '../../domain/append.ts';
+import { countsMetadata } from '../../domain/expected-version.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
+import { metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
 import { IMPORT_STREAM } from '../system/await-import.ts';
 import type { PendingAppend } from './pending-append.ts';
@@ -13,19 +15,28 @@ export function needOf(group: readonly PendingAppend[], awaitsImport = false): D
   const streams = new Map<string, ProposedEvent[]>();
   if (awaitsImport) streams.set(IMPORT_STREAM, []);
   const documents: string[] = [];
+  const needHead = (streamId: string): void => {
+    if (!streams.has(streamId)) streams.set(streamId, []);
+  };
+  const needVersion = ({ streamId, expectedVersion }: StreamCheck): void => {
+    needHead(streamId);
+    if (countsMetadata(expectedVersion)) needHead(metadataStreamOf(streamId));
+  };
   for (const { append } of group) {
     for (const part of append.streams) {
       const { streamId, events } = part;
       const known = streams.get(streamId);
       if (known === undefined) streams.set(streamId, [...events]);
       else for (const event of events) known.push(event);
-      if (part.change === undefined && part.erasure === undefined) continue;
+      if (part.change === undefined && part.erasure === undefined) {
+        if (countsMetadata(part.expectedVersion)) needVersion(part);
+        continue;
+      }
       const subject = subjectOfPart(part);
-      if (!streams.has(subject)) streams.set(subject, []);
+      needHead(subject);
       if (part.change === 'delete' || part.change === 'tombstone') documents.push(subject);
     }
-    if (append.checks === undefined) continue;
-    for (const { streamId } of append.checks) if (!streams.has(streamId)) streams.set(streamId, []);
+    append.checks?.forEach(needVersion);
   }
   return documents.length === 0 ? { streams } : { streams, documents };
 }

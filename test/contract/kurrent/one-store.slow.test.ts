@@ -32,7 +32,9 @@ async function protocols(engine = 'memory'): Promise<Record<(typeof WAYS)[number
 it.each(WAYS)('%s: expected versions and repetitions follow the table', async (way) => {
   const protocol = (await protocols())[way];
   // Our own API recognises a repetition by its ids alone.
-  expect(await checkVersionTable(protocol)).toEqual(way === 'own' ? [1, 1] : ['conflict', 'conflict']);
+  expect(await checkVersionTable(protocol, way === 'own' ? 'conflict' : 'tombstoned')).toEqual(
+    way === 'own' ? [1, 1] : ['conflict', 'conflict'],
+  );
 });
 
 /** The model of a stream. */
@@ -42,11 +44,17 @@ class Stream {
   state: 'missing' | 'exists' | 'tombstoned' = 'missing';
   first = 0;
   maxCount = Infinity;
+  hasMetadata = false;
   last: { readonly events: PlainEvent[]; readonly expected: Expected } | null = null;
 
-  append(events: PlainEvent[], expected: Expected): number | string {
+  append(events: PlainEvent[], expected: Expected, isOwn: boolean): number | string {
     if (this.state === 'tombstoned') return this.state;
     const holding = ['any', this.events.length - 1, this.state === 'exists' ? 'stream-exists' : 'no-stream'];
+    if (!isOwn && expected === 'stream-exists' && this.state === 'missing') {
+      // KurrentDB's clients have one error for deleted and for tombstoned streams.
+      if (this.events.length > 0) return 'tombstoned';
+      if (this.hasMetadata) holding.push(expected);
+    }
     if (!holding.includes(expected)) return 'conflict';
     this.state = 'exists';
     this.last = { events, expected };
@@ -72,7 +80,11 @@ const steps = fc.record({
 });
 type Step = typeof steps extends fc.Arbitrary<infer T> ? T : never;
 
-async function apply({ kind, expected, formats, number }: Step, protocol: Protocol, stream: Stream): Promise<void> {
+async function apply(
+  { kind, writer, expected, formats, number }: Step,
+  protocol: Protocol,
+  stream: Stream,
+): Promise<void> {
   const {
     name,
     last,
@@ -81,16 +93,20 @@ async function apply({ kind, expected, formats, number }: Step, protocol: Protoc
   } = stream;
   if (kind === 'append') {
     const events = formats.map(event);
-    expect(await outcomeOf(protocol.append(name, events, expected))).toBe(stream.append(events, expected));
+    expect(await outcomeOf(protocol.append(name, events, expected))).toBe(
+      stream.append(events, expected, writer === 'own'),
+    );
   } else if (kind === 'repeat' && state === 'exists' && last !== null) {
     expect(await protocol.append(name, last.events, last.expected)).toBe(length - 1);
   } else if (kind === 'delete' && state === 'exists') {
     await protocol.remove(name, number === 1);
     stream.state = number === 1 ? 'tombstoned' : 'missing';
     stream.first = length;
+    if (writer !== 'own') stream.maxCount = Infinity;
   } else if (kind === 'retain' && state !== 'tombstoned') {
     const counts = formats[0] === true;
     await protocol.retain(name, counts ? { maxCount: number } : { truncateBefore: number });
+    stream.hasMetadata = true;
     stream.maxCount = counts ? number : Infinity;
     if (!counts) stream.first = Math.max(stream.first, Math.min(number, length));
   }

@@ -11,17 +11,20 @@ import type { PlainEvent, Protocol } from './both-protocols.ts';
 export const event = (isJson = true): PlainEvent => ({ id: randomUUID(), isJson, text: `é${randomUUID()}` });
 
 /** For a stream that is missing, at revision 1, deleted after revision 1, and tombstoned. */
-const TABLE: readonly (readonly [Expected, ...(number | string)[]])[] = [
+const table = (ifDeleted: string): readonly (readonly [Expected, ...(number | string)[]])[] => [
   ['no-stream', 0, 'conflict', 2, 'tombstoned'],
   ['any', 0, 2, 2, 'tombstoned'],
-  ['stream-exists', 'conflict', 2, 'conflict', 'tombstoned'],
+  ['stream-exists', 'conflict', 2, ifDeleted, 'tombstoned'],
   [1, 'conflict', 2, 2, 'tombstoned'],
   [0, 'conflict', 'conflict', 'conflict', 'tombstoned'],
 ];
 
-/** Checks the table. Returns the outcomes of repeating revision 1 with two wrong versions. */
-export async function checkVersionTable(protocol: Protocol): Promise<unknown[]> {
-  for (const [expected, ...outcomes] of TABLE) {
+/**
+ * Checks the table. Returns the outcomes of repeating revision 1 with two wrong versions.
+ * `ifDeleted` is the outcome of expecting that a deleted stream exists.
+ */
+export async function checkVersionTable(protocol: Protocol, ifDeleted = 'conflict'): Promise<unknown[]> {
+  for (const [expected, ...outcomes] of table(ifDeleted)) {
     for (const [state, outcome] of outcomes.entries()) {
       const stream = `${expected} ${state}`;
       if (state > 0) await protocol.append(stream, [event(), event()], 'any');

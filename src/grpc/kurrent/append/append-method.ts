@@ -11,10 +11,10 @@ import type {
   AppendReq_Options as Options,
   AppendResp_WrongExpectedVersion as WrongExpectedVersion,
 } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
-import { decodeRequest } from '../../../wire/request-reader.ts';
+import { decodeRequest, withLargeNumbers } from '../../../wire/request-reader.ts';
 import { collecting } from '../collecting-call.ts';
 import type { Collector } from '../collecting-call.ts';
-import { readExpectedVersion } from '../values/expected-version.ts';
+import { NO_STREAM_REVISION, readExpectedVersion } from '../values/expected-version.ts';
 import { checkLeader } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { wirePosition } from '../values/position.ts';
@@ -22,6 +22,8 @@ import { readStreamName } from '../values/stream-name.ts';
 import { readProposedEvent } from './proposed-event.ts';
 import { runAppend } from './run-append.ts';
 import type { AppendOutcome } from './run-append.ts';
+
+const REQUEST = withLargeNumbers(AppendReq);
 
 /** Creates the calls of Append. */
 export function appendMethod(parts: StoreParts): CallFactory {
@@ -38,7 +40,7 @@ class AppendCollector implements Collector {
   }
 
   add(message: Uint8Array): number {
-    const { content } = decodeRequest(AppendReq, message);
+    const { content } = decodeRequest(REQUEST, message);
     if (content?.$case === 'options') {
       this.#options = content.options;
       return 0;
@@ -62,7 +64,7 @@ class AppendCollector implements Collector {
   }
 }
 
-/** Clients expect a case in each `oneof`, except in those for older clients. */
+/** Clients expect a case in each `oneof`. */
 function encodeOutcome(outcome: AppendOutcome, options: Options): Uint8Array {
   const { kind, revision } = outcome;
   if (kind === 'conflict') {
@@ -83,27 +85,46 @@ function encodeOutcome(outcome: AppendOutcome, options: Options): Uint8Array {
   return AppendResp.encode({ result: { $case: 'success', success } }).finish();
 }
 
+/** Clients from before version 20.10 read the fields that end with `2060`. */
 function conflictMessage(revision: number | null, { expectedStreamRevision }: Options): WrongExpectedVersion {
+  const expected = expectedFields(expectedStreamRevision);
+  if (revision === null) {
+    return {
+      ...expected,
+      currentRevisionOption: { $case: 'currentNoStream', currentNoStream: {} },
+      currentRevisionOption2060: { $case: 'noStream2060', noStream2060: {} },
+    };
+  }
   return {
-    currentRevisionOption2060: undefined,
-    expectedRevisionOption2060: undefined,
-    currentRevisionOption:
-      revision === null
-        ? { $case: 'currentNoStream', currentNoStream: {} }
-        : { $case: 'currentRevision', currentRevision: BigInt(revision) },
-    expectedRevisionOption: expectedOption(expectedStreamRevision),
+    ...expected,
+    currentRevisionOption: { $case: 'currentRevision', currentRevision: BigInt(revision) },
+    currentRevisionOption2060: { $case: 'currentRevision2060', currentRevision2060: BigInt(revision) },
   };
 }
 
-function expectedOption(expected: Options['expectedStreamRevision']): WrongExpectedVersion['expectedRevisionOption'] {
+function expectedFields(
+  expected: Options['expectedStreamRevision'],
+): Pick<WrongExpectedVersion, 'expectedRevisionOption' | 'expectedRevisionOption2060'> {
   switch (expected?.$case) {
     case 'revision':
-      return { $case: 'expectedRevision', expectedRevision: expected.revision };
+      return {
+        expectedRevisionOption: { $case: 'expectedRevision', expectedRevision: expected.revision },
+        expectedRevisionOption2060: { $case: 'expectedRevision2060', expectedRevision2060: expected.revision },
+      };
     case 'noStream':
-      return { $case: 'expectedNoStream', expectedNoStream: {} };
+      return {
+        expectedRevisionOption: { $case: 'expectedNoStream', expectedNoStream: {} },
+        expectedRevisionOption2060: { $case: 'expectedRevision2060', expectedRevision2060: NO_STREAM_REVISION },
+      };
     case 'streamExists':
-      return { $case: 'expectedStreamExists', expectedStreamExists: {} };
+      return {
+        expectedRevisionOption: { $case: 'expectedStreamExists', expectedStreamExists: {} },
+        expectedRevisionOption2060: { $case: 'streamExists2060', streamExists2060: {} },
+      };
     default:
-      return { $case: 'expectedAny', expectedAny: {} };
+      return {
+        expectedRevisionOption: { $case: 'expectedAny', expectedAny: {} },
+        expectedRevisionOption2060: { $case: 'any2060', any2060: {} },
+      };
   }
 }

@@ -2,10 +2,9 @@
  * Encodes the answers of BatchAppend. A failed append does not end the call, so its answer has the
  * error as a google.rpc.Status with exactly one typed detail, which clients need.
  */
+import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { status as Code } from '@grpc/grpc-js';
 import { isStoreError } from '../../../domain/errors.ts';
-import { limits } from '../../../domain/limits.ts';
-import { APPEND_BYTES_LIMIT } from '../../../domain/validate/validate-append.ts';
 import { varintLength } from '../../../lib/varint.ts';
 import type { CallStatus } from '../../../wire/status.ts';
 import {
@@ -18,6 +17,7 @@ import {
   WrongExpectedVersion,
 } from '../../../wire/gen/bigint/kurrent/v1/shared.ts';
 import { Status } from '../../../wire/gen/google/rpc/status.ts';
+import { exceededSize } from '../error-status.ts';
 import { fieldBytes, numeric, sized } from '../message-buffer.ts';
 import type { MessageBuffer } from '../message-buffer.ts';
 import type { BatchOptions as Options } from './batch-request.ts';
@@ -42,7 +42,7 @@ export function writeOutcome(out: MessageBuffer, append: BatchedAppend, outcome:
     writeError(
       out,
       append,
-      { code: Code.FAILED_PRECONDITION, details: 'WrongExpectedVersion' },
+      { code: Code.ALREADY_EXISTS, details: 'WrongExpectedVersion' },
       'WrongExpectedVersion',
       detail,
     );
@@ -60,7 +60,8 @@ export function writeOutcome(out: MessageBuffer, append: BatchedAppend, outcome:
 
 /** Adds the answer to an append that failed. `status`: what a call would end with. */
 export function writeFailure(out: MessageBuffer, append: BatchedAppend, error: unknown, status: CallStatus): void {
-  writeError(out, append, status, ...detailOf(error, append.options, status.details));
+  const code = isStoreError(error) && error.is('STREAM_TOMBSTONED') ? Code.NOT_FOUND : status.code;
+  writeError(out, append, { ...status, code }, ...detailOf(error, append.options, status.details));
 }
 
 function detailOf(
@@ -72,8 +73,8 @@ function detailOf(
   if (error.is('STREAM_TOMBSTONED')) return ['StreamDeleted', StreamDeleted.encode({ streamIdentifier }).finish()];
   if (error.is('PERMISSION_DENIED')) return ['AccessDenied', AccessDenied.encode({}).finish()];
   if (error.is('DEADLINE_EXCEEDED')) return ['Timeout', Timeout.encode({}).finish()];
-  if (error.is('INVALID_ARGUMENT') && error.details.limit === APPEND_BYTES_LIMIT) {
-    const maxAppendSize = limits.appendBytes;
+  const maxAppendSize = exceededSize(error);
+  if (maxAppendSize !== null) {
     return ['MaximumAppendSizeExceeded', MaximumAppendSizeExceeded.encode({ maxAppendSize }).finish()];
   }
   if (error.is('INVALID_ARGUMENT') || error.is('DISK_FULL')) {
@@ -104,11 +105,18 @@ function beginAnswer(
   const { streamIdentifier, expectedStreamPosition: expected } = options;
   const name = streamIdentifier?.streamName ?? Buffer.alloc(0);
   const revision = expected?.$case === 'streamPosition' ? Number(expected.streamPosition) : 0;
-  const repeated = fieldBytes(correlationId.length) + fieldBytes(fieldBytes(name.length)) + 1 + varintLength(revision);
+  const tag = EXPECTED_TAGS[expected?.$case ?? 'any'];
+  // The buffer writes only safe integers, so a larger revision is encoded here.
+  const large =
+    expected?.$case === 'streamPosition' && !Number.isSafeInteger(revision)
+      ? new BinaryWriter().uint32(tag).uint64(expected.streamPosition).finish()
+      : null;
+  const expectedBytes = large?.length ?? 1 + varintLength(revision);
+  const repeated = fieldBytes(correlationId.length) + fieldBytes(fieldBytes(name.length)) + expectedBytes;
   out.begin(repeated + fieldBytes(resultBytes));
   out.field(sized(1), correlationId.length).copy(correlationId);
   out.field(sized(4), fieldBytes(name.length)).field(sized(3), name.length).copy(name);
-  return out.field(EXPECTED_TAGS[expected?.$case ?? 'any'], revision);
+  return large === null ? out.field(tag, revision) : out.copy(large);
 }
 
 function conflict(revision: number | null, { expectedStreamPosition: expected }: Options): WrongExpectedVersion {

@@ -10,7 +10,7 @@ import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import { UUID } from '../../../wire/gen/bigint/kurrent/v1/shared.ts';
 import type { StreamIdentifier } from '../../../wire/gen/bigint/kurrent/v1/shared.ts';
 import type { BatchAppendReq_Options } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
-import { asBuffer, decodeRequest, skip } from '../../../wire/request-reader.ts';
+import { asBuffer, decodeRequest, skip, withLargeNumbers } from '../../../wire/request-reader.ts';
 import type { RequestReader } from '../../../wire/request-reader.ts';
 import { readProposedEvent } from './proposed-event.ts';
 
@@ -38,7 +38,7 @@ const STATES = new Map<number, BatchOptions['expectedStreamPosition']>([
   [34, { $case: 'any', any: {} }],
   [42, { $case: 'streamExists', streamExists: {} }],
 ]);
-const decoder = { decode };
+const decoder = withLargeNumbers({ decode });
 
 /** Throws INVALID_ARGUMENT when the message cannot be answered. */
 export function readBatchRequest(message: Uint8Array): BatchRequest {

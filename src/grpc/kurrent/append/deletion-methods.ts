@@ -1,7 +1,7 @@
 /**
  * Delete and Tombstone. Clients get an error where our own API succeeds: for a stream that is
- * already tombstoned, and for a deleted one that was expected to exist. Deleting a stream that has
- * only metadata succeeds, and changes nothing.
+ * already tombstoned, and for a deleted one that was expected to exist. Unlike in our own API, a
+ * deletion clears the stream's metadata.
  */
 import type { Append } from '../../../domain/append.ts';
 import { isStoreError, StoreError, streamTombstoned } from '../../../domain/errors.ts';
@@ -16,12 +16,13 @@ import { unary } from '../../calls/unary-call.ts';
 import type { CallFactory } from '../../calls/unary-call.ts';
 import { defined } from '../../../lib/assert.ts';
 import { DeleteReq, DeleteResp, TombstoneReq } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
-import { decodeRequest } from '../../../wire/request-reader.ts';
+import { decodeRequest, withLargeNumbers } from '../../../wire/request-reader.ts';
 import { readExpectedVersion } from '../values/expected-version.ts';
 import type { StoreParts } from '../parts.ts';
 import { checkLeader, positionsOf } from '../parts.ts';
 import { wirePosition } from '../values/position.ts';
 import { readStreamName } from '../values/stream-name.ts';
+import { refuseDeleted } from './run-append.ts';
 import { refuseSystemName } from './stream-part.ts';
 
 /** Creates the calls of Delete, or of Tombstone. */
@@ -41,7 +42,7 @@ export function deletionMethod(parts: StoreParts, tombstone: boolean): CallFacto
 
 /** The requests of both methods have the same fields. */
 function readDeletion(message: Uint8Array, tombstone: boolean): Deletion {
-  const { options } = decodeRequest(tombstone ? TombstoneReq : DeleteReq, message);
+  const { options } = decodeRequest(withLargeNumbers(tombstone ? TombstoneReq : DeleteReq), message);
   const streamId = readStreamName(options?.streamIdentifier);
   refuseSystemName(streamId, 'stream_id');
   return {
@@ -60,8 +61,8 @@ async function runDeletion(
   call: ServedCall,
 ): Promise<number> {
   checkLeader(parts, call);
-  const { streamId, tombstone } = deletion;
-  const append: Append = { streams: [deletionOf(deletion, '')], condition: null };
+  const { streamId, expectedVersion, tombstone } = deletion;
+  const append: Append = { streams: [{ ...deletionOf(deletion, ''), clearsMetadata: !tombstone }], condition: null };
   try {
     const results = await parts.pipelineOf(call).append(append, signal);
     const result = defined(results[0], 'a result for the deletion');
@@ -69,14 +70,13 @@ async function runDeletion(
     return result.lastPosition;
   } catch (error) {
     if (!isStoreError(error)) throw error;
-    if (error.is('STREAM_NOT_FOUND') && ['any', 'no-stream'].includes(deletion.expectedVersion.kind)) {
-      const metadata = await lastEvent(parts.pipeline, metadataStreamOf(streamId), signal);
-      if (metadata !== null) return metadata.position;
+    if (error.is('STREAM_NOT_FOUND')) {
+      const expected = describeVersion(expectedVersion);
+      throw new StoreError('WRONG_EXPECTED_VERSION', error.message, { streamId, expected, actualRevision: null });
     }
-    if (deletion.expectedVersion.kind === 'revision' && error.is('WRONG_EXPECTED_VERSION')) {
-      throw await withLastRevision(parts, error, signal);
-    }
-    throw asExpected(error, deletion);
+    if (!error.is('WRONG_EXPECTED_VERSION')) throw error;
+    await refuseDeleted(parts, deletion, signal);
+    throw expectedVersion.kind === 'revision' ? await withLastRevision(parts, error, signal) : error;
   }
 }
 
@@ -91,14 +91,4 @@ async function withLastRevision(
     details.actualRevision === null ? await lastEvent(pipeline, metadataStreamOf(details.streamId), signal) : null;
   const deleted = change === null ? 0 : decodeRetention(change.metadata).forgottenBelow;
   return deleted === 0 ? error : new StoreError(code, message, { ...details, actualRevision: deleted - 1 });
-}
-
-function asExpected(error: StoreError, { streamId, expectedVersion, tombstone }: Deletion): StoreError {
-  if (error.is('STREAM_NOT_FOUND')) {
-    const expected = describeVersion(expectedVersion);
-    return new StoreError('WRONG_EXPECTED_VERSION', error.message, { streamId, expected, actualRevision: null });
-  }
-  // A stream that never existed is not found.
-  const isDeleted = !tombstone && error.is('WRONG_EXPECTED_VERSION') && error.details.actualRevision === null;
-  return isDeleted && expectedVersion.kind === 'stream-exists' ? streamTombstoned(streamId) : error;
 }

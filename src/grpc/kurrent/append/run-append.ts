@@ -3,7 +3,7 @@
  * answer, not an error, and a repeated append succeeds only with the expected version that it had.
  */
 import type { AppendResult, StreamAppend, StreamCheck } from '../../../domain/append.ts';
-import { isStoreError, StoreError } from '../../../domain/errors.ts';
+import { isStoreError, StoreError, streamTombstoned } from '../../../domain/errors.ts';
 import { holdsForReadable, isStrictRetry } from '../../../domain/expected-version.ts';
 import { subjectOf } from '../../../domain/removal/stream-metadata.ts';
 import { validateStreamId } from '../../../domain/validate/validate-text.ts';
@@ -47,8 +47,11 @@ export async function runAppend(
     validateStreamId(streamId, () => 'stream_identifier');
     const revision = (await lastRevision(pipeline, streamId, signal)) ?? (await last());
     if (holdsForReadable(expectedVersion, revision)) return { kind: 'appended', revision, position: null };
-    // A deleted stream still matches its last revision.
+    await refuseDeleted(parts, { streamId, expectedVersion }, signal);
     const document = await parts.pipeline.metadata(streamId, LOCAL, signal);
+    if (expectedVersion.kind === 'stream-exists' && document !== null)
+      return { kind: 'appended', revision: null, position: null };
+    // A deleted stream still matches its last revision.
     const holds =
       document?.deleted === true &&
       expectedVersion.kind === 'revision' &&
@@ -68,13 +71,29 @@ export async function runAppend(
     return { kind: 'appended', revision: result.lastRevision, position };
   } catch (error) {
     if (!isStoreError(error)) throw error;
-    if (error.is('WRONG_EXPECTED_VERSION')) return { kind: 'conflict', revision: error.details.actualRevision };
+    if (error.is('WRONG_EXPECTED_VERSION')) {
+      await refuseDeleted(parts, { streamId, expectedVersion }, signal);
+      return { kind: 'conflict', revision: error.details.actualRevision };
+    }
     if (error.is('EVENT_ID_CONFLICT')) return { kind: 'conflict', revision: await last() };
     if (!error.is('STREAM_TOMBSTONED') || subjectOf(streamId) === null) throw error;
     // Clients may set the metadata of a tombstoned stream, but can never read it.
     parts.warn('metadata was not stored, because its stream is tombstoned', error.details);
     return { kind: 'appended', revision: null, position: null };
   }
+}
+
+/**
+ * To be called after a conflict. If the stream was expected to exist and is deleted, clients get
+ * the error of a tombstoned stream instead.
+ */
+export async function refuseDeleted(
+  { pipeline }: StoreParts,
+  { streamId, expectedVersion }: StreamCheck,
+  signal: AbortSignal,
+): Promise<void> {
+  if (expectedVersion.kind !== 'stream-exists' || subjectOf(streamId) !== null) return;
+  if ((await pipeline.metadata(streamId, LOCAL, signal))?.deleted === true) throw streamTombstoned(streamId);
 }
 
 /**
@@ -102,7 +121,11 @@ export async function lastRevision(
 }
 
 /** Like {@link lastRevision}, but also for a stream whose events are all truncated or expired. */
-async function headRevision(pipeline: CallerPipeline, streamId: string, signal: AbortSignal): Promise<number | null> {
+export async function headRevision(
+  pipeline: CallerPipeline,
+  streamId: string,
+  signal: AbortSignal,
+): Promise<number | null> {
   const readable = await lastRevision(pipeline, streamId, signal);
   if (readable !== null || (await pipeline.metadata(streamId, LOCAL, signal))?.deleted !== false) return readable;
   const { streams } = await pipeline.listStreams(

@@ -2,7 +2,7 @@
  * Answers finite reads. Clients expect an empty answer where our own API refuses: beyond the end of
  * a stream or of the store.
  */
-import { isStoreError } from '../../../domain/errors.ts';
+import { isStoreError, streamTombstoned } from '../../../domain/errors.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { decodeRetention } from '../../../domain/removal/retention.ts';
 import { readMetadataRules, subjectOf, withTruncation } from '../../../domain/removal/stream-metadata.ts';
@@ -10,7 +10,7 @@ import { isSystemEvent } from '../../../domain/system-events.ts';
 import { wireEvents } from '../../../jobs/consumer-groups/feed/wire-events.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import type { AllRead, CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
-import { lastRevision } from '../append/run-append.ts';
+import { headRevision } from '../append/run-append.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import type { Positions } from '../values/position.ts';
@@ -22,6 +22,9 @@ import { resolvedEvent } from './links.ts';
 import type { ReadRequest } from './read-request.ts';
 
 type Request<Kind> = Extract<ReadRequest, { kind: Kind }> & { readonly positions: Positions };
+
+/** KurrentDB reads a stream in pages of this many revisions. */
+const KURRENT_PAGE_EVENTS = 32;
 
 /** The messages of a read. */
 export async function* readAnswers(
@@ -52,19 +55,44 @@ export async function* readAnswers(
   const { read, wantsLastRevision } = request;
   const subject = subjectOf(read.streamId);
   try {
+    let isEmpty = true;
     if (subject === null) {
-      for await (const batch of pipeline.readStream(read, signal)) yield* answers.encode(batch);
+      for await (const batch of pipeline.readStream(read, signal)) {
+        if (isEmpty) yield* firstRevisionAnswers(request, batch.lastRevision - batch.count + 1, false);
+        isEmpty = false;
+        yield* answers.encode(batch);
+      }
     } else {
       // Checks the permission, and whether the stream is tombstoned.
       const document = await pipeline.metadata(subject, read.consistency, signal);
       yield* metadataAnswers(parts.pipeline, request, document?.deleted === false, signal);
+      isEmpty = false;
     }
-    const last = wantsLastRevision ? await lastRevision(parts.pipeline, read.streamId, signal) : null;
+    if (!wantsLastRevision) return;
+    const last = await headRevision(parts.pipeline, read.streamId, signal);
+    // The .NET client waits for a message, also if the stream was deleted during the read.
+    if (isEmpty) yield* last === null ? [notFound(read.streamId)] : firstRevisionAnswers(request, last + 1, true);
     if (last !== null) yield answer({ $case: 'lastStreamPosition', lastStreamPosition: BigInt(last) });
   } catch (error) {
+    if (isStoreError(error) && error.is('STREAM_TOMBSTONED')) throw streamTombstoned(read.streamId);
     if (!isStoreError(error) || !error.is('STREAM_NOT_FOUND')) throw error;
     yield notFound(read.streamId);
   }
+}
+
+/**
+ * KurrentDB tells where a stream's events begin if the first page of a forwards read is empty. For
+ * a read without events, `first` is the stream's next revision.
+ */
+function firstRevisionAnswers(
+  { read, wantsLastRevision }: Request<'stream'>,
+  first: number,
+  isEmpty: boolean,
+): Uint8Array[] {
+  const gap = first - (read.fromRevision ?? 0);
+  const gapMin = isEmpty ? 1 : Math.min(KURRENT_PAGE_EVENTS, read.limit ?? Infinity);
+  if (!wantsLastRevision || read.direction === 'backwards' || read.limit === 0 || gap < gapMin) return [];
+  return [answer({ $case: 'firstStreamPosition', firstStreamPosition: BigInt(first) })];
 }
 
 /** `isLive`: the stream that the metadata describes is not deleted. */

@@ -12,22 +12,34 @@ export type VersionOption =
   | { readonly $case: 'streamPosition'; readonly streamPosition: bigint }
   | { readonly $case: 'noStream' | 'any' | 'streamExists' };
 
-/** Throws INVALID_ARGUMENT when no option is set. */
+/** The revision -1 as a uint64. It means "no stream", and .NET calls it `StreamRevision.None`. */
+export const NO_STREAM_REVISION = 2n ** 64n - 1n;
+
+/** For KurrentDB, a stream exists as soon as it has metadata. */
+export const STREAM_EXISTS: ExpectedVersion = { kind: 'stream-exists', orMetadata: true };
+
+/** The option must be decoded `withLargeNumbers`. Throws INVALID_ARGUMENT when none is set. */
 export function readExpectedVersion(option: VersionOption | undefined): ExpectedVersion {
   switch (option?.$case) {
     case 'revision':
-      return { kind: 'revision', revision: Number(option.revision) };
+      return atRevision(option.revision);
     case 'streamPosition':
-      return { kind: 'revision', revision: Number(option.streamPosition) };
+      return atRevision(option.streamPosition);
     case 'noStream':
       return { kind: 'no-stream' };
     case 'any':
       return { kind: 'any' };
     case 'streamExists':
-      return { kind: 'stream-exists' };
+      return STREAM_EXISTS;
     case undefined:
       throw invalidArgument('options.expected_stream_revision', 'has no field set');
   }
+}
+
+/** No stream reaches the largest safe integer, so it stands for all larger revisions. */
+function atRevision(revision: bigint): ExpectedVersion {
+  if (revision === NO_STREAM_REVISION) return { kind: 'no-stream' };
+  return { kind: 'revision', revision: Math.min(Number(revision), Number.MAX_SAFE_INTEGER) };
 }
 
 /** The numbers in trailers, by the description of the version. All others are revisions. */

@@ -46,6 +46,9 @@ export const settings = {
     'a second port for clients, which serves the same APIs as --port; KurrentDB and EventStoreDB SDKs expect 2113',
     { ...PORTS, min: 1 },
   ),
+  kurrentOmitCaughtUp: switchSetting(
+    'leave the message CaughtUp out of subscriptions, for EventStoreDB SDKs that fail at it: Go before 3.2.1 and Java before 5.0.0',
+  ),
   name: textSetting('name of this member, unique in its cluster', '<name>', 'node-1'),
   owner: optionalTextSetting(
     'who runs this member, for example a namespace; the data directory records its first owner and refuses any other, so that a copied directory does not start by mistake',

@@ -115,6 +115,8 @@ export type SubscriptionTarget = (
        * default, only a read of the store finds the tombstone.
        */
       readonly endsAtTombstone?: boolean;
+      /** Whether a start after revision 0 waits for that event. By default, it must exist. */
+      readonly awaitsFirstEvent?: boolean;
     }
   | {
       readonly kind: 'all';

@@ -321,7 +321,7 @@ function grpcServer(
     observer: createCallMetrics(registry),
     onFatal,
     cluster: { admin: node.admin, forwardTls: tls.forwarding, risks, backups },
-    more: kurrentMethods,
+    more: (parts, context) => kurrentMethods(parts, context, { omitsCaughtUp: settings.kurrentOmitCaughtUp }),
     serving: false,
     workers: planWorkers(memory),
     // Connections take memory too: 20 KiB each, and up to 64 KiB more for unfinished headers.

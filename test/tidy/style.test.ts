@@ -7,7 +7,7 @@ import { findAll, productSources, sources } from './sources.ts';
 const FOREIGN_NAMES = new Set([
   ...['maxAge', 'maxAgeSeconds', 'maxClockStep', 'maxCount', 'maxSkew', 'maxSurge', 'maxUnavailable'],
   ...['maxBackgroundJobs', 'maxConnections', 'maxOpenFiles', 'maxWriteBufferNumber'],
-  ...['maxAppendSize', 'maxCheckpointCount', 'maxCheckPointCount', 'maxRetryCount', 'maxSubscriberCount'],
+  ...['maxAppendSize', 'maxSize', 'maxCheckpointCount', 'maxCheckPointCount', 'maxRetryCount', 'maxSubscriberCount'],
   ...['maxLength', 'maxProperties', 'maxSchemaAgreementWaitSeconds', 'maxSessionMemory', 'MAX_SAFE_INTEGER'],
   ...[
     'maxAttempts',

@@ -3,7 +3,9 @@
  * without an entry here does not compile.
  */
 import { bindMethods } from '../calls/bind-methods.ts';
-import type { MoreMethods } from '../native/methods.ts';
+import type { DirectMethod } from '../calls/start-call.ts';
+import type { CallContext } from '../calls/call-context.ts';
+import type { ServedParts } from '../native/methods.ts';
 import { pipelineForCalls } from '../native/methods.ts';
 import { unary } from '../calls/unary-call.ts';
 import { GossipService } from '../../wire/gen/bigint/kurrent/v1/gossip.ts';
@@ -30,19 +32,23 @@ import { appendRecordsMethod } from './multi-stream/append-records.ts';
 import { appendSessionMethod } from './multi-stream/append-session.ts';
 import { multiStreamErrorStatus } from './multi-stream/multi-stream-errors.ts';
 import { userMethods } from './users.ts';
-import { leaderWrites, withLeaderStatus } from './write-relay.ts';
+import { forwardedWrites, leaderWrites, withLeaderStatus } from './write-relay.ts';
 
 const identity = (message: Uint8Array): Uint8Array => message;
 const nothing = (): null => null;
 
 /** The methods, for `createGrpcServer`. */
-export const kurrentMethods: MoreMethods = (served, context) => {
+export function kurrentMethods(
+  served: ServedParts,
+  context: CallContext,
+  { omitsCaughtUp }: Pick<StoreParts, 'omitsCaughtUp'> = { omitsCaughtUp: false },
+): DirectMethod[] {
   const { pipeline, groups, projections, indexes, cluster, access, warnings } = served;
   const { clock } = context;
   const admin = cluster?.admin ?? null;
   const warn: StoreParts['warn'] = (message, fields) => warnings.warn(message, message, fields);
   const pipelineOf = pipelineForCalls(pipeline, context);
-  const parts: StoreParts = { pipeline, pipelineOf, indexes, cluster: admin, clock, warn };
+  const parts: StoreParts = { pipeline, pipelineOf, indexes, cluster: admin, clock, omitsCaughtUp, warn };
   const forwarder = cluster?.forwarder ?? null;
   const streams = {
     read: readMethod(parts),
@@ -62,8 +68,8 @@ export const kurrentMethods: MoreMethods = (served, context) => {
       ? []
       : bindMethods(PersistentSubscriptionsService, groupMethods(parts, groups), RULES.groups, context, errorStatus);
   const session = {
-    appendSession: leaderWrites(appendSessionMethod(parts), SessionService.appendSession, forwarder),
-    appendRecords: leaderWrites(appendRecordsMethod(parts), SessionService.appendRecords, forwarder),
+    appendSession: forwardedWrites(appendSessionMethod(parts), SessionService.appendSession, forwarder),
+    appendRecords: forwardedWrites(appendRecordsMethod(parts), SessionService.appendRecords, forwarder),
   };
   return [
     ...bindMethods(StreamsService, streams, RULES.streams, context, withLeaderStatus(errorStatus)),
@@ -83,4 +89,4 @@ export const kurrentMethods: MoreMethods = (served, context) => {
     ...bindMethods(ServerFeaturesService, { getSupportedMethods }, RULES.serverFeatures, context, errorStatus),
     ...bindMethods(GossipService, { read: gossip }, RULES.gossip, context, errorStatus),
   ];
-};
+}

@@ -19,6 +19,8 @@ export interface StoreParts {
   /** Null: this server belongs to no cluster, and answers everything. */
   readonly cluster: ClusterAdmin | null;
   readonly clock: Clock;
+  /** Whether subscriptions leave out the message CaughtUp, at which old clients fail. */
+  readonly omitsCaughtUp: boolean;
   /** Logs that a call succeeds, but does not do what its client may expect. Limits its own rate. */
   readonly warn: (message: string, fields: Readonly<Record<string, unknown>>) => void;
 }

@@ -1,6 +1,6 @@
 /**
- * Writes at a follower. It relays them to the leader, undecoded, unless the client requires the
- * leader itself. The client gets the leader's status with all its trailers.
+ * Writes at a follower. It relays them to the leader, undecoded. The client gets the leader's
+ * status with all its trailers.
  *
  * Invariant: the leader gets {@link END_OF_REQUESTS} only if the client has completed its call.
  * Otherwise it would store the first events of an append whose other events never arrived.
@@ -19,11 +19,35 @@ import type { CallStatus } from '../../wire/status.ts';
 import { END_OF_REQUESTS } from './collecting-call.ts';
 import { requiresLeader } from './parts.ts';
 
-/** Creates calls with `local` while this member leads, or has no cluster (`forwarder` null). */
+/**
+ * Creates calls with `local` while this member leads, or has no cluster (`forwarder` null). A
+ * follower relays a call, or redirects its client if that requires the leader.
+ */
 export function leaderWrites(local: CallFactory, method: MethodShape, forwarder: Forwarder | null): CallFactory {
+  return relayed(local, method, forwarder, true);
+}
+
+/**
+ * Like {@link leaderWrites}, but a follower relays also for a client that requires the leader. It
+ * is for multi-stream appends, whose redirections some clients do not follow.
+ */
+export function forwardedWrites(local: CallFactory, method: MethodShape, forwarder: Forwarder | null): CallFactory {
+  return relayed(local, method, forwarder, false);
+}
+
+function relayed(
+  local: CallFactory,
+  method: MethodShape,
+  forwarder: Forwarder | null,
+  redirects: boolean,
+): CallFactory {
   if (forwarder === null) return local;
   const { path, requestStream, responseStream } = method;
-  const Relay = requestStream && !responseStream ? CollectedRelay : WriteRelay;
+  class Relay extends (requestStream && !responseStream ? CollectedRelay : WriteRelay) {
+    override get requiresLeader(): boolean {
+      return redirects && requiresLeader(this);
+    }
+  }
   return (base, context, name) =>
     forwarder.leads ? local(base, context, name) : new Relay(base, context, name, path, forwarder, !responseStream);
 }
@@ -47,10 +71,6 @@ class LeaderFailure extends ProtocolError {
 }
 
 class WriteRelay extends SessionRelay {
-  override get requiresLeader(): boolean {
-    return requiresLeader(this);
-  }
-
   protected override failureOf(error: unknown): unknown {
     return isServiceError(error) ? new LeaderFailure(error) : error;
   }

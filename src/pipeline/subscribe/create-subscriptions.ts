@@ -179,7 +179,8 @@ async function awaitStart(parts: ConsistencyParts, target: SubscriptionTarget, s
   }
   if (start.kind !== 'after') return;
   if (target.kind === 'all') await awaitPositions(parts, start.value + 1, start.value, signal);
-  else await awaitRevisions(parts, target.streamId, start.value + 1, start.value, signal);
+  else if (start.value > 0 || target.awaitsFirstEvent !== true)
+    await awaitRevisions(parts, target.streamId, start.value + 1, start.value, signal);
 }
 
 /** Ends the subscription when `signal` is aborted. Returns a function that ends it earlier. */

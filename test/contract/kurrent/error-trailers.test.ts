@@ -45,7 +45,7 @@ it.each(NAMES.map((name, index) => [index, name] as const))(
       ),
     ]) {
       const status = Buffer.from(statusOf(error?.metadata ?? new Metadata()) ?? []);
-      expect(Status.decode(status)).toMatchObject({ code: error?.code, message: error?.details, details: [{}] });
+      expect(Status.decode(status)).toMatchObject({ code: error?.code, message: error?.details, details: [{}, {}] });
       expect(error?.details).toMatch(/expected 7, but the stream does not exist$/);
       expect(encodeURI(error?.details ?? '').length + status.toString('base64').length).toBeLessThan(7800);
     }

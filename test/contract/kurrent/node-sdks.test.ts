@@ -75,7 +75,7 @@ describe.each(NODE_PACKAGES)('%s', (name) => {
     const deleted = 'stream-deleted';
     const table: readonly (readonly [string | bigint, ...string[]])[] = [
       [7n, wrong, wrong, wrong, deleted],
-      ['stream_exists', wrong, 'ok', wrong, deleted],
+      ['stream_exists', wrong, 'ok', deleted, deleted],
       ['no_stream', 'ok', wrong, 'ok', deleted],
       ['any', 'ok', 'ok', 'ok', deleted],
     ];
@@ -190,9 +190,9 @@ describe.each(NODE_PACKAGES)('%s', (name) => {
     const client = await connect();
     const conflict = { type: 'wrong-expected-version' };
     await expect(client.deleteStream('s', expecting('no_stream'))).rejects.toMatchObject(conflict);
-    const { position } = await client.setStreamMetadata('s', { cacheControl: 10 });
-    for (const state of ['no_stream', 'any'])
-      expect(await client.deleteStream('s', expecting(state))).toEqual({ position });
+    await client.setStreamMetadata('s', { cacheControl: 10 });
+    const { position } = await client.deleteStream('s', expecting('no_stream'));
+    expect(await client.deleteStream('s', expecting('any'))).toEqual({ position });
     await expect(client.deleteStream('s', expecting(0n))).rejects.toMatchObject(conflict);
   });
 
@@ -296,8 +296,8 @@ describe.each(NODE_PACKAGES)('%s', (name) => {
     });
     const subscription = client.subscribeToAll({ filter, fromPosition: 'start' });
     subscription.on('data', ({ commitPosition }: { commitPosition: bigint }) => void seen.push(String(commitPosition)));
-    await eventually('the last event', () => seen.includes('9'));
-    expect(seen.filter((one) => one.startsWith('at'))).toEqual(['at 4', 'at 8']);
+    await eventually('the checkpoint at the end', () => seen.includes('at 9'));
+    expect(seen.filter((one) => one.startsWith('at'))).toEqual(['at 4', 'at 8', 'at 9']);
     expect(seen.indexOf('at 4')).toBeGreaterThan(seen.indexOf('4'));
     await subscription.unsubscribe();
   });

@@ -90,6 +90,6 @@ describe('a filtered subscription', () => {
     expect(live).toEqual(['confirmation', 'caughtUp', 'at 6', 'at 12', '14', 'at 18']);
     const late = follow(service.address, { ...all(1n), ...filtered(2, 3) });
     await eventually('the end', () => late.includes('caughtUp'));
-    expect(late).toEqual(['confirmation', 'at 7', 'at 13', '14', 'caughtUp']);
+    expect(late).toEqual(['confirmation', 'at 7', 'at 13', '14', 'at 18', 'caughtUp']);
   });
 });

@@ -70,12 +70,24 @@ it('goes on refusing a lost revision after its stream has regrown, until a subsc
   expect([await after(), await after(2n)]).toEqual(['a', 'd']);
 });
 
+it('warns of a start after revision 0 of a stream that it lacks, which may be a lost checkpoint', async () => {
+  const parent = await forkedService();
+  await parent.client().append('other', [{ type: 'a' }]);
+  await write(sdkClient(sdk, parent.address), 'lost');
+  const restored = await forkedService(parent, 1);
+  const client = sdkClient(sdk, restored.address);
+  const delivered = first(client.subscribeToStream('order-1', { fromRevision: 0n }));
+  await expect.poll(() => restored.warnings).toEqual([expect.stringContaining('will skip the first event')]);
+  for (const type of ['b', 'c']) await write(client, type);
+  expect(await delivered).toBe('c');
+});
+
 it('accepts a revision that came too early in a store that was never restored', async () => {
   const client = sdkClient(sdk, (await forkedService()).address);
-  const after = (): Promise<string | undefined> => first(client.subscribeToStream('order-1', { fromRevision: 0n }));
+  const after = (): Promise<string | undefined> => first(client.subscribeToStream('order-1', { fromRevision: 1n }));
   await expect(after()).rejects.toThrow('beyond the end');
-  for (const type of ['a', 'b']) await write(client, type);
-  expect(await after()).toBe('b');
+  for (const type of ['a', 'b', 'c']) await write(client, type);
+  expect(await after()).toBe('c');
 });
 
 it('forgets the oldest lost checkpoints beyond its limits', () => {

@@ -9,6 +9,7 @@ import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.
 import { joinGroup } from '../../../src/record/group.ts';
 import type { ItemGroup } from '../../../src/record/group.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
+import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { appendFork } from '../../../src/transfer/own-events.ts';
 import type { GrpcService } from '../grpc/grpc-service.ts';
 import { serviceOfTest } from '../grpc/service-of-test.ts';
@@ -18,6 +19,8 @@ import { MemoryStore } from './memory-store.ts';
 export interface ForkedService extends GrpcService {
   readonly store: MemoryStore;
   readonly state: EventState;
+  /** The warnings that it has logged. */
+  readonly warnings: readonly string[];
 }
 
 /** Serves the events of `parent` below `position`, or an empty store. Stops with the test. */
@@ -33,5 +36,7 @@ export async function forkedService(parent?: ForkedService, position = 0, port =
   const pipeline = createPipeline(store);
   onTestFinished(() => pipeline.stop());
   const groups = new ConsumerGroups({ pipeline, store });
-  return { ...(await serviceOfTest({ pipeline, groups, port, more: kurrentMethods })), store, state };
+  const warnings: string[] = [];
+  const logger = { ...silentLogger, warn: (text: string) => void warnings.push(text) };
+  return { ...(await serviceOfTest({ pipeline, groups, port, logger, more: kurrentMethods })), store, state, warnings };
 }

@@ -27,6 +27,7 @@ const ONE_VALUE = names(`
   correlation-id emit-from event-cache-size event-id since store
   before buffer call-timeout change-timeout
   checkpoint-events checkpoint-interval cluster-id concurrency config connection-directory consumers content-type
+  kurrent-omit-caught-up
   cql-accept-unsynced cql-consistency cql-datacenter cql-keyspace cql-password-file cql-timeout cql-tls-authority
   cql-username create-keyspace custom data data-directory days description directory disk-reserve duration
   election-timeout event-bytes events exec exec-timeout expect first-retry format from from-time grace-period heal

@@ -3,7 +3,9 @@
  * any streams.
  */
 import type { Append, AppendResult, StreamAppend, StreamCheck } from '../../../domain/append.ts';
+import { isStoreError, StoreError } from '../../../domain/errors.ts';
 import type { ProposedEvent } from '../../../domain/event.ts';
+import { describeVersion } from '../../../domain/expected-version.ts';
 import { limits } from '../../../domain/limits.ts';
 import { ChecksFailed } from '../../../domain/stream-checks.ts';
 import type { FailedCheck } from '../../../domain/stream-checks.ts';
@@ -33,7 +35,11 @@ export function appendRecordsMethod(parts: StoreParts): CallFactory {
   return unary({
     read: readAppend,
     run: async (append, signal, call) => {
-      const results = await pipelineOf(call).append(append, signal);
+      const results = await pipelineOf(call)
+        .append(append, signal)
+        .catch((error: unknown) => {
+          throw asViolation(error, append);
+        });
       const isRepeated = results[0]?.duplicate === true;
       const answered = isRepeated ? wholeStreams(append.streams) : append.streams;
       // The last result of each stream.
@@ -53,7 +59,11 @@ function readAppend(message: Uint8Array): Append {
   const toEvent = recordConverter();
   const byStream = [...Map.groupBy(records, ({ stream }) => stream)];
   for (const [at, [streamId]] of byStream.entries()) refuseSystemName(streamId, `appends[${at}].stream_id`);
-  const parts = byStream.map(([streamId, own]) => ({ streamId, events: own.map(toEvent), expectedVersion: ANY }));
+  const parts = byStream.map(([streamId, own]) => ({
+    streamId,
+    events: own.map((record) => toEvent(record, streamId)),
+    expectedVersion: ANY,
+  }));
   const { streams } = validateTransaction({ streams: parts, condition: null });
   return { streams: inOrderOf(records, streams), condition: null, checks: checks.map(toCheck) };
 }
@@ -79,6 +89,26 @@ function toCheck({ type }: ConsistencyCheck, index: number): StreamCheck {
   validateUserStreamId(stream, () => `checks[${index}].stream`);
   validateExpectedVersion(expectedVersion, () => `checks[${index}].expected_state`);
   return { streamId: stream, expectedVersion };
+}
+
+/**
+ * Clients expect a tombstoned target to fail like a check. Written streams without a check are
+ * numbered after the checks.
+ */
+function asViolation(error: unknown, { streams, checks = [] }: Append): unknown {
+  if (!isStoreError(error) || !error.is('STREAM_TOMBSTONED')) return error;
+  const { streamId } = error.details;
+  const checked = checks.map((check) => check.streamId);
+  const unchecked = new Set(streams.map((part) => part.streamId).filter((written) => !checked.includes(written)));
+  const index = [...checked, ...unchecked].indexOf(streamId);
+  const expected = describeVersion(checks[index]?.expectedVersion ?? ANY);
+  const conflict = new StoreError('WRONG_EXPECTED_VERSION', error.message, {
+    streamId,
+    expected,
+    actualRevision: null,
+  });
+  const failed: FailedCheck = { index, error: conflict, actual: 'tombstoned' };
+  return new ChecksFailed(failed, [failed]);
 }
 
 /** Ignores checks on streams that the append does not write: they may have changed since. */

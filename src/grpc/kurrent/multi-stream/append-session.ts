@@ -44,7 +44,8 @@ class SessionCollector implements Collector {
     validateUserStreamId(stream, () => 'stream');
     if (this.#streams.has(stream)) throw streamRepeated(stream);
     const expectedVersion = toExpectedVersion(expectedRevision);
-    this.#streams.set(stream, { streamId: stream, events: records.map(this.#toEvent), expectedVersion });
+    const events = records.map((record) => this.#toEvent(record, stream));
+    this.#streams.set(stream, { streamId: stream, events, expectedVersion });
     return records.length;
   }
 

@@ -8,6 +8,8 @@ import { limits } from '../../../domain/limits.ts';
 import { countText, invalidArgument } from '../../../domain/validate/validate-text.ts';
 import { SchemaFormat } from '../../../wire/gen/bigint/kurrent/v2/streams.ts';
 import type { AppendRecord } from '../../../wire/gen/bigint/kurrent/v2/streams.ts';
+import { STREAM_EXISTS } from '../values/expected-version.ts';
+import { recordTooLarge, transactionTooLarge } from './multi-stream-errors.ts';
 
 /** The formats of data, as the metadata of an event names them. */
 const FORMATS: Readonly<Record<number, string>> = {
@@ -28,7 +30,7 @@ export function toExpectedVersion(expected: bigint | undefined): ExpectedVersion
     case -1n:
       return { kind: 'no-stream' };
     case -4n:
-      return { kind: 'stream-exists' };
+      return STREAM_EXISTS;
     default:
       return { kind: 'revision', revision: Number(expected) };
   }
@@ -36,15 +38,17 @@ export function toExpectedVersion(expected: bigint | undefined): ExpectedVersion
 
 /**
  * Converts the records of one append. As JSON, properties may be six times as large as in the
- * request, so this throws INVALID_ARGUMENT as soon as they exceed a limit.
+ * request, so this throws as soon as a record or the append exceeds its limit.
  */
-export function recordConverter(): (record: AppendRecord) => ProposedEvent {
+export function recordConverter(): (record: AppendRecord, stream: string) => ProposedEvent {
   let bytes = 0;
-  return (record) => {
+  return (record, stream) => {
     const event = toEvent(record);
-    bytes += event.metadata.length;
-    if (bytes <= limits.appendBytes) return event;
-    throw invalidArgument(PROPERTIES, 'are too large in total', `${countText(limits.appendBytes)} bytes as JSON`);
+    const size = event.data.length + event.metadata.length;
+    if (size > limits.eventBytes) throw recordTooLarge(stream, event.id, size);
+    bytes += size + Buffer.byteLength(event.type) + event.contentType.length;
+    if (bytes > limits.appendBytes) throw transactionTooLarge(bytes);
+    return event;
   };
 }
 

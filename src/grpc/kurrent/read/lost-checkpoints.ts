@@ -8,7 +8,9 @@
 import { status as Code } from '@grpc/grpc-js';
 import { dropOldest } from '../../../lib/collections/drop-oldest.ts';
 import type { SubscriptionStart } from '../../../pipeline/event-pipeline.ts';
+import { headRevision } from '../append/run-append.ts';
 import { CompatibleError } from '../compatible-error.ts';
+import type { StoreParts } from '../parts.ts';
 
 /** Beyond these limits, the oldest entries are forgotten. */
 export const LOST_STREAMS_MAX = 4096;
@@ -36,4 +38,19 @@ export class LostCheckpoints {
     const advice = 'subscribe from the start of the stream';
     throw new CompatibleError(Code.FAILED_PRECONDITION, `${problem}: ${advice}`, 'invalid-position', {});
   }
+}
+
+/**
+ * For a restored store. A start after revision 0 of a missing stream cannot be refused, because
+ * applications also subscribe that way to streams that never existed.
+ */
+export async function reportLostFirstEvent(
+  { pipeline, warn }: StoreParts,
+  streamId: string,
+  start: SubscriptionStart,
+  signal: AbortSignal,
+): Promise<void> {
+  if (start.kind !== 'after' || start.value > 0 || (await headRevision(pipeline, streamId, signal)) !== null) return;
+  const problem = 'a subscription will skip the first event of a stream that this restored store lacks';
+  warn(`${problem}; if its checkpoint is from before the restore, subscribe from the start`, { streamId });
 }

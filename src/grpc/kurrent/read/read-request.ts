@@ -134,7 +134,8 @@ function toTarget(options: Options, derived: Filter | null, index: Index | null)
   const { streamOption } = options;
   if (streamOption?.$case === 'stream') {
     const { streamId, revision } = streamOf(streamOption.stream);
-    if (derived === null) return { kind: 'stream', streamId, start: startAfter(revision), endsAtTombstone: true };
+    if (derived === null)
+      return { kind: 'stream', streamId, start: startAfter(revision), endsAtTombstone: true, awaitsFirstEvent: true };
     return { kind: 'all', filter: derived, start: startAfter(typeof revision === 'number' ? revision - 1 : revision) };
   }
   const all = streamOption?.$case === 'all' ? positionOf(streamOption.all) : 'start';

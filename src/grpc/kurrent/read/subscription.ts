@@ -14,6 +14,7 @@ import type { Positions } from '../values/position.ts';
 import { answer, EventAnswers } from './event-answers.ts';
 import type { Answers } from './event-answers.ts';
 import { fieldSearch, indexFilter } from './indexes.ts';
+import { reportLostFirstEvent } from './lost-checkpoints.ts';
 import type { LostCheckpoints } from './lost-checkpoints.ts';
 import type { ReadRequest } from './read-request.ts';
 
@@ -48,7 +49,10 @@ export async function* subscriptionAnswers(
     for await (const message of pipeline.subscribe(target, signal)) {
       // This check waits for the confirmation, because the pipeline must check the caller's rights
       // first.
-      if (message.kind === 'confirmed' && target.kind !== 'all') lost.admit(target.streamId, start);
+      if (message.kind === 'confirmed' && target.kind !== 'all') {
+        lost.admit(target.streamId, start);
+        if (positions.isForked) await reportLostFirstEvent(parts, target.streamId, start, signal);
+      }
       if (filter === null || message.kind !== 'events') {
         yield* answers.encode(message);
         continue;
@@ -105,7 +109,8 @@ class SubscriptionAnswers {
         return;
       case 'caught-up':
         yield* this.#checkpoint(message.position);
-        yield* await this.#caughtUp(message.position);
+        yield* this.#finalCheckpoint(message.position);
+        if (!this.#parts.omitsCaughtUp) yield* await this.#caughtUp(message.position);
         return;
       case 'fell-behind':
         // Clients are told only once that they have caught up, and need not know about this.
@@ -123,6 +128,18 @@ class SubscriptionAnswers {
     return contents.length === 0 ? [] : [Buffer.concat(contents.map(answer))];
   }
 
+  /** Without this checkpoint, a client of a quiet store would never save the store's end. */
+  #finalCheckpoint(position: number | null): Uint8Array[] {
+    if (this.#interval === undefined || position === null || position <= this.#reported) return [];
+    this.#reported = position;
+    return [answer(this.#reportedCheckpoint(this.#now))];
+  }
+
+  #reportedCheckpoint(timestamp: CaughtUp['timestamp']): ReadResp['content'] {
+    const place = wirePosition(this.#request.positions.write(this.#reported));
+    return { $case: 'checkpoint', checkpoint: { ...place, timestamp } };
+  }
+
   /**
    * Returns a checkpoint for each interval that ends at or before `position`, which was examined.
    */
@@ -135,8 +152,7 @@ class SubscriptionAnswers {
     const contents: ReadResp['content'][] = [];
     while (position - this.#reported >= every) {
       this.#reported += every;
-      const place = wirePosition(this.#request.positions.write(this.#reported));
-      contents.push({ $case: 'checkpoint', checkpoint: { ...place, timestamp } });
+      contents.push(this.#reportedCheckpoint(timestamp));
     }
     return contents;
   }

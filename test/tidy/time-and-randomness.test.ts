@@ -59,7 +59,7 @@ const WALL_CLOCK_READERS = new Set([
   'src/cli/access/reset-admin.ts',
   'src/cli/events/follow-until.ts',
   'src/security/authentication/authenticator.ts',
-  'src/jobs/projections/status.ts',
+  'src/jobs/projections/status/status.ts',
   'src/security/open-operations.ts',
   'src/security/authentication/jwt/jwt-verifier.ts',
   'operator/observe/members/member-tls.ts',

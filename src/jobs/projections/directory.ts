@@ -30,7 +30,8 @@ import type { Checkpoint, Definition, StoredProjection } from './records.ts';
 import { Runner, SPARE_SCRIPTS } from './runner.ts';
 import type { RunnerParts } from './runner.ts';
 import type { Script, ScriptDefinition } from './sandbox/script.ts';
-import { SYSTEM_NAMES, SYSTEM_SCRIPTS } from './sandbox/system-scripts.ts';
+import { KURRENT_SCRIPTS, SYSTEM_NAMES, SYSTEM_SCRIPTS } from './sandbox/system-scripts.ts';
+import { changeOfSource } from './source-history.ts';
 import { erasuresAmong } from './store-events.ts';
 
 /** How far an erasure has reached the projections. */
@@ -115,27 +116,34 @@ export class Directory implements JobInstance {
 
   /** Replaces the definition with what `revise` makes of it, and changes the checkpoint. */
   update(runner: Runner, revise: (old: Definition) => Definition, change: Partial<Checkpoint>): Promise<void> {
-    return this.#defining.run(() => {
+    return this.#defining.run(async () => {
       const revised = revise(runner.definition);
+      const readsHistory = revised.kurrentRules === true && change.clearing === undefined;
+      const old =
+        runner.feed?.script.definition ?? (readsHistory ? await this.#declared(runner.definition) : undefined);
       const version = revised.version + (isDeepStrictEqual(revised, runner.definition) ? 0 : 1);
       return this.#withScript(revised, (script) =>
         runner.change(() => {
           const { isMixed, handledEvents } = runner.checkpoint;
-          const old = runner.feed?.script.definition;
           const { source, partitioning, sharedPartition } = script.definition;
           const isAlike =
             old?.partitioning === partitioning &&
             old.sharedPartition === sharedPartition &&
             isDeepStrictEqual(old.source, source);
           const warnings = revised.script === runner.definition.script ? runner.checkpoint.warnings : [];
+          const [history, backlog] =
+            readsHistory && old !== undefined
+              ? changeOfSource(runner.definition, runner.checkpoint, [old.source, source], change.emitFrom)
+              : [];
           const checkpoint = {
+            ...backlog,
             warnings,
             isMixed: isMixed || (handledEvents > 0 && !isAlike),
             ...change,
           };
           // A reset may have changed the id while the script was loaded.
           const { id } = runner.definition;
-          return { checkpoint, redefined: { definition: { ...revised, id, version }, script } };
+          return { checkpoint, redefined: { definition: { ...revised, ...history, id, version }, script } };
         }),
       );
     });
@@ -233,12 +241,19 @@ export class Directory implements JobInstance {
     return null;
   }
 
+  /** Returns what a script declares, for a runner that has not loaded it yet. */
+  async #declared({ script: text, kurrentRules }: Definition): Promise<ScriptDefinition> {
+    const script = await this.parts.sandbox.load(text, 0, kurrentRules);
+    script.close();
+    return script.definition;
+  }
+
   /** Loads and checks the script, and passes it to `use`. It is closed again if anything fails. */
   async #withScript(definition: Definition, use: (script: Script) => Promise<void>): Promise<void> {
     const { name, owner, script: text, kurrentRules = false } = definition;
     validateProjectionName(name, kurrentRules);
     const isReserved = kurrentRules ? SYSTEM_NAMES.includes(name) : name.startsWith(SYSTEM_PREFIX);
-    if (isReserved && SYSTEM_SCRIPTS.get(name) !== text) {
+    if (isReserved && SYSTEM_SCRIPTS.get(name) !== text && KURRENT_SCRIPTS.get(name) !== text) {
       throw invalidArgument('name', 'is reserved for a built-in script', 'a name that does not begin with "$"');
     }
     const script = await this.parts.sandbox.load(text, this.#runners.has(name) ? 0 : SPARE_SCRIPTS, kurrentRules);

@@ -41,6 +41,8 @@ export interface Cause {
   readonly id: string;
   /** The names of the projections that have led to it. */
   readonly ancestors: readonly string[];
+  /** The output gets it as its `$correlationId`. */
+  readonly correlationId?: string;
 }
 
 /**
@@ -100,21 +102,23 @@ export function outputEvent(
     type,
     data: Buffer.from(data),
     contentType: TEXT_TYPES.includes(type) || data === '' ? '' : 'application/json',
-    metadata: Buffer.from(withMember(metadata, '$causedBy', cause.id)),
+    metadata: Buffer.from(
+      withMember(withMember(metadata, '$correlationId', cause.correlationId), '$causedBy', cause.id),
+    ),
     tags: [authorTag(name), ...new Set(cause.ancestors.map((ancestor) => VIA_TAG + ancestor)), ...tags],
   };
 }
 
-/** Returns the events with the `$correlationId` of the event that the script was handling. */
-export function withCorrelation(emitted: readonly Emitted[], { metadata }: RecordedEvent): readonly Emitted[] {
-  if (emitted.length === 0 || metadata.length === 0) return emitted;
+/** Returns the cause with the `$correlationId` of the event that the script was handling. */
+export function withCorrelation(cause: Cause, { metadata }: RecordedEvent): Cause {
+  if (metadata.length === 0) return cause;
   const id = parseObject(new TextDecoder().decode(metadata))?.['$correlationId'];
-  if (typeof id !== 'string' || !CORRELATION_ID.test(id)) return emitted;
-  return emitted.map((one) => ({ ...one, metadata: withMember(one.metadata, '$correlationId', id) }));
+  return typeof id === 'string' && CORRELATION_ID.test(id) ? { ...cause, correlationId: id } : cause;
 }
 
 /** Adds a member, unless the script has set it. Encoding anew would round large integers. */
-function withMember(metadata: string, name: string, value: string): string {
+function withMember(metadata: string, name: string, value: string | undefined): string {
+  if (value === undefined) return metadata;
   const member = `"${name}":${JSON.stringify(value)}`;
   if (metadata === '' || metadata === '{}') return `{${member}}`;
   return parseObject(metadata)?.[name] === undefined ? `{${member},${metadata.slice(1)}` : metadata;

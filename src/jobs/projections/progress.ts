@@ -12,7 +12,7 @@ import type { ErrorCode } from '../../domain/errors.ts';
 import { defined } from '../../lib/assert.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
-import { checkpointPart, isBeforeOutput, isFence, removalParts } from './records.ts';
+import { checkpointPart, completeEnd, isBeforeOutput, isFence, removalParts } from './records.ts';
 import type { Checkpoint, StoredProjection } from './records.ts';
 
 export interface WriteParts {
@@ -106,10 +106,12 @@ export class Progress {
   }
 
   /** Passes over events or erasures that have no effect. */
-  async advance(change: Partial<Pick<Checkpoint, 'end' | 'unsure' | 'erasuresEnd' | 'deferredFrom'>>): Promise<void> {
+  async advance(
+    change: Partial<Pick<Checkpoint, 'end' | 'backlog' | 'unsure' | 'erasuresEnd' | 'deferredFrom'>>,
+  ): Promise<void> {
     this.#current = { ...this.#current, ...change };
-    const { end, erasuresEnd } = this.#current;
-    const unstored = Math.max(end - this.#stored.end, erasuresEnd - this.#stored.erasuresEnd);
+    const passed = completeEnd(this.#current) - completeEnd(this.#stored);
+    const unstored = Math.max(passed, this.#current.erasuresEnd - this.#stored.erasuresEnd);
     if (unstored >= UNSTORED_MAX || isBeforeOutput(this.#stored) !== isBeforeOutput(this.#current))
       await this.commit({});
   }

@@ -25,13 +25,13 @@ import { Directory } from './directory.ts';
 import type { ErasureReach } from './directory.ts';
 import { Sweeps } from './erasing/sweeps.ts';
 import { RecentAppends } from './recent-appends.ts';
-import { skipping } from './records.ts';
+import { completeEnd, skipping } from './records.ts';
 import type { Checkpoint, Definition, Extent } from './records.ts';
 import type { Runner } from './runner.ts';
 import { stateJson } from './sandbox/script.ts';
 import { Sandbox } from './sandbox/sandbox.ts';
 import { ErasedState, StateCache } from './states.ts';
-import { describe } from './status.ts';
+import { describe } from './status/status.ts';
 
 export interface ProjectionsOptions {
   readonly pipeline: Pick<EventPipeline, 'append'>;
@@ -163,7 +163,7 @@ export class Projections {
     const runner = directory.runner(name);
     // A new leader may not have met the fault yet.
     const end = Math.min(position + 1, this.#options.store.appliedEnd);
-    await until(directory, runner, call, () => runner.status !== 'running' || runner.checkpoint.end >= end);
+    await until(directory, runner, call, () => runner.status !== 'running' || completeEnd(runner.checkpoint) >= end);
     await runner.change(() => {
       const { fault, checkpoint } = runner;
       if (fault?.position === position) return { checkpoint: skipping(checkpoint, fault) };
@@ -224,7 +224,8 @@ export class Projections {
       await until(directory, runner, call, () => (atLeast === null || hasReached(runner, atLeast)) && hasErased());
       call.guard?.check('projection-read', name);
       const { checkpoint } = runner;
-      const { end, clearing, emptyAt } = checkpoint;
+      const { clearing, emptyAt } = checkpoint;
+      const end = completeEnd(checkpoint);
       if (clearing !== null) return { state: null, result: null, position: null };
       runner.checkNotLost();
       try {
@@ -320,7 +321,7 @@ function mayBeRebuilt(runner: Runner, before: Checkpoint, erased: ErasedState): 
 
 /** Throws if waiting would not help. */
 function hasReached({ checkpoint, status, definition }: Runner, position: number): boolean {
-  if (checkpoint.clearing === null && checkpoint.end > position) return true;
+  if (checkpoint.clearing === null && completeEnd(checkpoint) > position) return true;
   if (status === 'running' || status === 'resetting') return false;
   throw projectionError('PROJECTION_NOT_READY', definition.name, `is ${status}, and lacks position ${position}`);
 }

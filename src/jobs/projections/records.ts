@@ -13,6 +13,7 @@ import type { ServerProjectionFault } from '../../domain/server-projection.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Owner } from '../../security/owner.ts';
 import { jsonEvent, keepNewest } from '../job-events.ts';
+import type { ScriptDefinition } from './sandbox/script.ts';
 import { newestEvent } from './store-events.ts';
 
 export interface Definition {
@@ -36,6 +37,24 @@ export interface Definition {
   readonly owner: Owner;
   /** Only a sweep has it: the name of the projection whose old states it erases. */
   readonly statesOf?: string;
+  readonly covered?: Covered;
+}
+
+/** The positions in which earlier scripts have got the events of their sources. */
+export interface Covered {
+  /** The ranges count only while the checkpoint has the same value, which is until a reset. */
+  readonly emptyAt: number;
+  readonly ranges: readonly (Pick<ScriptDefinition, 'source'> & { readonly from: number; readonly end: number })[];
+}
+
+/** The positions in which the events of an added source wait; see `source-history.ts`. */
+export interface Backlog {
+  readonly from: number;
+  readonly until: number;
+  /** Takes the place of the checkpoint's, because an earlier import had no output of this source. */
+  readonly emitFrom: number;
+  /** As in {@link Covered}. */
+  readonly emptyAt: number;
 }
 
 /** What is erased: the states, also the emitted events, or the results too. */
@@ -46,8 +65,9 @@ export type Upstream = readonly [name: string, readAt: number];
 
 export interface Checkpoint {
   readonly isStarted: boolean;
-  /** The effects of all events below this position are stored. */
+  /** The effects of all events below this position are stored, except for the backlog. */
   readonly end: number;
+  readonly backlog: Backlog | null;
   readonly handledEvents: number;
   /** The output of the events before this position was imported. A reset keeps it. */
   readonly emitFrom?: number;
@@ -114,6 +134,7 @@ export function firstCheckpoint(known: Pick<Checkpoint, 'isStarted' | 'emptyAt' 
   return {
     ...known,
     end: 0,
+    backlog: null,
     handledEvents: 0,
     skipped: null,
     skippedEvents: [],
@@ -131,13 +152,25 @@ export function firstCheckpoint(known: Pick<Checkpoint, 'isStarted' | 'emptyAt' 
   };
 }
 
+/** Returns the position below which no event waits. */
+export function completeEnd({ end, backlog }: Checkpoint): number {
+  return backlog?.from ?? end;
+}
+
+/** Returns the change that moves {@link completeEnd} forwards. */
+export function movedTo({ backlog }: Checkpoint, end: number): Partial<Checkpoint> {
+  if (backlog === null) return { end };
+  return { backlog: end < backlog.until ? { ...backlog, from: end } : null };
+}
+
 /** Returns the change that skips a fault. A skipped deletion still removes its partition. */
 export function skipping(
-  { skippedEvents }: Checkpoint,
+  checkpoint: Checkpoint,
   { position, streamId, revision, isDeletion }: ServerProjectionFault & { readonly isDeletion: boolean },
 ): Partial<Checkpoint> {
   if (isDeletion) return { skipped: position, skippedDeletion: { streamId, revision } };
-  return { end: position + 1, skipped: position, skippedEvents: [...skippedEvents, position].slice(-SKIPPED_MAX) };
+  const skippedEvents = [...checkpoint.skippedEvents, position].slice(-SKIPPED_MAX);
+  return { ...movedTo(checkpoint, position + 1), skipped: position, skippedEvents };
 }
 
 /**
@@ -196,9 +229,11 @@ export async function readProjections(store: StoreReads): Promise<StoredProjecti
     // Other events are inherited from a release without system streams.
     if (checkpoint?.type !== CHECKPOINT_TYPE || definition?.type !== DEFINITION_TYPE) continue;
     const { isReplaying = false, ...stored } = jsonOf(checkpoint) as Checkpoint & { isReplaying?: boolean };
+    // A reset by release 0.4.0 keeps the backlog.
+    const backlog = stored.backlog?.emptyAt === stored.emptyAt && !stored.isLost ? stored.backlog : null;
     found.push({
       definition: jsonOf(definition) as Definition,
-      checkpoint: { ...firstCheckpoint(stored), ...stored, isStarted: stored.isStarted || isReplaying },
+      checkpoint: { ...firstCheckpoint(stored), ...stored, backlog, isStarted: stored.isStarted || isReplaying },
       revision: checkpoint.revision,
     });
   }

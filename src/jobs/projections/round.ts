@@ -3,6 +3,7 @@
  * wants to write, and collects that. It changes nothing, so a round that fails is simply dropped.
  *
  * Invariant: the transaction has all effects of the events below {@link Round.end}, and no others.
+ * While there is a backlog, a round handles only the events in it.
  */
 import { isStoreError, streamTombstoned } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
@@ -22,7 +23,9 @@ import { RESULT_TAG, validateChain, validateTarget, withCorrelation } from './ou
 import type { Cause } from './output.ts';
 import type { OwnerRights } from './owner-rights.ts';
 import type { Checkpoint, Definition } from './records.ts';
+import { kurrentStateJson } from './sandbox/script.ts';
 import type { FoldHost, ScriptFault, ScriptInput, Step } from './sandbox/script.ts';
+import { inBacklog } from './source-history.ts';
 import { NEVER_STORED, stateBytes } from './states.ts';
 import type { PartitionState, States } from './states.ts';
 import { eventFrom, isTombstoned, streamChunks } from './store-events.ts';
@@ -34,7 +37,7 @@ export type Fault = ServerProjectionFault & ScriptFault & { readonly isDeletion:
 
 export interface RoundParts {
   readonly definition: Definition;
-  readonly checkpoint: Pick<Checkpoint, 'skippedDeletion' | 'skippedEvents' | 'emptyAt' | 'emitFrom'>;
+  readonly checkpoint: Pick<Checkpoint, 'skippedDeletion' | 'skippedEvents' | 'emptyAt' | 'emitFrom' | 'backlog'>;
   /** See {@link Feed.from}. */
   readonly liveFrom: number;
   readonly feed: Feed;
@@ -78,6 +81,8 @@ export class Round implements Reading {
   /** The stored states that the script's current call has got. */
   readonly #loaded = new Map<string, PartitionState>();
   readonly #writable = new Set<string>();
+  /** It is null without a backlog. */
+  readonly #isInBacklog: ((input: ScriptInput) => boolean) | null;
 
   /** `committing` is the transaction of the round before, if that may not be stored yet. */
   constructor(parts: RoundParts, from: number, committing?: Transaction) {
@@ -85,6 +90,8 @@ export class Round implements Reading {
     this.#parts = parts;
     this.end = from;
     this.readAt = parts.store.appliedEnd;
+    const { backlog } = parts.checkpoint;
+    this.#isInBacklog = backlog && inBacklog(backlog, parts.definition.covered, parts.feed.script.definition);
   }
 
   /** Handles events until none waits, the transaction is full, one fails or `isLate` says so. */
@@ -92,14 +99,18 @@ export class Round implements Reading {
     const { feed, rights, signal, checkpoint, liveFrom } = this.#parts;
     await rights.checkSource(feed.script.definition);
     const from = this.end;
-    const until = Math.max(from, checkpoint.emptyAt) + SEARCHED_MAX;
+    const until = checkpoint.backlog?.until ?? Math.max(from, checkpoint.emptyAt) + SEARCHED_MAX;
+    const isDue = this.#isInBacklog ?? (() => true);
     for await (const { events, deletion, end, isLive } of feed.from(from, liveFrom, until)) {
       signal.throwIfAborted();
-      if (!isLive && end > checkpoint.emptyAt) {
+      if (!isLive && end > checkpoint.emptyAt && checkpoint.backlog === null) {
         this.storeEnd = end;
         for (const { position } of events) this.found.add(position);
       }
-      const isDone = await (deletion === undefined ? this.#fold(events, isLate) : this.#delete(deletion));
+      const isDone =
+        deletion === undefined
+          ? await this.#fold(events.filter(isDue), isLate)
+          : !isDue(deletion.input) || (await this.#delete(deletion));
       if (!isDone) return;
       this.end = end;
       if (this.transaction.isFull || (end > from && isLate())) return;
@@ -138,7 +149,7 @@ export class Round implements Reading {
     for await (const chunk of streamChunks(store, streamId, 0)) {
       const selected = chunk.filter((event) => event.position < this.end && feed.selects(event));
       let events = await rights.visible(
-        selected.filter(({ position }) => !checkpoint.skippedEvents.includes(position)),
+        selected.filter((event) => !checkpoint.skippedEvents.includes(event.position) && !this.#isInBacklog?.(event)),
       );
       while (events.length > 0) {
         signal.throwIfAborted();
@@ -291,16 +302,19 @@ export class Round implements Reading {
 
   /** Returns false for output that an import has brought. It leaves out the streams with `$`. */
   #isNew({ streamId, listedIn = streamId }: Output, { position }: ScriptInput): boolean {
-    const { emitFrom = 0 } = this.#parts.checkpoint;
+    const { emitFrom = 0 } = this.#parts.checkpoint.backlog ?? this.#parts.checkpoint;
     return position >= emitFrom || (streamId.startsWith(SYSTEM_PREFIX) && listedIn.startsWith(SYSTEM_PREFIX));
   }
 
   #outputOf({ emitted, partition, result }: Step, before: PartitionState, input: ScriptInput): Output[] {
     const cause = causeOf(input);
-    const output = withCorrelation(emitted, input).map((one) => {
-      return { streamId: one.streamId, event: outputEvent(this.#parts.definition, one, cause, []), cause };
+    const { kurrentRules, outputsResults } = this.#parts.feed.script.definition;
+    const correlatesResult = kurrentRules && outputsResults && input.isDeletion !== true;
+    const correlated = emitted.length > 0 || correlatesResult ? withCorrelation(cause, input) : cause;
+    const output = emitted.map((one) => {
+      return { streamId: one.streamId, event: outputEvent(this.#parts.definition, one, correlated, []), cause };
     });
-    const published = this.#resultOf(partition, before, result, cause);
+    const published = this.#resultOf(partition, before, result, correlatesResult ? correlated : cause);
     return published === null ? output : [...output, published];
   }
 
@@ -313,9 +327,11 @@ export class Round implements Reading {
     const streamId = partitionResultStream(definition, script, partition);
     const metadata = partition === '' ? '' : JSON.stringify({ partition });
     const tag = feed.isPerStream ? resultTag(definition, partition) : RESULT_TAG;
+    const isState = script.kurrentRules && !script.transforms && script.sharedPartition === null;
+    const data = result !== null && isState ? kurrentStateJson(result) : (result ?? '');
     return {
       streamId,
-      event: outputEvent(definition, { streamId, type, data: result ?? '', metadata }, cause, [tag]),
+      event: outputEvent(definition, { streamId, type, data, metadata }, cause, [tag]),
       cause,
       listedIn: resultStream(definition.name, script),
     };

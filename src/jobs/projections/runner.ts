@@ -31,7 +31,7 @@ import { markedId } from './output.ts';
 import { OwnerRights } from './owner-rights.ts';
 import { Progress } from './progress.ts';
 import type { WriteParts } from './progress.ts';
-import { creationParts, definitionPart, firstCheckpoint, withUpstream } from './records.ts';
+import { completeEnd, creationParts, definitionPart, firstCheckpoint, movedTo, withUpstream } from './records.ts';
 import type { Checkpoint, Definition, StoredProjection } from './records.ts';
 import { LOGS_MAX, Round } from './round.ts';
 import type { Fault } from './round.ts';
@@ -39,6 +39,7 @@ import type { Sandbox } from './sandbox/sandbox.ts';
 import type { Script } from './sandbox/script.ts';
 import { ErasedState, States } from './states.ts';
 import type { StateCache } from './states.ts';
+import type { Transaction } from './transaction.ts';
 
 /** What the runners of one instance share. */
 export interface RunnerParts extends WriteParts, FeedParts {
@@ -136,7 +137,7 @@ export class Runner {
    * user can still get past a fault by deleting the event, and a reset never brings an event back.
    */
   get liveFrom(): number {
-    if (this.status !== 'running') return this.#parts.store.appliedEnd;
+    if (this.status !== 'running' || this.checkpoint.backlog !== null) return this.#parts.store.appliedEnd;
     return Math.max(this.#resumedAt, this.checkpoint.emptyAt);
   }
 
@@ -230,9 +231,9 @@ export class Runner {
   }
 
   #hasWork(): boolean {
-    const { clearing, end } = this.checkpoint;
+    const { clearing } = this.checkpoint;
     if (clearing !== null || this.feed === null || this.#failures > 0) return true;
-    return this.hasErasureWork || (this.#isActive && end < this.#parts.store.appliedEnd);
+    return this.hasErasureWork || (this.#isActive && completeEnd(this.checkpoint) < this.#parts.store.appliedEnd);
   }
 
   async #step(): Promise<void> {
@@ -267,10 +268,11 @@ export class Runner {
 
   /** Runs a round. While there is much to do, the script runs the next round during each commit. */
   async #fold(feed: Feed): Promise<void> {
-    let round = this.#newRound(feed);
+    const hasBacklog = this.checkpoint.backlog !== null;
+    let round = this.#newRound(feed, completeEnd(this.checkpoint));
     await round.run(this.#timer());
-    while (round.fault === null && round.handledEvents >= BUSY_EVENTS && !this.#isAwaited) {
-      const next = this.#newRound(feed, round);
+    while (!hasBacklog && round.fault === null && round.handledEvents >= BUSY_EVENTS && !this.#isAwaited) {
+      const next = this.#newRound(feed, round.end, round.transaction);
       await allEnded([next.run(this.#timer()), this.#store(round, feed)]);
       round = next;
     }
@@ -280,14 +282,15 @@ export class Runner {
   async #store(round: Round, feed: Feed): Promise<void> {
     const { end, handledEvents, hasEmitted, isMixed, fault } = round;
     const before = this.checkpoint;
-    const { missedAt, unsure } = await findMissed(this.#parts.store, feed, before, round);
+    // Like a new projection, a new source has not missed the events that were removed before.
+    const { missedAt, unsure } = before.backlog ? before : await findMissed(this.#parts.store, feed, before, round);
     const hasPassedOver = round.hasPassedOver || missedAt !== before.missedAt;
     if (handledEvents === 0 && round.transaction.states.size === 0 && !hasPassedOver && (before.isMixed || !isMixed)) {
-      await this.#progress.advance({ end, unsure });
+      await this.#progress.advance({ ...movedTo(before, end), unsure });
     } else {
       this.#checkRoom();
       await this.#commit(round, {
-        end,
+        ...movedTo(before, end),
         missedAt,
         unsure,
         handledEvents: before.handledEvents + handledEvents,
@@ -332,7 +335,7 @@ export class Runner {
   #rebuildErased(feed: Feed): Promise<boolean> {
     return rebuildErased(this.#followerParts(feed), this.#parts.erasuresEnd(), async (partition, cause) => {
       this.#checkRoom();
-      const round = this.#newRound(feed);
+      const round = this.#newRound(feed, this.checkpoint.end);
       await round.rebuild(partition, cause);
       await this.#commit(round, {});
     });
@@ -391,13 +394,13 @@ export class Runner {
     });
   }
 
-  #newRound(feed: Feed, committing?: Round): Round {
+  #newRound(feed: Feed, from: number, committing?: Transaction): Round {
     const { store, access, signal } = this.#parts;
     const { definition, checkpoint, states, liveFrom } = this;
     const rights = new OwnerRights(definition.name, access.actingFor(definition.owner));
     const tombstoned = this.#tombstoned;
     const parts = { definition, checkpoint, liveFrom, feed, states, store, rights, tombstoned, signal };
-    return new Round(parts, committing?.end ?? checkpoint.end, committing?.transaction);
+    return new Round(parts, from, committing);
   }
 
   #timer(): () => boolean {

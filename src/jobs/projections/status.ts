@@ -5,6 +5,7 @@
 import type { ServerProjection } from '../../domain/server-projection.ts';
 import type { Feed } from './feed.ts';
 import { missedWarnings } from './missed-events.ts';
+import { completeEnd } from './records.ts';
 import type { Runner, RunnerParts } from './runner.ts';
 import { faultText } from './sandbox/script.ts';
 import { scriptWarnings } from './script-warnings.ts';
@@ -20,7 +21,8 @@ const searched = new WeakMap<Feed, { readonly from: number; readonly end: number
 export async function describe(runner: Runner, parts: StatusParts): Promise<ServerProjection> {
   const { definition, checkpoint, status, fault, problem, logs, feed } = runner;
   const { name, script, emit, version, owner } = definition;
-  const { end, handledEvents } = checkpoint.clearing === null ? checkpoint : { end: 0, handledEvents: 0 };
+  const [end, handledEvents] =
+    checkpoint.clearing === null ? [completeEnd(checkpoint), checkpoint.handledEvents] : [0, 0];
   return {
     name,
     script,

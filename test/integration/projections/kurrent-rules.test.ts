@@ -118,3 +118,28 @@ it('needs all members to know the rules', async () => {
   await projections.update('p', KURRENT);
   expect(await projections.get('p')).toMatchObject({ kurrentRules: true });
 });
+
+it("gives results and their links the event's correlation id, and the JSON that a state of text has", async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  const script = 'fromCategory("in").foreachStream().when({ added: (s, e) => e.data.v }).outputState()';
+  await client.append(
+    'in-1',
+    ['{"n":1}', 'no JSON'].map((v) => ({ type: 'added', data: { v }, metadata: { $correlationId: 'c' } })),
+  );
+  await client.serverProjections.create('theirs', script, KURRENT);
+  await client.serverProjections.create('ours', script);
+  await client.serverProjections.create('transformed', `${script}.transformBy((s) => s)`, KURRENT);
+  const outputOf = async (name: string) => {
+    await collected(client, name);
+    const prefix = `$projections-${name}-`;
+    const events = await client.readAll({ filter: { kind: 'stream-prefix', prefix } }).toArray();
+    const correlated = events.filter(({ metadata }) => Buffer.from(metadata).includes('"$correlationId":"c"'));
+    return [correlated.length, ...(await texts(client, `${prefix}in-1`))];
+  };
+  expect(await Promise.all(['theirs', 'ours', 'transformed'].map(outputOf))).toEqual([
+    [4, '{"n":1}', '"no JSON"'],
+    [0, JSON.stringify('{"n":1}'), '"no JSON"'],
+    [4, JSON.stringify('{"n":1}'), '"no JSON"'],
+  ]);
+});

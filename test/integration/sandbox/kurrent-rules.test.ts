@@ -211,7 +211,6 @@ describe("under KurrentDB's rules, a script", () => {
     ['links', `options({ $includeLinks: true }); ${ONE}`],
     ['link-metadata', any('s.link = e.linkMetadata', 'fromCategory("order")')],
     ['category', 'fromCategory("a-b")'],
-    ['stream-list', 'fromStream("$category-a")'],
     ['system-events', 'fromAll().when({ $metadata() {} })'],
     ['shared', `options({ biState: true }); ${any('')}`],
   ])('gets the warning "%s": %s', async (warning, text) => {

@@ -6,7 +6,13 @@ import { status as Code } from '@grpc/grpc-js';
 import { isStoreError, StoreError } from '../../../domain/errors.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import type { NewProjection, ProjectionCall, Projections } from '../../../jobs/projections/projections.ts';
-import { SYSTEM_FILTERS, SYSTEM_NAMES, SYSTEM_SCRIPTS } from '../../../jobs/projections/sandbox/system-scripts.ts';
+import { kurrentStateJson } from '../../../jobs/projections/sandbox/script.ts';
+import {
+  KURRENT_SCRIPTS,
+  SYSTEM_FILTERS,
+  SYSTEM_NAMES,
+  SYSTEM_SCRIPTS,
+} from '../../../jobs/projections/sandbox/system-scripts.ts';
 import { clip } from '../../../wire/error-details.ts';
 import * as wire from '../../../wire/gen/bigint/kurrent/v1/projectionmanagement.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
@@ -32,7 +38,9 @@ export function projectionMethods(
       const found = await unlessUnstored(name, job.state(name, partition, null, call));
       // Clients expect an empty object before the first event. KurrentDB also sends it for null.
       let json = found === null || found.state === null ? '{}' : (found[part] ?? 'null');
-      if (json === 'null' && (await job.get(name, call)).kurrentRules) json = '{}';
+      const shown = json === found?.state ? kurrentStateJson(json) : json;
+      if ((json === 'null' || shown !== json) && (await job.get(name, call)).kurrentRules)
+        json = json === 'null' ? '{}' : shown;
       return wire.StateResp.encode({ state: JSON.parse(json) as unknown }).finish();
     });
   return {
@@ -106,13 +114,19 @@ function readCreate(message: Uint8Array): NewProjection {
   return { name, script: query, emit: emitEnabled, tracksStreams: trackEmittedStreams, stopped: false };
 }
 
-async function create(job: Projections, projection: NewProjection, call: ProjectionCall): Promise<void> {
+/** Creates a projection under KurrentDB's rules, or `fallback` while a member lacks them. */
+async function create(
+  job: Projections,
+  projection: NewProjection,
+  call: ProjectionCall,
+  fallback: NewProjection = { ...projection, lacksKurrentRules: true },
+): Promise<void> {
   try {
     await job.create({ ...projection, kurrentRules: true }, call);
   } catch (error) {
     if (!isStoreError(error)) throw error;
     // The call must go on working during an upgrade from 0.3.0.
-    if (error.is('MEMBER_OUTDATED')) return job.create({ ...projection, lacksKurrentRules: true }, call);
+    if (error.is('MEMBER_OUTDATED')) return job.create(fallback, call);
     // The manuals of the Node and Go SDKs tell applications to search the message for this word.
     throw error.is('PROJECTION_EXISTS')
       ? new StoreError(error.code, `${error.message} (Conflict)`, error.details)
@@ -123,8 +137,12 @@ async function create(job: Projections, projection: NewProjection, call: Project
 async function enable(job: Projections, name: string, call: ProjectionCall): Promise<void> {
   const script = SYSTEM_SCRIPTS.get(name);
   if ((await unlessUnstored(name, job.start(name, call))) !== null || script === undefined) return;
+  const plain = { name, script, emit: true, stopped: false };
+  const preferred = KURRENT_SCRIPTS.get(name);
   try {
-    await job.create({ name, script, emit: true, stopped: false }, call);
+    await (preferred === undefined
+      ? job.create(plain, call)
+      : create(job, { ...plain, script: preferred }, call, plain));
   } catch (error) {
     // Several instances of an application may enable it at the same time.
     if (!isStoreError(error) || !error.is('PROJECTION_EXISTS')) throw error;

@@ -7,6 +7,7 @@
 import type { RecordedEvent } from '../../../domain/event.ts';
 import type { Filter } from '../../../domain/query/filter.ts';
 import { KiB, MiB } from '../../../lib/sizes.ts';
+import { isJsonText } from '../../../lib/text/json-scanner.ts';
 import type { ScriptWarning } from './warnings.ts';
 
 /** Ends the error for what only KurrentDB's rules have. */
@@ -144,6 +145,13 @@ export interface Script {
 export function stateJson(state: string): string {
   const end = state.indexOf('\t');
   return end < 0 ? state : state.slice(0, end);
+}
+
+/** Returns a state as KurrentDB shows it: a string that contains JSON stands for that JSON. */
+export function kurrentStateJson(json: string): string {
+  if (!json.startsWith('"')) return json;
+  const text = JSON.parse(json) as string;
+  return isJsonText(text) ? text : json;
 }
 
 /** Returns the fault as one line of text. */

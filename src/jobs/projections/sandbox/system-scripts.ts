@@ -5,7 +5,7 @@
 /** The system projections that are filters here, and so always run. */
 export const SYSTEM_FILTERS = ['$by_category', '$by_event_type'];
 
-/** By the name of the projection. */
+/** The scripts under our own rules, by the name of the projection. */
 export const SYSTEM_SCRIPTS: ReadonlyMap<string, string> = new Map([
   [
     '$by_correlation_id',
@@ -33,6 +33,23 @@ export const SYSTEM_SCRIPTS: ReadonlyMap<string, string> = new Map([
   $any(state, event) {
     const end = event.streamId.indexOf('-');
     if (event.sequenceNumber === 0 && end > 0 && end <= 255) linkTo('$category-' + event.streamId.slice(0, end), event);
+  },
+});
+`,
+  ],
+]);
+
+/**
+ * These scripts need KurrentDB's rules, and replace those above once all members know the rules. A
+ * stored projection keeps its script, so that its streams do not get events of two forms.
+ */
+export const KURRENT_SCRIPTS: ReadonlyMap<string, string> = new Map([
+  [
+    '$stream_by_category',
+    `fromAll().when({
+  $any(state, { streamId, sequenceNumber }) {
+    const end = streamId.indexOf('-');
+    if (sequenceNumber === 0 && end > 0 && end <= 255) linkStreamTo('$category-' + streamId.slice(0, end), streamId);
   },
 });
 `,

@@ -34,7 +34,8 @@ const TEXTS = {
   'link-metadata': 'linkMetadata is null for the events of a category or type, because they come without a link here',
   category:
     'a category with "-" selects the streams that begin with it; by default, KurrentDB ends a category at the first "-"',
-  'stream-list': 'a $category- stream has links to first events here, and events of the type $@ in KurrentDB',
+  'stream-list':
+    'a $category- stream has links to first events, and events of the type $@ in KurrentDB; delete $stream_by_category with its output, and enable it again',
   'system-events': "the script selects KurrentDB's system events, which scripts do not get here",
   'built-in': 'the script replaces a built-in method, which has no effect here; write a function instead',
   shared:

@@ -1,6 +1,7 @@
 // The Projections service, through the published Node SDK.
 import { expect, it } from 'vitest';
 import type { KurrentDBClient } from '@kurrent/kurrentdb-client';
+import { SYSTEM_SCRIPTS } from '../../../../src/jobs/projections/sandbox/system-scripts.ts';
 import { compatibleService } from '../../../support/kurrent/compatible-service.ts';
 import { loadSdk, sdkClient } from '../../../support/kurrent/node-sdk.ts';
 
@@ -97,8 +98,39 @@ it('system projections run, or can be switched on', async () => {
   );
   const linked = async (stream: string) =>
     (await read(stream)).map((event) => `${String(event?.revision)}@${String(event?.streamId)}`);
-  await expect
-    .poll(() => Promise.all(['$bc-c', '$streams', '$category-a'].map(linked)), SOON)
-    .toEqual([['1@a-1'], ['0@a-1', '0@b'], ['0@a-1']]);
+  await expect.poll(() => Promise.all(['$bc-c', '$streams'].map(linked)), SOON).toEqual([['1@a-1'], ['0@a-1', '0@b']]);
+  await own.serverProjections.state('$stream_by_category', { atLeast: 'end' });
+  expect(
+    (await read('$category-a')).map((event) => [event?.type, Buffer.from(event?.data as Uint8Array).toString()]),
+  ).toEqual([['$@', 'a-1']]);
+  await own.setStreamMetadata('b', { maxCount: 9 });
+  expect((await client.getProjectionStatus('$stream_by_category')).stateReason).toBe('');
   expect(await named('Running')).toHaveLength(5);
+});
+
+it('a $stream_by_category of an earlier release goes on with links, and its readers are warned', async () => {
+  const { own, client, read } = await scene();
+  const name = '$stream_by_category';
+  await own.serverProjections.create(name, SYSTEM_SCRIPTS.get(name) ?? '', { emit: true, stopped: true });
+  await client.enableProjection(name);
+  await own.append('a-1', [{ type: 't' }]);
+  await own.serverProjections.state(name, { atLeast: 'end' });
+  expect(await read('$category-a')).toMatchObject([{ streamId: 'a-1', type: 't' }]);
+  await client.createProjection('reader', 'fromStream("$category-a")');
+  expect((await client.getProjectionStatus('reader')).stateReason).toContain('has links to first events');
+});
+
+it("a state of text is shown as the JSON that it has, under KurrentDB's rules", async () => {
+  const { own, client } = await scene();
+  const script = 'fromStream("in").when({ $any: (s, e) => JSON.stringify(e.data) })';
+  await own.append('in', [{ type: 't', data: { n: 1 } }]);
+  await client.createProjection('theirs', script);
+  await own.serverProjections.create('ours', script);
+  const shown = async (name: string) => [
+    (await own.serverProjections.state(name, { atLeast: 'end' })).state,
+    await client.getProjectionState(name),
+    await client.getProjectionResult(name),
+  ];
+  expect(await shown('theirs')).toEqual(['{"n":1}', { n: 1 }, { n: 1 }]);
+  expect(await shown('ours')).toEqual(['{"n":1}', '{"n":1}', '{"n":1}']);
 });

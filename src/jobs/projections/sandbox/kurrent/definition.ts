@@ -50,7 +50,6 @@ export function readKurrentDefinition(loadedText: string, code: string): ScriptD
     'link-handler': types.includes(LINK_TYPE),
     'link-streams': reads(/^\$streams$/),
     category: reads(/^\$ce-.*-/),
-    'stream-list': reads(/^\$category-/),
     'system-events': reads(/^\$(?:ce|et)-\$/) || types.some((type) => /^\$(?:metadata|stream)/.test(type)),
     'built-in': replacesBuiltIn(code),
     shared: sharesState && own.partitioning === 'none',

@@ -1,18 +1,26 @@
 /**
  * The warnings about a script: those of the sandbox, and those that depend on the store.
  */
-import { metadataStreamOf, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
-import type { StoreReads } from '../../ports/store-reads.ts';
-import type { Runner } from './runner.ts';
-import type { ScriptDefinition } from './sandbox/script.ts';
-import { warningText } from './sandbox/warnings.ts';
+import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
+import { metadataStreamOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
+import type { StoreReads } from '../../../ports/store-reads.ts';
+import type { Runner } from '../runner.ts';
+import type { ScriptDefinition } from '../sandbox/script.ts';
+import { SYSTEM_SCRIPTS } from '../sandbox/system-scripts.ts';
+import { warningText } from '../sandbox/warnings.ts';
+import { newestEvent, nullIfTombstoned } from '../store-events.ts';
 
 /** Returns the texts for the status. */
 export async function scriptWarnings({ definition, checkpoint, feed }: Runner, store: StoreReads): Promise<string[]> {
   const script = feed?.script.definition;
   const names = new Set([...(script?.warnings ?? []), ...checkpoint.warnings, ...(feed?.script.warnings ?? [])]);
   if (definition.lacksKurrentRules === true) names.add('own-rules');
-  if (script !== undefined && (await missesMetadata(script, store))) names.add('metadata');
+  if (script !== undefined && !SYSTEM_SCRIPTS.has(definition.name) && (await missesMetadata(script, store)))
+    names.add('metadata');
+  const list = script?.source?.streams.find((streamId) => streamId.startsWith('$category-'));
+  if (script?.kurrentRules === true && list !== undefined) {
+    if ((await newestEvent(store, list).catch(nullIfTombstoned))?.type === LINK_TYPE) names.add('stream-list');
+  }
   const warnings = [...names].map(warningText);
   const reserved = script?.source?.streams.filter((streamId) => streamId.startsWith(SYSTEM_PREFIX)) ?? [];
   if (reserved.length === 0) return warnings;

@@ -1,0 +1,76 @@
+/**
+ * Describes a projection. The lag is measured in the store, from the checkpoint on, and without the
+ * runner's help. So it grows when the runner is stuck, whatever the runner believes.
+ */
+import type { ServerProjection } from '../../../domain/server-projection.ts';
+import type { Feed } from '../feed.ts';
+import { missedWarnings } from '../missed-events.ts';
+import { completeEnd } from '../records.ts';
+import type { Runner, RunnerParts } from '../runner.ts';
+import { faultText } from '../sandbox/script.ts';
+import { scriptWarnings } from './script-warnings.ts';
+
+type StatusParts = Pick<RunnerParts, 'store' | 'clock'>;
+
+/** A search for a waiting event ends after this time, and the next search continues it. */
+const SEARCH_MILLIS = 50;
+/** The positions in which the last search of a feed has found nothing. */
+const searched = new WeakMap<Feed, { readonly from: number; readonly end: number }>();
+
+/** Returns the projection with its script and logs. */
+export async function describe(runner: Runner, parts: StatusParts): Promise<ServerProjection> {
+  const { definition, checkpoint, status, fault, problem, logs, feed } = runner;
+  const { name, script, emit, version, owner } = definition;
+  const [end, handledEvents] =
+    checkpoint.clearing === null ? [completeEnd(checkpoint), checkpoint.handledEvents] : [0, 0];
+  return {
+    name,
+    script,
+    emit,
+    emitFrom: checkpoint.emitFrom ?? 0,
+    owner: owner.user,
+    version,
+    status,
+    error: fault === null ? problem : faultText(fault),
+    fault: fault && { position: fault.position, streamId: fault.streamId, revision: fault.revision, line: fault.line },
+    position: end === 0 ? null : end - 1,
+    handledEvents,
+    ...(await lagFrom(feed === null ? end : await firstWaiting(feed, end, runner.liveFrom, parts), parts)),
+    logs,
+    kurrentRules: definition.kurrentRules ?? false,
+    warnings: [...missedWarnings(checkpoint), ...(await scriptWarnings(runner, parts.store))],
+  };
+}
+
+/** Returns a position below which nothing waits, or null if nothing waits at all. */
+async function firstWaiting(
+  feed: Feed,
+  from: number,
+  liveFrom: number,
+  { store, clock }: StatusParts,
+): Promise<number | null> {
+  const deadline = clock.monotonicMillis() + SEARCH_MILLIS;
+  const { appliedEnd } = store;
+  const known = searched.get(feed);
+  for await (const { events, deletion, end } of feed.from(known?.from === from ? known.end : from, liveFrom)) {
+    const first = events[0] ?? deletion?.input;
+    if (first !== undefined) return first.position;
+    searched.set(feed, { from, end });
+    if (end < appliedEnd && clock.monotonicMillis() > deadline) return end;
+  }
+  return null;
+}
+
+async function lagFrom(
+  position: number | null,
+  { store, clock }: StatusParts,
+): Promise<Pick<ServerProjection, 'lagPositions' | 'lagMillis'>> {
+  if (position !== null) {
+    for await (const [first] of store.readAll(position, 'forwards')) {
+      if (first === undefined) continue;
+      const lagMillis = Math.max(0, Math.round((clock.nowMicros() - first.createdAt) / 1000));
+      return { lagPositions: store.appliedEnd - position, lagMillis };
+    }
+  }
+  return { lagPositions: 0, lagMillis: 0 };
+}

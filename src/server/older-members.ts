@@ -5,6 +5,7 @@
  * Invariant: while all members have all features, it reads nothing from the store.
  */
 import type { Feature } from '../domain/feature-level.ts';
+import { limits } from '../domain/limits.ts';
 import { featuresOfGroups } from '../jobs/consumer-groups/group-directory.ts';
 import { readProjections } from '../jobs/projections/records.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -53,6 +54,8 @@ async function featuresInUse({ node, pipeline, access }: OlderMembersParts, sign
   const features = await featuresOfGroups(pipeline, signal);
   const projections = await readProjections(node.store);
   if (projections.length > 0) features.push('server projections');
+  if (projections.filter(({ definition }) => definition.statesOf === undefined).length > limits.projections)
+    features.push('more than 100 server projections');
   if (projections.some(({ definition }) => definition.kurrentRules)) features.push("KurrentDB's rules for scripts");
   if (projections.some(({ checkpoint }) => (checkpoint.emitFrom ?? 0) > 0))
     features.push('projections with --emit-from');

@@ -7,7 +7,7 @@
 import { randomUUID } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
-import { LEVEL_0_3, LEVEL_0_4 } from '../../domain/feature-level.ts';
+import { LEVEL_0_3, LEVEL_0_4, LEVEL_0_5 } from '../../domain/feature-level.ts';
 import { limits } from '../../domain/limits.ts';
 import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { isSystemStream, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
@@ -100,11 +100,12 @@ export class Directory implements JobInstance {
         const predicate = existing.status === 'deleting' ? 'is still being deleted' : 'exists already';
         throw projectionError('PROJECTION_EXISTS', name, predicate);
       }
-      if (this.runners.length >= limits.projections) {
-        throw invalidArgument('name', 'would be one too many', `${limits.projections} server projections`);
-      }
+      // A new leader may not have loaded all scripts yet, and must keep room for them.
+      const count = this.runners.length;
+      this.parts.sandbox.checkRoom(count, SPARE_SCRIPTS);
       const definition = { ...given, id: randomUUID(), version: 0 };
-      const level = given.kurrentRules === true ? LEVEL_0_4 : LEVEL_0_3;
+      const levelOfRules = given.kurrentRules === true ? LEVEL_0_4 : LEVEL_0_3;
+      const level = count < limits.projections ? levelOfRules : LEVEL_0_5;
       await this.#withScript(definition, async (script) => {
         const erasuresEnd = await this.#readErasuresEnd();
         const checkpoint = firstCheckpoint({ isStarted, erasuresEnd, emptyAt: this.parts.store.appliedEnd });

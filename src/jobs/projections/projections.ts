@@ -42,7 +42,7 @@ export interface ProjectionsOptions {
   readonly logger: Logger;
   /** The bytes for caches and for transactions, besides the sandbox. Default: 64 MiB. */
   readonly memory?: number;
-  /** Pays for those bytes and for the sandbox, while a script is loaded. Default: no limit. */
+  /** Pays for those bytes and for the loaded scripts, and so limits the number of projections. */
   readonly budget?: ByteBudget;
 }
 

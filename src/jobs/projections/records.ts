@@ -51,7 +51,7 @@ export interface Covered {
 export interface Backlog {
   readonly from: number;
   readonly until: number;
-  /** Takes the place of the checkpoint's, because an earlier import had no output of this source. */
+  /** Replaces the checkpoint's, because an earlier import had no output of the added source. */
   readonly emitFrom: number;
   /** As in {@link Covered}. */
   readonly emptyAt: number;
@@ -114,6 +114,8 @@ export interface StoredProjection {
 
 /** Every transaction stores the checkpoint, so it must stay small. */
 const SKIPPED_MAX = 100;
+/** A list of this many upstream projections may lack some, so every erasure names its reader. */
+export const UPSTREAM_MAX = 101;
 
 export const ANY: ExpectedVersion = { kind: 'any' };
 
@@ -173,13 +175,10 @@ export function skipping(
   return { ...movedTo(checkpoint, position + 1), skipped: position, skippedEvents };
 }
 
-/**
- * Returns the list with the names that it lacks. The list is bounded: if it has more names than
- * there can be projections, one of them is deleted, and every erasure names the reader anyway.
- */
+/** Returns the list with the names that it lacks, as far as they fit. */
 export function withUpstream(known: readonly Upstream[], names: Iterable<string>, readAt: number): Upstream[] {
   const added = [...names].filter((name) => !known.some(([other]) => other === name));
-  return [...known, ...added.map((name): Upstream => [name, readAt])].slice(0, limits.projections + 1);
+  return [...known, ...added.map((name): Upstream => [name, readAt])].slice(0, UPSTREAM_MAX);
 }
 
 /** Returns the part that replaces the definition. */
@@ -222,10 +221,10 @@ export function deletionPart(streamId: string, expectedVersion: ExpectedVersion)
 /** Reads all projections from what this member has applied. */
 export async function readProjections(store: StoreReads): Promise<StoredProjection[]> {
   const found: StoredProjection[] = [];
-  for (const { streamId } of await store.listStreams(DEFINITIONS, null, limits.pageSize)) {
+  for await (const name of namesAfter(store, DEFINITIONS)) {
     // The checkpoint is read first, so that the fence also catches a change between the two reads.
-    const checkpoint = await newestEvent(store, checkpointStream(streamId.slice(DEFINITIONS.length)));
-    const definition = await newestEvent(store, streamId);
+    const checkpoint = await newestEvent(store, checkpointStream(name));
+    const definition = await newestEvent(store, DEFINITIONS + name);
     // Other events are inherited from a release without system streams.
     if (checkpoint?.type !== CHECKPOINT_TYPE || definition?.type !== DEFINITION_TYPE) continue;
     const { isReplaying = false, ...stored } = jsonOf(checkpoint) as Checkpoint & { isReplaying?: boolean };
@@ -241,8 +240,12 @@ export async function readProjections(store: StoreReads): Promise<StoredProjecti
 }
 
 /** Yields the name of every projection that ever existed. Metadata outlasts a deleted stream. */
-export async function* namesEverUsed(store: StoreReads): AsyncGenerator<string> {
-  const prefix = metadataStreamOf(DEFINITIONS);
+export function namesEverUsed(store: StoreReads): AsyncGenerator<string> {
+  return namesAfter(store, metadataStreamOf(DEFINITIONS));
+}
+
+/** Yields what follows the prefix in the id of each stream that has it. */
+async function* namesAfter(store: StoreReads, prefix: string): AsyncGenerator<string> {
   for (let after: string | null = null; ;) {
     const ids: string[] = (await store.listStreams(prefix, after, limits.pageSize)).map(({ streamId }) => streamId);
     yield* ids.map((streamId) => streamId.slice(prefix.length));

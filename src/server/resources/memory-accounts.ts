@@ -19,7 +19,10 @@ export interface MemoryAccounts {
   readonly loads: ByteBudget;
   readonly snapshots: ByteBudget;
   readonly consumerGroups: ByteBudget;
-  /** It has no share of its own: what it uses is set aside in `requests` and `responses`. */
+  /**
+   * Its limit decides how many projections the store can have. It has no share of its own: what it
+   * uses is set aside in `requests` and `responses`.
+   */
   readonly projections: ByteBudget;
 }
 

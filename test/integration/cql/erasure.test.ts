@@ -141,6 +141,7 @@ it('refuses feature level 4 only beside a server that does not report it', async
       'long filters of consumer groups',
       'projections with --emit-from',
       'look-aheads in filters of persistent subscriptions',
+      'more than 100 server projections',
     ],
   ]);
 });

@@ -3,9 +3,10 @@
  *
  * Invariant: it may name a projection that holds nothing, but never leaves out one that does. After
  * the named projections were reset in the given order and swept, it names none of them, unless they
- * read each other's output, or that of a deleted projection.
+ * read each other's output, that of a deleted projection, or that of more than 100 projections.
  */
 import type { Feed } from '../feed.ts';
+import { UPSTREAM_MAX } from '../records.ts';
 import type { StoredProjection } from '../records.ts';
 
 /** A projection, as its runner has it, or a sweep. */
@@ -35,6 +36,7 @@ export interface Reach {
 export function reachOf(erasure: PlacedErasure, subjects: readonly Subject[], abandoned: readonly string[]): Reach {
   const byName = new Map(subjects.map((subject) => [subject.definition.name, subject]));
   const hasReadOutdated = ({ checkpoint }: Subject): boolean =>
+    checkpoint.upstream.length >= UPSTREAM_MAX ||
     checkpoint.upstream.some(([name, readAt]) => {
       const writer = byName.get(name)?.checkpoint;
       return writer === undefined || abandoned.includes(name) || Math.max(writer.emptyAt, writer.erasedAt) > readAt;

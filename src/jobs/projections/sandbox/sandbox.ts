@@ -15,11 +15,13 @@ import { ScriptThread } from './thread.ts';
 const THREAD_BYTES = 128 * MiB;
 /** What each loaded script takes besides. */
 const SCRIPT_BYTES = 1 * MiB;
+/** A sandbox without a budget has room for this many scripts. */
+const DEFAULT_SCRIPTS = 1000;
 
 export interface SandboxOptions {
   /** The time limit for one event. */
   readonly seconds?: number;
-  /** Pays for the thread and the scripts, and for nothing else. Default: no limit. */
+  /** Pays for the thread and the scripts, and for nothing else. */
   readonly budget?: ByteBudget | undefined;
   /** What the caller needs while any script is loaded. It is paid together with the thread. */
   readonly callerBytes?: number | undefined;
@@ -31,12 +33,14 @@ export class Sandbox {
   readonly #open = new Set<number>();
   readonly #budget: ByteBudget;
   readonly #fixedBytes: number;
+  readonly #scriptsMax: number;
   #nextId = 0;
 
   constructor({ seconds = scriptLimits.seconds, budget, callerBytes = 0 }: SandboxOptions = {}) {
-    this.#budget = budget ?? new ByteBudget('scripts', Infinity);
     this.#fixedBytes = THREAD_BYTES + callerBytes;
-    this.#thread = new ScriptThread(seconds);
+    this.#budget = budget ?? new ByteBudget('scripts', this.#fixedBytes + DEFAULT_SCRIPTS * SCRIPT_BYTES);
+    this.#scriptsMax = Math.max(0, Math.floor((this.#budget.limit - this.#fixedBytes) / SCRIPT_BYTES));
+    this.#thread = new ScriptThread(seconds, this.#scriptsMax);
   }
 
   /**
@@ -45,11 +49,7 @@ export class Sandbox {
    */
   async load(text: string, spare = 0, kurrentRules = false): Promise<Script> {
     validateText(text, kurrentRules ? 0 : 1, scriptLimits.scriptBytes, () => 'script');
-    const most = Math.max(0, Math.floor((this.#budget.limit - this.#fixedBytes) / SCRIPT_BYTES) - spare);
-    if (this.#open.size >= most) {
-      const problem = `cannot run, because the server's memory has no room for ${most === 0 ? 'scripts' : `more scripts than ${most}`}`;
-      throw invalidArgument('script', problem, 'a server with more memory, such as 2 GiB');
-    }
+    this.checkRoom(this.#open.size, spare);
     const scriptId = this.#nextId++;
     this.#budget.charge(this.#nextScriptBytes);
     this.#open.add(scriptId);
@@ -98,6 +98,15 @@ export class Sandbox {
       close();
       throw error;
     }
+  }
+
+  /** Throws INVALID_ARGUMENT unless one more script fits beside `count` others and `spare` more. */
+  checkRoom(count: number, spare: number): void {
+    const most = Math.max(0, this.#scriptsMax - spare);
+    if (count < most) return;
+    const problem = `cannot run, because the server's memory has no room for ${most === 0 ? 'scripts' : `more scripts than ${most}`}`;
+    const remedy = most === 0 ? 'such as 2 GiB' : 'or fewer server projections';
+    throw invalidArgument('script', problem, `a server with more memory (--memory-limit), ${remedy}`);
   }
 
   get #nextScriptBytes(): number {

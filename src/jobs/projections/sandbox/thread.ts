@@ -11,6 +11,10 @@ import type { Answer, Request, ThreadData, Yields } from './messages.ts';
 
 /** The time limit is counted in ticks, so a process that was frozen loses only one of them. */
 const TICKS = 20;
+/** The thread's heap has this size, or more if its scripts need more than a third of it. */
+const HEAP_MIB = 96;
+/** An instance of QuickJS takes about 250 KiB of the heap, mostly for its table of functions. */
+const INSTANCE_MIB = 0.3;
 
 /** The thread that runs all scripts of a sandbox. */
 export class ScriptThread {
@@ -18,10 +22,12 @@ export class ScriptThread {
   readonly #current = new Int32Array(new SharedArrayBuffer(4));
   readonly #closing = new AbortController();
   readonly #seconds: number;
+  readonly #heapMiB: number;
   #worker: Worker | null = null;
 
-  /** `seconds`: the time limit for one event. */
-  constructor(seconds: number) {
+  /** `seconds`: the time limit for one event. `scriptsMax` sizes the heap. */
+  constructor(seconds: number, scriptsMax: number) {
+    this.#heapMiB = Math.max(HEAP_MIB, Math.ceil((2 * HEAP_MIB) / 3 + scriptsMax * INSTANCE_MIB));
     this.#seconds = seconds;
   }
 
@@ -98,7 +104,7 @@ export class ScriptThread {
       env: {},
       // Node calls its parser of TypeScript experimental.
       execArgv: ['--disable-warning=ExperimentalWarning'],
-      resourceLimits: { maxYoungGenerationSizeMb: 6, maxOldGenerationSizeMb: 96 },
+      resourceLimits: { maxYoungGenerationSizeMb: 6, maxOldGenerationSizeMb: this.#heapMiB },
     });
     this.#worker = worker;
     // A waiting request gets the error too. The next request starts a new thread.

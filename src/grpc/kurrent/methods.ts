@@ -51,7 +51,7 @@ export function kurrentMethods(
   const parts: StoreParts = { pipeline, pipelineOf, indexes, cluster: admin, clock, omitsCaughtUp, warn };
   const forwarder = cluster?.forwarder ?? null;
   const streams = {
-    read: readMethod(parts),
+    read: readMethod(parts, groups),
     append: leaderWrites(appendMethod(parts), StreamsService.append, forwarder),
     batchAppend: leaderWrites(batchAppendMethod(parts), StreamsService.batchAppend, forwarder),
     delete: leaderWrites(deletionMethod(parts, false), StreamsService.delete, forwarder),
@@ -66,7 +66,13 @@ export function kurrentMethods(
   const ofGroups =
     groups === null
       ? []
-      : bindMethods(PersistentSubscriptionsService, groupMethods(parts, groups), RULES.groups, context, errorStatus);
+      : bindMethods(
+          PersistentSubscriptionsService,
+          groupMethods(parts, groups, forwarder),
+          RULES.groups,
+          context,
+          errorStatus,
+        );
   const session = {
     appendSession: forwardedWrites(appendSessionMethod(parts), SessionService.appendSession, forwarder),
     appendRecords: forwardedWrites(appendRecordsMethod(parts), SessionService.appendRecords, forwarder),
@@ -84,7 +90,13 @@ export function kurrentMethods(
           errorStatus,
         )),
     ...(access === null ? [] : bindMethods(UsersService, userMethods(access), RULES.users, context, errorStatus)),
-    ...bindMethods(OperationsService, operationMethods(admin, forwarder), RULES.operations, context, errorStatus),
+    ...bindMethods(
+      OperationsService,
+      operationMethods(admin, forwarder, groups),
+      RULES.operations,
+      context,
+      errorStatus,
+    ),
     ...bindMethods(SessionService, session, RULES.sessions, context, withLeaderStatus(multiStreamErrorStatus)),
     ...bindMethods(ServerFeaturesService, { getSupportedMethods }, RULES.serverFeatures, context, errorStatus),
     ...bindMethods(GossipService, { read: gossip }, RULES.gossip, context, errorStatus),

@@ -3,12 +3,14 @@
  */
 import { randomUUID } from 'node:crypto';
 import { isStoreError } from '../../domain/errors.ts';
+import type { ConsumerGroups } from '../../jobs/consumer-groups/consumer-groups.ts';
 import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
 import { OperationsService, SetNodePriorityReq, StartedScavenge } from '../../wire/gen/bigint/kurrent/v1/operations.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
 import { unary } from '../calls/unary-call.ts';
 import type { CallFactory } from '../calls/unary-call.ts';
 import type { Forwarder } from '../calls/forwarder.ts';
+import { restartMethod } from './consumer-groups/group-methods.ts';
 
 const withoutFields = { read: () => null, encode: () => new Uint8Array(0) };
 
@@ -16,6 +18,7 @@ const withoutFields = { read: () => null, encode: () => new Uint8Array(0) };
 export function operationMethods(
   cluster: ClusterAdmin | null,
   forwarder: Forwarder | null,
+  groups: ConsumerGroups | null,
 ): Record<keyof typeof OperationsService, CallFactory> {
   return {
     startScavenge: scavengeMethod(cluster, forwarder),
@@ -36,8 +39,11 @@ export function operationMethods(
         return Promise.resolve(null);
       },
     }),
-    // Consumer groups start and stop automatically.
-    restartPersistentSubscriptions: unary({ ...withoutFields, run: () => Promise.resolve(null) }),
+    restartPersistentSubscriptions: restartMethod(
+      groups,
+      OperationsService.restartPersistentSubscriptions.path,
+      forwarder,
+    ),
   };
 }
 

@@ -11,7 +11,7 @@ import { eventsIn } from '../../pipeline/system/append-erasure.ts';
 import type { StoreParts } from './parts.ts';
 
 /** KurrentDB writes or serves these streams, and this store does not. */
-const ABSENT = /^\$(?:persistentsubscription-|scavenges|stats-|idx-|connectors)/u;
+const ABSENT = /^\$(?:scavenges|stats-|idx-|connectors)/u;
 
 /** Reports a read of, or a subscription to, a stream that stays empty here. */
 export function reportAbsent({ warn }: StoreParts, streamId: string): void {

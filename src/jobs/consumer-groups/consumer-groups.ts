@@ -6,6 +6,7 @@ import type { Store } from '../../ports/store.ts';
 import type { GroupSettings, GroupSource } from '../../domain/consumer-group.ts';
 import { isStoreError, notServing } from '../../domain/errors.ts';
 import type { ErrorCode } from '../../domain/errors.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { Caller } from '../../security/caller.ts';
@@ -28,8 +29,8 @@ import type { DirectoryParts, Redefinition } from './group-directory.ts';
 import { groupStatuses } from './group-status.ts';
 import type { GroupStatus, StatusParts } from './group-status.ts';
 import { LAG_STEP_MILLIS, LagHistory } from './lag/lag-history.ts';
-import { parkedPage } from './parked-page.ts';
-import type { ParkedPage } from './parked-page.ts';
+import { parkedPage, stillParked } from './parked-page.ts';
+import type { ParkedPage, ParkedRecord } from './parked-page.ts';
 import type { ParkedEvent, Unparking } from './state/parked-events.ts';
 import { ParkedList } from './state/parked-list.ts';
 import type { GroupDefinition } from './state/records.ts';
@@ -285,6 +286,18 @@ export class ConsumerGroups {
   }
 
   /**
+   * Drops the consumers that use KurrentDB's API from the selected consumer groups. They get
+   * NOT_SERVING, and others get the events that they held.
+   */
+  async dropSubscribers(isSelected: (source: GroupSource) => Promise<boolean>): Promise<void> {
+    const reason = notServing('the persistent subscriptions were restarted: connect again');
+    for (const { runner, definition } of (await this.#job.current()).all) {
+      if (runner === null || !(await isSelected(definition.source))) continue;
+      for (const consumer of runner.consumers) if (consumer.isSubscriber) consumer.leave(true, reason);
+    }
+  }
+
+  /**
    * Parked events after an id, with the events that they refer to. Rejects with GROUP_NOT_FOUND.
    */
   async parked(name: string, after: number | null, limit: number, signal: AbortSignal): Promise<ParkedPage> {
@@ -292,6 +305,22 @@ export class ConsumerGroups {
     // The status counts an event as parked before that is durable.
     await group.runner?.flushParked();
     return parkedPage(this.#parts, group.definition, after, limit, signal);
+  }
+
+  /** Waits until the events that the status counts as parked are stored. Followers do not wait. */
+  async flushParked(name: string): Promise<void> {
+    if (!this.#leadership.leader().self) return;
+    const { all } = await this.#job.current();
+    await all.find(({ definition }) => definition.name === name)?.runner?.flushParked();
+  }
+
+  /** See {@link stillParked}. It works on every member. */
+  stillParked(
+    definition: GroupDefinition,
+    records: readonly RecordedEvent[],
+    signal: AbortSignal,
+  ): AsyncIterable<ParkedRecord> {
+    return stillParked(this.#parts, definition, records, signal);
   }
 
   /** Returns the fates of an event in the visible consumer groups. Rejects like `readTraced`. */

@@ -16,6 +16,8 @@ export interface ConsumerHost {
   readonly memory: { sending: number };
   readonly removals: Removals;
   readonly stalls: Stalls;
+  /** Counts the deliveries to all consumers. */
+  delivered: number;
   now(): number;
   /** The dispatcher has got new input. */
   changed(): void;
@@ -44,6 +46,15 @@ export class GroupConsumer {
   readonly acknowledgeMillis: number;
   /** Whoever sets this must call {@link takeNotice} after each {@link next}. */
   acceptsNotices = false;
+  /**
+   * Whether it consumes through KurrentDB's API. Then its leaving parks no event, a maximum count
+   * spares the events that it waits for, and a restart of persistent subscriptions drops it.
+   */
+  isSubscriber = false;
+  /** How many deliveries it has got, including repeated ones. */
+  delivered = 0;
+  /** How long it took to settle its last events, in milliseconds, if its call measures that. */
+  readonly settleMillis: number[] = [];
   readonly #host: ConsumerHost;
   #notice: Notice | null = null;
   #part: Dispatched[] = [];
@@ -78,12 +89,14 @@ export class GroupConsumer {
     const { dispatcher, removals } = this.#host;
     for (;;) {
       const part = await this.#nextPart();
-      const expired = await removals.expired(part);
+      const expired = await removals.expired(part, this.isSubscriber);
       if (this.#ended !== null) throw this.#ended;
       if (expired.length > 0) this.acknowledge(expired);
       const left = part.filter(({ delivery }) => dispatcher.holds(this.id, delivery));
       // The client cannot return the credits of events that it never sees.
       if (left.length < part.length) this.request(part.length - left.length);
+      this.delivered += left.length;
+      this.#host.delivered += left.length;
       if (left.length > 0 || this.#notice !== null) return left;
     }
   }
@@ -172,11 +185,12 @@ export class GroupConsumer {
 
   /**
    * Leaves the consumer group. Others get the events that it has not settled. `clean`: it says so
-   * itself. Does nothing when it has left, or when the consumer group has ended.
+   * itself. Does nothing when it has left, or when the consumer group has ended. From now on,
+   * {@link next} rejects with `reason`.
    */
-  leave(clean: boolean): void {
+  leave(clean: boolean, reason?: Error): void {
     if (this.#ended !== null) return;
-    this.end(new Error('the consumer has left'));
+    this.end(reason ?? new Error('the consumer has left'));
     this.#host.left(this, clean);
   }
 

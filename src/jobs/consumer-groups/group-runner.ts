@@ -59,6 +59,7 @@ export class GroupRunner implements ConsumerHost {
   readonly definition: GroupDefinition;
   readonly dispatcher: Dispatcher;
   readonly stalls: Stalls;
+  delivered = 0;
   /** Resolves when the consumer group has ended, and all that can be durable is. Never rejects. */
   readonly ended: Promise<void>;
   readonly #parts: GroupParts;
@@ -80,6 +81,7 @@ export class GroupRunner implements ConsumerHost {
   #pumping = false;
   #writing: Promise<void> | null = null;
   #ending = false;
+  #isUnparking = false;
   #timer: { readonly dueAt: number; readonly cancel: CancelTimer } | null = null;
 
   private constructor(parts: GroupParts, definition: GroupDefinition, stalls: Stalls, checkpoints: CheckpointStream) {
@@ -208,18 +210,24 @@ export class GroupRunner implements ConsumerHost {
 
   /** Ends the consumer group if it has no consumers. */
   endIfIdle(): void {
-    if (this.#consumers.size === 0 && !this.#ending) void this.#finish();
+    if (this.#consumers.size === 0 && !this.#ending && !this.#isUnparking) void this.#finish();
   }
 
   /**
    * Delivers parked events again, or discards them. Durable when it resolves. Rejects when the
-   * consumer group ends before.
+   * consumer group ends before. It ends for lack of consumers only afterwards.
    */
   async unpark(unparking: Unparking): Promise<void> {
-    while (this.#writing !== null) await this.#writing;
-    this.#stop.signal.throwIfAborted();
-    await this.#write(unparking);
-    this.#stop.signal.throwIfAborted();
+    this.#isUnparking = true;
+    try {
+      while (this.#writing !== null) await this.#writing;
+      this.#stop.signal.throwIfAborted();
+      await this.#write(unparking);
+      this.#stop.signal.throwIfAborted();
+    } finally {
+      this.#isUnparking = false;
+      this.endIfIdle();
+    }
   }
 
   /**
@@ -232,7 +240,7 @@ export class GroupRunner implements ConsumerHost {
 
   left(consumer: GroupConsumer, clean: boolean): void {
     this.#consumers.delete(consumer.id);
-    this.dispatcher.leave(consumer.id, clean, this.now());
+    this.dispatcher.leave(consumer.id, clean, this.now(), !consumer.isSubscriber);
     this.endIfIdle();
     this.changed();
   }
@@ -276,7 +284,7 @@ export class GroupRunner implements ConsumerHost {
     }
     for (const consumer of this.consumers) {
       consumer.end(reason);
-      this.dispatcher.leave(consumer.id, true, this.now());
+      this.dispatcher.leave(consumer.id, true, this.now(), !consumer.isSubscriber);
     }
     this.#consumers.clear();
     await this.#finish(reason);

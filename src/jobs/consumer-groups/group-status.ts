@@ -3,6 +3,7 @@
  */
 import type { GroupStats } from '../../domain/consumer-group.ts';
 import { settledUntil } from './dispatch/checkpoint.ts';
+import type { GroupConsumer } from './group-consumer.ts';
 import { unreadOfStream } from './lag/group-lag.ts';
 import type { LagParts, Unsettled } from './lag/group-lag.ts';
 import { NO_EVENTS, sum } from './lag/tally.ts';
@@ -11,7 +12,7 @@ import type { ServedGroup } from './served-group.ts';
 import type { GroupDefinition } from './state/records.ts';
 
 /** The status of one consumer. */
-export interface ConsumerStatus {
+export interface ConsumerStatus extends Readonly<Pick<GroupConsumer, 'delivered' | 'settleMillis'>> {
   readonly name: string;
   readonly user: string;
   /** How many events the consumer holds. */
@@ -25,6 +26,8 @@ export interface GroupStatus extends GroupStats {
   readonly definition: GroupDefinition;
   /** How much longer the previous secret of the webhook also signs. */
   readonly overlapMillis: number;
+  /** How many deliveries this leader has made, including repeated ones. */
+  readonly delivered: number;
   /** The consumers are listed in the order in which they joined. */
   readonly consumers: readonly ConsumerStatus[];
   /** The place up to which every event is settled, or null if there is no such place. */
@@ -99,7 +102,9 @@ async function progressOf(group: ServedGroup): Promise<Progress> {
   }
   const { dispatcher, isCaughtUp } = runner;
   const { inFlight, delayed, parked, parking, redeliveries } = dispatcher.counts;
-  const consumers = runner.consumers.map(({ id, name, user }) => ({ name, user, ...dispatcher.loadOf(id) }));
+  const consumers = runner.consumers.map(({ id, name, user, delivered, settleMillis }) => {
+    return { name, user, delivered, settleMillis, ...dispatcher.loadOf(id) };
+  });
   return {
     group,
     unsettled: { ...dispatcher.unsettled(runner.now()), oldestCreatedAt: dispatcher.oldestCreatedAt, isCaughtUp },
@@ -115,6 +120,7 @@ function statusOf(parts: StatusParts, { group, facts, unsettled }: Progress, lag
   return {
     ...facts,
     definition: group.definition,
+    delivered: group.delivered,
     overlapMillis: Math.max(0, Math.ceil((overlapUntil - parts.clock.nowMicros()) / 1000)),
     settledUntil: settledUntil(unsettled),
     waiting: count === 0 ? null : { first, last },

@@ -2,6 +2,7 @@
  * Lists parked events with the events of the source that they refer to.
  */
 import { groupStreams } from '../../domain/consumer-group.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
 import { EventSource } from './feed/event-source.ts';
 import type { GroupParts } from './group-runner.ts';
 import { parkedReason } from './state/parked-events.ts';
@@ -20,6 +21,11 @@ export interface ListedEvent {
   readonly parked: ParkedEvent;
   readonly reason: string;
   readonly content: Uint8Array | null;
+}
+
+/** A parked event, with its entry in the stream of parked events. */
+export interface ParkedRecord extends ListedEvent {
+  readonly record: RecordedEvent;
 }
 
 /** A page ends after this many bytes. */
@@ -49,4 +55,23 @@ export async function parkedPage(
     if (bytes >= PAGE_BYTES) break;
   }
   return { events, more: events.length < left.length };
+}
+
+/** Yields those of these consecutive entries of the stream whose events are still parked. */
+export async function* stillParked(
+  parts: GroupParts,
+  definition: GroupDefinition,
+  records: readonly RecordedEvent[],
+  signal: AbortSignal,
+): AsyncGenerator<ParkedRecord, void, undefined> {
+  const source = new EventSource(parts, definition);
+  const first = Math.min(records[0]?.revision ?? 0, records.at(-1)?.revision ?? 0);
+  const left = await parts.parkedList.read(definition, signal, first - 1, records.length);
+  const byId = new Map(left.map((parked) => [parked.id, parked]));
+  for (const record of records) {
+    const parked = byId.get(record.revision);
+    if (parked === undefined) continue;
+    const content = (await source.load([parked.place], signal)).events[0]?.content ?? null;
+    yield { record, parked, content, reason: parts.openReason(parkedReason(record), content) };
+  }
 }

@@ -46,6 +46,8 @@ export class ServedGroup {
   #resting: Promise<RestingGroup> | null = null;
   /** Whether this leader may have written a checkpoint. */
   #hasWritten = false;
+  /** The deliveries of the runners that have ended. */
+  #delivered = 0;
   #pushing: AbortController | null = null;
   /** Resolves when the last change of the definition is in effect. */
   #changing: Promise<void> = Promise.resolve();
@@ -57,6 +59,11 @@ export class ServedGroup {
     this.#signal = signal;
     this.lag = new GroupLag(parts);
     this.stalls = new Stalls(definition.name, parts.logger);
+  }
+
+  /** How many deliveries this leader has made, including repeated ones. */
+  get delivered(): number {
+    return this.#delivered + (this.runner?.delivered ?? 0);
   }
 
   /** Starts the webhook of the current definition, if there is one, in place of an earlier one. */
@@ -113,11 +120,7 @@ export class ServedGroup {
       if (events.length === 0) return 0;
       const firstLeft = all.find((event) => !isSelected(event))?.id ?? null;
       const runner = await this.#running();
-      try {
-        await runner.unpark({ events, reason, firstLeft });
-      } finally {
-        runner.endIfIdle();
-      }
+      await runner.unpark({ events, reason, firstLeft });
       return events.length;
     });
     this.#changing = unparked.then(nothing, nothing);
@@ -195,6 +198,7 @@ export class ServedGroup {
       const runner = await GroupRunner.open(this.#parts, this.definition, this.stalls, this.#signal);
       this.runner = runner;
       void runner.ended.then(() => {
+        this.#delivered += runner.delivered;
         this.#opening = null;
         this.runner = null;
       });

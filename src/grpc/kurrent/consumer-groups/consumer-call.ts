@@ -43,6 +43,8 @@ const NAME_LENGTH_MAX = 256;
 const BUFFER_MAX = 100_000;
 const REASON_LENGTH_MAX = 1_024;
 const SWEEP_MILLIS = 1_000;
+/** The extra statistics of a connection cover this many events, as in KurrentDB. */
+const MEASURED_MAX = 1_000;
 
 /** Creates the calls of Read. */
 export function consumerMethod(parts: StoreParts, groups: ConsumerGroups): CallFactory {
@@ -61,6 +63,7 @@ class ConsumerCall extends ConsumingCall {
   readonly #held = new HeldEvents();
   #joined: Joined | null = null;
   #sweeping = false;
+  #isMeasured = false;
 
   constructor(base: Call, context: CallContext, method: string, parts: StoreParts, groups: ConsumerGroups) {
     super(base, context, method, groups);
@@ -88,6 +91,12 @@ class ConsumerCall extends ConsumingCall {
     }
   }
 
+  /** However a client leaves, the retry count of its events rises. */
+  override onReceiveHalfClose(): void {
+    this.consumer?.leave(false);
+    super.onReceiveHalfClose();
+  }
+
   /** Never rejects. */
   async #join(options: Options): Promise<void> {
     try {
@@ -97,10 +106,12 @@ class ConsumerCall extends ConsumingCall {
       reportAbsent(this.#parts, target.stream);
       const positions = await positionsOf(this.#parts, this.signal);
       const consumer = await this.#joinGroup(name, target);
+      consumer.isSubscriber = true;
       const { definition } = consumer;
       const structured = options.uuidOption?.content?.$case === 'structured';
       const derived = definition.source.kind === 'all' && derivedFilter(target.stream) !== null ? target.stream : null;
-      const { resolveLinks } = givenSettings(definition);
+      const { resolveLinks, extraStatistics } = givenSettings(definition);
+      this.#isMeasured = extraStatistics;
       const joined = { consumer, target, form: { structured, derived, resolveLinks, positions } };
       this.#joined = joined;
       if (!this.attach(consumer, () => this.#deliver(joined))) return;
@@ -154,12 +165,18 @@ class ConsumerCall extends ConsumingCall {
   }
 
   /** Ids of events that the client does not hold are ignored: they are late. */
-  #take(ids: readonly UUID[]): readonly number[] {
-    return ids.flatMap((id) => this.#held.take(readUuid(id, 'ids').toLowerCase()) ?? []);
+  #take({ settleMillis, acknowledgeMillis }: GroupConsumer, ids: readonly UUID[]): readonly number[] {
+    const taken = ids.flatMap((id) => this.#held.take(readUuid(id, 'ids').toLowerCase()) ?? []);
+    if (this.#isMeasured) {
+      const now = this.context.clock.monotonicMillis();
+      for (const { dueAt } of taken) settleMillis.push(Math.ceil(now - (dueAt - acknowledgeMillis)));
+      settleMillis.splice(0, settleMillis.length - MEASURED_MAX);
+    }
+    return taken.map(({ delivery }) => delivery);
   }
 
   #acknowledge(consumer: GroupConsumer, ids: readonly UUID[]): void {
-    const deliveries = this.#take(ids);
+    const deliveries = this.#take(consumer, ids);
     consumer.acknowledge(deliveries);
     if (deliveries.length > 0) consumer.request(deliveries.length);
   }
@@ -171,7 +188,7 @@ class ConsumerCall extends ConsumingCall {
       this.fail(subscriptionDropped(target, 'the client has stopped it'));
       return;
     }
-    const deliveries = this.#take(ids);
+    const deliveries = this.#take(consumer, ids);
     const text = reason.slice(0, REASON_LENGTH_MAX).toWellFormed();
     for (const delivery of deliveries) consumer.refuse(delivery, refusalOf(action), text);
     if (deliveries.length > 0) consumer.request(deliveries.length);

@@ -9,6 +9,23 @@ import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import { annotatedStart, givenSettings } from './group-settings.ts';
 import { ALL, targetOf } from './group-target.ts';
 
+/** The percentiles of the extra statistics, by the names that clients look up. */
+const PERCENTILES = {
+  Fastest: 0,
+  Median: 50,
+  Highest: 100,
+  'Quintile 1': 0,
+  'Quintile 2': 20,
+  'Quintile 3': 40,
+  'Quintile 4': 60,
+  'Quintile 5': 80,
+  '90%': 90,
+  '95%': 95,
+  '99%': 99,
+  '99.5%': 99.5,
+  '99.9%': 99.9,
+};
+
 /**
  * Describes a consumer group as a persistent subscription. `lastPlace` is the place of the last
  * event of its source, or null if the source has no events.
@@ -21,7 +38,7 @@ export function subscriptionInfo(
   const { definition, consumers, inFlight, delayed, parked, lagEvents, stall } = status;
   const { stream, group } = targetOf(definition.name, definition.source);
   const settings = givenSettings(definition);
-  const place = (at: number | null): string => (at === null ? '' : printFirst(stream, named(stream, at, positions)));
+  const place = (at: number | null): string => (at === null ? '' : printPlace(stream, at, positions));
   return {
     eventSource: stream,
     groupName: group,
@@ -30,15 +47,15 @@ export function subscriptionInfo(
       from: '',
       username: consumer.user,
       averageItemsPerSecond: 0,
-      totalItems: 0n,
+      totalItems: BigInt(consumer.delivered),
       countSinceLastMeasurement: 0n,
-      observedMeasurements: [],
+      observedMeasurements: measurements(consumer.settleMillis),
       availableSlots: consumer.credits,
       inFlightMessages: consumer.inFlight,
       connectionName: consumer.name,
     })),
     averagePerSecond: 0,
-    totalItems: 0n,
+    totalItems: BigInt(status.delivered),
     countSinceLastMeasurement: 0n,
     lastCheckpointedEventPosition: place(doneUntil(status, lastPlace)),
     lastKnownEventPosition: place(lastPlace),
@@ -62,6 +79,18 @@ export function subscriptionInfo(
     maxSubscriberCount: settings.maxSubscriberCount,
     parkedMessageCount: BigInt(parked),
   };
+}
+
+/** The extra statistics of a connection. There are none until it has settled an event. */
+function measurements(millis: readonly number[]): { key: string; value: bigint }[] {
+  if (millis.length === 0) return [];
+  const sorted = millis.toSorted((a, b) => a - b);
+  const percentiles = Object.entries(PERCENTILES).map(([key, percent]) => {
+    const at = Math.min(sorted.length - 1, Math.floor((sorted.length * percent) / 100));
+    return { key, value: BigInt(sorted[at] ?? 0) };
+  });
+  const mean = Math.round(sorted.reduce((a, b) => a + b) / sorted.length);
+  return [{ key: 'Mean', value: BigInt(mean) }, ...percentiles];
 }
 
 /**
@@ -91,6 +120,11 @@ const ENDS = { start: 0, end: -1 } as const;
 export function printFirst(stream: string, first: FirstPlace): string {
   if (typeof first === 'number') return printNumber(stream, hasPositions(stream) ? first + 1 : first);
   return printNumber(stream, ENDS[first]);
+}
+
+/** A revision or position of this store, as clients parse it. */
+export function printPlace(stream: string, place: number, positions: Positions): string {
+  return printFirst(stream, named(stream, place, positions));
 }
 
 /** Converts a revision or position of this store to a {@link FirstPlace}. */

@@ -1,12 +1,14 @@
 /**
  * The methods of PersistentSubscriptions, over our consumer groups. The leader answers all of them;
- * other members redirect to it.
+ * other members redirect to it, and forward only a restart.
  */
 import { isStoreError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import type { ConsumerGroups, NewGroup } from '../../../jobs/consumer-groups/consumer-groups.ts';
 import type { GroupStatus } from '../../../jobs/consumer-groups/group-status.ts';
 import type { ParkedEvent } from '../../../jobs/consumer-groups/state/parked-events.ts';
+import { leaderCalls } from '../../calls/forwarded-method.ts';
+import type { Forwarder } from '../../calls/forwarder.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import { unary } from '../../calls/unary-call.ts';
 import type { CallFactory } from '../../calls/unary-call.ts';
@@ -16,9 +18,9 @@ import {
   GetInfoResp,
   ListReq,
   ListResp,
+  PersistentSubscriptionsService,
   ReplayParkedReq,
 } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
-import type { PersistentSubscriptionsService } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import { lastRevision } from '../append/run-append.ts';
 import { listNotLeader } from '../error-status.ts';
@@ -39,6 +41,7 @@ const noFields = (): Uint8Array => NO_FIELDS;
 export function groupMethods(
   parts: StoreParts,
   groups: ConsumerGroups,
+  forwarder: Forwarder | null,
 ): Record<keyof typeof PersistentSubscriptionsService, CallFactory> {
   return {
     create: unary({
@@ -101,10 +104,20 @@ export function groupMethods(
         groups.unpark(await findGroup(groups, target, 'group-admin', call), oldest(most), 'replayed'),
       encode: noFields,
     }),
-    // Consumer groups start and stop automatically.
-    restartSubsystem: unary({ read: () => null, run: () => Promise.resolve(null), encode: noFields }),
+    restartSubsystem: restartMethod(groups, PersistentSubscriptionsService.restartSubsystem.path, forwarder),
     read: consumerMethod(parts, groups),
   };
+}
+
+/**
+ * Creates the calls of the method at `path`, which restarts the persistent subscriptions that its
+ * caller may administer. A follower forwards it, because clients call it on any member.
+ */
+export function restartMethod(groups: ConsumerGroups | null, path: string, forwarder: Forwarder | null): CallFactory {
+  const run = async (_: null, __: AbortSignal, { admitted }: ServedCall): Promise<void> => {
+    await groups?.dropSubscribers(async (source) => admitted?.groups.may('group-admin', source) ?? true);
+  };
+  return leaderCalls({ read: () => null, run, encode: noFields }, path, forwarder, true);
 }
 
 /** Callers who may not read system streams get `$all` without them, as in their reads. */

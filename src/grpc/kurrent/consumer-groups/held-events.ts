@@ -5,6 +5,7 @@
 
 interface Held {
   readonly id: string;
+  readonly delivery: number;
   /** Milliseconds of the monotonic clock. */
   readonly dueAt: number;
 }
@@ -26,18 +27,19 @@ export class HeldEvents {
 
   /** Records a delivery of the event `id`. */
   add(id: string, delivery: number, dueAt: number): void {
-    this.#held.set(delivery, { id, dueAt });
+    this.#held.set(delivery, { id, delivery, dueAt });
     const others = this.#deliveries.get(id);
     if (others === undefined) this.#deliveries.set(id, [delivery]);
     else others.push(delivery);
   }
 
   /** The oldest delivery of the event, which is no longer held then; null when there is none. */
-  take(id: string): number | null {
+  take(id: string): Held | null {
     const delivery = this.#deliveries.get(id)?.[0];
     if (delivery === undefined) return null;
+    const held = this.#held.get(delivery) ?? null;
     this.#remove(delivery, id);
-    return delivery;
+    return held;
   }
 
   /** Drops the deliveries that are due. Returns them. */

@@ -3,33 +3,47 @@
  * next batch is read while the client receives them. So a slow client uses bounded memory.
  */
 import { notServing } from '../../../domain/errors.ts';
+import type { ConsumerGroups } from '../../../jobs/consumer-groups/consumer-groups.ts';
 import type { CallContext } from '../../calls/call-context.ts';
 import { ServerCall } from '../../calls/server-call.ts';
 import type { CallFactory } from '../../calls/unary-call.ts';
+import { VIEW_PREFIX } from '../consumer-groups/group-view.ts';
+import { viewAnswers } from '../consumer-groups/view-answers.ts';
 import { checkLeader } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { reportAbsent } from '../surprises.ts';
+import type { Answers } from './event-answers.ts';
 import { readAnswers } from './finite-read.ts';
 import { LostCheckpoints } from './lost-checkpoints.ts';
 import { readReadRequest } from './read-request.ts';
+import type { ReadRequest } from './read-request.ts';
 import { subscriptionAnswers } from './subscription.ts';
 import type { Call } from '../../calls/call.ts';
 
 /** Creates the calls of Read. */
-export function readMethod(parts: StoreParts): CallFactory {
+export function readMethod(parts: StoreParts, groups: ConsumerGroups | null): CallFactory {
   const lost = new LostCheckpoints();
-  return (base, context, name) => new ReadCall(base, context, name, parts, lost);
+  return (base, context, name) => new ReadCall(base, context, name, parts, lost, groups);
 }
 
 class ReadCall extends ServerCall {
   readonly #parts: StoreParts;
   readonly #lost: LostCheckpoints;
+  readonly #groups: ConsumerGroups | null;
   #isSubscription = false;
 
-  constructor(base: Call, context: CallContext, method: string, parts: StoreParts, lost: LostCheckpoints) {
+  constructor(
+    base: Call,
+    context: CallContext,
+    method: string,
+    parts: StoreParts,
+    lost: LostCheckpoints,
+    groups: ConsumerGroups | null,
+  ) {
     super(base, context, method, context.clock.monotonicMillis());
     this.#parts = parts;
     this.#lost = lost;
+    this.#groups = groups;
     context.add(this);
   }
 
@@ -47,6 +61,12 @@ class ReadCall extends ServerCall {
     if (this.#isSubscription) this.fail(notServing('the server is stopping'));
   }
 
+  async #viewAnswers(request: ReadRequest): Promise<Answers | null> {
+    if (this.#groups === null) return null;
+    const fail = (error: unknown): void => this.fail(error);
+    return viewAnswers({ ...this.#parts, groups: this.#groups, call: this, fail, signal: this.signal }, request);
+  }
+
   /** Never rejects. */
   async #answer(message: Uint8Array): Promise<void> {
     try {
@@ -54,11 +74,14 @@ class ReadCall extends ServerCall {
       this.#isSubscription = request.kind === 'subscription';
       checkLeader(this.#parts, this);
       const source = request.kind === 'subscription' ? request.target : request.read;
-      if (source !== null && 'streamId' in source) reportAbsent(this.#parts, source.streamId);
+      const streamId = source !== null && 'streamId' in source ? source.streamId : '';
+      reportAbsent(this.#parts, streamId);
+      const view = streamId.startsWith(VIEW_PREFIX) ? await this.#viewAnswers(request) : null;
       const answers =
-        request.kind === 'subscription'
+        view ??
+        (request.kind === 'subscription'
           ? subscriptionAnswers(this.#parts, this.#lost, request, this.signal, this)
-          : readAnswers(this.#parts, request, this.signal, this);
+          : readAnswers(this.#parts, request, this.signal, this));
       await this.sendAll(answers, (messages) => messages, true);
     } catch (error) {
       this.fail(error);

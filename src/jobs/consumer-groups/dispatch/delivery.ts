@@ -9,6 +9,8 @@ export interface Dispatched {
   readonly delivery: number;
   /** 1 for the first delivery of the event. */
   readonly attempt: number;
+  /** Whether this is the first delivery of an event that a consumer was waiting for. */
+  readonly wasAwaited: boolean;
   readonly streamId: string;
   readonly content: Uint8Array;
   /** Milliseconds of the monotonic clock. */

@@ -135,10 +135,16 @@ export class Dispatcher {
     return dueAt;
   }
 
+  /** How many more events the consumers have asked for than are waiting. It may be negative. */
+  get demand(): number {
+    return this.#holders.active.reduce((sum, { credits }) => sum + credits, -this.waiting);
+  }
+
   /** Adds the next event of the source, unless its key is postponed. */
-  read(event: SourceEvent): void {
+  read(event: SourceEvent, wasAwaited = false): void {
     this.examine(event.place);
-    if (!this.postponed.postpones(event)) this.#add(event, 0, true);
+    const entry = this.postponed.postpones(event) ? null : this.#add(event, 0, true);
+    if (entry !== null) entry.wasAwaited = wasAwaited;
   }
 
   /**
@@ -160,9 +166,10 @@ export class Dispatcher {
     }
   }
 
-  #add(event: SourceEvent, attempts: number, isFresh: boolean, dueAt = 0): void {
+  #add(event: SourceEvent, attempts: number, isFresh: boolean, dueAt = 0): Entry | null {
     const entry = this.#open.add(event, attempts, isFresh, dueAt);
     if (entry !== null) this.#queue.add(entry);
+    return entry;
   }
 
   /**
@@ -213,13 +220,13 @@ export class Dispatcher {
 
   /**
    * Removes a consumer. Others get the events that it holds at once. `clean`: it left by itself, so
-   * these deliveries do not count as attempts.
+   * these deliveries do not count as attempts. Unless `mayPark`, no limit of retries applies.
    */
-  leave(id: number, clean: boolean, now: number): void {
+  leave(id: number, clean: boolean, now: number, mayPark = true): void {
     const held = this.#holders.leave(id);
     for (const entry of held) {
       if (clean) entry.attempts -= 1;
-      this.#failed(entry, 'the consumer disconnected', 0, now);
+      this.#failed(entry, 'the consumer disconnected', 0, now, mayPark);
     }
   }
 
@@ -412,6 +419,7 @@ export class Dispatcher {
       consumer: holder.id,
       delivery: this.#holders.give(holder, entry, content.length, now),
       attempt,
+      wasAwaited: entry.wasAwaited && attempt === 1,
       streamId: defined(entry.streamId, 'the stream of an event with content'),
       content,
       dueAt,
@@ -429,9 +437,9 @@ export class Dispatcher {
     if (this.#queue.remove(entry)) this.postponed.drain(entry.key);
   }
 
-  #failed(entry: Entry, reason: string, delayMillis: number, now: number): void {
+  #failed(entry: Entry, reason: string, delayMillis: number, now: number, mayPark = true): void {
     this.changes += 1;
-    if (entry.attempts > this.#settings.retriesMax) this.#park(entry, reason, now);
+    if (mayPark && entry.attempts > this.#settings.retriesMax) this.#park(entry, reason, now);
     else if (delayMillis === 0) this.#putBack(entry);
     else this.#delay(entry, now + delayMillis);
   }

@@ -53,7 +53,19 @@ export class OpenEvents {
     }
     // One literal: after a spread, V8 keeps the added fields in a second allocation.
     const state = 'waiting';
-    const entry: Entry = { place, streamId, revision, key, createdAt, content, isFresh, state, attempts, dueAt };
+    const entry: Entry = {
+      place,
+      streamId,
+      revision,
+      key,
+      createdAt,
+      content,
+      isFresh,
+      wasAwaited: false,
+      state,
+      attempts,
+      dueAt,
+    };
     this.#entries.set(place, entry);
     this.contentBytes += content?.length ?? 0;
     this.#text += key.length;

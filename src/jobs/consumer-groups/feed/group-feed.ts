@@ -129,8 +129,9 @@ export class GroupFeed {
     removed.clear();
     this.#isLive = false;
     await forEachArriving(source.follow(after, this.#stopped.signal), ({ events, examined, isLive }) => {
-      for (const event of events.splice(0)) {
-        dispatcher.read(removed.has(event.streamId) ? { ...event, content: null } : event);
+      const { demand } = dispatcher;
+      for (const [at, event] of events.splice(0).entries()) {
+        dispatcher.read(removed.has(event.streamId) ? { ...event, content: null } : event, at < demand);
       }
       if (examined !== null) dispatcher.examine(examined);
       this.#isLive = isLive ?? this.#isLive;

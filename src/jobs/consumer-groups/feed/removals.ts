@@ -29,15 +29,19 @@ export class Removals {
     });
   }
 
-  /** The deliveries whose events are beyond the maximum age or count of their streams now. */
-  async expired(part: readonly Dispatched[]): Promise<readonly number[]> {
+  /**
+   * The deliveries whose events are beyond the maximum age or count of their streams now. With
+   * `keepsAwaited`, the count spares the events that a consumer was waiting for.
+   */
+  async expired(part: readonly Dispatched[], keepsAwaited: boolean): Promise<readonly number[]> {
     const expiries = await this.#store.expiries(part.map(({ streamId }) => streamId));
     if (expiries.size === 0) return [];
-    return part.flatMap(({ streamId, content, delivery }) => {
+    return part.flatMap(({ streamId, content, delivery, wasAwaited }) => {
       const from = expiries.get(streamId);
       if (from === undefined) return [];
       const { revision, createdAt } = messageEvent(content);
-      return revision < from.revision || createdAt < from.createdAt ? delivery : [];
+      const isBeyondCount = revision < from.revision && !(keepsAwaited && wasAwaited);
+      return isBeyondCount || createdAt < from.createdAt ? delivery : [];
     });
   }
 

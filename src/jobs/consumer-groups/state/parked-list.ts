@@ -53,6 +53,8 @@ export class ParkedList {
     const list = this.#kept?.id === id ? this.#kept : { id, events: new Map<number, ParkedEvent>(), next: 0 };
     const { parked: streamId } = groupStreams(name);
     for await (const event of streamEvents(this.#pipeline, streamId, signal, list.next)) {
+      // A truncation has removed the earlier entries, and perhaps those that took them out.
+      if (event.revision > list.next) list.events.clear();
       applyParked(list.events, event);
       list.next = event.revision + 1;
     }

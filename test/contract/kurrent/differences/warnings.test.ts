@@ -55,10 +55,7 @@ it.each<[string, (client: KurrentDBClient) => Promise<unknown>]>([
   ],
   ['an event was not stored', (client) => client.appendRecords([{ streamName: 's-1', record: other }])],
   ['a read got no events', (client) => Array.fromAsync(client.readAll({ fromPosition: { commit: 9n, prepare: 9n } }))],
-  [
-    'a client reads a stream',
-    (client) => Array.fromAsync(client.readStream('$persistentsubscription-s::g-parked')).catch(String),
-  ],
+  ['a client reads a stream', (client) => Array.fromAsync(client.readStream('$scavenges')).catch(String)],
   ['$tb is beyond the end', (client) => client.setStreamMetadata('s-1', { truncateBefore: 3 })],
   [
     'a lower $tb',

@@ -40,7 +40,11 @@ describe('deliveries', () => {
     fc.assert(
       fc.property(fc.array(dispatched, { minLength: 1, maxLength: 5 }), (list) => {
         const now = 1000;
-        const parts = list.map((one) => ({ ...one, content: RecordedEvent.encode(one.event).finish() }));
+        const parts = list.map((one) => ({
+          ...one,
+          wasAwaited: false,
+          content: RecordedEvent.encode(one.event).finish(),
+        }));
         const message = encodeDeliveries(parts, now);
         const { kind } = ConsumeResponse.decode(message);
         const deliveries = list.map(({ event, delivery, attempt, dueAt }) => {

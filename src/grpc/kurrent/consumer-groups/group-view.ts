@@ -1,0 +1,152 @@
+/**
+ * Shows the state of a consumer group as KurrentDB's streams `$persistentsubscription-…-parked` and
+ * `-checkpoint`. Each event of a view is computed from one entry of our own stream, and has its id,
+ * revision and position. It works on every member, and stores nothing.
+ *
+ * Invariant: the caller's rights are checked against the definition that the entries belong to,
+ * because a consumer group with another source may take over the name.
+ */
+import { groupStreams } from '../../../domain/consumer-group.ts';
+import type { RecordedEvent } from '../../../domain/event.ts';
+import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
+import type { ConsumerGroups } from '../../../jobs/consumer-groups/consumer-groups.ts';
+import { settledUntil } from '../../../jobs/consumer-groups/dispatch/checkpoint.ts';
+import { messageEvent } from '../../../jobs/consumer-groups/feed/wire-events.ts';
+import { isStartEvent, readCheckpoint } from '../../../jobs/consumer-groups/state/checkpoint-event.ts';
+import type { GroupDefinition } from '../../../jobs/consumer-groups/state/records.ts';
+import { StoredGroup } from '../../../jobs/consumer-groups/state/stored-group.ts';
+import type { StoredDefinition } from '../../../jobs/consumer-groups/state/stored-group.ts';
+import { lastEvent } from '../../../jobs/consumer-groups/state/stream-reads.ts';
+import type { ServedCall } from '../../calls/identified-call.ts';
+import { positionsOf } from '../parts.ts';
+import type { StoreParts } from '../parts.ts';
+import { BINARY_TYPE, JSON_TYPE } from '../read/recorded-event.ts';
+import { printPlace } from './group-info.ts';
+import { givenSettings } from './group-settings.ts';
+import { ALL, nameOf, targetOf } from './group-target.ts';
+import type { GroupTarget } from './group-target.ts';
+
+/** The names of all views begin with this. */
+export const VIEW_PREFIX = '$persistentsubscription-';
+const VIEW_NAME = /^\$persistentsubscription-(.+)::(.+)-(parked|checkpoint)$/su;
+const CHECKPOINT_TYPE = '$SubscriptionCheckpoint';
+
+/** What a view works with. */
+export interface ViewParts extends StoreParts {
+  readonly groups: ConsumerGroups;
+  readonly call: ServedCall;
+  /** Ends the call with an error. */
+  readonly fail: (error: unknown) => void;
+  readonly signal: AbortSignal;
+}
+
+/** The name of a view, and what it says. */
+interface ViewName extends GroupTarget {
+  readonly streamId: string;
+  readonly kind: 'parked' | 'checkpoint';
+}
+
+/** Returns the view with this name, or null if the name is none, or a stored stream has it. */
+export async function openView(parts: ViewParts, streamId: string): Promise<GroupView | null> {
+  const { pipeline, signal } = parts;
+  const [, stream, group, kind] = VIEW_NAME.exec(streamId) ?? [];
+  if (stream === undefined || group === undefined) return null;
+  if ((await lastEvent(pipeline, streamId, signal)) !== null) return null;
+  const name: ViewName = { streamId, stream, group, kind: kind === 'parked' ? kind : 'checkpoint' };
+  // Another client may have created the consumer group under a name without the stream.
+  for (const candidate of [nameOf(name), group]) {
+    const view = new GroupView(parts, name, new StoredGroup(pipeline, candidate));
+    if (await view.refresh()) return view;
+  }
+  // A subscription waits for the consumer group, with the rights to any other system stream.
+  await parts.call.admitted?.groups.checkStream(streamId);
+  return new GroupView(parts, name, new StoredGroup(pipeline, nameOf(name)));
+}
+
+export class GroupView {
+  readonly name: ViewName;
+  /** Our own stream, whose entries the view shows. */
+  readonly entries: string;
+  readonly #parts: ViewParts;
+  readonly #group: StoredGroup;
+  /** The definition whose events the caller may see, or null if there is no consumer group. */
+  #definition: StoredDefinition | null = null;
+  /** The last checkpoint that was shown. We also write one when only a retry count has changed. */
+  #shownPlace: number | null = null;
+
+  constructor(parts: ViewParts, name: ViewName, group: StoredGroup) {
+    this.#parts = parts;
+    this.name = name;
+    this.#group = group;
+    this.entries = groupStreams(group.name)[name.kind];
+  }
+
+  /**
+   * Returns whether the consumer group exists now. Rejects unless the caller may consume from it,
+   * and ends the call when it no longer may.
+   */
+  async refresh(): Promise<boolean> {
+    const { call, fail, groups, signal } = this.#parts;
+    const found = await this.#group.read(signal);
+    const isNamed = found !== null && targetOf(found.name, found.source).stream === this.name.stream;
+    if (isNamed && found.position !== this.#definition?.position) {
+      await call.admitted?.consumes(found.name, found.source, fail);
+      await groups.flushParked(found.name);
+      this.#shownPlace = null;
+    }
+    this.#definition = isNamed ? found : null;
+    return isNamed;
+  }
+
+  /** Whether the view exists when this is the last entry. A replay leaves an empty stream. */
+  existsWith(last: RecordedEvent): boolean {
+    return this.name.kind === 'parked' || this.#placeIn(last) !== null;
+  }
+
+  /** Yields the events for consecutive entries. Rejects if an ACL hides a parked event. */
+  async *events(entries: readonly RecordedEvent[]): AsyncGenerator<RecordedEvent, void, undefined> {
+    await this.refresh();
+    const definition = this.#definition;
+    if (definition === null) return;
+    const own = entries.filter(({ position }) => position > definition.position);
+    yield* this.name.kind === 'parked' ? this.#links(definition, own) : this.#checkpoints(own);
+  }
+
+  async *#links(definition: GroupDefinition, entries: readonly RecordedEvent[]): AsyncGenerator<RecordedEvent> {
+    const { groups, call, signal } = this.#parts;
+    const { stream, streamId } = this.name;
+    const { resolveLinks } = givenSettings(definition);
+    const positions = await positionsOf(this.#parts, signal);
+    for await (const { record, parked, content, reason } of groups.stillParked(definition, entries, signal)) {
+      const event = content === null ? null : messageEvent(content);
+      if (event !== null) await call.admitted?.groups.checkEvents(definition.name, () => [event.streamId]);
+      const number = definition.source.kind === 'stream' ? parked.place : positions.write(parked.place);
+      // Of a removed event, only its place in the source is known.
+      const target = event === null ? `${number}@${stream}` : `${event.revision}@${event.streamId}`;
+      const data = resolveLinks && event?.type === LINK_TYPE ? event.data : Buffer.from(target);
+      const added = new Date(parked.parkedAt / 1000).toISOString();
+      const subscriptionEventNumber = stream === ALL ? (event?.revision ?? number) : number;
+      const metadata = Buffer.from(JSON.stringify({ added, reason, subscriptionEventNumber }));
+      yield { ...record, streamId, type: LINK_TYPE, contentType: BINARY_TYPE, data, metadata };
+    }
+  }
+
+  async *#checkpoints(entries: readonly RecordedEvent[]): AsyncGenerator<RecordedEvent> {
+    const { stream, streamId } = this.name;
+    const positions = await positionsOf(this.#parts, this.#parts.signal);
+    for (const entry of entries) {
+      const place = this.#placeIn(entry);
+      if (place === null || place === this.#shownPlace) continue;
+      this.#shownPlace = place;
+      const data = Buffer.from(JSON.stringify(printPlace(stream, place, positions)));
+      yield { ...entry, streamId, type: CHECKPOINT_TYPE, contentType: JSON_TYPE, data, metadata: Buffer.alloc(0) };
+    }
+  }
+
+  /** The place up to which a checkpoint has settled every event, or null if there is none. */
+  #placeIn(entry: RecordedEvent): number | null {
+    if (this.#definition === null || isStartEvent(entry)) return null;
+    const checkpoint = readCheckpoint(entry.data, this.#definition.settings);
+    return checkpoint === null ? null : settledUntil(checkpoint);
+  }
+}

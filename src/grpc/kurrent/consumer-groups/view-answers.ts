@@ -1,0 +1,84 @@
+/**
+ * Answers reads of, and subscriptions to, the views of `group-view.ts`. Our own stream is read
+ * without the caller's rights, which the view checks. Links are resolved with them.
+ */
+import type { RecordedEvent } from '../../../domain/event.ts';
+import { wireEvents } from '../../../jobs/consumer-groups/feed/wire-events.ts';
+import { isNotFound, lastEvent } from '../../../jobs/consumer-groups/state/stream-reads.ts';
+import type { EventBatch, StreamRead, SubscriptionStart } from '../../../pipeline/event-pipeline.ts';
+import { positionsOf } from '../parts.ts';
+import { answer } from '../read/event-answers.ts';
+import type { Answers } from '../read/event-answers.ts';
+import { resolvedEvent } from '../read/links.ts';
+import type { ReadRequest } from '../read/read-request.ts';
+import { writeStreamName } from '../values/stream-name.ts';
+import { openView } from './group-view.ts';
+import type { GroupView, ViewParts } from './group-view.ts';
+
+type Encode = (event: RecordedEvent) => Promise<Uint8Array>;
+
+/** Returns the messages for a request, or null if it names no view. */
+export async function viewAnswers(parts: ViewParts, request: ReadRequest): Promise<Answers | null> {
+  const { signal } = parts;
+  const asked = request.kind === 'subscription' ? request.target : request.read;
+  if (asked === null || !('streamId' in asked)) return null;
+  const view = await openView(parts, asked.streamId);
+  if (view === null) return null;
+  const form = { ...request, positions: await positionsOf(parts, signal) };
+  const pipeline = parts.pipelineOf(parts.call);
+  const encode: Encode = async (event) =>
+    answer({ $case: 'event', event: await resolvedEvent(event, form, pipeline, signal) });
+  return 'start' in asked
+    ? subscribed(parts, view, asked.start, encode)
+    : read(parts, view, asked, request.wantsLastRevision, encode);
+}
+
+async function* read(
+  { pipeline, signal }: ViewParts,
+  view: GroupView,
+  asked: StreamRead,
+  wantsLastRevision: boolean,
+  encode: Encode,
+): Answers {
+  const last = (await view.refresh()) ? await lastEvent(pipeline, view.entries, signal) : null;
+  if (last === null || !view.existsWith(last)) {
+    const streamIdentifier = writeStreamName(asked.streamId);
+    yield answer({ $case: 'streamNotFound', streamNotFound: { streamIdentifier } });
+    return;
+  }
+  let left = asked.limit ?? Infinity;
+  try {
+    // Entries that the view leaves out do not count for the limit.
+    for await (const batch of pipeline.readStream({ ...asked, streamId: view.entries, limit: null }, signal)) {
+      if (left === 0) break;
+      for await (const event of view.events(entriesOf(batch))) {
+        yield await encode(event);
+        if (--left === 0) break;
+      }
+    }
+  } catch (error) {
+    // The consumer group was deleted meanwhile, and has no more events.
+    if (!isNotFound(error)) throw error;
+  }
+  if (wantsLastRevision) yield answer({ $case: 'lastStreamPosition', lastStreamPosition: BigInt(last.revision) });
+}
+
+async function* subscribed(parts: ViewParts, view: GroupView, start: SubscriptionStart, encode: Encode): Answers {
+  const target = { kind: 'stream', streamId: view.entries, start, linearizable: true, awaitsFirstEvent: true } as const;
+  let isLive = false;
+  for await (const message of parts.pipeline.subscribe(target, parts.signal)) {
+    if (message.kind === 'confirmed') {
+      yield answer({ $case: 'confirmation', confirmation: { subscriptionId: message.subscriptionId } });
+    } else if (message.kind === 'events') {
+      for await (const event of view.events(entriesOf(message.batch))) yield await encode(event);
+    } else if (message.kind === 'caught-up' && !isLive && !parts.omitsCaughtUp) {
+      isLive = true;
+      const caughtUp = { timestamp: undefined, streamRevision: undefined, position: undefined };
+      yield answer({ $case: 'caughtUp', caughtUp });
+    }
+  }
+}
+
+function entriesOf({ wire }: EventBatch): readonly RecordedEvent[] {
+  return Array.from(wireEvents(wire), ({ event }) => event);
+}

@@ -8,6 +8,7 @@ import { isStoreError } from '../../domain/errors.ts';
 import { INDEXES_EVENT_TYPE, INDEXES_STREAM, NO_CHOICES } from '../../domain/query/index-definition.ts';
 import type { IndexChoices, IndexList } from '../../domain/query/index-definition.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
+import type { StoredAppend } from '../../record/stored-append.ts';
 import type { EventPipeline } from '../event-pipeline.ts';
 
 type Pipeline = Pick<EventPipeline, 'append' | 'metadata'>;
@@ -16,6 +17,8 @@ type Pipeline = Pick<EventPipeline, 'append' | 'metadata'>;
 export class IndexCatalog {
   readonly #store: StoreReads;
   readonly #pipeline: Pipeline;
+  readonly #watchers = new Set<(choices: IndexChoices) => void>();
+  #stopListening: (() => void) | null = null;
 
   constructor(store: StoreReads, pipeline: Pipeline) {
     this.#store = store;
@@ -26,6 +29,28 @@ export class IndexCatalog {
   async list(signal: AbortSignal): Promise<Pick<IndexList, 'indexes' | 'end'>> {
     await this.#catchUp(signal);
     return { indexes: await this.#store.indexes(), end: this.#store.appliedEnd };
+  }
+
+  /**
+   * Calls `watcher` with each change after those that are acknowledged, before any reader gets a
+   * later event. Returns a function that stops this.
+   */
+  async watch(signal: AbortSignal, watcher: (choices: IndexChoices) => void): Promise<() => void> {
+    await this.#catchUp(signal);
+    this.#watchers.add(watcher);
+    this.#stopListening ??= this.#store.onApplied((appends) => {
+      for (const append of appends) {
+        if (!append.isSystem || append.streamId !== INDEXES_STREAM) continue;
+        const choices = choicesIn(append);
+        for (const each of this.#watchers) each(choices);
+      }
+    });
+    return () => {
+      this.#watchers.delete(watcher);
+      if (this.#watchers.size > 0) return;
+      this.#stopListening?.();
+      this.#stopListening = null;
+    };
   }
 
   /** Stores the result of `edit`, and returns whether it differs. Also rejects like an append. */
@@ -53,10 +78,7 @@ export class IndexCatalog {
   async #newest(): Promise<{ readonly choices: IndexChoices; readonly revision: number | null }> {
     for await (const [append] of this.#store.readStream(INDEXES_STREAM, Number.MAX_SAFE_INTEGER, 'backwards')) {
       if (append === undefined) continue;
-      const { type, data, revision } = append.event(append.count - 1);
-      // An application of the first release may have written to a stream of this name.
-      if (type !== INDEXES_EVENT_TYPE) return { choices: NO_CHOICES, revision };
-      return { choices: JSON.parse(new TextDecoder().decode(data)) as IndexChoices, revision };
+      return { choices: choicesIn(append), revision: append.firstRevision + append.count - 1 };
     }
     return { choices: NO_CHOICES, revision: null };
   }
@@ -75,4 +97,10 @@ export class IndexCatalog {
     const part = { streamId: INDEXES_STREAM, events: [event], expectedVersion };
     await this.#pipeline.append({ streams: [part], condition: null }, signal);
   }
+}
+
+function choicesIn(append: StoredAppend): IndexChoices {
+  const { type, data } = append.event(append.count - 1);
+  // An application of the first release may have written to a stream of this name.
+  return type === INDEXES_EVENT_TYPE ? (JSON.parse(new TextDecoder().decode(data)) as IndexChoices) : NO_CHOICES;
 }

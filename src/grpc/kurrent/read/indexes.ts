@@ -7,12 +7,14 @@ import { status as Code } from '@grpc/grpc-js';
 import { limits } from '../../../domain/limits.ts';
 import { literalPattern } from '../../../domain/query/filter.ts';
 import type { Filter } from '../../../domain/query/filter.ts';
+import type { IndexDefinition } from '../../../domain/query/index-definition.ts';
 import type { Search, SearchCondition } from '../../../domain/query/search.ts';
 import { BUILT_IN_NAMES } from '../../../domain/validate/index-changes.ts';
 import { validateFilter } from '../../../domain/validate/validate-query.ts';
 import { invalidArgument, validateText } from '../../../domain/validate/validate-text.ts';
 import { yieldToEventLoop } from '../../../lib/clock.ts';
-import type { EventBatch } from '../../../pipeline/event-pipeline.ts';
+import { onAbort } from '../../../lib/flow/abort.ts';
+import type { EventBatch, SubscriptionMessage } from '../../../pipeline/event-pipeline.ts';
 import { BatchFilter } from '../../../pipeline/search/batch-filter.ts';
 import type { IndexCatalog } from '../../../pipeline/system/index-catalog.ts';
 import type { ReadReq_Options_FilterOptions as FilterOptions } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
@@ -28,7 +30,13 @@ export interface Index {
   /** Matches exactly the category or the type. */
   readonly exact: Filter;
   /** For `$idx-user-NAME:VALUE`, {@link fieldSearch} gives the candidates instead. */
-  readonly field?: { readonly name: string; readonly value: string | undefined };
+  readonly field?: Field;
+}
+
+/** The name of an index, and what follows its colon. */
+interface Field {
+  readonly name: string;
+  readonly value: string | undefined;
 }
 
 /** Returns the index that a filter names, or null. Throws if there is no such index. */
@@ -56,21 +64,65 @@ export function readIndex(option: FilterOptions['filter']): Index | null {
 }
 
 /** Returns the search that an index of a field stands for. Rejects if there is no such index. */
-export async function fieldSearch(
-  { name, value }: NonNullable<Index['field']>,
-  catalog: IndexCatalog | null,
-  signal: AbortSignal,
-): Promise<Search> {
-  const index = (await catalog?.list(signal))?.indexes.find((one) => one.name === name);
-  if (index === undefined || BUILT_IN_NAMES.includes(name)) {
-    throw notFound(`$idx-user-${name}${value === undefined ? '' : `:${value}`}`);
-  }
+export async function fieldSearch(field: Field, catalog: IndexCatalog | null, signal: AbortSignal): Promise<Search> {
+  const index = (await catalog?.list(signal))?.indexes.find(({ name }) => name === field.name);
+  if (index === undefined || BUILT_IN_NAMES.includes(field.name)) throw fieldNotFound(field);
   const { paths: keys, types } = index;
   const source = index.source === 'data' ? 'data' : 'metadata';
   const ofTypes: Filter[] = types === null ? [] : [{ kind: 'query', query: { items: [{ types, tags: [] }] } }];
   const ofField: SearchCondition =
-    value === undefined ? { kind: 'any-value', source, keys } : { kind: source, keys, value };
+    field.value === undefined
+      ? { kind: 'any-value', source, keys }
+      : { kind: source, keys, value: valueOf(field.value, index) };
   return { kind: 'search', conditions: [...ofTypes, ofField] };
+}
+
+/**
+ * Yields the messages of a subscription to an index of a field. As in KurrentDB, it ends with
+ * NOT_FOUND when the index is dropped, so it never follows an outdated definition.
+ */
+export async function* followField(
+  field: Field,
+  catalog: IndexCatalog | null,
+  signal: AbortSignal,
+  subscribe: (filter: Search, signal: AbortSignal) => AsyncIterable<SubscriptionMessage>,
+): AsyncGenerator<SubscriptionMessage> {
+  const ended = new AbortController();
+  const stopWatching = await catalog?.watch(signal, ({ fields }) => {
+    // An index is changed by dropping it first, and each change is an event of its own.
+    if (!fields.some(({ name }) => name === field.name)) ended.abort(fieldNotFound(field));
+  });
+  const stopForwarding = onAbort(signal, () => ended.abort(signal.reason));
+  try {
+    for await (const message of subscribe(await fieldSearch(field, catalog, signal), ended.signal)) {
+      ended.signal.throwIfAborted();
+      yield message;
+    }
+  } finally {
+    stopWatching?.();
+    stopForwarding();
+  }
+}
+
+/**
+ * Returns the value in `VALUE`, `field=VALUE` or `field="VALUE"`. Our fields have no names, so a
+ * path or its last key stands for the name. As in KurrentDB, `other=VALUE` is itself a value.
+ */
+function valueOf(text: string, { name, paths }: IndexDefinition): string {
+  const [, given = '', rest = ''] = /^([^=";]+)=(.*)$/su.exec(text) ?? [];
+  const isField = (path: string): boolean => `.${path}`.toLowerCase().endsWith(`.${given.toLowerCase()}`);
+  const isKnown = given !== '' && paths.some(isField);
+  // With quotes, the client has surely meant a field, and an empty answer would mislead it.
+  if (!isKnown && !/^[\w.-]+="|;[\w.-]+="/u.test(text)) return text;
+  const [, quoted, plain] = /^(?:"((?:[^"\\]|\\["\\])*)"|([^";]+));?$/u.exec(rest) ?? [];
+  const value = plain ?? quoted?.replace(/\\(.)/gu, '$1');
+  if (isKnown && value !== undefined) return value;
+  const problem = `does not give one value for the only field of the index "${name}"`;
+  throw invalidArgument(PATH, problem, `$idx-user-${name}:${paths[0] ?? ''}="VALUE"`);
+}
+
+function fieldNotFound({ name, value }: Field): CompatibleError {
+  return notFound(`$idx-user-${name}${value === undefined ? '' : `:${value}`}`);
 }
 
 function notFound(name: string): CompatibleError {

@@ -13,7 +13,7 @@ import { wirePosition } from '../values/position.ts';
 import type { Positions } from '../values/position.ts';
 import { answer, EventAnswers } from './event-answers.ts';
 import type { Answers } from './event-answers.ts';
-import { fieldSearch, indexFilter } from './indexes.ts';
+import { followField, indexFilter } from './indexes.ts';
 import { reportLostFirstEvent } from './lost-checkpoints.ts';
 import type { LostCheckpoints } from './lost-checkpoints.ts';
 import type { ReadRequest } from './read-request.ts';
@@ -41,12 +41,17 @@ export async function* subscriptionAnswers(
   const answers = new SubscriptionAnswers(parts, request, new EventAnswers(pipeline, request, signal), signal);
   const { kind, start: named } = request.target;
   const start = kind === 'all' && named.kind === 'after' ? { ...named, value: positions.seen(named.value) } : named;
-  const ofField = asked.index?.field && { filter: await fieldSearch(asked.index.field, parts.indexes, signal) };
   // Clients expect to receive their own appends before the caught-up message.
-  const target = { ...request.target, ...ofField, start, linearizable: true };
+  const target = { ...request.target, start, linearizable: true };
+  const messages =
+    asked.index?.field === undefined || target.kind !== 'all'
+      ? pipeline.subscribe(target, signal)
+      : followField(asked.index.field, parts.indexes, signal, (search, until) =>
+          pipeline.subscribe({ ...target, filter: search }, until),
+        );
   const filter = asked.index === null ? null : indexFilter(asked.index);
   try {
-    for await (const message of pipeline.subscribe(target, signal)) {
+    for await (const message of messages) {
       // This check waits for the confirmation, because the pipeline must check the caller's rights
       // first.
       if (message.kind === 'confirmed' && target.kind !== 'all') {

@@ -1,4 +1,5 @@
 // KurrentDB's indexes, and filters that list many names, through a published SDK.
+import { once } from 'node:events';
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -143,3 +144,31 @@ it.each([eventTypeFilter({ prefixes: TYPES }), eventTypeFilter({ regex: `^${TYPE
     expect(await take(client.subscribeToPersistentSubscriptionToAll('g', { bufferSize: 500 }), 500)).toEqual(expected);
   },
 );
+
+it('takes a value after the name of its field, and refuses what names another field', async () => {
+  const { client, own } = await scene();
+  await own.indexes.create('to', { data: 'to.id' });
+  for (const [at, id] of ['a', 'b;"\\', 'key=a', 7].entries())
+    await own.append(`s-${at}`, [{ type: 't', data: { to: { id } } }]);
+  const filter = (value: string): Filter => index(`$idx-user-to:${value}`);
+  const read = async (value: string) => (await take(client.readAll({ filter: filter(value) }))).join();
+  const values = ['id="a"', 'to.id=a;', 'Id="a";', String.raw`id="b;\"\\"`, 'key=a', 'id=7'];
+  expect(await Promise.all(values.map(read))).toEqual([0, 0, 0, 1, 2, 3].map((at) => `s-${at} t`));
+  for (const value of ['key="a"', 'id="a";n=1', 'n=1;id="a"', 'id="a', 'id=', String.raw`id="\n"`]) {
+    await expect(take(client.subscribeToAll({ filter: filter(value) }))).rejects.toThrow('$idx-user-to:to.id="VALUE"');
+  }
+});
+
+it('ends a subscription when its index is dropped, and no other', async () => {
+  const { client, own } = await scene();
+  for (const name of ['dropped', 'kept']) await own.indexes.create(name, { data: 'to' });
+  const subscriptions = ['dropped', 'kept'].map((name) =>
+    client.subscribeToAll({ filter: index(`$idx-user-${name}:a`) }),
+  );
+  const confirmed = subscriptions.map((one) => once(one, 'confirmation'));
+  const outcomes = Promise.all(subscriptions.map((one) => take(one, 1).catch(String)));
+  await Promise.all(confirmed);
+  await own.indexes.drop('dropped');
+  await own.append('s', [{ type: 't', data: { to: 'a' } }]);
+  expect(await outcomes).toEqual([expect.stringContaining("Index '$idx-user-dropped:a' not found."), ['s t']]);
+});

@@ -2,7 +2,6 @@
  * Every setting of a server, in one table. `--help`, the environment variables, the configuration
  * file and `--print-config` are derived from it.
  */
-import { limits } from '../domain/limits.ts';
 import {
   addressListSetting,
   destinationListSetting,
@@ -263,8 +262,8 @@ export const settings = {
   ),
   minPasswordLength: integerSetting(
     "the minimum length of a new password, in bytes; existing passwords keep working; in a cluster, the leader's value counts",
-    { min: 1, max: limits.passwordBytes },
-    limits.passwordBytesMin,
+    { min: 1, max: 1024 },
+    8,
   ),
   audit: wordSetting(
     'what the audit log records besides refused calls: administration records administrative calls, appends also records appends, and everything also records reads; needs --authentication',

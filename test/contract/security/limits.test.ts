@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { InvalidArgumentError } from '../../../src/client/index.ts';
 import type { AccessClient } from '../../../src/client/index.ts';
+import { settingOf } from '../../../src/config/settings.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { encodeChange, streamOf } from '../../../src/security/access-events.ts';
@@ -62,6 +63,12 @@ describe('limits of users, roles and tokens', () => {
     await access.setUser('ann', { password: 'p'.repeat(min) });
     const tooShort = access.setUser('ann', { password: 'p'.repeat(min - 1) });
     await expect(tooShort).rejects.toThrow(`is shorter than ${min} bytes`);
+  });
+
+  it('passwordBytesMin and passwordBytes are the default and the maximum of --min-password-length', () => {
+    const { fallback, schema } = settingOf('minPasswordLength');
+    expect(fallback).toBe(String(limits.passwordBytesMin));
+    expect([0, 1].map((more) => schema.safeParse(String(limits.passwordBytes + more)).success)).toEqual([true, false]);
   });
 
   it.each([1, 12])('--min-password-length %i', async (minPasswordLength) => {

@@ -43,6 +43,16 @@ export interface Role {
   readonly builtIn: boolean;
 }
 
+/** A list of the default ACL. */
+export interface DefaultAclList {
+  /** `$userStreamAcl`, `$systemStreamAcl`, or a view. */
+  readonly streams: string;
+  /** What the list allows: read, write, delete, metadataRead or metadataWrite. */
+  readonly access: string;
+  /** Users and roles. `$all` stands for every user. */
+  readonly names: readonly string[];
+}
+
 /** A token, without its secret. */
 export interface Token {
   readonly id: string;
@@ -141,6 +151,27 @@ export class AccessClient {
   /** All roles, the built-in ones first. */
   async roles(options: CallOptions = {}): Promise<readonly Role[]> {
     return (await this.#caller.call(AccessService.listRoles, {}, options)).roles;
+  }
+
+  /**
+   * Replaces a part of the default ACL. `stream` is `$settings`, or a view: `$all`, `$ce-CATEGORY`
+   * or `$et-TYPE`. `document` is the JSON that KurrentDB keeps in `$settings`, or as the metadata
+   * of the view. A list that `$userStreamAcl` lacks admits every user.
+   */
+  async setDefaultAcl(stream: string, document: string, options: CallOptions = {}): Promise<void> {
+    const request = { stream: checkText(stream, 'stream'), document: checkText(document, 'document') };
+    await this.#caller.call(AccessService.setDefaultAcl, request, options);
+  }
+
+  /** Removes the whole default ACL, or only the ACL of `view`. */
+  async removeDefaultAcl(options: CallOptions & { readonly view?: string | undefined } = {}): Promise<void> {
+    const view = options.view === undefined ? undefined : checkText(options.view, 'view');
+    await this.#caller.call(AccessService.removeDefaultAcl, { view }, options);
+  }
+
+  /** The lists of the default ACL. There are none if the store has no default ACL. */
+  async defaultAcl(options: CallOptions = {}): Promise<readonly DefaultAclList[]> {
+    return (await this.#caller.call(AccessService.listRoles, {}, options)).defaultAcl;
   }
 
   /** Creates a token that authenticates as the user. */

@@ -17,6 +17,7 @@ export type {
 } from './client-options.ts';
 export type {
   AccessClient,
+  DefaultAclList,
   Grant,
   NewToken,
   Role,

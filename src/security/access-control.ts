@@ -225,6 +225,10 @@ export class AccessControl {
     return this.#directory.roles.some((role) => !isBuiltIn(role.name) && matchesHidden(role));
   }
 
+  get hasDefaultAcl(): boolean {
+    return this.#directory.defaults.size > 0;
+  }
+
   /** Sets what is called when {@link problem} has changed. */
   onProblem(listener: () => void): void {
     this.#onProblem = listener;

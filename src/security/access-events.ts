@@ -1,15 +1,17 @@
 /**
  * The events of the system streams `$users`, `$roles` and `$tokens`, and their JSON. Each describes
- * one user, role or token completely. Decoding is total: an event that this version does not
- * understand changes nothing.
+ * one user, role or token completely, or entries of the default ACL. Decoding is total: an event
+ * that this version does not understand changes nothing.
  *
  * A disabled user is stored as a removal that still describes the user. So a release before 0.4.0
  * shuts the user out too, after a rollback or in its restore.
  */
 import { randomUUID } from 'node:crypto';
 import type { ProposedEvent, RecordedEvent } from '../domain/event.ts';
+import { ACL_LISTS } from '../domain/removal/metadata-document.ts';
 import { parseObject } from '../lib/text/raw-members.ts';
 import type { PasswordHash } from './authentication/password-hasher.ts';
+import type { DefaultAclChange } from './default-acl.ts';
 import { ACTIONS } from './role.ts';
 import type { Action, Grant, Role } from './role.ts';
 
@@ -44,6 +46,7 @@ export type AccessChange =
   | { readonly kind: 'user-removed'; readonly value: { readonly name: string } }
   | { readonly kind: 'role'; readonly value: Role }
   | { readonly kind: 'role-removed'; readonly value: { readonly name: string } }
+  | { readonly kind: 'role-defaults'; readonly value: DefaultAclChange }
   | { readonly kind: 'token'; readonly value: Token }
   | { readonly kind: 'token-revoked'; readonly value: { readonly id: string } };
 
@@ -82,6 +85,10 @@ export function decodeChange({ type, data }: Pick<RecordedEvent, 'type' | 'data'
       if (!isText(name) || !Array.isArray(grants)) return null;
       return { kind: 'role', value: { name, grants: grants.map(readGrant).filter((grant) => grant !== null) } };
     }
+    case '$role-defaults': {
+      const { entries, isComplete } = members;
+      return isEntries(entries) ? { kind: 'role-defaults', value: { entries, isComplete: isComplete === true } } : null;
+    }
     case '$token': {
       const { user, description, hash, expiresAt, parent } = members;
       if (!isText(id) || !isText(user) || !isText(description) || !isText(hash) || !isCount(expiresAt)) return null;
@@ -115,6 +122,12 @@ function readGrant(value: unknown): Grant | null {
 /** Whether the text names an action. */
 export function isAction(text: string): text is Action {
   return (ACTIONS as readonly string[]).includes(text);
+}
+
+function isEntries(value: unknown): value is DefaultAclChange['entries'] {
+  const isAcl = (acl: Readonly<Record<string, unknown>> | null): boolean =>
+    acl === null || ACL_LISTS.every((list) => acl[list] === null || isTexts(acl[list]));
+  return typeof value === 'object' && value !== null && Object.values(value).every(isAcl);
 }
 
 function isText(value: unknown): value is string {

@@ -1,5 +1,5 @@
 /**
- * Consumer groups as one caller may use them: only those whose source its grants cover. A consumer
+ * Consumer groups as one caller may use them: only those whose source its rights cover. A consumer
  * group delivers the events that its creator may read. An ACL may still hide some of them from a
  * consumer, so each delivery is checked too.
  */
@@ -7,7 +7,7 @@ import type { GroupSource } from '../domain/consumer-group.ts';
 import { isSystemStream } from '../domain/removal/stream-metadata.ts';
 import type { Visibility } from '../pipeline/event-pipeline.ts';
 import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
-import { aclNamesOf, isAdministrator, mayTouch, mayTouchSource, NEEDS } from './decide.ts';
+import { aclNamesOf, isAdministrator, mayConsumeByDefault, mayTouch, mayTouchSource, NEEDS } from './decide.ts';
 import type { GuardedCaller } from './guarded-pipeline.ts';
 import type { OpenOperations } from './open-operations.ts';
 import type { GroupAction } from './role.ts';
@@ -95,6 +95,7 @@ export class ConsumerGroupGuard {
     await this.#parts.caughtUp();
     const acl = source.kind === 'stream' ? await this.#parts.acls.of(source.streamId) : null;
     const rights = this.#caller.rights();
+    if (action === 'group-consume' && mayConsumeByDefault(rights, source, acl)) return null;
     if (!mayTouchSource(rights, action, source)) {
       const isSystem = source.kind === 'stream' ? isSystemStream(source.streamId) : source.includeSystem;
       return { action, why: isSystem ? ', which include system events: only administrators may use it' : '' };

@@ -3,8 +3,12 @@
  * not read `$users` and `$tokens`: the credentials of a nightly job must not reveal hashes.
  */
 import type { GroupSource } from '../domain/consumer-group.ts';
+import type { Filter } from '../domain/query/filter.ts';
+import type { Search } from '../domain/query/search.ts';
 import type { StreamAcl } from '../domain/removal/metadata-document.ts';
 import { isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts';
+import { defaultNames, EVERYBODY, USER_STREAMS, viewOf, viewReaders } from './default-acl.ts';
+import type { DefaultAcl } from './default-acl.ts';
 import { ADMINISTRATOR, ALL_STREAMS, includes, matches, matchesAll } from './role.ts';
 import type { Action, Grant, GroupAction, ProjectionAction, StreamAction } from './role.ts';
 
@@ -14,6 +18,8 @@ export interface Rights {
   readonly roles: ReadonlySet<string>;
   /** The grants of all roles. */
   readonly grants: readonly Grant[];
+  /** The default ACL of the store, if it has one. It only adds to the grants. */
+  readonly defaults?: DefaultAcl;
 }
 
 /** An action on a stream, and the list of the stream's ACL that decides about it. */
@@ -34,9 +40,7 @@ export const NEEDS = {
   changeMetadata: { action: 'metadata', list: 'metadataWrite' },
 } as const satisfies Readonly<Record<string, StreamNeed>>;
 
-/** In ACLs, stands for every user, as in other event stores. */
-export const EVERYBODY = '$all';
-/** Likewise for the role `operator`. */
+/** In ACLs, stands for the role `operator`, as in other event stores. */
 const OPERATORS = '$ops';
 
 /** Whether the user is an administrator. Administrators may do everything. */
@@ -46,7 +50,7 @@ export function isAdministrator({ roles }: Rights): boolean {
 
 /**
  * Whether the user may do this to a stream with this ACL. If the ACL has a list for it, the list
- * decides instead of the user's grants, except for `backup`.
+ * decides instead of the user's grants and the default ACL, except for `backup`.
  */
 export function mayTouch(
   rights: Rights,
@@ -58,7 +62,9 @@ export function mayTouch(
   if (action === 'read' && mayBackUp(rights, streamId)) return true;
   if (isSystemStream(streamId)) return false;
   const names = acl === null || list === null ? null : namesIn(acl, list);
-  if (names !== null) return names.some((name) => isNamed(rights, name));
+  if (names !== null) return isListed(rights, names);
+  const { defaults } = rights;
+  if (defaults !== undefined && list !== null && isListed(rights, defaultNames(defaults, streamId, list))) return true;
   return rights.grants.some(({ actions, streams }) => actions.includes(action) && matches(streams, streamId));
 }
 
@@ -67,29 +73,56 @@ export function mayTouchSome({ grants }: Rights, action: StreamAction): boolean 
   return grants.some(({ actions }) => actions.includes(action));
 }
 
-/** Whether the user may do this to all streams that have no ACL. */
-export function mayTouchAll({ grants }: Rights, action: StreamAction): boolean {
-  return grants.some(({ actions, streams }) => actions.includes(action) && streams === ALL_STREAMS);
+/**
+ * Whether the user may read across streams with this filter. Such a read shows only the events of
+ * the streams that the user may read.
+ */
+export function mayReadAcross(rights: Rights, filter: Filter | Search | null): boolean {
+  return mayTouchSome(rights, 'read') || mayTouchSome(rights, 'backup') || mayReadView(rights, filter);
+}
+
+/** Whether the user may read all streams that have no ACL, apart from those that begin with `$`. */
+export function mayReadAll(rights: Rights): boolean {
+  if (readsByDefault(rights)) return true;
+  return rights.grants.some(({ actions, streams }) => actions.includes('read') && streams === ALL_STREAMS);
 }
 
 /** Whether the user may do this to the cluster, or to some streams, groups or projections. */
 export function mayManage(rights: Rights, action: Action): boolean {
+  if (action === 'group-consume' && rights.defaults !== undefined) return true;
   return isAdministrator(rights) || rights.grants.some(({ actions }) => includes(actions, action));
 }
 
 /**
- * Whether the user's grants allow this for all events that a consumer group delivers. ACLs may
+ * Whether the user may do this to all events that a consumer group delivers. ACLs may
  * still hide some of them.
  */
 export function mayTouchSource(rights: Rights, action: GroupAction | 'read', source: GroupSource): boolean {
   if (isAdministrator(rights)) return true;
+  if (action === 'read' && source.kind === 'all' && !source.includeSystem && readsByDefault(rights)) return true;
+  return isGranted(rights, action, source);
+}
+
+function isGranted({ grants }: Rights, action: GroupAction | 'read', source: GroupSource): boolean {
   const isSystem = source.kind === 'stream' ? isSystemStream(source.streamId) : source.includeSystem;
   if (isSystem) return false;
-  return rights.grants.some(({ actions, streams }) => {
+  return grants.some(({ actions, streams }) => {
     if (!includes(actions, action)) return false;
     if (source.kind === 'stream') return matches(streams, source.streamId);
     return matchesAll(streams, source.filter?.kind === 'stream-prefix' ? source.filter.prefix : '');
   });
+}
+
+/**
+ * Whether the default ACL lets the user consume from a consumer group: as in KurrentDB, the right
+ * to read its source is enough. `acl` is the ACL of the source, if that is one stream.
+ */
+export function mayConsumeByDefault(rights: Rights, source: GroupSource, acl: StreamAcl | null): boolean {
+  const hasSettings = rights.defaults?.has(USER_STREAMS) === true;
+  if (source.kind === 'stream') return hasSettings && mayTouch(rights, NEEDS.read, source.streamId, acl);
+  // Among the groups that KurrentDB's clients create, only those of `$all` have system events.
+  if (mayReadView(rights, source.includeSystem ? null : source.filter)) return true;
+  return hasSettings && isGranted(rights, 'read', source);
 }
 
 /** Whether the user may do this to the server projection with this name. */
@@ -114,6 +147,18 @@ function mayBackUp({ grants }: Rights, streamId: string): boolean {
 export function namesIn(acl: StreamAcl, list: keyof StreamAcl): readonly string[] | null {
   // Otherwise the metadata would reveal a stream that its ACL hides.
   return list === 'metadataRead' ? (acl.metadataRead ?? acl.read) : acl[list];
+}
+
+function readsByDefault(rights: Rights): boolean {
+  return isListed(rights, rights.defaults?.get(USER_STREAMS)?.read ?? []);
+}
+
+function mayReadView(rights: Rights, filter: Filter | Search | null): boolean {
+  return rights.defaults !== undefined && isListed(rights, viewReaders(rights.defaults, viewOf(filter)));
+}
+
+function isListed(rights: Rights, names: readonly string[]): boolean {
+  return names.some((name) => isNamed(rights, name));
 }
 
 function isNamed({ user, roles }: Rights, name: string): boolean {

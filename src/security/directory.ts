@@ -1,9 +1,11 @@
 /**
- * All users, roles and tokens, in memory. The same on every member, because each folds the same
- * events. Must not know where the events come from.
+ * All users, roles and tokens, and the default ACL, in memory. The same on every member, because
+ * each folds the same events. Must not know where the events come from.
  */
 import type { AccessChange, Token, User } from './access-events.ts';
 import type { Rights } from './decide.ts';
+import { changedDefaults } from './default-acl.ts';
+import type { DefaultAcl } from './default-acl.ts';
 import { BUILT_IN_ROLES } from './role.ts';
 import type { Role } from './role.ts';
 
@@ -17,6 +19,7 @@ export class Directory {
   readonly #roles = new Map<string, Role>(BUILT_IN_ROLES.map((role) => [role.name, role]));
   readonly #tokens = new Map<string, Token>();
   readonly #tokensByHash = new Map<string, Token>();
+  #defaults: DefaultAcl = new Map();
   #rights = new WeakMap<RoleHolder, Rights>();
   #version = 0;
 
@@ -31,6 +34,11 @@ export class Directory {
 
   get roles(): readonly Role[] {
     return [...this.#roles.values()];
+  }
+
+  /** The default ACL. It is empty if the store has none. */
+  get defaults(): DefaultAcl {
+    return this.#defaults;
   }
 
   /** Includes expired tokens. */
@@ -78,7 +86,7 @@ export class Directory {
     if (known !== undefined) return known;
     const roles = new Set(holder.roles);
     const grants = holder.roles.flatMap((role) => this.#roles.get(role)?.grants ?? []);
-    const rights = { user: holder.name, roles, grants };
+    const rights = { user: holder.name, roles, grants, ...(this.#defaults.size > 0 && { defaults: this.#defaults }) };
     this.#rights.set(holder, rights);
     return rights;
   }
@@ -104,6 +112,9 @@ export class Directory {
         break;
       case 'role-removed':
         if (!isBuiltIn(value.name)) this.#roles.delete(value.name);
+        break;
+      case 'role-defaults':
+        this.#defaults = changedDefaults(this.#defaults, value);
         break;
       case 'token':
         this.#tokens.set(value.id, value);

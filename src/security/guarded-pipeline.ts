@@ -31,8 +31,9 @@ import { eventsIn } from '../pipeline/system/append-erasure.ts';
 import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
 import { LOAD_BYTES_MAX } from '../pipeline/event-pipeline.ts';
 import { isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts';
-import { isAdministrator, mayTouch, mayTouchAll, mayTouchSome, NEEDS } from './decide.ts';
+import { isAdministrator, mayReadAcross, mayReadAll, mayTouch, mayTouchSome, NEEDS } from './decide.ts';
 import type { Rights, StreamNeed } from './decide.ts';
+import { viewOf } from './default-acl.ts';
 import type { CatchUp, OpenOperations } from './open-operations.ts';
 import type { Action } from './role.ts';
 
@@ -159,7 +160,7 @@ export class GuardedPipeline implements CallerPipeline {
   readAll(read: AllRead, signal: AbortSignal): AsyncIterable<EventBatch> {
     const { operations, pipeline } = this.#parts;
     const { visibility } = this;
-    const guard = { check: this.#checkSome, expiresAt: this.#caller.expiresAt };
+    const guard = { check: () => this.#checkAcross(read.filter), expiresAt: this.#caller.expiresAt };
     return operations.run(guard, signal, (own) => pipeline.readAll({ ...read, visibility }, own));
   }
 
@@ -176,9 +177,9 @@ export class GuardedPipeline implements CallerPipeline {
 
   async loadAll(read: AllRead, signal: AbortSignal): Promise<Loaded | null> {
     await this.#parts.caughtUp(signal);
-    this.#checkSome();
+    this.#checkAcross(read.filter);
     const loaded = await this.#parts.pipeline.loadAll({ ...read, visibility: this.visibility }, signal);
-    this.#checkSome();
+    this.#checkAcross(read.filter);
     if (loaded !== null || read.filter?.kind !== 'query' || isAdministrator(this.#caller.rights())) return loaded;
     // Only visible events may decide whether the result fits. Returning null would reveal that
     // hidden events match.
@@ -198,14 +199,14 @@ export class GuardedPipeline implements CallerPipeline {
       return operations.run({ check, expiresAt }, signal, (own) => pipeline.subscribe(target, own));
     }
     const { visibility } = this;
-    return operations.run({ check: this.#checkSome, expiresAt }, signal, (own) =>
+    return operations.run({ check: () => this.#checkAcross(target.filter), expiresAt }, signal, (own) =>
       pipeline.subscribe({ ...target, visibility }, own),
     );
   }
 
   async listStreams(query: Parameters<CallerPipeline['listStreams']>[0], signal: AbortSignal): Promise<StreamPage> {
     await this.#parts.caughtUp(signal);
-    this.#checkSome();
+    this.#checkAcross(null);
     const found: StreamPage['streams'][number][] = [];
     let { after, consistency } = query;
     for (let limit = Math.min(query.limit + 1, limits.pageSize); ; limit = limits.pageSize) {
@@ -269,11 +270,11 @@ export class GuardedPipeline implements CallerPipeline {
   }
 
   /** Allows reads of all streams, which then show only what the caller may read. */
-  readonly #checkSome = (): void => {
+  #checkAcross(filter: AllRead['filter']): void {
     const rights = this.#caller.rights();
-    if (!mayTouchSome(rights, 'read') && !mayTouchSome(rights, 'backup'))
-      throw this.#caller.refuse('read', 'any stream');
-  };
+    if (mayReadAcross(rights, filter)) return;
+    throw this.#caller.refuse('read', rights.defaults === undefined ? 'any stream' : viewOf(filter));
+  }
 
   /** Throws or rejects unless the caller may make the append. Null: it may. */
   #checkAppend(append: Append): Promise<unknown> | null {
@@ -283,7 +284,7 @@ export class GuardedPipeline implements CallerPipeline {
     if (isAdministrator(rights)) return null;
     // A condition ignores what the caller may not read. With a grant for only some streams, it
     // would silently miss most of the store.
-    if (condition !== null && !mayTouchAll(rights, 'read')) {
+    if (condition !== null && !mayReadAll(rights)) {
       throw this.#caller.refuse('read', 'all streams, because of the condition');
     }
     const streams = wholeStreams(append.streams);

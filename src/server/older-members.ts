@@ -21,7 +21,7 @@ const LOOK_MILLIS = 5_000;
 export interface OlderMembersParts {
   readonly node: Pick<ReplicatedNode, 'admin' | 'store'>;
   readonly pipeline: EventPipeline;
-  readonly access: Pick<AccessControl, 'grantsMatchHidden'>;
+  readonly access: Pick<AccessControl, 'grantsMatchHidden' | 'hasDefaultAcl'>;
   readonly isReady: () => boolean;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -60,5 +60,6 @@ async function featuresInUse({ node, pipeline, access }: OlderMembersParts, sign
   if (projections.some(({ checkpoint }) => (checkpoint.emitFrom ?? 0) > 0))
     features.push('projections with --emit-from');
   if (access.grantsMatchHidden) features.push('the action match-hidden');
+  if (access.hasDefaultAcl) features.push('the default ACL');
   return features;
 }

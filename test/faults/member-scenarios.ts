@@ -107,7 +107,11 @@ export async function olderLeaderGivesWay(): Promise<void> {
       node.admin.status().members.some(({ role, cannotRun = [] }) => role === 'leader' && cannotRun.length > 0),
     );
     const parts = { node, pipeline: createPipeline(node.store), clock: systemClock, logger: silentLogger };
-    stopWatching = watchOlderMembers({ ...parts, access: { grantsMatchHidden: false }, isReady: () => true });
+    stopWatching = watchOlderMembers({
+      ...parts,
+      access: { grantsMatchHidden: false, hasDefaultAcl: false },
+      isReady: () => true,
+    });
     await eventually('a leader that can run projections', () => node.admin.leader().self, 15_000);
   } finally {
     stopWatching();

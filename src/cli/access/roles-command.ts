@@ -1,13 +1,15 @@
 /**
- * `graveyar roles`: lists, creates, changes and removes roles.
+ * `graveyar roles`: lists, creates, changes and removes roles, and the default ACL.
  */
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
-import type { Grant } from '../../client/index.ts';
+import type { DefaultAclList, Grant, GraveyarClient, Role } from '../../client/index.ts';
 import { CLUSTER_ACTIONS } from '../../security/role.ts';
+import { SETTINGS } from '../../security/default-acl.ts';
 import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { runsAccess, tableOf } from './access-command.ts';
+import type { Outcome } from './access-command.ts';
 
 const HELP = `
 A grant is a list of actions. For actions on streams, add "on" and a stream id, or a prefix of ids that ends with "*".
@@ -27,15 +29,23 @@ Examples:
   graveyar roles set on-call --grant cluster-read,cluster-admin
   graveyar roles remove billing`;
 
+const DEFAULT_ACL_HELP = `
+Where the ACL of a stream has no list, the default ACL allows access beside the grants. The JSON is that of KurrentDB.
+$userStreamAcl covers the streams that do not begin with $. A list that it lacks admits every user.
+$systemStreamAcl covers $all and the streams that begin with $, but never the system streams of the store.
+A view shows only the events that the user may also read in their own streams.
+
+Examples:
+  graveyar roles set-default-acl '{"$userStreamAcl":{"$r":"$all","$w":"sales","$d":[],"$mr":[],"$mw":[]}}'
+  graveyar roles set-default-acl --view '$all' '{"$acl":{"$r":"projector"}}'`;
+
 /** Adds the command and its subcommands. */
 export function addRolesCommand(program: Command, terminal: Terminal): void {
   const roles = program.command('roles').description('list and change roles').addHelpText('after', HELP);
-  runsAccess(roles.command('list').description('list the roles and what they grant'), terminal, async (client) =>
-    tableOf(await client.access.roles(), {
-      role: ({ name }) => name,
-      'built in': ({ builtIn }) => (builtIn ? 'yes' : 'no'),
-      grants: ({ grants }) => grants.map(({ actions, streams }) => `${actions.join(',')} on ${streams}`).join('; '),
-    }),
+  runsAccess(
+    roles.command('list').description('list the roles and what they grant, and the default ACL'),
+    terminal,
+    listRoles,
   );
   const set = roles
     .command('set <role>')
@@ -59,6 +69,46 @@ export function addRolesCommand(program: Command, terminal: Terminal): void {
     await client.access.removeRole(name);
     return { value: { removed: name }, text: `role ${name} was removed` };
   });
+  addDefaultAclCommands(roles, terminal);
+}
+
+function addDefaultAclCommands(roles: Command, terminal: Terminal): void {
+  const set = roles
+    .command('set-default-acl <json>')
+    .description('replace the default ACL of streams, or the ACL of a view')
+    .option('--view <name>', 'set the ACL of $all, $ce-CATEGORY or $et-TYPE')
+    .addHelpText('after', DEFAULT_ACL_HELP);
+  runsAccess(set, terminal, async (client, document, { view: stream = SETTINGS }) => {
+    await client.access.setDefaultAcl(stream, document);
+    return { value: { stream }, text: 'the default ACL was set; "graveyar roles list" shows it' };
+  });
+  const remove = roles
+    .command('remove-default-acl')
+    .description('remove the default ACL, with the ACLs of all views')
+    .option('--view <name>', 'remove only the ACL of this view');
+  runsAccess(remove, terminal, async (client, _, { view }) => {
+    await client.access.removeDefaultAcl({ view });
+    const removed = view === undefined ? 'the default ACL' : `the ACL of ${view}`;
+    return { value: { removed: view ?? SETTINGS }, text: `${removed} was removed` };
+  });
+}
+
+/** Programs expect a list of roles as JSON, so the default ACL looks like a built-in role. */
+async function listRoles({ access }: GraveyarClient): Promise<Outcome> {
+  const [roles, defaultAcl] = await Promise.all([access.roles(), access.defaultAcl()]);
+  const { text } = tableOf<Role>(roles, {
+    role: ({ name }) => name,
+    'built in': ({ builtIn }) => (builtIn ? 'yes' : 'no'),
+    grants: ({ grants }) => grants.map(({ actions, streams }) => `${actions.join(',')} on ${streams}`).join('; '),
+  });
+  if (defaultAcl.length === 0) return { value: roles, text };
+  const lists = tableOf<DefaultAclList>(defaultAcl, {
+    'default ACL': (list) => list.streams,
+    access: (list) => list.access,
+    'users and roles': ({ names }) => (names.length === 0 ? '$admins' : names.join(', ')),
+  });
+  const value = [...roles, { name: SETTINGS, grants: [], builtIn: true, defaultAcl }];
+  return { value, text: `${text}\n\n${lists.text}` };
 }
 
 function grantArgument(text: string, previous: readonly Grant[] = []): readonly Grant[] {

@@ -20,6 +20,8 @@ const RESTRICTIONS: Readonly<Record<Restriction['kind'], (name: string, details:
   'roles-taken': (name, roles) => `user ${name} stays without: ${roles}`,
   'role-removed': (name) => `role ${name} stays removed`,
   'grants-taken': (name, grants) => `role ${name} stays without all or part of: ${grants}`,
+  'default-acl-restricted': (name, lists) =>
+    `the default ACL of ${name} stays ${lists === '' ? 'removed' : `restricted: ${lists}`}`,
   'acl-restricted': (name, lists) => `stream ${name} stays restricted by its ACL: ${lists}`,
 };
 

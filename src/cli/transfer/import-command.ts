@@ -111,7 +111,7 @@ async function importFromStore(from: string, flags: ImportFlags, terminal: Termi
   }
   if (leftOut.length > 0) lines.push(`left out ${counted(leftOut.length, 'stream')} ${LEFT_OUT}`);
   if (leftOut.includes('$settings'))
-    lines.push('the default ACLs of the source were not copied; replace them with roles');
+    lines.push('the default ACLs of the source were not copied; set them with graveyar roles set-default-acl');
   for (const { name, emit, refusal, lacksKurrentRules } of projections) {
     const repeats = 'starting it emits the events again that it has emitted in the source, unless you first run';
     const command = `graveyar projections update '${name}' --emit-from ${result.end}`;

@@ -17,6 +17,9 @@ export interface StreamAcl {
   readonly metadataWrite: readonly string[] | null;
 }
 
+/** An ACL that decides nothing. */
+export const NO_LISTS: StreamAcl = { read: null, write: null, delete: null, metadataRead: null, metadataWrite: null };
+
 /** Null: no limit of this kind. */
 export interface StreamMetadata {
   readonly maxCount: number | null;
@@ -28,7 +31,13 @@ export interface StreamMetadata {
 }
 
 /** The member of the document's `$acl` for each list. */
-const ACL_MEMBERS = { read: '$r', write: '$w', delete: '$d', metadataRead: '$mr', metadataWrite: '$mw' } as const;
+export const ACL_MEMBERS = {
+  read: '$r',
+  write: '$w',
+  delete: '$d',
+  metadataRead: '$mr',
+  metadataWrite: '$mw',
+} as const;
 const RESERVED = ['$maxCount', '$maxAge', '$tb', '$acl'] as const;
 
 type AclList = keyof typeof ACL_MEMBERS;

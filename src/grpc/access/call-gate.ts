@@ -58,6 +58,26 @@ export class AdmittedCall {
     return this.caller !== null && this.#access.may(this.caller, action);
   }
 
+  /**
+   * Runs `work` at once if the caller has the action, and audits its outcome. This is for a request
+   * that administers the store through a method that usually does not.
+   */
+  async administer<T>(action: MethodAction, target: string, work: () => Promise<T>): Promise<T> {
+    const { caller } = this;
+    if (caller === null) throw unauthenticated('the call has no credentials');
+    this.#access.checkAction(caller, action, this.#call);
+    const { method, forwarded, client } = this.#call;
+    let outcome = 'ok';
+    try {
+      return await work();
+    } catch (error) {
+      outcome = isStoreError(error) ? error.code : 'INTERNAL';
+      throw error;
+    } finally {
+      this.#access.audit.called({ caller, address: caller.address, method, forwarded, client, target, outcome });
+    }
+  }
+
   /** Consumer groups as the caller may use them. Throws UNAUTHENTICATED if there is no caller. */
   get groups(): ConsumerGroupGuard {
     if (this.caller === null) throw unauthenticated('the call has no credentials');

@@ -89,6 +89,8 @@ const access: Rules<typeof AccessService> = {
   setRole: managesUsers,
   removeRole: managesUsers,
   listRoles: managesUsers,
+  setDefaultAcl: managesUsers,
+  removeDefaultAcl: managesUsers,
   createToken: managesUsers,
   revokeToken: managesUsers,
   listTokens: managesUsers,

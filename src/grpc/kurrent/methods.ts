@@ -48,7 +48,8 @@ export function kurrentMethods(
   const admin = cluster?.admin ?? null;
   const warn: StoreParts['warn'] = (message, fields) => warnings.warn(message, message, fields);
   const pipelineOf = pipelineForCalls(pipeline, context);
-  const parts: StoreParts = { pipeline, pipelineOf, indexes, cluster: admin, clock, omitsCaughtUp, warn };
+  const accounts = access?.accounts ?? null;
+  const parts: StoreParts = { pipeline, pipelineOf, indexes, accounts, cluster: admin, clock, omitsCaughtUp, warn };
   const forwarder = cluster?.forwarder ?? null;
   const streams = {
     read: readMethod(parts, groups),

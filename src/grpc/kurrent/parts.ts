@@ -8,6 +8,7 @@ import type { PipelineOf } from '../native/methods.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import type { IndexCatalog } from '../../pipeline/system/index-catalog.ts';
+import type { Accounts } from '../../security/accounts/accounts.ts';
 import { Positions } from './values/position.ts';
 
 export interface StoreParts {
@@ -16,6 +17,8 @@ export interface StoreParts {
   /** Without permissions: only for what the caller has learned or may learn anyway. */
   readonly pipeline: EventPipeline;
   readonly indexes: IndexCatalog | null;
+  /** Null: this server has no users. */
+  readonly accounts: Accounts | null;
   /** Null: this server belongs to no cluster, and answers everything. */
   readonly cluster: ClusterAdmin | null;
   readonly clock: Clock;

@@ -9,6 +9,7 @@ import type { Accounts } from '../../security/accounts/accounts.ts';
 import type { Token } from '../../security/access-events.ts';
 import { changePassword } from '../../security/accounts/change-password.ts';
 import type { Caller } from '../../security/caller.ts';
+import { listsOf } from '../../security/default-acl.ts';
 import { isBuiltIn } from '../../security/directory.ts';
 import {
   AccessService,
@@ -18,9 +19,11 @@ import {
   ListRolesResponse,
   ListTokensResponse,
   ListUsersResponse,
+  RemoveDefaultAclRequest,
   RemoveRoleRequest,
   RemoveUserRequest,
   RevokeTokenRequest,
+  SetDefaultAclRequest,
   SetRoleRequest,
   SetUserRequest,
   SignInResponse,
@@ -64,6 +67,7 @@ export function accessMethods(
       false,
     ),
     ...roles(accounts, method),
+    ...defaultAcl(accounts, method),
     ...tokens(accounts, method),
     ...signIns(accounts, method),
   };
@@ -133,14 +137,39 @@ function roles(accounts: Accounts, method: Define): Some<'setRole' | 'removeRole
     listRoles: method('listRoles', {
       read: () => null,
       run: (_, signal) => accounts.current(signal),
-      encode: ({ roles: all }) => {
+      encode: ({ roles: all, defaults }) => {
         const found = all.map(({ name, grants }) => ({
           name,
           grants: grants.map(({ actions, streams }) => ({ actions: [...actions], streams })),
           builtIn: isBuiltIn(name),
         }));
-        return ListRolesResponse.encode({ roles: found }).finish();
+        const lists = [...defaults.keys()].flatMap((streams) =>
+          Object.entries(listsOf(defaults, streams)).map(([access, names]) => ({
+            streams,
+            access,
+            names: [...(names ?? [])],
+          })),
+        );
+        return ListRolesResponse.encode({ roles: found, defaultAcl: lists }).finish();
       },
+    }),
+  };
+}
+
+function defaultAcl(accounts: Accounts, method: Define): Some<'setDefaultAcl' | 'removeDefaultAcl'> {
+  return {
+    setDefaultAcl: method('setDefaultAcl', {
+      read: (message) => decodeRequest(SetDefaultAclRequest, message),
+      target: ({ stream }) => stream,
+      run: ({ stream, document }, signal, call) =>
+        accounts.setDefaultAcl({ stream, document: Buffer.from(document) }, userOf(call), signal),
+      encode: nothing,
+    }),
+    removeDefaultAcl: method('removeDefaultAcl', {
+      read: (message) => decodeRequest(RemoveDefaultAclRequest, message),
+      target: ({ view }) => view ?? '',
+      run: ({ view }, signal, call) => accounts.removeDefaultAcl(view ?? null, userOf(call), signal),
+      encode: nothing,
     }),
   };
 }

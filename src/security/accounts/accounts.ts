@@ -1,25 +1,32 @@
 /**
- * Changes users, roles and tokens: checks each change, appends it to its system stream, and answers
- * when this member has folded it. Only the leader can append, so the API forwards the calls to it.
+ * Changes users, roles, tokens and the default ACL: checks each change, appends it to its system
+ * stream, and answers when this member has folded it. Only the leader can append, so the API
+ * forwards the calls to it.
  *
  * Invariant: a change is decided against everything that was acknowledged before, and takes effect
- * only if the streams have not changed meanwhile.
+ * only if the streams have not changed meanwhile. Setting the default ACL is the exception: it
+ * replaces whatever was there.
  */
 import { randomBytes } from 'node:crypto';
+import type { AppendResult, StreamAppend } from '../../domain/append.ts';
 import { isStoreError } from '../../domain/errors.ts';
-import { LEVEL_0_4 } from '../../domain/feature-level.ts';
+import { LEVEL_0_4, LEVEL_0_5 } from '../../domain/feature-level.ts';
 import { limits } from '../../domain/limits.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { invalidArgument, validateCount, validateText } from '../../domain/validate/validate-text.ts';
+import { defined } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
 import type { SystemStream } from '../../pipeline/system/system-stream.ts';
 import { ACCESS_STREAMS, encodeChange, isAction, streamOf } from '../access-events.ts';
 import type { AccessChange, AccessStream, Token, User } from '../access-events.ts';
 import { hashOfToken } from '../authentication/authenticator.ts';
 import type { Caller } from '../caller.ts';
+import { isView } from '../default-acl.ts';
 import { isBuiltIn } from '../directory.ts';
 import type { Directory } from '../directory.ts';
+import { checkView, readDefaultAcl } from './default-acl-document.ts';
 import { refuseLockout } from './lockout.ts';
 import { parentOf, SIGN_IN_MILLIS, SIGN_INS_MAX } from './sign-in.ts';
 import type { PasswordHasher } from '../authentication/password-hasher.ts';
@@ -49,6 +56,16 @@ export interface UserChange {
 export interface RoleRequest {
   readonly name: string;
   readonly grants: readonly { readonly actions: readonly string[]; readonly streams: string }[];
+}
+
+/** A part of the default ACL, in the form that KurrentDB keeps. */
+export interface DefaultAclRequest {
+  /** `$settings`, or a view: `$all`, `$ce-CATEGORY` or `$et-TYPE`. */
+  readonly stream: string;
+  /** The JSON of an event of `$settings`, or of the metadata of the view. */
+  readonly document: Uint8Array;
+  /** A validated append that is stored together with the change. A retry changes nothing. */
+  readonly copy?: StreamAppend;
 }
 
 /** A new token. Its secret is stored nowhere. */
@@ -166,6 +183,40 @@ export class Accounts {
     });
   }
 
+  /**
+   * Replaces a part of the default ACL. Calls the pipeline before it returns, so that changes keep
+   * their order. Resolves when this member has folded the change. The result of `copy` comes first.
+   */
+  async setDefaultAcl(
+    { stream, document, copy }: DefaultAclRequest,
+    by: string | null,
+    signal: AbortSignal,
+  ): Promise<readonly AppendResult[]> {
+    const { pipeline, directory, streams } = this.#parts;
+    const event = encodeChange({ kind: 'role-defaults', value: readDefaultAcl(stream, document) }, by);
+    if (isView(stream) && !directory.defaults.has(stream)) {
+      checkRoom([...directory.defaults.keys()].filter(isView).length, limits.roles, 'views with an ACL');
+    }
+    const id = copy === undefined ? event.id : uuidOfName(`${copy.events.at(-1)?.id ?? ''} ${stream}`);
+    const change = { streamId: '$roles', events: [{ ...event, id }], expectedVersion: ANY };
+    const append = { streams: copy === undefined ? [change] : [copy, change], condition: null, level: LEVEL_0_5 };
+    const results = await pipeline.append(append, signal);
+    await streams.$roles.folded(defined(results.at(-1), 'a result for the change').lastRevision, signal);
+    return results;
+  }
+
+  /**
+   * Removes the ACL of one view, or with null the whole default ACL. This needs no feature level,
+   * because a member of an older release has no default ACL anyway.
+   */
+  async removeDefaultAcl(view: string | null, by: string | null, signal: AbortSignal): Promise<void> {
+    if (view !== null) checkView(view);
+    const value = { entries: view === null ? {} : { [view]: null }, isComplete: view === null };
+    await this.#change(by, signal, ({ defaults }) => {
+      return (view === null ? defaults.size > 0 : defaults.has(view)) ? [{ kind: 'role-defaults', value }] : [];
+    });
+  }
+
   /** Creates a token for a user, valid for `validMillis`. */
   async createToken(
     request: Pick<Token, 'user' | 'description'> & { readonly validMillis: number },
@@ -274,6 +325,7 @@ export class Accounts {
   }
 }
 
+const ANY = { kind: 'any' } as const;
 const NO_STREAM = { kind: 'no-stream' } as const;
 
 /** Throws INVALID_ARGUMENT for a name, a password or roles that no user can have. */

@@ -20,7 +20,7 @@ interface Everybody {
  * and tokens expire. In a store without administrators, the same holds for the action `users`.
  */
 export function refuseLockout(directory: Directory, change: AccessChange, by: string | null): void {
-  if (change.kind === 'token' || change.kind === 'token-revoked') return;
+  if (change.kind === 'token' || change.kind === 'token-revoked' || change.kind === 'role-defaults') return;
   const hasAdministrator = administrators(directory).some(isEnabled);
   const holders = hasAdministrator ? administrators : managers;
   const before = holders(directory).filter(isEnabled);

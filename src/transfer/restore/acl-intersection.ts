@@ -5,12 +5,12 @@
  * open a stream to users without a grant, so the later ACL alone would not do.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { ACL_LISTS } from '../../domain/removal/metadata-document.ts';
+import { ACL_LISTS, NO_LISTS } from '../../domain/removal/metadata-document.ts';
 import type { StreamAcl } from '../../domain/removal/metadata-document.ts';
-import { aclNamesOf, EVERYBODY, mayTouch, namesIn, NEEDS } from '../../security/decide.ts';
+import { aclNamesOf, mayTouch, namesIn, NEEDS } from '../../security/decide.ts';
+import { EVERYBODY, isView, listsOf, USER_STREAMS } from '../../security/default-acl.ts';
+import type { DefaultAcl } from '../../security/default-acl.ts';
 import type { Directory } from '../../security/directory.ts';
-
-const NO_LISTS: StreamAcl = { read: null, write: null, delete: null, metadataRead: null, metadataWrite: null };
 
 /** Returns `then` without what `now` refuses. Returns the same object if that takes nothing. */
 export function commonAcl(
@@ -41,6 +41,25 @@ export function commonAcl(
     };
     const names = commonList();
     if (!isDeepStrictEqual(names, listOf(common))) common = { ...NO_LISTS, ...common, [need.list]: names };
+  }
+  return common;
+}
+
+/** Returns the default ACL that admits only the names that both of these admit. */
+export function commonDefaults(then: DefaultAcl, now: DefaultAcl): DefaultAcl {
+  const common = new Map<string, StreamAcl>();
+  const haveSettings = then.has(USER_STREAMS) && now.has(USER_STREAMS);
+  for (const name of new Set([...then.keys(), ...now.keys()])) {
+    if (!isView(name) && !haveSettings) continue;
+    const acl = { ...NO_LISTS };
+    for (const list of ACL_LISTS) {
+      const earlier = listsOf(then, name)[list] ?? null;
+      const later = listsOf(now, name)[list] ?? [];
+      if (earlier === null || later.includes(EVERYBODY)) acl[list] = earlier;
+      else acl[list] = earlier.includes(EVERYBODY) ? later : earlier.filter((one) => later.includes(one));
+    }
+    // Without settings, a view needs no entry to admit nobody.
+    if (haveSettings || acl.read?.length !== 0) common.set(name, acl);
   }
   return common;
 }

@@ -4,10 +4,14 @@
  * Invariant: after the changes, no credential works and no right holds that did not at both
  * moments. The only exception is a changed password: the later one works.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { AccessChange, User } from '../../security/access-events.ts';
+import { listsOf } from '../../security/default-acl.ts';
+import type { DefaultAcl } from '../../security/default-acl.ts';
 import type { Directory } from '../../security/directory.ts';
 import { includes, matches, matchesAll } from '../../security/role.ts';
 import type { Action, Grant, Role } from '../../security/role.ts';
+import { commonDefaults } from './acl-intersection.ts';
 
 /** Something that stays taken away. `--json` prints these names. */
 export interface Restriction {
@@ -19,8 +23,9 @@ export interface Restriction {
     | 'roles-taken'
     | 'role-removed'
     | 'grants-taken'
+    | 'default-acl-restricted'
     | 'acl-restricted';
-  /** The name of the user, role or stream, or the id of the token. */
+  /** The name of the user, role, stream or entry of the default ACL, or the id of the token. */
   readonly name: string;
   /** The user of the token, the roles or grants that were taken, or the new lists of the ACL. */
   readonly details: readonly string[];
@@ -45,6 +50,7 @@ export function restrictionsBetween(then: Directory, now: Directory): readonly R
     ...tokens,
     ...then.users.map((user) => ofUser(user, now.user(user.name))),
     ...then.roles.map((role) => ofRole(role, roles.get(role.name) ?? null)),
+    ofDefaults(then.defaults, now.defaults),
   ].filter(({ listed }) => listed.length > 0);
 }
 
@@ -80,6 +86,20 @@ function ofRole({ name, grants }: Role, later: Role | null): Restricting {
   return {
     change: { kind: 'role', value },
     listed: taken.length === 0 ? [] : [{ kind: 'grants-taken', name, details: taken }],
+  };
+}
+
+function ofDefaults(then: DefaultAcl, now: DefaultAcl): Restricting {
+  const common = commonDefaults(then, now);
+  const listed = [...new Set([...then.keys(), ...common.keys()])].flatMap((name): Restriction[] => {
+    const left = listsOf(common, name);
+    if (isDeepStrictEqual(left, listsOf(then, name))) return [];
+    const details = Object.entries(left).map(([list, names]) => `${list} ${JSON.stringify(names)}`);
+    return [{ kind: 'default-acl-restricted', name, details }];
+  });
+  return {
+    change: { kind: 'role-defaults', value: { entries: Object.fromEntries(common), isComplete: true } },
+    listed,
   };
 }
 

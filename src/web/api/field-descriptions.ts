@@ -35,6 +35,8 @@ const REQUIRED = new Set([
   'Event.type',
   'Grant.streams',
   'Query.items',
+  'SetDefaultAclRequest.document',
+  'SetDefaultAclRequest.stream',
   'SetStreamMetadataRequest.metadata',
   'SkipProjectionEventRequest.position',
   'StoreIdentity.clusterId',

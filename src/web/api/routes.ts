@@ -120,6 +120,8 @@ export const ROUTES: readonly Route[] = [
   route('GET /roles', Access.listRoles, 'List roles'),
   route('PUT /roles/{name}', Access.setRole, 'Create or replace a role'),
   route('DELETE /roles/{name}', Access.removeRole, 'Remove a role'),
+  route('PUT /default-acl', Access.setDefaultAcl, 'Replace a part of the default ACL'),
+  route('DELETE /default-acl', Access.removeDefaultAcl, 'Remove the default ACL'),
   route('GET /tokens', Access.listTokens, 'List tokens'),
   route('POST /tokens', Access.createToken, 'Create a token'),
   route('DELETE /tokens/{id}', Access.revokeToken, 'Revoke a token'),

@@ -57,6 +57,22 @@ it('audit lines are logged at every log level', { timeout: 200_000 }, async () =
 });
 
 describe('a server that requires authentication', () => {
+  it('has a default ACL from when it is set until it is removed', async () => {
+    await graveyar('roles', 'set-default-acl', '{"$userStreamAcl":{"$w":["sales","ann"]}}');
+    await graveyar('roles', 'set-default-acl', '--view', '$all', '{"$acl":{"$r":"projector"}}');
+    const { stdout } = await graveyar('roles', 'list');
+    expect(stdout).toMatch(/\$userStreamAcl +write +sales, ann/);
+    expect(stdout).toMatch(/\$all +read +projector/);
+    const listed = JSON.parse((await graveyar('roles', 'list', '--json')).stdout) as unknown[];
+    expect(listed.at(-1)).toHaveProperty('defaultAcl.0', {
+      streams: '$userStreamAcl',
+      access: 'read',
+      names: ['$all'],
+    });
+    await graveyar('roles', 'remove-default-acl');
+    expect((await graveyar('roles', 'list')).stdout).not.toContain('default ACL');
+  });
+
   it('is managed by its administrator, and used with passwords and tokens', async () => {
     const role = await graveyar('roles', 'set', 'billing', '--grant', 'read,append on invoices-*');
     expect(role).toMatchObject({ code: 0, stdout: 'role billing was set\n' });

@@ -132,6 +132,8 @@ const ACCESS: Record<keyof typeof AccessService, string> = {
   setRole: 'd d d d d d d a',
   removeRole: 'd d d d d d d a',
   listRoles: 'd d d d d d d a',
+  setDefaultAcl: 'd d d d d d d a',
+  removeDefaultAcl: 'd d d d d d d a',
   createToken: 'd d d d d d d a',
   revokeToken: 'd d d d d d d a',
   listTokens: 'd d d d d d d a',

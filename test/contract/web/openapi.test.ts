@@ -60,6 +60,7 @@ const BODIES: Readonly<Record<string, object>> = {
   '/password': { currentPassword: ADMIN.password, newPassword: ADMIN.password },
   '/users/{name}': { password: 'long enough' },
   '/roles/{name}': { grants: [{ actions: ['read'], streams: 's' }] },
+  '/default-acl': { stream: '$settings', document: '{}' },
   '/tokens': { user: 'admin', description: 'd', validMillis: 1 },
 };
 /** Each is one of several fields of which a request needs one. Only the text says that. */

@@ -36,7 +36,7 @@ const ONE_VALUE = names(`
   kubernetes-credentials kubernetes-pod kubernetes-pod-ip kurrent-port leader-priority
   lease-duration lease-name lease-namespace limit
   log-format log-level log-size longest-retry max-age max-clock-step max-count member-timeout members memory-limit
-  min-password-length
+  min-password-length view
   metadata metrics-host metrics-port name operator-token-file owner password-file peer-host peer-port
   peer-tls-authority peer-tls-certificate peer-tls-key port rate reason reclaim-rate relist report resync retries
   scratch segment-size storage store-name strategy stream successor tag-prefix time-limit time-zone

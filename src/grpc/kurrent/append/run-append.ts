@@ -13,6 +13,7 @@ import type { CallerPipeline, EventBatch } from '../../../pipeline/event-pipelin
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { reportAppend } from '../surprises.ts';
+import { appendDefaultAcl, setsDefaultAcl } from './default-acl-append.ts';
 import { streamPart } from './stream-part.ts';
 
 /**
@@ -62,7 +63,9 @@ export async function runAppend(
   }
   try {
     const part = streamPart(streamId, expectedVersion, events);
-    const results = await pipeline.append({ streams: [part], condition: null }, signal);
+    const results = await (setsDefaultAcl(streamId)
+      ? appendDefaultAcl(parts, part, signal, call)
+      : pipeline.append({ streams: [part], condition: null }, signal));
     const result = defined(results[0], 'a result for the one stream of an append');
     if (result.duplicate && (await isRepeatedElsewhere(parts.pipeline, part, result, signal)))
       return { kind: 'conflict', revision: await last() };

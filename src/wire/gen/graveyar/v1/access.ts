@@ -182,6 +182,43 @@ export interface ListRolesRequest {
 export interface ListRolesResponse {
   /** All roles. */
   roles: Role[];
+  /** The lists of the default ACL. There are none if the store has no default ACL. */
+  defaultAcl: DefaultAclList[];
+}
+
+/** A list of the default ACL. */
+export interface DefaultAclList {
+  /** $userStreamAcl for streams that do not begin with "$", $systemStreamAcl for those that do, or a view. */
+  streams: string;
+  /** What the list allows: read, write, delete, metadataRead or metadataWrite. */
+  access: string;
+  /** Users and roles. "$all" stands for every user. */
+  names: string[];
+}
+
+/** Request of SetDefaultAcl. */
+export interface SetDefaultAclRequest {
+  /** $settings, or a view: $all, $ce-CATEGORY or $et-TYPE. */
+  stream: string;
+  /**
+   * JSON as in KurrentDB. For $settings, it has the members $userStreamAcl and $systemStreamAcl, and a
+   * list that $userStreamAcl lacks admits every user. For a view, it has the member $acl.
+   */
+  document: string;
+}
+
+/** Response of SetDefaultAcl. */
+export interface SetDefaultAclResponse {
+}
+
+/** Request of RemoveDefaultAcl. */
+export interface RemoveDefaultAclRequest {
+  /** The view whose ACL is removed. If this is not set, the whole default ACL is removed. */
+  view?: string | undefined;
+}
+
+/** Response of RemoveDefaultAcl. */
+export interface RemoveDefaultAclResponse {
 }
 
 /** Request of CreateToken. */
@@ -1229,13 +1266,16 @@ export const ListRolesRequest: MessageFns<ListRolesRequest> = {
 };
 
 function createBaseListRolesResponse(): ListRolesResponse {
-  return { roles: [] };
+  return { roles: [], defaultAcl: [] };
 }
 
 export const ListRolesResponse: MessageFns<ListRolesResponse> = {
   encode(message: ListRolesResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.roles) {
       Role.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.defaultAcl) {
+      DefaultAclList.encode(v!, writer.uint32(18).fork()).join();
     }
     return writer;
   },
@@ -1261,6 +1301,255 @@ export const ListRolesResponse: MessageFns<ListRolesResponse> = {
             message.roles.push(Role.decode(reader, reader.uint32()));
             continue;
           }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.defaultAcl.push(DefaultAclList.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseDefaultAclList(): DefaultAclList {
+  return { streams: "", access: "", names: [] };
+}
+
+export const DefaultAclList: MessageFns<DefaultAclList> = {
+  encode(message: DefaultAclList, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.streams !== "") {
+      writer.uint32(10).string(message.streams);
+    }
+    if (message.access !== "") {
+      writer.uint32(18).string(message.access);
+    }
+    for (const v of message.names) {
+      writer.uint32(26).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): DefaultAclList {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseDefaultAclList();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.streams = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.access = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.names.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSetDefaultAclRequest(): SetDefaultAclRequest {
+  return { stream: "", document: "" };
+}
+
+export const SetDefaultAclRequest: MessageFns<SetDefaultAclRequest> = {
+  encode(message: SetDefaultAclRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.stream !== "") {
+      writer.uint32(10).string(message.stream);
+    }
+    if (message.document !== "") {
+      writer.uint32(18).string(message.document);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetDefaultAclRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetDefaultAclRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.stream = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.document = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSetDefaultAclResponse(): SetDefaultAclResponse {
+  return {};
+}
+
+export const SetDefaultAclResponse: MessageFns<SetDefaultAclResponse> = {
+  encode(_: SetDefaultAclResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetDefaultAclResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetDefaultAclResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRemoveDefaultAclRequest(): RemoveDefaultAclRequest {
+  return { view: undefined };
+}
+
+export const RemoveDefaultAclRequest: MessageFns<RemoveDefaultAclRequest> = {
+  encode(message: RemoveDefaultAclRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.view !== undefined) {
+      writer.uint32(10).string(message.view);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RemoveDefaultAclRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRemoveDefaultAclRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.view = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRemoveDefaultAclResponse(): RemoveDefaultAclResponse {
+  return {};
+}
+
+export const RemoveDefaultAclResponse: MessageFns<RemoveDefaultAclResponse> = {
+  encode(_: RemoveDefaultAclResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RemoveDefaultAclResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRemoveDefaultAclResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1815,7 +2104,7 @@ export const AccessService = {
     responseSerialize: (value: RemoveRoleResponse): Buffer => Buffer.from(RemoveRoleResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): RemoveRoleResponse => RemoveRoleResponse.decode(value),
   },
-  /** Lists all roles, the built-in ones first. */
+  /** Lists all roles, the built-in ones first, and the default ACL. */
   listRoles: {
     path: "/graveyar.v1.Access/ListRoles" as const,
     requestStream: false as const,
@@ -1824,6 +2113,33 @@ export const AccessService = {
     requestDeserialize: (value: Buffer): ListRolesRequest => ListRolesRequest.decode(value),
     responseSerialize: (value: ListRolesResponse): Buffer => Buffer.from(ListRolesResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): ListRolesResponse => ListRolesResponse.decode(value),
+  },
+  /**
+   * Replaces a part of the default ACL. Where the ACL of a stream has no list, the default ACL allows
+   * access beside the grants. Safe to repeat. Fails with MEMBER_OUTDATED while a member runs a release
+   * before 0.5.0.
+   */
+  setDefaultAcl: {
+    path: "/graveyar.v1.Access/SetDefaultAcl" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SetDefaultAclRequest): Buffer => Buffer.from(SetDefaultAclRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SetDefaultAclRequest => SetDefaultAclRequest.decode(value),
+    responseSerialize: (value: SetDefaultAclResponse): Buffer =>
+      Buffer.from(SetDefaultAclResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SetDefaultAclResponse => SetDefaultAclResponse.decode(value),
+  },
+  /** Removes the default ACL, or the ACL of one view. Succeeds if there is none. */
+  removeDefaultAcl: {
+    path: "/graveyar.v1.Access/RemoveDefaultAcl" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RemoveDefaultAclRequest): Buffer =>
+      Buffer.from(RemoveDefaultAclRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RemoveDefaultAclRequest => RemoveDefaultAclRequest.decode(value),
+    responseSerialize: (value: RemoveDefaultAclResponse): Buffer =>
+      Buffer.from(RemoveDefaultAclResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RemoveDefaultAclResponse => RemoveDefaultAclResponse.decode(value),
   },
   /** Creates a token that authenticates as a user. Only this answer contains the token. */
   createToken: {
@@ -1904,8 +2220,16 @@ export interface AccessServer extends UntypedServiceImplementation {
   setRole: handleUnaryCall<SetRoleRequest, SetRoleResponse>;
   /** Removes a role. Users that have it lose its grants. Succeeds for an unknown name. */
   removeRole: handleUnaryCall<RemoveRoleRequest, RemoveRoleResponse>;
-  /** Lists all roles, the built-in ones first. */
+  /** Lists all roles, the built-in ones first, and the default ACL. */
   listRoles: handleUnaryCall<ListRolesRequest, ListRolesResponse>;
+  /**
+   * Replaces a part of the default ACL. Where the ACL of a stream has no list, the default ACL allows
+   * access beside the grants. Safe to repeat. Fails with MEMBER_OUTDATED while a member runs a release
+   * before 0.5.0.
+   */
+  setDefaultAcl: handleUnaryCall<SetDefaultAclRequest, SetDefaultAclResponse>;
+  /** Removes the default ACL, or the ACL of one view. Succeeds if there is none. */
+  removeDefaultAcl: handleUnaryCall<RemoveDefaultAclRequest, RemoveDefaultAclResponse>;
   /** Creates a token that authenticates as a user. Only this answer contains the token. */
   createToken: handleUnaryCall<CreateTokenRequest, CreateTokenResponse>;
   /** Revokes a token. Succeeds for an unknown id. */
@@ -2057,7 +2381,7 @@ export interface AccessClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: RemoveRoleResponse) => void,
   ): ClientUnaryCall;
-  /** Lists all roles, the built-in ones first. */
+  /** Lists all roles, the built-in ones first, and the default ACL. */
   listRoles(
     request: ListRolesRequest,
     callback: (error: ServiceError | null, response: ListRolesResponse) => void,
@@ -2072,6 +2396,42 @@ export interface AccessClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: ListRolesResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Replaces a part of the default ACL. Where the ACL of a stream has no list, the default ACL allows
+   * access beside the grants. Safe to repeat. Fails with MEMBER_OUTDATED while a member runs a release
+   * before 0.5.0.
+   */
+  setDefaultAcl(
+    request: SetDefaultAclRequest,
+    callback: (error: ServiceError | null, response: SetDefaultAclResponse) => void,
+  ): ClientUnaryCall;
+  setDefaultAcl(
+    request: SetDefaultAclRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: SetDefaultAclResponse) => void,
+  ): ClientUnaryCall;
+  setDefaultAcl(
+    request: SetDefaultAclRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: SetDefaultAclResponse) => void,
+  ): ClientUnaryCall;
+  /** Removes the default ACL, or the ACL of one view. Succeeds if there is none. */
+  removeDefaultAcl(
+    request: RemoveDefaultAclRequest,
+    callback: (error: ServiceError | null, response: RemoveDefaultAclResponse) => void,
+  ): ClientUnaryCall;
+  removeDefaultAcl(
+    request: RemoveDefaultAclRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RemoveDefaultAclResponse) => void,
+  ): ClientUnaryCall;
+  removeDefaultAcl(
+    request: RemoveDefaultAclRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RemoveDefaultAclResponse) => void,
   ): ClientUnaryCall;
   /** Creates a token that authenticates as a user. Only this answer contains the token. */
   createToken(

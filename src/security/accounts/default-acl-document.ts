@@ -1,0 +1,81 @@
+/**
+ * Reads the JSON documents with which KurrentDB's clients set default rights. Pure.
+ *
+ * Invariant: nothing in an ACL is skipped. A list that is missing admits every user, so a
+ * misspelled name would open the store.
+ */
+import { limits } from '../../domain/limits.ts';
+import { ACL_LISTS, ACL_MEMBERS, NO_LISTS, validateMetadataSize } from '../../domain/removal/metadata-document.ts';
+import type { StreamAcl } from '../../domain/removal/metadata-document.ts';
+import { invalidArgument, validateCount, validateStreamId, validateText } from '../../domain/validate/validate-text.ts';
+import { parseObject } from '../../lib/text/raw-members.ts';
+import { DOLLAR_STREAMS, EVERYBODY, isView, SETTINGS, USER_STREAMS } from '../default-acl.ts';
+import type { DefaultAclChange } from '../default-acl.ts';
+
+type Members = Readonly<Record<string, unknown>>;
+
+/**
+ * Returns the change that a document stands for. `stream` is `$settings`, or the view whose
+ * metadata the document is. Throws INVALID_ARGUMENT.
+ */
+export function readDefaultAcl(stream: string, document: Uint8Array): DefaultAclChange {
+  if (stream !== SETTINGS) checkView(stream, `${SETTINGS}, `);
+  validateMetadataSize(document);
+  const members = parseObject(new TextDecoder().decode(document));
+  if (members === null) throw invalidArgument('document', `of ${stream} is not a JSON object`);
+  const entries = stream === SETTINGS ? ofSettings(members) : { [stream]: ofView(stream, members) };
+  return { entries, isComplete: false };
+}
+
+/** Throws INVALID_ARGUMENT unless the stream is a view. `others` begins the list of valid names. */
+export function checkView(stream: string, others = ''): void {
+  validateStreamId(stream, () => 'stream');
+  if (!isView(stream)) throw invalidArgument('stream', `is "${stream}"`, `${others}$all, $ce-CATEGORY or $et-TYPE`);
+}
+
+function ofSettings(members: Members): DefaultAclChange['entries'] {
+  checkMembers(members, 'document', [USER_STREAMS, DOLLAR_STREAMS]);
+  return {
+    [USER_STREAMS]: readLists(members[USER_STREAMS], USER_STREAMS, [EVERYBODY]),
+    [DOLLAR_STREAMS]: readLists(members[DOLLAR_STREAMS], DOLLAR_STREAMS, ['$admins']),
+  };
+}
+
+function ofView(view: string, members: Members): StreamAcl {
+  const rule = ['$maxCount', '$maxAge', '$tb'].find((name) => Object.hasOwn(members, name));
+  if (rule !== undefined) throw invalidArgument(rule, `cannot remove events from ${view}, which stores none`);
+  const acl = members['$acl'];
+  // Some clients name the defaults, instead of leaving the ACL out.
+  if (acl === USER_STREAMS || acl === DOLLAR_STREAMS) return NO_LISTS;
+  return { ...NO_LISTS, read: readLists(acl, '$acl', null).read };
+}
+
+/** `missing` takes the place of each list that the value lacks. */
+function readLists(value: unknown = {}, field: string, missing: readonly string[] | null): StreamAcl {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
+    throw invalidArgument(field, 'is not a JSON object');
+  }
+  const members = value as Members;
+  checkMembers(members, field, Object.values(ACL_MEMBERS));
+  const acl = { ...NO_LISTS };
+  for (const list of ACL_LISTS) {
+    const member = ACL_MEMBERS[list];
+    acl[list] = members[member] === undefined ? missing : readNames(members[member], `${field}.${member}`);
+  }
+  return acl;
+}
+
+function readNames(value: unknown, field: string): readonly string[] {
+  const names: readonly unknown[] = Array.isArray(value) ? value : [value];
+  validateCount(names.length, 0, limits.aclNames, 'names', () => field);
+  return names.map((name) => {
+    if (typeof name !== 'string') throw invalidArgument(field, 'is neither a name nor a list of names');
+    validateText(name, 1, limits.aclNameBytes, () => field);
+    return name;
+  });
+}
+
+function checkMembers(members: Members, field: string, known: readonly string[]): void {
+  const unknown = Object.keys(members).find((name) => !known.includes(name));
+  if (unknown !== undefined) throw invalidArgument(field, `has the unknown member "${unknown}"`, known.join(', '));
+}

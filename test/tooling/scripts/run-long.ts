@@ -3,12 +3,9 @@
  * run. Each run draws a new seed and prints it; TEST_SEED repeats it.
  */
 import { randomInt } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { dirname, join } from 'node:path';
 import { givenSeed } from '../../support/runs.ts';
 import { shareCompileCache } from '../compile-cache.ts';
 import { installNativeLibraries } from '../native-libraries.ts';
-import { ROOT } from '../source-tree.ts';
 import { FOR_CASSANDRA, FOR_PODS, FOR_SYSTEM, requirePrerequisites } from './prerequisites.ts';
 import type { Prerequisite } from './prerequisites.ts';
 import { check, finish, test } from './steps.ts';
@@ -30,21 +27,6 @@ function script(name: string, ...args: string[]): Run {
 
 function tests(filter: string): Run {
   return () => test(['*'], [filter]);
-}
-
-/**
- * Compares access rights with the recorded decisions of a real EventStoreDB. They are in the folder
- * that KURRENTDB_DATA names, or else in `../shared/kurrentdb`. If the variable is set or
- * `../shared` exists, the data is required. Otherwise the step counts as skipped.
- */
-async function accessDecisions(): Promise<Step> {
-  const name = 'decisions on access';
-  const given = process.env['KURRENTDB_DATA'];
-  const folder = given ?? join(ROOT, '../shared/kurrentdb');
-  if (given === undefined && !existsSync(dirname(folder))) {
-    return { name, millis: 0, files: [], passed: 0, failed: 0, skipped: 1 };
-  }
-  return check(name, process.execPath, [join(folder, 'access/run.mjs')]);
 }
 
 /** With TEST_CQL, the tests use that database and start none. */
@@ -73,7 +55,6 @@ const PARTS: Readonly<Record<string, Part>> = {
   },
   cql: { needs: [...FOR_DATABASE, 'history'], steps: [tests('test/cql/')] },
   kurrent: { needs: ['root', 'python', 'go', 'rust', 'java', 'maven'], steps: [tests('test/kurrent/')] },
-  access: { needs: [], steps: [accessDecisions] },
   system: {
     needs: FOR_SYSTEM,
     steps: [

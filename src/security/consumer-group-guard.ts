@@ -44,7 +44,7 @@ export class ConsumerGroupGuard {
   }
 
   /** Rejects with PERMISSION_DENIED unless the caller may do this to the consumer group. */
-  async check(action: GroupAction, name: string, source: GroupSource): Promise<void> {
+  async check(action: GroupAction | 'read', name: string, source: GroupSource): Promise<void> {
     const missing = await this.#missing(action, source);
     if (missing !== null) throw this.#refusal(missing, name);
   }
@@ -65,12 +65,12 @@ export class ConsumerGroupGuard {
   }
 
   /**
-   * Calls `end` with the error when the caller may no longer consume. Returns a function that stops
-   * this.
+   * Calls `end` with the error when the caller may no longer do this. Returns a function that stops
+   * the checks.
    */
-  follow(name: string, source: GroupSource, end: (error: unknown) => void): () => void {
+  follow(action: GroupAction | 'read', name: string, source: GroupSource, end: (error: unknown) => void): () => void {
     const { expiresAt } = this.#caller;
-    return this.#parts.operations.follow({ check: () => this.check('group-consume', name, source), end, expiresAt });
+    return this.#parts.operations.follow({ check: () => this.check(action, name, source), end, expiresAt });
   }
 
   /** Rejects with PERMISSION_DENIED unless the caller may read all these streams. */
@@ -91,11 +91,13 @@ export class ConsumerGroupGuard {
   }
 
   /** Returns null if the caller has all necessary rights. */
-  async #missing(action: GroupAction, source: GroupSource): Promise<Missing | null> {
+  async #missing(action: GroupAction | 'read', source: GroupSource): Promise<Missing | null> {
     await this.#parts.caughtUp();
     const acl = source.kind === 'stream' ? await this.#parts.acls.of(source.streamId) : null;
     const rights = this.#caller.rights();
-    if (action === 'group-consume' && mayConsumeByDefault(rights, source, acl)) return null;
+    if ((action === 'group-consume' || action === 'read') && mayConsumeByDefault(rights, source, acl)) return null;
+    if (action === 'read' && source.kind === 'stream' && mayTouch(rights, NEEDS.read, source.streamId, acl))
+      return null;
     if (!mayTouchSource(rights, action, source)) {
       const isSystem = source.kind === 'stream' ? isSystemStream(source.streamId) : source.includeSystem;
       return { action, why: isSystem ? ', which include system events: only administrators may use it' : '' };

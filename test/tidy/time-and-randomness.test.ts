@@ -34,6 +34,7 @@ const WALL_CLOCK_READERS = new Set([
   'src/jobs/consumer-groups/group-status.ts',
   'src/grpc/kurrent/append/batch-deadlines.ts',
   'src/grpc/kurrent/gossip.ts',
+  'src/grpc/kurrent/consumer-groups/view-answers.ts',
   'src/grpc/kurrent/read/subscription.ts',
   'src/pipeline/append/event-clock.ts',
   'src/storage/state/read/event-reads.ts',

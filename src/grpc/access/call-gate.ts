@@ -91,12 +91,16 @@ export class AdmittedCall {
   }
 
   /**
-   * Rejects unless the caller may consume from the consumer group, and calls `end` with the error
-   * when it no longer may.
+   * Rejects unless the caller may consume from the consumer group, or read its events. Calls `end`
+   * with the error when it no longer may.
    */
-  async consumes(name: string, source: GroupSource, end: (error: unknown) => void): Promise<void> {
-    await this.groups.check('group-consume', name, source);
-    if (!this.#hasEnded) this.#stops.push(this.groups.follow(name, source, end));
+  async usesGroup(
+    action: 'group-consume' | 'read',
+    { name, source }: { readonly name: string; readonly source: GroupSource },
+    end: (error: unknown) => void,
+  ): Promise<void> {
+    await this.groups.check(action, name, source);
+    if (!this.#hasEnded) this.#stops.push(this.groups.follow(action, name, source, end));
   }
 
   /** Calls `end` with the error when the caller may no longer call the method. */

@@ -6,6 +6,8 @@
  */
 import type { AppendResult, StreamAppend } from '../../domain/append.ts';
 import { isStoreError } from '../../domain/errors.ts';
+import type { Filter } from '../../domain/query/filter.ts';
+import type { Search } from '../../domain/query/search.ts';
 import { readMetadataRules, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { eventsIn } from '../../pipeline/system/append-erasure.ts';
 import type { StoreParts } from './parts.ts';
@@ -16,6 +18,14 @@ const ABSENT = /^\$(?:scavenges|stats-|idx-|connectors)/u;
 /** Reports a read of, or a subscription to, a stream that stays empty here. */
 export function reportAbsent({ warn }: StoreParts, streamId: string): void {
   if (ABSENT.test(streamId)) warn('a client reads a stream that only KurrentDB has, and gets no events', { streamId });
+}
+
+/** Reports a filter for the links of `$ce-` or `$et-`, which only KurrentDB has in `$all`. */
+export function reportLinkFilter({ warn }: StoreParts, filter: Filter | Search | null): void {
+  if (filter?.kind !== 'stream-prefix' || !/^\$(?:ce|et)-/u.test(filter.prefix)) return;
+  warn('a filter selects links of $ce- or $et-, which are not in $all; read that stream instead', {
+    prefix: filter.prefix,
+  });
 }
 
 /** Reports the parts of an answered append that have not taken effect as they were sent. */

@@ -25,7 +25,7 @@ export function connectSdk(address: string): SdkGroups {
  */
 export async function securedSdk(): Promise<{
   readonly admin: SdkGroups;
-  readonly ownerOf: (streams: string) => Promise<SdkGroups>;
+  readonly ownerOf: (streams: string, actions?: string[]) => Promise<SdkGroups>;
 }> {
   const { 'ca.crt': ca, 'tls.crt': cert, 'tls.key': key } = clusterCertificates.server;
   const tls = fixedTls({ cert: Buffer.from(cert), key: Buffer.from(key), ca: null });
@@ -37,14 +37,10 @@ export async function securedSdk(): Promise<{
   const connect = (user: string, password: string): SdkGroups =>
     sdkClient(sdk, `${user}:${encodeURIComponent(password)}@localhost:${port}`, `tlsCaFile=${authority}`) as SdkGroups;
   let owners = 0;
-  const ownerOf = async (streams: string): Promise<SdkGroups> => {
+  const ownerOf = async (streams: string, actions = ['read', 'append', 'group-admin']): Promise<SdkGroups> => {
     const name = `owner-${++owners}`;
     const { signal } = new AbortController();
-    await access.accounts.setRole(
-      { name, grants: [{ actions: ['read', 'append', 'group-admin'], streams }] },
-      null,
-      signal,
-    );
+    await access.accounts.setRole({ name, grants: [{ actions, streams }] }, null, signal);
     await access.accounts.setUser({ name, password: 'password-1', roles: [name] }, null, signal);
     return connect(name, 'password-1');
   };

@@ -82,7 +82,7 @@ export class GroupView {
   }
 
   /**
-   * Returns whether the consumer group exists now. Rejects unless the caller may consume from it,
+   * Returns whether the consumer group exists now. Rejects unless the caller may read its events,
    * and ends the call when it no longer may.
    */
   async refresh(): Promise<boolean> {
@@ -90,7 +90,7 @@ export class GroupView {
     const found = await this.#group.read(signal);
     const isNamed = found !== null && targetOf(found.name, found.source).stream === this.name.stream;
     if (isNamed && found.position !== this.#definition?.position) {
-      await call.admitted?.consumes(found.name, found.source, fail);
+      await call.admitted?.usesGroup('read', found, fail);
       await groups.flushParked(found.name);
       this.#shownPlace = null;
     }

@@ -12,6 +12,7 @@ import type { Answers } from '../read/event-answers.ts';
 import { resolvedEvent } from '../read/links.ts';
 import type { ReadRequest } from '../read/read-request.ts';
 import { writeStreamName } from '../values/stream-name.ts';
+import { timestampOf } from '../values/ticks.ts';
 import { openView } from './group-view.ts';
 import type { GroupView, ViewParts } from './group-view.ts';
 
@@ -73,7 +74,11 @@ async function* subscribed(parts: ViewParts, view: GroupView, start: Subscriptio
       for await (const event of view.events(entriesOf(message.batch))) yield await encode(event);
     } else if (message.kind === 'caught-up' && !isLive && !parts.omitsCaughtUp) {
       isLive = true;
-      const caughtUp = { timestamp: undefined, streamRevision: undefined, position: undefined };
+      const caughtUp = {
+        timestamp: timestampOf(parts.clock.nowMicros()),
+        streamRevision: undefined,
+        position: undefined,
+      };
       yield answer({ $case: 'caughtUp', caughtUp });
     }
   }

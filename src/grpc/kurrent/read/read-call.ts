@@ -11,7 +11,7 @@ import { VIEW_PREFIX } from '../consumer-groups/group-view.ts';
 import { viewAnswers } from '../consumer-groups/view-answers.ts';
 import { checkLeader } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { reportAbsent } from '../surprises.ts';
+import { reportAbsent, reportLinkFilter } from '../surprises.ts';
 import type { Answers } from './event-answers.ts';
 import { readAnswers } from './finite-read.ts';
 import { LostCheckpoints } from './lost-checkpoints.ts';
@@ -76,6 +76,7 @@ class ReadCall extends ServerCall {
       const source = request.kind === 'subscription' ? request.target : request.read;
       const streamId = source !== null && 'streamId' in source ? source.streamId : '';
       reportAbsent(this.#parts, streamId);
+      if (source !== null && 'filter' in source) reportLinkFilter(this.#parts, source.filter);
       const view = streamId.startsWith(VIEW_PREFIX) ? await this.#viewAnswers(request) : null;
       const answers =
         view ??

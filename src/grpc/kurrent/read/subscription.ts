@@ -11,6 +11,7 @@ import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { wirePosition } from '../values/position.ts';
 import type { Positions } from '../values/position.ts';
+import { timestampOf } from '../values/ticks.ts';
 import { answer, EventAnswers } from './event-answers.ts';
 import type { Answers } from './event-answers.ts';
 import { followField, indexFilter } from './indexes.ts';
@@ -185,7 +186,6 @@ class SubscriptionAnswers {
   }
 
   get #now(): NonNullable<CaughtUp['timestamp']> {
-    const micros = this.#parts.clock.nowMicros();
-    return { seconds: BigInt(Math.floor(micros / 1_000_000)), nanos: (micros % 1_000_000) * 1000 };
+    return timestampOf(this.#parts.clock.nowMicros());
   }
 }

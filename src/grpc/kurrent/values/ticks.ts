@@ -6,3 +6,8 @@
 export function ticks(micros: number): string {
   return micros === 0 ? '0' : `${micros}0`;
 }
+
+/** Converts microseconds since the epoch to a google.protobuf.Timestamp. */
+export function timestampOf(micros: number): { seconds: bigint; nanos: number } {
+  return { seconds: BigInt(Math.floor(micros / 1_000_000)), nanos: (micros % 1_000_000) * 1000 };
+}

@@ -47,7 +47,7 @@ export abstract class ConsumingCall extends RequestStreamCall {
     const { admitted, groups } = this;
     if (admitted === null) return;
     try {
-      await admitted.consumes(group, await groups.source(group), (error) => {
+      await admitted.usesGroup('group-consume', { name: group, source: await groups.source(group) }, (error) => {
         this.fail(error);
         void groups.refused(group, error);
       });

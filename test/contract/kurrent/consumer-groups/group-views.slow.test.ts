@@ -112,15 +112,15 @@ describe('parked events', () => {
     ]);
   });
 
-  it('need the right to consume, and an ACL still hides them', async () => {
+  it('need the right to read the events, and an ACL still hides them', async () => {
     const { admin, ownerOf } = await securedSdk();
-    const [owner, other] = [await ownerOf('s-*'), await ownerOf('t-*')];
+    const [owner, other, reader] = [await ownerOf('s-*'), await ownerOf('t-*'), await ownerOf('s-*', ['read'])];
     await owner.appendToStream('s-1', placed(1));
     for (const stream of ['s-1', '$ce-s']) await park(owner, stream, 1);
     await park(admin, '$et-Placed', 1);
     const ofCategory = '$persistentsubscription-$ce-s::g-parked';
     for (const name of [PARKED, CHECKPOINT, ofCategory]) {
-      expect(await read(owner, name)).toHaveLength(1);
+      expect(await read(reader, name)).toHaveLength(1);
       await expect(read(other, name)).rejects.toMatchObject(DENIED);
     }
     await expect(read(other, '$persistentsubscription-s-1::none-parked')).rejects.toMatchObject(DENIED);

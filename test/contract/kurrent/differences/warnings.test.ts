@@ -5,6 +5,7 @@ import {
   KurrentDBClient,
   persistentSubscriptionToStreamSettingsFromDefaults,
   START,
+  streamNameFilter,
 } from '@kurrent/kurrentdb-client';
 import { expect, it, onTestFinished } from 'vitest';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';
@@ -56,6 +57,10 @@ it.each<[string, (client: KurrentDBClient) => Promise<unknown>]>([
   ['an event was not stored', (client) => client.appendRecords([{ streamName: 's-1', record: other }])],
   ['a read got no events', (client) => Array.fromAsync(client.readAll({ fromPosition: { commit: 9n, prepare: 9n } }))],
   ['a client reads a stream', (client) => Array.fromAsync(client.readStream('$scavenges')).catch(String)],
+  [
+    'a filter selects links',
+    (client) => Array.fromAsync(client.readAll({ filter: streamNameFilter({ prefixes: ['$et-t'] }) })),
+  ],
   ['$tb is beyond the end', (client) => client.setStreamMetadata('s-1', { truncateBefore: 3 })],
   [
     'a lower $tb',

@@ -21,8 +21,11 @@ const FOLLOWED_ELSEWHERE = ['docs/applications/example.md', 'docs/applications/p
 /** This page needs a server with other flags. test/cli/webhooks.test.ts takes the same steps. */
 const WEBHOOKS = 'docs/applications/consumer-groups/webhooks.md';
 
+/** A program that a page links to. The other files of its folder have tests of their own. */
+const PROGRAM = 'docs/applications/examples/skip-bad-events.ts';
+
 const applicationPages = listFiles().filter(
-  (path) => path.startsWith('docs/applications/') && ![...FOLLOWED_ELSEWHERE, WEBHOOKS].includes(path),
+  (path) => /^docs\/applications\/.*\.md$/.test(path) && ![...FOLLOWED_ELSEWHERE, WEBHOOKS].includes(path),
 );
 
 /** Times, ids and positions depend on the run, and on the pages that were followed before. */
@@ -49,7 +52,7 @@ async function runProgram(reader: Reader, { text }: CodeBlock): Promise<void> {
 
 describe.each([
   { name: 'the README', pages: ['README.md'] },
-  { name: 'the manual', pages: ['docs/start.md', ...applicationPages, 'docs/operating/indexes.md'] },
+  { name: 'the manual', pages: ['docs/start.md', ...applicationPages, PROGRAM] },
 ])('a reader of $name', ({ pages }) => {
   let reader: Reader;
   beforeAll(async () => {
@@ -58,7 +61,8 @@ describe.each([
   });
 
   it.each(pages)('follows %s', async (page) => {
-    const blocks = codeBlocks(readFileSync(`${ROOT}/${page}`, 'utf8'));
+    const text = readFileSync(`${ROOT}/${page}`, 'utf8');
+    const blocks = page === PROGRAM ? [{ language: 'ts', text }] : codeBlocks(text);
     expect(blocks.some(({ language }) => language === 'console' || language === 'ts')).toBe(true);
     for (const block of blocks) {
       if (block.language === 'console') await typeCommands(reader, block);

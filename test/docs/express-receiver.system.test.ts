@@ -24,7 +24,7 @@ await createOnce(application, async () => {
 });
 
 it.each([1, 10])('takes only signed events, up to the largest, with batches of %i', async (batchMax) => {
-  const { url, lines } = await startSampleReceiver('express', application);
+  const { url, lines } = await startSampleReceiver('consumer-groups/webhooks.md', application);
   expect((await fetch(url, { method: 'POST', body: '{}' })).status).toBe(401);
   const { client, create } = await webhookScene();
   await client.append('s', [

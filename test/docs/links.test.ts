@@ -48,8 +48,7 @@ it('every page that the source or a chart names exists, with its heading', () =>
   expect(links.filter(isBroken)).toEqual([]);
 });
 
-it('the index has a line that describes each page of the manual', () => {
-  const lines = read('docs/README.md').matchAll(/^ *- \[.+?\]\((.+?)\): \S/gm);
-  const listed = ['README.md', ...Array.from(lines, ([, link = '']) => link)].map((link) => `docs/${link}`);
+it('the index links to each page of the manual', () => {
+  const listed = ['docs/README.md', ...linksOf('docs/README.md').map(({ path }) => path)];
   expect(pages.filter((page) => page.startsWith('docs/') && !listed.includes(page))).toEqual([]);
 });

@@ -1,4 +1,4 @@
-// Runs the receiver without a framework from the page on webhooks.
+// Runs the receiver without a framework, to which the page on webhooks links.
 import { expect, it } from 'vitest';
 import { eventually } from '../support/eventually.ts';
 import { webhookScene } from '../support/webhooks/webhook-scene.ts';
@@ -6,7 +6,7 @@ import { ROOT } from '../tooling/source-tree.ts';
 import { startSampleReceiver } from './sample-receiver.ts';
 
 it.each([1, 10])('prints the stored data, with batches of %i', async (batchMax) => {
-  const { url, lines } = await startSampleReceiver('node:http', ROOT);
+  const { url, lines } = await startSampleReceiver('examples/receiver.mjs', ROOT);
   const { client, create } = await webhookScene();
   const event = (text: string, contentType = 'application/json') => ({
     type: 't',

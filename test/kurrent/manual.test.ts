@@ -1,4 +1,4 @@
-// Runs the programs of docs/applications/python-and-go.md as the page shows them.
+// Runs the programs of docs/applications/python-and-go.md, and those to which it links.
 import { spawn } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,6 +12,8 @@ import { ROOT } from '../tooling/source-tree.ts';
 import { BUILD_MILLIS, installPython, PROGRAMS, run } from './sdk-programs.ts';
 
 const blocks = codeBlocks(readFileSync(`${ROOT}/docs/applications/python-and-go.md`, 'utf8'));
+const blockWith = (part: string): string => blocks.find(({ text }) => text.includes(part))?.text ?? '';
+const example = (file: string): string => readFileSync(`${ROOT}/docs/applications/examples/${file}`, 'utf8');
 const directory = await temporaryDirectory();
 afterAll(directory.remove);
 
@@ -20,13 +22,18 @@ const python = async (path: string): Promise<string> =>
 const go = (path: string): Promise<string> => run(join(PROGRAMS, 'go'), ['go', 'run', path]);
 
 it.each([
-  { language: 'python', extension: 'py', start: python, conflict: 'WrongCurrentVersionError' },
-  { language: 'go', extension: 'go', start: go, conflict: 'ErrorCodeWrongExpectedVersion' },
+  {
+    language: 'python',
+    extension: 'py',
+    text: blockWith('import KurrentDBClient'),
+    start: python,
+    conflict: 'WrongCurrentVersionError',
+  },
+  { language: 'go', extension: 'go', text: example('orders.go'), start: go, conflict: 'ErrorCodeWrongExpectedVersion' },
 ])(
   'the program in $language appends and loads, and then meets a conflict',
-  async ({ language, extension, start, conflict }) => {
+  async ({ extension, text, start, conflict }) => {
     await using store = await startTestStore();
-    const text = blocks.find((block) => block.language === language)?.text ?? '';
     const path = join(directory.path, `orders.${extension}`);
     writeFileSync(path, text.replace('127.0.0.1:4000', store.address));
     expect(await start(path)).toBe(/prints: (.*\n)/.exec(text)?.[1]);
@@ -38,14 +45,13 @@ it.each([
 );
 
 it.each([
-  { language: 'python', file: 'main.py', build: '', program: ['python3', 'main.py'] },
-  { language: 'go', file: 'main.go', build: 'go build -buildvcs=false', program: ['./school'] },
+  { language: 'python', file: 'school.py', build: '', program: ['python3', 'school.py'] },
+  { language: 'go', file: 'school.go', build: 'go build -buildvcs=false', program: ['./school'] },
 ])(
   'the generated client in $language enrols on a condition, and consumes, through failovers',
   async ({ language, file, build, program }) => {
     const cwd = join(directory.path, language);
     cpSync(`${ROOT}/proto`, join(cwd, 'proto'), { recursive: true });
-    const at = blocks.findLastIndex((block) => block.language === language);
     const variables = [
       `PYTHONPATH=${await installPython()}`,
       `GOBIN=${cwd}/bin`,
@@ -53,8 +59,8 @@ it.each([
     ];
     const shell = (script: string) => run(cwd, ['env', ...variables, 'sh', '-ec', script]);
     // The Python package contains the compiler.
-    await shell(`protoc() { python3 -m grpc_tools.protoc "$@"; }\n${blocks[at - 1]?.text ?? ''}`);
-    writeFileSync(join(cwd, file), blocks[at]?.text ?? '');
+    await shell(`protoc() { python3 -m grpc_tools.protoc "$@"; }\n${blockWith(`--${language}_out`)}`);
+    writeFileSync(join(cwd, file), example(file));
     await shell(build);
 
     const cluster = await startCluster(join(cwd, 'cluster'), 3);

@@ -19,6 +19,9 @@ export interface ChangeOptions extends CallOptions {
 
 /** Options of `GraveyarClient.append`. */
 export interface AppendOptions extends ChangeOptions {
-  /** If true, a WrongExpectedVersionError includes the `missedEvents`. Default: false. */
+  /**
+   * If true, a WrongExpectedVersionError includes the `missedEvents`, if they have at most 16 KiB.
+   * An append that expects the last revision of a deleted stream then fails. Default: false.
+   */
   readonly missedEvents?: boolean;
 }

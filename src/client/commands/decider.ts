@@ -23,7 +23,12 @@ export type DecidedEvent<E extends DomainEvent> = NewTypedEvent<E> & { readonly 
  * as their schemas accept them, if that differs from what the schemas return.
  */
 export interface Decider<State, Command, E extends DomainEvent, Input extends DomainEvent = E> {
-  /** Returns the state without events. */
+  /**
+   * Returns the state without events. It may be a shared constant of plain data, which the handler
+   * keeps unchanged, so a decider may test `state === EMPTY`. Freeze constants that have more than
+   * 256 properties and elements, or the decider gets copies. A snapshot cannot store a constant of
+   * the program that is not part of this state.
+   */
   readonly initialState: () => State;
   /** Returns the state after an event. */
   readonly evolve: (state: State, event: E) => State;

@@ -41,12 +41,16 @@ export interface ReadModelOptions<E extends DomainEvent, Tx> {
   readonly handle: (event: TypedEvent<E>, tx: NoInfer<Tx>) => unknown;
   /**
    * Applies an erasure, deletion or truncation, in order with the events. It may name events that
-   * the read model never had, or has removed already.
+   * the read model never had, or has removed already. It is called once for each range of an
+   * erasure, and `eraseStream` causes two calls: `deleted`, then `erased`. With a filter on types
+   * or tags, it gets the removals of all streams. If it fails, the read model stops.
    */
   readonly handleRemoval?: (removal: Removal, tx: NoInfer<Tx>) => unknown;
   /**
    * The pause between two checks for events that have expired by a maximum age or count. Each check
-   * reads one event of each stream, and calls `handleRemoval`. By default, there are no checks.
+   * reads one event of each stream that has the filter's prefix, or else of every stream. It calls
+   * `handleRemoval` even for events that an earlier check has reported. The first check comes at
+   * the start, and `until` and `lag` do not wait for a check. By default, there are no checks.
    */
   readonly expiryCheckMillis?: number;
   /**
@@ -57,9 +61,12 @@ export interface ReadModelOptions<E extends DomainEvent, Tx> {
   readonly skip?: (failure: { readonly event: RecordedEvent; readonly error: Error }, tx: NoInfer<Tx>) => unknown;
   /** After this many skips in a row, the next bad event stops the read model. Default: no limit. */
   readonly skipsInARowMax?: number;
-  /** The most events in a transaction. Default: 500. */
+  /** The most events in a transaction, which also ends after one second. Default: 500. */
   readonly batchSize?: number;
-  /** Another instance takes over within this time of the active one's death. Default: 5,000. */
+  /**
+   * Another instance takes over within this time of the active one's death. A standby checks five
+   * times in this period, and takes over from a stopped instance at its next check. Default: 5,000.
+   */
   readonly takeOverMillis?: number;
 }
 

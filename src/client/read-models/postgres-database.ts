@@ -71,6 +71,12 @@ const ignore = (): void => undefined;
 /**
  * Keeps a read model in PostgreSQL. Handlers get a client of the pool. Checkpoints are in the table
  * `graveyar_checkpoints`.
+ *
+ * Set the pool's `query_timeout`, or a statement hangs when the network drops packets. Set its
+ * `connectionTimeoutMillis`, or a connection without an answer blocks the read model for 60 s. This
+ * function adds a listener for `error` to the pool, so that a broken idle connection does not end
+ * the process. A standby can end a frozen transaction only if both use the same database role.
+ * Otherwise PostgreSQL ends it after 60 s.
  */
 export function postgresDatabase<Client extends PostgresClient>(pool: PostgresPool<Client>): ReadModelDatabase<Client> {
   checkObject(pool, 'pool');

@@ -52,7 +52,10 @@ export interface Search {
   readonly text?: string | readonly string[] | undefined;
 }
 
-/** How far a read with a search has come. */
+/**
+ * How far a read with a search has come. If the search uses an index or a time, only administrators
+ * get progress between events, because other positions would tell a reader about hidden events.
+ */
 export interface SearchProgress {
   /** Pass it as `from`, with `store`, to resume the search. It is null when nothing is left. */
   readonly next: number | null;

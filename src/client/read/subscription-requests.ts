@@ -26,7 +26,10 @@ export type SubscriptionTarget =
       readonly filter?: ReadFilter;
       /** Also returns events of system streams, such as `$users`. Default: false. */
       readonly includeSystem?: boolean;
-      /** Also returns a `$removal` notice for each deletion, truncation and erasure. */
+      /**
+       * Also returns a `$removal` notice for each deletion, truncation and erasure. A notice has
+       * the id of the affected stream and an empty `id`. Ignore its revision.
+       */
       readonly includeRemovals?: boolean;
       /**
        * Starts after this position; `end`: with new events only. Default: the store's first event.
@@ -61,7 +64,7 @@ export type SubscriptionMessage =
   | { readonly kind: 'fell-behind'; readonly position: number | null; readonly store: StoreIdentity | null }
   /**
    * The server examined all events up to this position, matching or not. The subscription can
-   * resume after it.
+   * resume after it. While no event matches, it comes every 10 s or every 65,536 positions.
    */
   | { readonly kind: 'checkpoint'; readonly position: number; readonly store: StoreIdentity | null };
 

@@ -1,6 +1,8 @@
 /**
  * The spans of a client, by OpenTelemetry's conventions for messaging. Names contain no stream,
- * because there are too many.
+ * because there are too many. The stream is in `messaging.destination.name`, and the code of an
+ * error in `error.type`. A `process` span is a child of the span that appended its event, and also
+ * links to that span.
  *
  * Invariant: without OpenTelemetry, each method does one look-up and allocates nothing.
  */

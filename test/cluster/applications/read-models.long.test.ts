@@ -208,7 +208,7 @@ describe('the manual', () => {
     const { client, pool } = await scene();
     const stop = new AbortController();
     const start = async (changes: Record<string, string>) =>
-      ((await importFromManual('read-models.md', 'levels.ts', changes)) as Levels).startLevels(
+      ((await importFromManual('examples/levels.ts', 'levels.ts', changes)) as Levels).startLevels(
         client,
         pool,
         stop.signal,

@@ -21,22 +21,26 @@ export interface Example {
   startService(client: GraveyarClient, pool: pg.Pool, welcome: (email: string) => unknown): Promise<Service>;
 }
 
-/** Imports one file of the page. `changes` replace text first, as a new release would. */
+/**
+ * Imports `file` from a path in `docs/applications`: a page that shows the file, or the file
+ * itself. `changes` replace text first, as a new release would.
+ */
 export async function importFromManual(
-  page: string,
+  source: string,
   file: string,
   changes: Readonly<Record<string, string>>,
 ): Promise<unknown> {
-  let markdown = readFileSync(join(ROOT, 'docs/applications', page), 'utf8');
+  let content = readFileSync(join(ROOT, 'docs/applications', source), 'utf8');
   const sdk = JSON.stringify(join(ROOT, 'src/client/index.ts'));
   for (const [before, after] of Object.entries({ ...changes, "'graveyar-client'": sdk })) {
-    expect(markdown).toContain(before);
-    markdown = markdown.replaceAll(before, after);
+    expect(content).toContain(before);
+    content = content.replaceAll(before, after);
   }
   const { path, remove } = await temporaryDirectory();
   onTestFinished(remove);
   writeFileSync(join(path, 'package.json'), '{"type":"module"}');
-  for (const { text } of codeBlocks(markdown)) {
+  if (source.endsWith(file)) writeFileSync(join(path, file), content);
+  for (const { text } of codeBlocks(content)) {
     const name = /^\/\/ (\S+\.ts)\n/u.exec(text)?.[1];
     if (name !== undefined) writeFileSync(join(path, name), text);
   }

@@ -135,16 +135,7 @@ it('answers the queries of the manual', async () => {
   const day = (await client.readAll().toArray())[0]?.created.toISOString().slice(0, 10);
   const time: unknown = expect.stringContaining(`${day} `);
   expect(await compare(cwd, client, ...queries)).toEqual([
-    [
-      [day, 'OrderPlaced', '3'],
-      [day, 'OrderShipped', '1'],
-    ],
     [['7', '2', '0.30']],
-    [
-      ['order-2', time],
-      ['order-3', time],
-    ],
-    [['1', '00:00:00', '00:00:00']],
     [
       [time, 'order-1', 'OrderPlaced', '{"customer":"7","total":0.1}'],
       [time, 'order-2', 'OrderPlaced', '{"customer":"7","total":0.2}'],

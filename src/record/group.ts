@@ -1,6 +1,6 @@
 /**
  * A group: appends that are decided together and become durable together, as one log entry. Layout:
- * docs/internals/FORMAT.md, "Group".
+ * src/storage/FORMAT.md, "Group".
  */
 import type { DecidedAppend } from '../domain/append.ts';
 import { assert } from '../lib/assert.ts';

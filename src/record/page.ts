@@ -3,7 +3,7 @@
  * records. Its boundaries depend only on the group, so they are the same on every replica, except
  * for records that came in a snapshot, which are grouped again. Reading the store in order takes
  * one entry for a page of small records instead of one for each record, and the type and tag
- * indexes refer to pages. Layout: docs/internals/FORMAT.md, "Keys". Knows nothing of engines.
+ * indexes refer to pages. Layout: src/storage/FORMAT.md, "Keys". Knows nothing of engines.
  */
 import { Buffer } from 'node:buffer';
 import { readU32, readU64 } from '../lib/big-endian.ts';

@@ -1,6 +1,6 @@
 /**
  * The append record: one append as bytes, written once by the leader and never changed. Layout:
- * docs/internals/FORMAT.md, "Append record". Knows nothing of keys, groups or engines.
+ * src/storage/FORMAT.md, "Append record". Knows nothing of keys, groups or engines.
  *
  * {@link StoredRecord} decodes lazily. Its constructor checks the header and the lengths, so that
  * every view lies within the record. Events are decoded on access, and damage in them is detected

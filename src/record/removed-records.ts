@@ -1,5 +1,5 @@
 /**
- * What is left in a page of records that were removed for good. Layout: docs/internals/FORMAT.md,
+ * What is left in a page of records that were removed for good. Layout: src/storage/FORMAT.md,
  * "Removed records". Must not know when a record is removed.
  *
  * A {@link RecordStub} keeps the place of a record, and the ids of its events as long as the stream

@@ -1,6 +1,6 @@
 /**
  * A stored append: a view of its record's bytes. The log, RocksDB and the replication to followers
- * use the same bytes; readers receive the events within them. Layout: docs/internals/FORMAT.md,
+ * use the same bytes; readers receive the events within them. Layout: src/storage/FORMAT.md,
  * "Append record".
  */
 import type { EventFacts, EventId, RecordedEvent } from '../domain/event.ts';

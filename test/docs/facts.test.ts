@@ -19,5 +19,5 @@ it('the CQL format has the tables that a server creates', () => {
     found(readText(path).replace(/\s+/g, ' '), /CREATE TABLE (?:IF NOT EXISTS )?([^`';]+)/g);
   const created = tablesIn('src/storage/cql/driver/schema.ts');
   expect(created).not.toEqual([]);
-  expect(tablesIn('docs/internals/cql-format.md')).toEqual(created);
+  expect(tablesIn('src/storage/cql/FORMAT.md')).toEqual(created);
 });

@@ -21,10 +21,14 @@ const ADMIN = basic({ username: 'admin', password: PASSWORD });
 
 const browser = await launchBrowser();
 const [webPort, proxyPort, loginPort] = await freePorts(3);
-const manual = readFileSync(new URL('../../docs/operating/proxy.md', import.meta.url), 'utf8')
-  .replace(/\b(4003|4180)\b/g, (port) => String(port === '4003' ? webPort : loginPort))
-  .replace('listen 443', `listen 127.0.0.1:${proxyPort}`);
-const [command = '', site = '', signOnLines, signOnLocations] = codeBlocks(manual).map(({ text }) => text);
+const fromManual = (path: string): string =>
+  readFileSync(new URL(`../../docs/operating/${path}`, import.meta.url), 'utf8')
+    .replace(/\b(4003|4180)\b/g, (port) => String(port === '4003' ? webPort : loginPort))
+    .replace('listen 443', `listen 127.0.0.1:${proxyPort}`);
+const command = codeBlocks(fromManual('page.md')).find(({ text }) => text.includes('--trusted-proxies'))?.text ?? '';
+const site = fromManual('nginx/graveyar.conf');
+const signOnLines = fromManual('nginx/sign-on-location.conf');
+const signOnLocations = fromManual('nginx/sign-on-server.conf');
 
 const directory = await temporaryDirectory();
 const key = await SigningKey.create('one');

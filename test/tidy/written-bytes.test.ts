@@ -1,4 +1,4 @@
-// docs/internals/FORMAT.md says how many bytes an append of one event writes.
+// src/storage/FORMAT.md says how many bytes an append of one event writes.
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { EntryType } from '../../src/raft/messages.ts';
@@ -33,15 +33,15 @@ class NotingKeyValue extends MemoryKeyValue {
   }
 }
 
-/** The lengths in the rows of docs/internals/FORMAT.md that begin with `where`, as `key value`. */
+/** The lengths in the rows of src/storage/FORMAT.md that begin with `where`, as `key value`. */
 function documented(where: string): string[] {
-  const text = readFileSync(`${ROOT}/docs/internals/FORMAT.md`, 'utf8');
+  const text = readFileSync(`${ROOT}/src/storage/FORMAT.md`, 'utf8');
   return [...text.matchAll(new RegExp(`^\\| ${where}: .*\\| +(\\d*) \\| +(\\d+) \\|$`, 'gm'))].map(
     ([, key, value]) => `${key ?? ''} ${value ?? ''}`,
   );
 }
 
-it('docs/internals/FORMAT.md has the lengths of all that an append of one event writes', async () => {
+it('src/storage/FORMAT.md has the lengths of all that an append of one event writes', async () => {
   const decider = new Decider();
   const group = (): EncodedGroup => {
     const event = proposed(0, { type: 'placed', data: new Uint8Array(256) });

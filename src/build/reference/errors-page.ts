@@ -64,7 +64,7 @@ const ADVICE: Readonly<Record<ErrorCode, string>> = {
   NOT_LEADER: 'Nothing was done. Call the leader that the error names, or wait for the election.',
   UNAUTHENTICATED: 'Credentials are missing, wrong or expired. Supply valid ones.',
   PERMISSION_DENIED:
-    'Grant the user the [action](../operating/security/roles.md) that the message names, or change the ACL that it names.',
+    'Grant the user the [action](../operating/security.md#roles) that the message names, or change the ACL that it names.',
   MEMBER_NOT_FOUND: 'Look up the member with `graveyar cluster members`.',
   MEMBER_OUTDATED: '[Upgrade](../operating/upgrading.md) or remove the member that the message names.',
   MEMBERSHIP_REFUSED: 'The change is unsafe, or another change is in progress. The message says which.',

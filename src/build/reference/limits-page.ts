@@ -9,7 +9,8 @@ import { defined } from '../../lib/assert.ts';
 import { readText } from '../checkout.ts';
 import { code, page, plain, table } from './markdown.ts';
 
-const INTRODUCTION = `A request beyond a limit fails with \`INVALID_ARGUMENT\`, which names the field. Text is measured in bytes of UTF-8.
+const INTRODUCTION = `A request beyond a limit fails with \`INVALID_ARGUMENT\`, which names the field. The exception is \`searches\`:
+a further search fails with \`OVERLOADED\`. Text is measured in bytes of UTF-8.
 The SDK exports these numbers as \`limits\`. A server with less than 1 GiB of
 [memory](../operating/production.md#memory) has a lower limit for the size of a request.`;
 

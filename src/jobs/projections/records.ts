@@ -1,6 +1,6 @@
 /**
  * The stored definition and checkpoint of a projection. The formats are in
- * docs/internals/projection-format.md.
+ * src/jobs/projections/FORMAT.md.
  *
  * Invariant: neither has the content of an event, because no erasure reaches them.
  */

@@ -1,6 +1,6 @@
 /**
  * Encrypts the secrets of webhooks, and the answers that are kept with parked events. The format
- * is described in `docs/internals/FORMAT.md`.
+ * is described in `src/storage/FORMAT.md`.
  */
 import { createCipheriv, createDecipheriv, createHmac } from 'node:crypto';
 import { readFileSync } from 'node:fs';

@@ -1,6 +1,6 @@
 /**
  * Keeps the indexes of `../state/indexes` in the table of the state. The leader builds them, and
- * all servers read them. Layout: docs/internals/cql-format.md.
+ * all servers read them. Layout: src/storage/cql/FORMAT.md.
  *
  * Invariants: the stamps of a term are above those of all earlier terms, so a deleted run stays
  * deleted, whatever a deposed leader still writes. No run is written while a server of a release

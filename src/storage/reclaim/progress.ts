@@ -1,5 +1,5 @@
 /**
- * The progress of reclaiming, stored in one entry of the state. Layout: docs/internals/FORMAT.md,
+ * The progress of reclaiming, stored in one entry of the state. Layout: src/storage/FORMAT.md,
  * "Keys".
  */
 import { readU64, writeU64 } from '../../lib/big-endian.ts';
@@ -17,7 +17,7 @@ export interface ReclaimProgress {
 /** Before the first pass. */
 export const NOTHING_RECLAIMED: ReclaimProgress = { next: 0, end: 0, since: 0 };
 
-/** The value in the state. Layout: docs/internals/FORMAT.md. */
+/** The value in the state. Layout: src/storage/FORMAT.md. */
 export function encodeProgress({ next, end, since }: ReclaimProgress): Uint8Array {
   const value = new Uint8Array(24);
   writeU64(value, 0, next);

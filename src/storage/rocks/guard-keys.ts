@@ -4,7 +4,7 @@
  * large record for every read of the newest page or of the first stream.
  *
  * Invariant: the guards lie outside `LARGE_RECORDS`, and mean nothing. Layout:
- * docs/internals/FORMAT.md, "Keys".
+ * src/storage/FORMAT.md, "Keys".
  */
 import { readMeta } from '../state/state-meta.ts';
 import type { KeyValue, WriteBatch } from '../key-value/key-value.ts';

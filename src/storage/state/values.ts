@@ -1,6 +1,6 @@
 /**
  * Encodes and decodes the values of stream heads, of the stream index and of the applied state.
- * Layout: docs/internals/FORMAT.md, "Keys". Decoding throws STORAGE_CORRUPT. It checks lengths and
+ * Layout: src/storage/FORMAT.md, "Keys". Decoding throws STORAGE_CORRUPT. It checks lengths and
  * ranges, not whether the values match the records.
  */
 import type { StreamHead } from '../../domain/append.ts';

@@ -1,6 +1,6 @@
 /**
  * Writes a group to the event state, page by page. Needs no reads, because everything was decided
- * before. docs/internals/FORMAT.md documents the keys. The same group makes the same changes on
+ * before. src/storage/FORMAT.md documents the keys. The same group makes the same changes on
  * every replica.
  */
 import type { StreamHead } from '../../domain/append.ts';

@@ -309,7 +309,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "ReadRecordsRequest.store": "Any other store answers STORE_CHANGED. If this is not set, any store is accepted.",
   "ReadRecordsResponse.store": "The store that the records belong to.",
   "ReadRecordsResponse.endPosition": "The call ends before this position, where a transaction ends.",
-  "ReadRecordsResponse.records": "A group of records, as docs/internals/FORMAT.md describes it. It may end inside a transaction.",
+  "ReadRecordsResponse.records": "A group of records, as src/storage/FORMAT.md describes it. It may end inside a transaction.",
   "ReadRecordsResponse.checksum": "The checksum of records, as in FORMAT.md.",
   "ReadRecordsResponse.consistentFrom": "The records sent so far reproduce the store only from this number of events on, because later events explain why some of them are reclaimed. The number is 0 if none is reclaimed. It may be above end_position.",
   "ReadRecordsResponse.ancestors": "The lineages that the store descends from, its parent first. Only the first response has them.",

@@ -15,7 +15,10 @@ import { cleanEnvironment, MAIN, startServerProcess } from '../../support/proces
 import { ADMIN } from '../../support/security/secured-service.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-const PAGE = readFileSync(new URL('../../../docs/operating/postgresql.md', import.meta.url), 'utf8');
+const PAGE =
+  readFileSync(new URL('../../../docs/operating/copying.md', import.meta.url), 'utf8')
+    .split(/^## /m)
+    .find((section) => section.startsWith('Move from PostgreSQL\n')) ?? '';
 /** Each table has a quarter of one history. The rows are stored in another order. */
 const TABLES = String.raw`
   create table history as select n, md5((n * n % 11)::text)::uuid as stream, 'tÿpe;' || n % 3 as type,

@@ -2,7 +2,7 @@
  * Creates a data directory, or repeats an interrupted creation.
  *
  * Invariants: the identity file is written last. A directory that has content but no identity is
- * refused, unless its creation was interrupted. Layout: docs/internals/FORMAT.md, section "Data
+ * refused, unless its creation was interrupted. Layout: src/storage/FORMAT.md, section "Data
  * directory".
  */
 import { randomInt, randomUUID } from 'node:crypto';

@@ -4,7 +4,7 @@
  *
  * Invariants: the lock is held while the directory is open. Every start of the member gets a higher
  * generation than all earlier starts in this directory. Must not know what `log` and `state`
- * contain. Layout: docs/internals/FORMAT.md, section "Data directory".
+ * contain. Layout: src/storage/FORMAT.md, section "Data directory".
  */
 import { StoreError } from '../../../domain/errors.ts';
 import { assert } from '../../../lib/assert.ts';

@@ -1,7 +1,7 @@
 /**
  * Encodes and decodes what the Raft log writes, as payloads of the segment log.
  *
- * Layout: docs/internals/FORMAT.md, section "Raft log". All numbers are little-endian; 64-bit ones
+ * Layout: src/storage/FORMAT.md, section "Raft log". All numbers are little-endian; 64-bit ones
  * are safe integers. The segment log has verified the bytes, so a payload that does not decode was
  * written by other code, which the caller reports as STORAGE_CORRUPT. Must not know the valid order
  * of payloads.

@@ -2,7 +2,7 @@
  * Determines where a log ends and what must be done before it can be written again. Deciding only
  * reads, so an offline check and a start reach the same result; `repair` then makes the changes.
  *
- * The rule (docs/internals/FORMAT.md, "Recovery"): the log ends before the first incomplete batch.
+ * The rule (src/storage/FORMAT.md, "Recovery"): the log ends before the first incomplete batch.
  * If anything after it proves that the batch was durable, the log is damaged and refused. Otherwise
  * the bytes after it were never synced and are overwritten with zeros. The last flush is repeated,
  * because it may be readable without being durable: a killed process leaves it in the page cache,

@@ -5,7 +5,7 @@
  * Invariant: the header is synced before the file gets its name, and never written again. An
  * invalid header in a file with a segment's name is therefore damage. The first 36 bytes keep their
  * meaning in all format versions, so an old server can distinguish a newer format from damage.
- * Layout: docs/internals/FORMAT.md, section "Segment log".
+ * Layout: src/storage/FORMAT.md, section "Segment log".
  */
 import { StoreError } from '../../../domain/errors.ts';
 import { checksum } from '../../../record/checksum.ts';

@@ -1,7 +1,7 @@
 /**
  * Encodes buckets of the event id index. An event takes 12 bytes: its hash (two unsigned 32-bit
  * halves) and its place in the run. Entries are in ascending order of places. Layout:
- * docs/internals/FORMAT.md, "Event id index".
+ * src/storage/FORMAT.md, "Event id index".
  */
 import { readU32, writeU32 } from '../../../lib/big-endian.ts';
 import { corruption } from '../../../record/corruption.ts';

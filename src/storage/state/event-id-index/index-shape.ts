@@ -1,6 +1,6 @@
 /**
  * The shape of an event id index and its progress: which runs exist and how far they are merged.
- * Stored in one entry of the state; layout in docs/internals/FORMAT.md.
+ * Stored in one entry of the state; layout in src/storage/FORMAT.md.
  *
  * A run of level 0 holds the events of 2^runBits consecutive positions, starting at a multiple of
  * 2^runBits. A run of level n + 1 is merged from 2^mergeBits runs of level n. The first bits of the

@@ -1,6 +1,6 @@
 /**
  * Lists of index entries, in memory and as stored blocks. An entry says that the event at a
- * position has a value with some hash, and in which page it lies. Layout: docs/internals/FORMAT.md,
+ * position has a value with some hash, and in which page it lies. Layout: src/storage/FORMAT.md,
  * "Indexes".
  */
 import { Buffer } from 'node:buffer';

@@ -1,6 +1,6 @@
 /**
  * The port below the indexes: a manifest, and the numbered blocks of runs. Layout:
- * docs/internals/FORMAT.md, "Indexes".
+ * src/storage/FORMAT.md, "Indexes".
  *
  * Invariant: a stored manifest names each run before its first block is written, and until its last
  * block is deleted. So a crash leaves no block that nobody knows of.

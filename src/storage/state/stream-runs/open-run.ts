@@ -1,6 +1,6 @@
 /**
  * The newest entries of the stream index and the newest stream heads, in memory. One buffer holds
- * them in the layout of the journal (docs/internals/FORMAT.md, "Runs of the stream index"), so an
+ * them in the layout of the journal (src/storage/FORMAT.md, "Runs of the stream index"), so an
  * entry needs no object of its own.
  *
  * Invariants: bytes that were added never change. The entries of a stream's index ascend. Must not

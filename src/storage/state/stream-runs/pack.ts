@@ -1,7 +1,7 @@
 /**
  * Packs consecutive entries of one stream's index under the key of the first. The keys of the
  * others follow from the event counts. A single entry is a pack of one. Layout:
- * docs/internals/FORMAT.md, "Runs of the stream index". Pure.
+ * src/storage/FORMAT.md, "Runs of the stream index". Pure.
  */
 import { Buffer } from 'node:buffer';
 import { readU32, readU64 } from '../../../lib/big-endian.ts';

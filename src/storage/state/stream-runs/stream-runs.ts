@@ -6,7 +6,7 @@
  * Invariants: each write stores its collected entries in one journal entry, atomically with its
  * other changes. So a crash loses nothing that the engine would have kept. Collected entries become
  * visible when their write settles, and never before its other changes. Writes run one at a time.
- * Must not know records or the log. Layout: docs/internals/FORMAT.md, "Runs of the stream index".
+ * Must not know records or the log. Layout: src/storage/FORMAT.md, "Runs of the stream index".
  */
 import { Buffer } from 'node:buffer';
 import { assert } from '../../../lib/assert.ts';

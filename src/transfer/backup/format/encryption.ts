@@ -1,5 +1,5 @@
 /**
- * Keys, and the sealing of a file's sections. Layout: docs/internals/archive-format.md.
+ * Keys, and the sealing of a file's sections. Layout: src/transfer/backup/FORMAT.md.
  */
 import { createCipheriv, createDecipheriv, hkdfSync, randomBytes } from 'node:crypto';
 import { createReadStream } from 'node:fs';

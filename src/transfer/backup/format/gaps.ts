@@ -1,7 +1,7 @@
 /**
  * The gaps between the restorable moments of a file. A name has room for one gap, so a merged file
  * names one that spans all of its gaps, and lists them in a table. A reader that ignores the table
- * offers fewer moments, but no wrong one. Layout: docs/internals/archive-format.md. Pure.
+ * offers fewer moments, but no wrong one. Layout: src/transfer/backup/FORMAT.md. Pure.
  */
 import { readU64, writeU64 } from '../../../lib/big-endian.ts';
 

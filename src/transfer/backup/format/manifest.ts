@@ -1,7 +1,7 @@
 /**
  * The manifest: whose archive a folder is, in which format, and under which key. Equal facts give
  * equal bytes, so two writers that create one archive agree. Layout:
- * docs/internals/archive-format.md. Pure.
+ * src/transfer/backup/FORMAT.md. Pure.
  */
 import { createHmac } from 'node:crypto';
 import { z } from 'zod';

@@ -1,7 +1,7 @@
 /**
  * The names of an archive's files. A name carries all that planning needs, and ends with a digest
  * of itself and the content. So a name always stands for the same bytes, and writers cannot
- * overwrite each other. Layout: docs/internals/archive-format.md. Pure.
+ * overwrite each other. Layout: src/transfer/backup/FORMAT.md. Pure.
  */
 import { createHash } from 'node:crypto';
 import type { Gap } from './gaps.ts';

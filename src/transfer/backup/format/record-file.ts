@@ -1,6 +1,6 @@
 /**
  * The content of a file of records: a header, an index of its streams, and the compressed records.
- * Records move as the bytes that the leader encoded. Layout: docs/internals/archive-format.md.
+ * Records move as the bytes that the leader encoded. Layout: src/transfer/backup/FORMAT.md.
  */
 import { promisify } from 'node:util';
 import zlib from 'node:zlib';

@@ -1,7 +1,7 @@
 /**
  * KurrentDB keeps a state without partitions in memory, so its scripts rely on values that JSON
  * loses: NaN, undefined, dates, collections and shared objects. A snapshot stores these values, so
- * that they last through batches and failovers too. `projection-format.md` has its format.
+ * that they last through batches and failovers too. `../../FORMAT.md` has its format.
  * The function runs inside QuickJS from its text, so it may use nothing else of this module.
  */
 import type { ExactValues } from '../guest/exact-values.ts';

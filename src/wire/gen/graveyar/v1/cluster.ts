@@ -300,7 +300,7 @@ export interface ReadRecordsResponse {
     | undefined;
   /** The call ends before this position, where a transaction ends. */
   endPosition: number;
-  /** A group of records, as docs/internals/FORMAT.md describes it. It may end inside a transaction. */
+  /** A group of records, as src/storage/FORMAT.md describes it. It may end inside a transaction. */
   records: Buffer;
   /** The checksum of records, as in FORMAT.md. */
   checksum: number;

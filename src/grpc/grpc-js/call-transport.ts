@@ -92,7 +92,7 @@ function handshakes(
 ): (socket: Socket) => void {
   const failed = ({ address, reason, isCertificate, hasLeft }: FailedHandshake): void => {
     if (isCertificate) handshakeRefused(address, reason);
-    if (!hasLeft) closed(address, `the TLS handshake has failed: ${reason.trim()}`);
+    if (!hasLeft) closed(address, `the TLS handshake has failed: ${reason}`);
   };
   const server = tlsServer(tls, failed, { ALPNProtocols: ['h2', 'http/1.1'] });
   server.on('secureConnection', (socket) => {

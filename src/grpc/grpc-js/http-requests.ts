@@ -33,7 +33,10 @@ export class HttpRequests {
     this.#closed = closed;
     this.#http1.on('request', ({ method = '', url = '', socket }, response) => {
       // One packet may have thousands of requests, whose responses would wait in memory.
-      if (response.socket === null) return this.#close(socket, 'the client pipelines HTTP requests');
+      if (response.socket === null) {
+        this.#close(socket, 'the client pipelines HTTP requests');
+        return;
+      }
       const { status, text } = answer(method, url);
       response.writeHead(status, { ...TEXT, connection: 'close' }).end(text);
     });

@@ -22,8 +22,9 @@ export function failedHandshake(error: Error, socket: TLSSocket): FailedHandshak
   const problem = socket.authorizationError as Error | string | null;
   if (problem !== null)
     return { address, reason: `its certificate is refused: ${String(problem)}`, isCertificate: true, hasLeft: false };
-  const { code } = error as NodeJS.ErrnoException;
+  // OpenSSL's message also has a thread's id and a place in its source.
+  const { code, reason: cause = error.message } = error as NodeJS.ErrnoException & { readonly reason?: string };
   const isMissing = code === 'ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE';
-  const reason = isMissing ? 'it has no certificate' : error.message;
+  const reason = isMissing ? 'it has no certificate' : cause;
   return { address, reason, isCertificate: isMissing, hasLeft: code === 'ECONNRESET' };
 }

@@ -157,7 +157,7 @@ describe('a connection is closed, and the log says why', () => {
     ['sent no valid HTTP', {}, 'neither version of the protocol\r\n\r\n'],
     ['pipelines', {}, 'GET / HTTP/1.1\r\n\r\n'.repeat(3)],
     ['Header overflow', {}, `GET / HTTP/1.1\r\na: ${'b'.repeat(20_000)}\r\n\r\n`],
-    ['TLS handshake has failed', { tls }, GREETING],
+    ['TLS handshake has failed: wrong version number', { tls }, GREETING],
   ])('with "%s"', async (reason, options, bytes) => {
     const { socket, logged, reasons } = await start(options);
     const connections = [socket(bytes), socket(bytes)];

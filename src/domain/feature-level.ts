@@ -42,6 +42,7 @@ const FEATURES = [
   [LEVEL_0_4, 'projections with --emit-from'],
   [LEVEL_0_5, 'look-aheads in filters of persistent subscriptions'],
   [LEVEL_0_5, 'more than 100 server projections'],
+  [LEVEL_0_5, 'the history of sources that were added to projections'],
   [LEVEL_0_5, 'the default ACL'],
 ] as const;
 

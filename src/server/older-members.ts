@@ -59,6 +59,8 @@ async function featuresInUse({ node, pipeline, access }: OlderMembersParts, sign
   if (projections.some(({ definition }) => definition.kurrentRules)) features.push("KurrentDB's rules for scripts");
   if (projections.some(({ checkpoint }) => (checkpoint.emitFrom ?? 0) > 0))
     features.push('projections with --emit-from');
+  if (projections.some(({ checkpoint }) => checkpoint.backlog !== null))
+    features.push('the history of sources that were added to projections');
   if (access.grantsMatchHidden) features.push('the action match-hidden');
   if (access.hasDefaultAcl) features.push('the default ACL');
   return features;

@@ -142,6 +142,7 @@ it('refuses feature level 4 only beside a server that does not report it', async
       'projections with --emit-from',
       'look-aheads in filters of persistent subscriptions',
       'more than 100 server projections',
+      'the history of sources that were added to projections',
       'the default ACL',
     ],
   ]);

@@ -72,7 +72,7 @@ describe.each([
   it('a client that cancels each call after its first response keeps its connection', async () => {
     const { session, server, reasons } = await start(options);
     const connection = session();
-    let left = 2 * RAPID_RESETS_MAX;
+    let left = 4 * RAPID_RESETS_MAX;
     const cancelMany = async (): Promise<void> => {
       while (left-- > 0) {
         const { stream, status } = new RawStream(connection, WATCH);
@@ -147,7 +147,7 @@ describe('a connection is closed, and the log says why', () => {
     await send(RAPID_RESETS_MAX);
     expect(reasons).toEqual([]);
     connection.write(resets(calls, 1));
-    await logged('cancelled more than 2000 calls within 10 s');
+    await logged('cancelled more than 1000 calls within 10 s');
     await eventually('the end of the connection', () => connection.closed && server.liveCalls === 0);
   });
 

@@ -10,7 +10,7 @@ import { yieldToEventLoop } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
 
 /** A connection may have this many rapid resets ... */
-export const RAPID_RESETS_MAX = 2_000;
+export const RAPID_RESETS_MAX = 1_000;
 /** ... in each period of this length. */
 export const RESETS_PERIOD_MILLIS = 10_000;
 

@@ -131,6 +131,7 @@ describe('snapshots', () => {
     await outcome;
     await eventually('the receiver to notice', () => b.transfers.length > 0);
     release();
-    expect(b.transfers).toEqual(['the other side closed the connection']);
+    // A socket that is closed with unread data sends a reset.
+    expect(b.transfers).toEqual([expect.stringMatching(/^(the other side closed the connection|read ECONNRESET)$/)]);
   });
 });

@@ -94,7 +94,7 @@ function handshakes(
     if (isCertificate) handshakeRefused(address, reason);
     if (!hasLeft) closed(address, `the TLS handshake has failed: ${reason}`);
   };
-  const server = tlsServer(tls, failed, { ALPNProtocols: ['h2', 'http/1.1'] });
+  const server = tlsServer(tls, failed, { ALPNProtocols: ['h2', 'http/1.1', 'http/1.0'] });
   server.on('secureConnection', (socket) => {
     // An error without a listener ends the process, and a session that has closed has none.
     socket.on('error', () => undefined);

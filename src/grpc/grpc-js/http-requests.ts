@@ -15,6 +15,7 @@ export const HTTP_MILLIS = 10_000;
 /** Beyond this many answers that HTTP/2 clients have not read, answers have no text. */
 export const UNREAD_ANSWERS_MAX = 100;
 
+const BAD_REQUEST = 'HTTP/1.1 400 Bad Request\r\nconnection: close\r\n\r\n';
 const TEXT = { 'content-type': 'text/plain; charset=utf-8' };
 
 /** Returns the answer to a request. `target` is the path with the query. */
@@ -42,7 +43,11 @@ export class HttpRequests {
     });
     this.#http1.on('clientError', (error: NodeJS.ErrnoException, socket) => {
       if (error.syscall !== undefined || !(socket instanceof Socket)) socket.destroy();
-      else this.#close(socket, `the client sent no valid HTTP: ${error.message}`);
+      else if (socket.writable) {
+        closed(socket.remoteAddress ?? '', `the client sent no valid HTTP: ${error.message}`);
+        // By this answer, a member or a TLS client can tell that it has called the wrong port.
+        socket.end(BAD_REQUEST);
+      }
     });
   }
 

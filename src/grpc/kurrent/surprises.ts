@@ -10,6 +10,7 @@ import type { Filter } from '../../domain/query/filter.ts';
 import type { Search } from '../../domain/query/search.ts';
 import { readMetadataRules, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { eventsIn } from '../../pipeline/system/append-erasure.ts';
+import { VIEW_PREFIX } from './consumer-groups/group-view.ts';
 import type { StoreParts } from './parts.ts';
 
 /** KurrentDB writes or serves these streams, and this store does not. */
@@ -18,6 +19,12 @@ const ABSENT = /^\$(?:scavenges|stats-|idx-|connectors)/u;
 /** Reports a read of, or a subscription to, a stream that stays empty here. */
 export function reportAbsent({ warn }: StoreParts, streamId: string): void {
   if (ABSENT.test(streamId)) warn('a client reads a stream that only KurrentDB has, and gets no events', { streamId });
+}
+
+/** Reports a persistent subscription to the parked events or the checkpoint of another one. */
+export function reportViewAsSource({ warn }: StoreParts, streamId: string): void {
+  if (!streamId.startsWith(VIEW_PREFIX)) return;
+  warn('a persistent subscription gets no events from a view; use a catch-up subscription', { streamId });
 }
 
 /** Reports a filter for the links of `$ce-` or `$et-`, which only KurrentDB has in `$all`. */

@@ -31,6 +31,9 @@ export interface ParkedRecord extends ListedEvent {
 /** A page ends after this many bytes. */
 const PAGE_BYTES = 4 * 1024 * 1024;
 
+/** The events that are loaded together, if they are small and close to each other. */
+const LOADED_MAX = 256;
+
 /** Up to `limit` parked events after an id, fewer when they are large. */
 export async function parkedPage(
   parts: GroupParts,
@@ -68,10 +71,34 @@ export async function* stillParked(
   const first = Math.min(records[0]?.revision ?? 0, records.at(-1)?.revision ?? 0);
   const left = await parts.parkedList.read(definition, signal, first - 1, records.length);
   const byId = new Map(left.map((parked) => [parked.id, parked]));
-  for (const record of records) {
+  const pending = records.flatMap((record) => {
     const parked = byId.get(record.revision);
-    if (parked === undefined) continue;
-    const content = (await source.load([parked.place], signal)).events[0]?.content ?? null;
+    return parked === undefined ? [] : [{ record, parked }];
+  });
+  let contents = new Map<number, Uint8Array | null>();
+  for (const [at, { record, parked }] of pending.entries()) {
+    if (!contents.has(parked.place)) {
+      const next = pending.slice(at, at + LOADED_MAX).map((one) => one.parked.place);
+      contents = await contentsAt(source, next, signal);
+      // A load begins at the lowest place, and may end before it has reached this one.
+      if (!contents.has(parked.place)) contents = await contentsAt(source, [parked.place], signal);
+    }
+    const content = contents.get(parked.place) ?? null;
     yield { record, parked, content, reason: parts.openReason(parkedReason(record), content) };
   }
+}
+
+/** Loads the events at some of these places, at least one. Null: the event no longer exists. */
+async function contentsAt(
+  source: EventSource,
+  places: readonly number[],
+  signal: AbortSignal,
+): Promise<Map<number, Uint8Array | null>> {
+  const { events, examined } = await source.load(
+    places.toSorted((a, b) => a - b),
+    signal,
+  );
+  const contents = new Map<number, Uint8Array | null>(examined.map((place) => [place, null]));
+  for (const { place, content } of events) contents.set(place, content);
+  return contents;
 }

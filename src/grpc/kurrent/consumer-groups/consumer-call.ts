@@ -24,7 +24,7 @@ import type { UUID } from '../../../wire/gen/bigint/kurrent/v1/shared.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { reportAbsent } from '../surprises.ts';
+import { reportAbsent, reportViewAsSource } from '../surprises.ts';
 import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import type { EventForm } from '../read/links.ts';
 import { readUuid } from '../values/uuid.ts';
@@ -104,6 +104,7 @@ class ConsumerCall extends ConsumingCall {
       const name = await groupName(this.groups, target);
       await this.authorize(name);
       reportAbsent(this.#parts, target.stream);
+      reportViewAsSource(this.#parts, target.stream);
       const positions = await positionsOf(this.#parts, this.signal);
       const consumer = await this.#joinGroup(name, target);
       consumer.isSubscriber = true;

@@ -3,11 +3,14 @@
  * without the caller's rights, which the view checks. Links are resolved with them.
  */
 import type { RecordedEvent } from '../../../domain/event.ts';
+import { limits } from '../../../domain/limits.ts';
 import { wireEvents } from '../../../jobs/consumer-groups/feed/wire-events.ts';
 import { isNotFound, lastEvent } from '../../../jobs/consumer-groups/state/stream-reads.ts';
 import type { EventBatch, StreamRead, SubscriptionStart } from '../../../pipeline/event-pipeline.ts';
 import { positionsOf } from '../parts.ts';
-import { answer } from '../read/event-answers.ts';
+import { ReadResp } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
+import { MessageBuffer } from '../message-buffer.ts';
+import { answer, CONVERTED_MAX } from '../read/event-answers.ts';
 import type { Answers } from '../read/event-answers.ts';
 import { resolvedEvent } from '../read/links.ts';
 import type { ReadRequest } from '../read/read-request.ts';
@@ -16,7 +19,8 @@ import { timestampOf } from '../values/ticks.ts';
 import { openView } from './group-view.ts';
 import type { GroupView, ViewParts } from './group-view.ts';
 
-type Encode = (event: RecordedEvent) => Promise<Uint8Array>;
+/** Yields the messages of the events, in bounded chunks. */
+type Encode = (events: AsyncIterable<RecordedEvent>) => Answers;
 
 /** Returns the messages for a request, or null if it names no view. */
 export async function viewAnswers(parts: ViewParts, request: ReadRequest): Promise<Answers | null> {
@@ -27,8 +31,16 @@ export async function viewAnswers(parts: ViewParts, request: ReadRequest): Promi
   if (view === null) return null;
   const form = { ...request, positions: await positionsOf(parts, signal) };
   const pipeline = parts.pipelineOf(parts.call);
-  const encode: Encode = async (event) =>
-    answer({ $case: 'event', event: await resolvedEvent(event, form, pipeline, signal) });
+  const encode: Encode = async function* (events) {
+    const out = new MessageBuffer();
+    let count = 0;
+    for await (const one of events) {
+      const event = await resolvedEvent(one, form, pipeline, signal);
+      out.add(ReadResp.encode({ content: { $case: 'event', event } }).finish());
+      if (out.length >= limits.responseBytes || ++count % CONVERTED_MAX === 0) yield out.take();
+    }
+    if (out.length > 0) yield out.take();
+  };
   return 'start' in asked
     ? subscribed(parts, view, asked.start, encode)
     : read(parts, view, asked, request.wantsLastRevision, encode);
@@ -48,14 +60,17 @@ async function* read(
     return;
   }
   let left = asked.limit ?? Infinity;
+  // Entries that the view leaves out do not count for the limit.
+  async function* withinLimit(batch: EventBatch): AsyncGenerator<RecordedEvent> {
+    for await (const event of view.events(entriesOf(batch))) {
+      yield event;
+      if (--left === 0) return;
+    }
+  }
   try {
-    // Entries that the view leaves out do not count for the limit.
     for await (const batch of pipeline.readStream({ ...asked, streamId: view.entries, limit: null }, signal)) {
       if (left === 0) break;
-      for await (const event of view.events(entriesOf(batch))) {
-        yield await encode(event);
-        if (--left === 0) break;
-      }
+      yield* encode(withinLimit(batch));
     }
   } catch (error) {
     // The consumer group was deleted meanwhile, and has no more events.
@@ -71,7 +86,7 @@ async function* subscribed(parts: ViewParts, view: GroupView, start: Subscriptio
     if (message.kind === 'confirmed') {
       yield answer({ $case: 'confirmation', confirmation: { subscriptionId: message.subscriptionId } });
     } else if (message.kind === 'events') {
-      for await (const event of view.events(entriesOf(message.batch))) yield await encode(event);
+      yield* encode(view.events(entriesOf(message.batch)));
     } else if (message.kind === 'caught-up' && !isLive && !parts.omitsCaughtUp) {
       isLive = true;
       const caughtUp = {

@@ -18,7 +18,7 @@ export type Answers = AsyncGenerator<Uint8Array, void, undefined>;
 /** An event has about this many bytes more than in the store. */
 const GROWTH_BYTES = 112;
 /** The generated code is slow, and others get their turn while a write is awaited. */
-const CONVERTED_MAX = 256;
+export const CONVERTED_MAX = 256;
 const NONE: readonly never[] = [];
 
 /** A single message. */

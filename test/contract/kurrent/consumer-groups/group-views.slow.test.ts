@@ -1,7 +1,7 @@
 // The streams `$persistentsubscription-…-parked` and `-checkpoint`, which are views of the state of
 // a consumer group.
 import { randomUUID } from 'node:crypto';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { ConsumerGroups } from '../../../../src/jobs/consumer-groups/consumer-groups.ts';
 import { jsonEvent } from '../../../../src/jobs/job-events.ts';
 import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';
@@ -96,6 +96,18 @@ describe('parked events', () => {
     expect(await links(follower, PARKED)).toEqual([]);
     await client.deletePersistentSubscriptionToStream('s-1', 'g');
     await expect(read(follower, PARKED)).rejects.toMatchObject(NOT_FOUND);
+  });
+
+  it('are read with a few reads of their source, in both directions', async () => {
+    const { client, pipeline } = await members();
+    await client.appendToStream('s-1', placed(8));
+    await park(client, 's-1', 8);
+    const reads = vi.spyOn(pipeline, 'readStream');
+    const expected = Array.from({ length: 8 }, (_, revision) => `${revision}@s-1`);
+    expect((await read(client, PARKED)).map(linkOf)).toEqual(expected);
+    const backwards = await read(client, PARKED, { direction: 'backwards', fromRevision: 'end' });
+    expect(backwards.map(linkOf)).toEqual(expected.toReversed());
+    expect(reads.mock.calls.filter(([{ streamId }]) => streamId === 's-1')).toHaveLength(2);
   });
 
   it('keep their link when the event is removed, and point through the links of the source', async () => {

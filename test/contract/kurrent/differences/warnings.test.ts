@@ -61,6 +61,20 @@ it.each<[string, (client: KurrentDBClient) => Promise<unknown>]>([
     'a filter selects links',
     (client) => Array.fromAsync(client.readAll({ filter: streamNameFilter({ prefixes: ['$et-t'] }) })),
   ],
+  [
+    'a persistent subscription gets no events',
+    async (client) => {
+      const view = '$persistentsubscription-s-1::g-parked';
+      await client.createPersistentSubscriptionToStream(
+        view,
+        'g',
+        persistentSubscriptionToStreamSettingsFromDefaults(),
+      );
+      const consumer = client.subscribeToPersistentSubscriptionToStream(view, 'g');
+      await new Promise((resolve) => consumer.on('confirmation', () => resolve(null)).resume());
+      await consumer.unsubscribe();
+    },
+  ],
   ['$tb is beyond the end', (client) => client.setStreamMetadata('s-1', { truncateBefore: 3 })],
   [
     'a lower $tb',

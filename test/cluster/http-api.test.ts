@@ -46,6 +46,10 @@ async function useAccounts(api: ApiClient): Promise<void> {
   const ann = api.with({ authorization: `Bearer ${secret}` });
   expect(await ann.ok('GET /me')).toMatchObject({ user: 'ann', by: 'token', grants: [{ streams: 'orders-*' }] });
   expect(await ann.failure('POST /streams/orders-1/events', ORDER)).toMatch(/^403 PERMISSION_DENIED/);
+  await api.ok('PUT /default-acl', { stream: '$settings', document: '{"$userStreamAcl":{"$r":"auditors"}}' });
+  expect((await api.send('GET /roles')).text).toContain('auditors');
+  await api.ok('DELETE /default-acl');
+  expect((await api.send('GET /roles')).text).not.toContain('auditors');
   expect(await api.ok('GET /tokens')).toEqual({ tokens: [token] });
   await api.ok('POST /users/ann/disable');
   await expect.poll(() => ann.failure('GET /me')).toMatch(/^401.*is disabled/);

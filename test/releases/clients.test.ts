@@ -203,6 +203,8 @@ it.each(RELEASES)('imports, transactions and reads of this version work with a s
     const found = await take(events, 1).then(types, String);
     expect(found).toMatch(canSearch ? /^a$/ : 'filter: is a search, which this server does not know');
   }
+  // Release 0.4.0 knows the rest.
+  if (RELEASES.indexOf(release) >= RELEASES.indexOf('d5dd0d9f')) return;
   const byData = { ...filter, data: { key: 'n', value: 1 } };
   for (const events of [client.readAll({ filter: byData }), client.subscribe({ filter: byData })]) {
     await expect(take(events, 1)).rejects.toThrow('which this server does not know');

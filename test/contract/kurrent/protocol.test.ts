@@ -4,6 +4,7 @@
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { diskFull, notLeader, notServing } from '../../../src/domain/errors.ts';
+import { memberOutdated } from '../../../src/domain/feature-level.ts';
 import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
 import type {
   AppendReq,
@@ -168,12 +169,16 @@ describe('BatchAppend', () => {
     });
   });
 
-  it('answers a full disk with the only detail that has a message', async () => {
-    const full = diskFull({ member: 'a', path: '/data', freeBytes: 0, neededBytes: 1 });
-    const { address } = await compatibleService({ pipeline: scriptedPipeline({ append: () => Promise.reject(full) }) });
+  it.each([
+    ['a full disk', diskFull({ member: 'a', path: '/data', freeBytes: 0, neededBytes: 1 })],
+    ['an outdated member', memberOutdated(2, 'b')],
+  ])('answers %s with the only detail that has a message', async (_, error) => {
+    const { address } = await compatibleService({
+      pipeline: scriptedPipeline({ append: () => Promise.reject(error) }),
+    });
     const { answers } = await batchAppend(streamsClient(address), [batch(randomUUID(), 's')]);
     const details = [{ typeUrl: 'type.googleapis.com/event_store.client.BadRequest' }];
-    expect(answers).toMatchObject([{ result: { error: { details, message: full.message } } }]);
+    expect(answers).toMatchObject([{ result: { error: { details, message: error.message } } }]);
   });
 
   it.each([

@@ -77,7 +77,7 @@ function detailOf(
   if (maxAppendSize !== null) {
     return ['MaximumAppendSizeExceeded', MaximumAppendSizeExceeded.encode({ maxAppendSize }).finish()];
   }
-  if (error.is('INVALID_ARGUMENT') || error.is('DISK_FULL')) {
+  if (error.is('INVALID_ARGUMENT') || error.is('DISK_FULL') || error.is('MEMBER_OUTDATED')) {
     // eslint-disable-next-line @typescript-eslint/no-deprecated -- no other detail has the message
     return ['BadRequest', BadRequest.encode({ message }).finish()];
   }

@@ -7,7 +7,15 @@ import type { GroupSource } from '../domain/consumer-group.ts';
 import { isSystemStream } from '../domain/removal/stream-metadata.ts';
 import type { Visibility } from '../pipeline/event-pipeline.ts';
 import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
-import { aclNamesOf, isAdministrator, mayConsumeByDefault, mayTouch, mayTouchSource, NEEDS } from './decide.ts';
+import {
+  aclNamesOf,
+  isAdministrator,
+  mayConsumeByDefault,
+  mayReadSource,
+  mayTouch,
+  mayTouchSource,
+  NEEDS,
+} from './decide.ts';
 import type { GuardedCaller } from './guarded-pipeline.ts';
 import type { OpenOperations } from './open-operations.ts';
 import type { GroupAction } from './role.ts';
@@ -95,9 +103,11 @@ export class ConsumerGroupGuard {
     await this.#parts.caughtUp();
     const acl = source.kind === 'stream' ? await this.#parts.acls.of(source.streamId) : null;
     const rights = this.#caller.rights();
-    if ((action === 'group-consume' || action === 'read') && mayConsumeByDefault(rights, source, acl)) return null;
-    if (action === 'read' && source.kind === 'stream' && mayTouch(rights, NEEDS.read, source.streamId, acl))
-      return null;
+    if (action === 'read') {
+      const mayRead = mayReadSource(rights, source, acl) || (await this.may('group-consume', source));
+      return mayRead ? null : { action, why: '' };
+    }
+    if (action === 'group-consume' && mayConsumeByDefault(rights, source, acl)) return null;
     if (!mayTouchSource(rights, action, source)) {
       const isSystem = source.kind === 'stream' ? isSystemStream(source.streamId) : source.includeSystem;
       return { action, why: isSystem ? ', which include system events: only administrators may use it' : '' };

@@ -125,6 +125,15 @@ export function mayConsumeByDefault(rights: Rights, source: GroupSource, acl: St
   return hasSettings && isGranted(rights, 'read', source);
 }
 
+/**
+ * Whether the user may look at the events of a consumer group without consuming them. That needs
+ * the right to read its source, and so a closed view closes its consumer groups too.
+ */
+export function mayReadSource(rights: Rights, source: GroupSource, acl: StreamAcl | null): boolean {
+  if (source.kind === 'stream') return mayTouch(rights, NEEDS.read, source.streamId, acl);
+  return isGranted(rights, 'read', source) || mayConsumeByDefault(rights, source, acl);
+}
+
 /** Whether the user may do this to the server projection with this name. */
 export function mayUseProjection(rights: Rights, action: ProjectionAction, name: string): boolean {
   if (isAdministrator(rights)) return true;

@@ -33,6 +33,7 @@ const DEFAULT_ACL_HELP = `
 Where the ACL of a stream has no list, the default ACL allows access beside the grants. The JSON is that of KurrentDB.
 $userStreamAcl covers the streams that do not begin with $. A list that it lacks admits every user.
 $systemStreamAcl covers $all and the streams that begin with $, but never the system streams of the store.
+Once there are such settings, every user may read the views $ce- and $et-, until --view gives one an ACL.
 A view shows only the events that the user may also read in their own streams.
 
 Examples:

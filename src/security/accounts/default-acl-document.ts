@@ -8,7 +8,7 @@ import { limits } from '../../domain/limits.ts';
 import { ACL_LISTS, ACL_MEMBERS, NO_LISTS, validateMetadataSize } from '../../domain/removal/metadata-document.ts';
 import type { StreamAcl } from '../../domain/removal/metadata-document.ts';
 import { invalidArgument, validateCount, validateStreamId, validateText } from '../../domain/validate/validate-text.ts';
-import { parseObject } from '../../lib/text/raw-members.ts';
+import { rawChildren } from '../../lib/text/raw-members.ts';
 import { DOLLAR_STREAMS, EVERYBODY, isView, SETTINGS, USER_STREAMS } from '../default-acl.ts';
 import type { DefaultAclChange } from '../default-acl.ts';
 
@@ -21,8 +21,7 @@ type Members = Readonly<Record<string, unknown>>;
 export function readDefaultAcl(stream: string, document: Uint8Array): DefaultAclChange {
   if (stream !== SETTINGS) checkView(stream, `${SETTINGS}, `);
   validateMetadataSize(document);
-  const members = parseObject(new TextDecoder().decode(document));
-  if (members === null) throw invalidArgument('document', `of ${stream} is not a JSON object`);
+  const members = readDocument(new TextDecoder().decode(document), stream);
   const entries = stream === SETTINGS ? ofSettings(members) : { [stream]: ofView(stream, members) };
   return { entries, isComplete: false };
 }
@@ -31,6 +30,34 @@ export function readDefaultAcl(stream: string, document: Uint8Array): DefaultAcl
 export function checkView(stream: string, others = ''): void {
   validateStreamId(stream, () => 'stream');
   if (!isView(stream)) throw invalidArgument('stream', `is "${stream}"`, `${others}$all, $ce-CATEGORY or $et-TYPE`);
+}
+
+function readDocument(text: string, stream: string): Members {
+  let value: unknown;
+  try {
+    value = JSON.parse(text);
+  } catch (error) {
+    const cause = error instanceof Error ? error.message : String(error);
+    throw invalidArgument('document', `of ${stream} is not valid JSON (${cause})`, 'the JSON text itself');
+  }
+  if (!isObject(value)) throw invalidArgument('document', `of ${stream} is not a JSON object`);
+  refuseRepeats(text, 'document', 1);
+  return value;
+}
+
+/** Of two members with one name, only the last would count. Checks `depth` more levels too. */
+function refuseRepeats(text: string, field: string, depth: number): void {
+  const names = new Set<string>();
+  for (const [rawName, value] of rawChildren(text, Infinity)) {
+    const name = JSON.parse(rawName ?? '""') as string;
+    if (names.has(name)) throw invalidArgument(field, `has the member "${name}" twice`, 'each member once');
+    names.add(name);
+    if (depth > 0 && value.startsWith('{')) refuseRepeats(value, name, depth - 1);
+  }
+}
+
+function isObject(value: unknown): value is Members {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function ofSettings(members: Members): DefaultAclChange['entries'] {
@@ -51,11 +78,8 @@ function ofView(view: string, members: Members): StreamAcl {
 }
 
 /** `missing` takes the place of each list that the value lacks. */
-function readLists(value: unknown = {}, field: string, missing: readonly string[] | null): StreamAcl {
-  if (typeof value !== 'object' || value === null || Array.isArray(value)) {
-    throw invalidArgument(field, 'is not a JSON object');
-  }
-  const members = value as Members;
+function readLists(members: unknown = {}, field: string, missing: readonly string[] | null): StreamAcl {
+  if (!isObject(members)) throw invalidArgument(field, 'is not a JSON object');
   checkMembers(members, field, Object.values(ACL_MEMBERS));
   const acl = { ...NO_LISTS };
   for (const list of ACL_LISTS) {

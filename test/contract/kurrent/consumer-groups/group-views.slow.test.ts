@@ -145,6 +145,18 @@ describe('parked events', () => {
     expect((await links(owner, ofCategory)).join()).not.toContain('s-1');
     await eventually('the end of the subscription', () => followed.failures.length === 1);
   });
+
+  it('are closed with the view that is their source, under a default ACL', async () => {
+    const { admin, ownerOf } = await securedSdk();
+    const user = await ownerOf('t-*', ['read']);
+    await admin.appendToStream('$settings', sdk.jsonEvent({ type: '$settings', data: {} }));
+    await admin.appendToStream('s-1', placed(1));
+    await park(admin, '$ce-s', 1);
+    const ofCategory = '$persistentsubscription-$ce-s::g-parked';
+    expect(await read(user, ofCategory)).toHaveLength(1);
+    await admin.setStreamMetadata('$ce-s', { acl: { readRoles: ['$admins'] } });
+    await expect(read(user, ofCategory)).rejects.toMatchObject(DENIED);
+  });
 });
 
 describe('a checkpoint', () => {

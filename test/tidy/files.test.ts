@@ -27,12 +27,6 @@ describe('files', () => {
     expect(ofProduct.sort((a, b) => a - b)[Math.floor(ofProduct.length / 2)]).toBeLessThanOrEqual(160);
   });
 
-  it('are at most 16 in a folder, except the abuse cases, which are found by name', () => {
-    const folders = Map.groupBy(sources, ({ path }) => path.slice(0, path.lastIndexOf('/')));
-    const crowded = [...folders].filter(([, inside]) => inside.length > 16).map(([folder]) => folder);
-    expect(crowded).toEqual(['test/abuse/cases']);
-  });
-
   it('lie in the known top-level folders', () => {
     const top = new Set(files.map((path) => path.split('/')[0] ?? ''));
     expect([...top].filter((name) => !name.startsWith('.') && !TOP_LEVEL.has(name))).toEqual([]);

@@ -43,7 +43,7 @@ import type { SubscriptionTarget } from './read/subscription-requests.ts';
 import { timeLeft } from './connection/time-left.ts';
 import type { TransactionOptions, TransactionPart } from './append/transaction.ts';
 import { APPEND, TRANSACTION } from './append/shared-appends.ts';
-import { transactionMessage } from './append/transaction.ts';
+import { transactionMessage, withImports } from './append/transaction.ts';
 import { Traces } from './traces/traces.ts';
 import type { TracedEvent } from './traces/traces.ts';
 import { EventCodec } from './typed/event-codec.ts';
@@ -185,7 +185,7 @@ export class GraveyarClient {
     const request = (): Uint8Array => {
       const message = transactionMessage(parts, options);
       span?.stamp(message.appends, parts);
-      return AppendTransactionRequest.encode(message).finish();
+      return AppendTransactionRequest.encode(withImports(message, parts)).finish();
     };
     const results = this.#caller.append(TRANSACTION, request, options).then(({ appends }) => appends);
     return span?.endWith(results) ?? results;

@@ -35,6 +35,7 @@ export type {
   StreamMetadataState,
 } from './stream-metadata.ts';
 export type { EraseOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
+export type { SourcePosition } from '../domain/event.ts';
 export type { RecordedEvent } from './read/recorded-event.ts';
 export type { EventStream } from './read/event-stream.ts';
 export type { ReadLimits } from './read/read-limits.ts';

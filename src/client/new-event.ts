@@ -5,6 +5,7 @@
  * append.
  */
 import { randomUUID } from 'node:crypto';
+import type { SourcePosition } from '../domain/event.ts';
 import type { Event, ExpectedVersion as ExpectedVersionMessage } from '../wire/gen/graveyar/v1/event_store.ts';
 import {
   asArray,
@@ -72,6 +73,11 @@ export interface NewEvent {
   /** Data about the event. Bytes are sent unchanged, any other value as JSON. */
   readonly metadata?: Bytes | JsonInput;
   readonly tags?: readonly string[];
+  /**
+   * For imports: the event's place in the store that it comes from. Only a transaction with
+   * `sequence` sends it. All events of a part must have one, or none of them.
+   */
+  readonly sourcePosition?: SourcePosition | undefined;
 }
 
 /** The state a stream must be in. A number is the revision of its last event. */

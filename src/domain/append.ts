@@ -2,6 +2,7 @@
  * Appends, as requested and as decided. Pure data.
  */
 import type { ErasureRequest } from './removal/erasure.ts';
+import type { StoreError } from './errors.ts';
 import type { EventId, ProposedEvent } from './event.ts';
 import type { Query } from './query/query.ts';
 import type { Retention } from './removal/retention.ts';
@@ -25,6 +26,10 @@ export interface StreamAppend {
    * store may take a later or an earlier time, because event times never go back.
    */
   readonly createdAt?: number | undefined;
+  /** Only in a sequence: the revision that the first event must get. See `decide-jump.ts`. */
+  readonly firstRevision?: number | undefined;
+  /** Set if the caller may not delete. Returns the error for a jump that would remove events. */
+  readonly refuseRemoval?: () => StoreError;
   /** Whether the caller asks that a conflict bring the events after the expected version. */
   readonly missedEvents?: boolean;
   /** The store that the expected version was read from. By default, any store is accepted. */
@@ -147,6 +152,11 @@ export interface DecisionNeed {
   readonly streams: ReadonlyMap<string, readonly Pick<ProposedEvent, 'id'>[]>;
   /** Streams whose metadata documents are needed. Default: none. */
   readonly documents?: readonly string[];
+  /**
+   * The highest first revision that an append names, by stream id. A stream that ends before it may
+   * jump, so its document and the head of its metadata stream are needed too. Default: none.
+   */
+  readonly firstRevisions?: ReadonlyMap<string, number>;
 }
 
 /**

@@ -10,6 +10,7 @@
 import type { Append, AppendCondition, DecidedAppend, StreamAppend } from './append.ts';
 import { beyondEnd } from './beyond-end.ts';
 import { checkErasure, resolveErasure } from './removal/decide-erasure.ts';
+import { checkFirstRevision, decideJump } from './removal/decide-jump.ts';
 import { checkWriteBack, isRedundantChange, resolveChange, subjectOfPart } from './removal/decide-metadata.ts';
 import type { DecisionPlace, DecisionView, StreamView } from './decision-view.ts';
 import { StoreError, streamTombstoned } from './errors.ts';
@@ -41,7 +42,7 @@ export interface Duplicate {
 export type Decision =
   /**
    * One part for each stream, in the order of the append. Positions are consecutive from the
-   * place's.
+   * place's. A jump has its metadata event as a further part before them.
    */
   | { readonly kind: 'accepted'; readonly parts: readonly DecidedAppend[] }
   | Duplicate
@@ -62,7 +63,8 @@ export type Decision =
  * 0. No stream may be tombstoned, else STREAM_TOMBSTONED. Tombstoning it again succeeds, as does
  *    deleting a deleted stream. Its events can still be erased.
  * 1. For each stream: if all event ids exist since its last deletion, contiguous and in this order,
- *    the part is a repetition. If none exists, it is new. Otherwise EVENT_ID_CONFLICT.
+ *    the part is a repetition. If none exists, it is new. Otherwise EVENT_ID_CONFLICT. A
+ *    repetition must also begin at the first revision that the part names.
  * 2. If all parts are repetitions, the append succeeds with the original revisions. If only some
  *    are, EVENT_ID_CONFLICT, because an append is atomic. Deletions that follow repeated events
  *    may have new ids, because most clients generate them: see {@link Duplicate.deletions}.
@@ -100,7 +102,7 @@ export function decide(append: Append, view: DecisionView, place: DecisionPlace)
     return { kind: 'duplicate', parts: duplicates.slice(0, count), deletions: { parts: whole.slice(count), conflict } };
   }
   for (const [index, part] of append.streams.entries()) {
-    const error = checkPart(part, streams[index], view);
+    const error = checkPart(part, streams[index], view) ?? checkFirstRevision(part, view);
     if (error !== null) return { kind: 'rejected', error };
   }
   const failed = append.checks === undefined ? null : decideChecks(append.checks, view);
@@ -183,6 +185,9 @@ function findRepetition(
     }
   }
   if (firstRevision === undefined) return null;
+  if (part.firstRevision !== undefined && part.firstRevision !== firstRevision) {
+    return eventIdConflict(part, 0, firstRevision, `the append asks for revision ${part.firstRevision}`);
+  }
   return { streamId: part.streamId, firstRevision, lastRevision: firstRevision + part.events.length - 1 };
 }
 
@@ -225,15 +230,17 @@ function accept(
   view: DecisionView,
   place: DecisionPlace,
 ): DecidedAppend[] {
-  let position = place.nextPosition;
+  // The parts of a sequence are decided one by one, so only the first part can be a jump.
+  const jump = append.streams[0] === undefined ? null : decideJump(append.streams[0], view, place);
+  let position = place.nextPosition + (jump?.events.length ?? 0);
   // The ends of streams after their earlier parts. Most appends have a single part.
   const ends = streams.length > 1 ? new Map<string, { streamNumber: number; lastRevision: number }>() : null;
-  return append.streams.map((part, index) => {
+  const parts = append.streams.map((part, index) => {
     const head = ends?.get(part.streamId) ?? streams[index]?.head;
     const decided: DecidedAppend = {
       streamId: part.streamId,
       streamNumber: head?.streamNumber ?? position,
-      firstRevision: head === undefined ? 0 : head.lastRevision + 1,
+      firstRevision: part.firstRevision ?? (head === undefined ? 0 : head.lastRevision + 1),
       firstPosition: position,
       createdAt: place.createdAt,
       events: resolveEvents(part, view, place.createdAt),
@@ -244,6 +251,7 @@ function accept(
     ends?.set(part.streamId, { streamNumber, lastRevision: firstRevision + part.events.length - 1 });
     return decided;
   });
+  return jump === null ? parts : [jump, ...parts];
 }
 
 /** The events as they are stored. */

@@ -2,7 +2,7 @@
  * Events, as appended and as stored. Pure data, independent of wire and disk formats.
  *
  * A *position* is an event's place in the whole store, a *revision* its place in its stream. Both
- * start at 0, have no gaps, and are safe integers.
+ * start at 0, and are safe integers. They have no gaps, except that an import may skip revisions.
  */
 
 /**
@@ -10,6 +10,13 @@
  * key.
  */
 export type EventId = string;
+
+/** The place of an imported event in `$all` of the store that it came from. */
+export interface SourcePosition {
+  /** The events of an explicit transaction share their commit position. */
+  readonly commit: number;
+  readonly prepare: number;
+}
 
 /** An event to append. Its fields have been validated against `limits.ts`. */
 export interface ProposedEvent {
@@ -20,6 +27,8 @@ export interface ProposedEvent {
   readonly metadata: Uint8Array;
   /** Without duplicates. */
   readonly tags: readonly string[];
+  /** Only imports set this, for all events of a part or for none. An erasure keeps it. */
+  readonly sourcePosition?: SourcePosition | undefined;
   /** The length of all values except the id, if the event knows it without decoding them. */
   readonly valueBytes?: number;
 }

@@ -28,6 +28,8 @@ export const limits = {
   streamsPerTransaction: 100,
   /** Parts of a transaction with the option `sequence`, which imports use. */
   appendsPerSequence: 1000,
+  /** The revision at which an imported append may begin. */
+  importedRevision: 2 ** 40,
   /** A stream's metadata, encoded as JSON. */
   streamMetadataBytes: 64 * KiB,
   /** Users and roles in one access control list of a stream. */

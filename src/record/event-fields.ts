@@ -4,10 +4,10 @@
  * and each event is encoded only once. A test compares them with the generated code.
  *
  * Wire format: https://protobuf.dev/programming-guides/encoding/. Field order: id, type, tags,
- * content type, stream id, revision, position, created at, data, metadata. The fields that filters
- * use come first, so they are found without touching the payload. Fields with default values are
- * omitted. Protobuf decoders accept fields in any order. An erased event has no tags, content type,
- * data and metadata, and ends with the field `erased`.
+ * content type, stream id, revision, position, created at, source position, data, metadata. The
+ * fields that filters use come first, so they are found without touching the payload. Fields with
+ * default values are omitted. Protobuf decoders accept fields in any order. An erased event has no
+ * tags, content type, data and metadata, and ends with the field `erased`.
  */
 
 /**
@@ -25,6 +25,11 @@ export const REVISION = 0x40;
 export const POSITION = 0x48;
 export const CREATED_AT = 0x50;
 export const ERASED = 0x58;
+export const SOURCE_POSITION = 0x62;
+
+/** The tags within a source position. */
+export const COMMIT = 0x08;
+export const PREPARE = 0x10;
 
 /** The tag of `ReadResponse.events`, which precedes each event's length. */
 export const EVENT_TAG = 0x0a;

@@ -1,11 +1,12 @@
 /**
  * Decodes one event; see `event-fields.ts`. Fields that are not asked for are skipped.
  */
-import type { EventFacts, EventId, RecordedEvent } from '../domain/event.ts';
+import type { EventFacts, EventId, RecordedEvent, SourcePosition } from '../domain/event.ts';
 import { FieldCursor } from '../lib/field-cursor.ts';
 import { readVarint, varintEnd } from '../lib/varint.ts';
 import { asBuffer, readUtf8 } from './utf8.ts';
 import {
+  COMMIT,
   CONTENT_TYPE,
   CREATED_AT,
   DATA,
@@ -15,7 +16,9 @@ import {
   ID,
   METADATA,
   POSITION,
+  PREPARE,
   REVISION,
+  SOURCE_POSITION,
   STREAM_ID,
   TAGS,
   TYPE,
@@ -100,6 +103,7 @@ export function readEvent(bytes: Uint8Array, start: number, end: number): Record
   let position = 0;
   let createdAt = 0;
   let erased = false;
+  let sourcePosition: SourcePosition | undefined;
   const tags: string[] = [];
   while (reader.step()) {
     if (reader.tag === ID) id = text();
@@ -113,10 +117,24 @@ export function readEvent(bytes: Uint8Array, start: number, end: number): Record
     else if (reader.tag === DATA) data = bytes.subarray(reader.start, reader.end);
     else if (reader.tag === METADATA) metadata = bytes.subarray(reader.start, reader.end);
     else if (reader.tag === ERASED) erased = reader.number === 1;
+    else if (reader.tag === SOURCE_POSITION) sourcePosition = readSourcePosition(bytes, reader.start, reader.end);
     else throw unknownField(reader.tag);
   }
   const event = { id, type, data, contentType, metadata, tags, streamId, revision, position, createdAt };
+  if (sourcePosition !== undefined) Object.assign(event, { sourcePosition });
   return erased ? { ...event, erased } : event;
+}
+
+/** Decodes the value of the field `source_position`. Throws a RangeError if it is damaged. */
+export function readSourcePosition(bytes: Uint8Array, start: number, end: number): SourcePosition {
+  const reader = new FieldCursor(bytes, start, end);
+  const source = { commit: 0, prepare: 0 };
+  while (reader.step()) {
+    if (reader.tag === COMMIT) source.commit = reader.number;
+    else if (reader.tag === PREPARE) source.prepare = reader.number;
+    else throw unknownField(reader.tag);
+  }
+  return source;
 }
 
 /**
@@ -148,6 +166,7 @@ export function isEventOf(
     } else if (tag === REVISION) revision = reader.number;
     else if (tag === POSITION) position = reader.number;
     else if (tag === CREATED_AT) createdAt = reader.number;
+    else if (tag === SOURCE_POSITION) readSourcePosition(bytes, reader.start, reader.end);
     else if (!CONTENT_FIELDS.includes(tag)) throw unknownField(tag);
   }
   const isInPlace = revision === record.firstRevision + ordinal && position === record.firstPosition + ordinal;
@@ -176,6 +195,14 @@ export function erasedMessage(bytes: Uint8Array, start: number, end: number): Ui
   return Buffer.concat([...kept, Uint8Array.of(ERASED, 1)]);
 }
 
-const KEPT_WHEN_ERASED: ReadonlySet<number> = new Set([ID, TYPE, STREAM_ID, REVISION, POSITION, CREATED_AT]);
+const KEPT_WHEN_ERASED: ReadonlySet<number> = new Set([
+  ID,
+  TYPE,
+  STREAM_ID,
+  REVISION,
+  POSITION,
+  CREATED_AT,
+  SOURCE_POSITION,
+]);
 
 const NO_BYTES: Uint8Array = new Uint8Array(0);

@@ -47,8 +47,10 @@ const OFFSET_SIZE = 4;
 /** Bytes before the stream id. */
 export const RECORD_HEADER_BYTES = STREAM_ID;
 
-/** The only flag: the next record belongs to the same transaction. */
+/** This flag says that the next record belongs to the same transaction. */
 const CONTINUES = 1;
+/** This flag says that the events have source positions. Releases before 0.5.0 refuse it. */
+const HAS_SOURCE_POSITIONS = 4;
 
 /** The sizes needed to write a record: of the whole record, and of each event's message. */
 export interface RecordPlan {
@@ -88,7 +90,8 @@ export function planRecord(append: DecidedAppend): RecordPlan {
 export function writeRecord(target: Buffer, at: number, plan: RecordPlan): void {
   const { append, streamIdLength, messageLengths } = plan;
   target[at] = RECORD_VERSION;
-  target[at + FLAGS] = append.continues === true ? CONTINUES : 0;
+  const sourceFlag = append.events[0]?.sourcePosition === undefined ? 0 : HAS_SOURCE_POSITIONS;
+  target[at + FLAGS] = (append.continues === true ? CONTINUES : 0) | sourceFlag;
   writeU16(target, at + STREAM_ID_LENGTH, streamIdLength);
   writeU32(target, at + COUNT, append.events.length);
   writeU64(target, at + FIRST_POSITION, append.firstPosition);
@@ -154,10 +157,10 @@ export class StoredRecord implements StoredAppend {
     this.firstPosition = bytes.length < STREAM_ID ? NaN : readU64(bytes, FIRST_POSITION);
     if (Number.isNaN(this.firstPosition)) throw this.#corrupt('its header is truncated or damaged');
     const flags = bytes[FLAGS] ?? 0;
-    if (bytes[0] !== RECORD_VERSION || (flags & ~CONTINUES) !== 0) {
+    if (bytes[0] !== RECORD_VERSION || (flags & ~(CONTINUES | HAS_SOURCE_POSITIONS)) !== 0) {
       throw this.#corrupt(`version ${bytes[0] ?? 0} with flags ${flags} is unknown`);
     }
-    this.continues = flags === CONTINUES;
+    this.continues = (flags & CONTINUES) !== 0;
     this.streamIdLength = readU16(bytes, STREAM_ID_LENGTH);
     this.count = readU32(bytes, COUNT);
     this.firstRevision = readU64(bytes, FIRST_REVISION);
@@ -178,6 +181,10 @@ export class StoredRecord implements StoredAppend {
   /** See {@link RecordHints}. Null for a record that was not encoded in this process. */
   get idHashes(): readonly number[] | null {
     return this.#idHashes;
+  }
+
+  get hasSourcePositions(): boolean {
+    return ((this.bytes[FLAGS] ?? 0) & HAS_SOURCE_POSITIONS) !== 0;
   }
 
   get isSystem(): boolean {

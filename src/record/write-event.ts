@@ -2,17 +2,20 @@
  * Encodes one event; see `event-fields.ts`.
  */
 import { CanonicalEvent } from './canonical-event.ts';
-import type { ProposedEvent } from '../domain/event.ts';
+import type { ProposedEvent, SourcePosition } from '../domain/event.ts';
 import { varintLength, writeVarint } from '../lib/varint.ts';
 import { utf8Length, writeUtf8 } from './utf8.ts';
 import {
+  COMMIT,
   CONTENT_TYPE,
   CREATED_AT,
   DATA,
   ID,
   METADATA,
   POSITION,
+  PREPARE,
   REVISION,
+  SOURCE_POSITION,
   STREAM_ID,
   TAGS,
   TYPE,
@@ -37,6 +40,7 @@ export function eventLength(event: ProposedEvent, place: EventPlace): number {
   if (event instanceof CanonicalEvent) return length + event.end - event.start;
   length += textLength(event.id) + textLength(event.type) + textLength(event.contentType);
   for (const tag of event.tags) length += fieldLength(utf8Length(tag));
+  if (event.sourcePosition !== undefined) length += fieldLength(sourceLength(event.sourcePosition));
   return length + bytesLength(event.data) + bytesLength(event.metadata);
 }
 
@@ -48,6 +52,7 @@ export function writeEvent(target: Buffer, at: number, event: ProposedEvent, pla
   for (const tag of event.tags) offset = writeField(target, offset, TAGS, tag, utf8Length(tag));
   offset = writeText(target, offset, CONTENT_TYPE, event.contentType);
   offset = writePlace(target, offset, place);
+  if (event.sourcePosition !== undefined) offset = writeSource(target, offset, event.sourcePosition);
   offset = writeBytes(target, offset, DATA, event.data);
   return writeBytes(target, offset, METADATA, event.metadata);
 }
@@ -77,6 +82,16 @@ function writePlace(target: Buffer, at: number, place: EventPlace): number {
   offset = writeNumber(target, offset, REVISION, place.revision);
   offset = writeNumber(target, offset, POSITION, place.position);
   return writeNumber(target, offset, CREATED_AT, place.createdAt);
+}
+
+function sourceLength({ commit, prepare }: SourcePosition): number {
+  return numberLength(commit) + numberLength(prepare);
+}
+
+function writeSource(target: Buffer, at: number, source: SourcePosition): number {
+  target[at] = SOURCE_POSITION;
+  const offset = writeVarint(target, at + 1, sourceLength(source));
+  return writeNumber(target, writeNumber(target, offset, COMMIT, source.commit), PREPARE, source.prepare);
 }
 
 function fieldLength(length: number): number {

@@ -78,7 +78,19 @@ export class GuardedPipeline implements CallerPipeline {
   }
 
   append(asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
+    if (asked.isSequence === true && asked.streams.some(mayJump)) return this.#appendJumps(asked, signal);
     return asked.condition === null ? this.#append(asked, signal) : this.#appendIf(asked.condition, asked, signal);
+  }
+
+  /** Only the decision knows whether a part removes events, so the part brings its refusal. */
+  async #appendJumps(asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
+    if (this.identity !== null) await this.#parts.caughtUp(signal);
+    if (isAdministrator(this.#caller.rights())) return this.#append(asked, signal);
+    const guard = async (part: StreamAppend): Promise<StreamAppend> => {
+      if (!mayJump(part) || (await this.#may(NEEDS.delete, part.streamId))) return part;
+      return { ...part, refuseRemoval: () => this.#caller.refuse('delete', `stream ${JSON.stringify(part.streamId)}`) };
+    };
+    return this.#append({ ...asked, streams: await Promise.all(asked.streams.map(guard)) }, signal);
   }
 
   async #appendIf(condition: AppendCondition, asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
@@ -311,6 +323,10 @@ export class GuardedPipeline implements CallerPipeline {
     const message = `the ACL of ${target} does not give user "${rights.user}" the action "${need.action}"`;
     return new StoreError(denied.code, `${message}; nothing was done`, denied.details);
   }
+}
+
+function mayJump({ firstRevision = 0 }: StreamAppend): boolean {
+  return firstRevision > 0;
 }
 
 function hiddenMatch({ afterPosition }: AppendCondition): StoreError {

@@ -183,7 +183,12 @@ describe('a cluster of three', { timeout: 180_000 }, () => {
     const [other] = cluster.nodes.filter((node) => node !== leader);
     const plain = new RawClient(other?.address ?? '');
     const ask = (...appends: ReturnType<typeof appendMessage>[]): Promise<Buffer | RawFailure> => {
-      const request = AppendTransactionRequest.encode({ appends, condition: undefined, deletions: [] }).finish();
+      const request = AppendTransactionRequest.encode({
+        appends,
+        condition: undefined,
+        imports: [],
+        deletions: [],
+      }).finish();
       return plain.unary('AppendTransaction', request, { deadline: Date.now() + 20_000 });
     };
     const parts = ['x', 'y'].map((stream) => appendMessage(stream, [{ type: 't', data: '0' }], 'no-stream'));

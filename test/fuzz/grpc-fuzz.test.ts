@@ -44,6 +44,7 @@ const samples: Record<string, Uint8Array> = {
   AppendTransaction: AppendTransactionRequest.encode({
     appends: [{ ...append, events: [event] }],
     condition: { query, afterPosition: 3 },
+    imports: [],
     deletions: [],
   }).finish(),
   AppendSession: AppendSessionRequest.encode({

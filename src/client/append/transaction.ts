@@ -3,8 +3,12 @@
  */
 import type { Query } from '../../domain/query/query.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
-import type { AppendCondition, AppendTransactionRequest } from '../../wire/gen/graveyar/v1/event_store.ts';
-import { asNumber, checkList, checkOptions, checkOptionalWhole, invalid } from '../arguments.ts';
+import type {
+  AppendCondition,
+  AppendTransactionRequest,
+  ImportedAppend,
+} from '../../wire/gen/graveyar/v1/event_store.ts';
+import { asNumber, checkList, checkOptions, checkOptionalWhole, checkWhole, invalid } from '../arguments.ts';
 import type { CallOptions } from '../client-options.ts';
 import { appendMessage } from '../new-event.ts';
 import type { Expected, NewEvent } from '../new-event.ts';
@@ -20,6 +24,13 @@ export interface TransactionPart {
   readonly expectedVersion?: Expected;
   /** Only with `sequence`: when the events were created, in microseconds since the epoch. */
   readonly createdAt?: number | undefined;
+  /**
+   * Only with `sequence`: the revision of the first event. A revision that the stream has passed is
+   * refused, unless the part is a repetition. A revision above the stream's next one truncates the
+   * stream there. If that removes events, it needs the right to delete. Servers before 0.5.0 refuse
+   * the call.
+   */
+  readonly firstRevision?: number | undefined;
 }
 
 /** Options of `GraveyarClient.transaction`. */
@@ -65,6 +76,7 @@ export function transactionMessage(
       if (sequence !== true || createdAt === undefined) return message;
       return { ...message, createdAt: checkOptionalWhole(createdAt, `${field}.createdAt`) };
     }),
+    imports: [],
     condition: condition && {
       ...matchFields(condition),
       afterPosition: checkOptionalWhole(asNumber(condition.afterPosition ?? undefined), 'condition.afterPosition'),
@@ -76,6 +88,35 @@ export function transactionMessage(
       return deletionMessage(deletion as StreamDeletion, deletionId, `${field}.`);
     }),
   };
+}
+
+/**
+ * Moves the appends of the message to `imports`, if any of its parts brings a place from another
+ * store. Throws {@link InvalidArgumentError}.
+ */
+export function withImports(
+  message: AppendTransactionRequest,
+  parts: readonly TransactionPart[],
+): AppendTransactionRequest {
+  const placed = parts.findIndex(({ firstRevision }) => firstRevision !== undefined);
+  if (message.sequence !== true) {
+    if (placed !== -1) throw invalid(`parts[${placed}].firstRevision`, 'is set', 'only with the option sequence');
+    return message;
+  }
+  if (placed === -1 && !parts.some(hasSourcePositions)) return message;
+  const imports = parts.map((part, at): ImportedAppend => ({
+    append: message.appends[at],
+    firstRevision: checkOptionalWhole(part.firstRevision, `parts[${at}].firstRevision`),
+    sourcePositions: (hasSourcePositions(part) ? part.events : []).map(({ sourcePosition }, i) => ({
+      commit: checkWhole(sourcePosition?.commit, `parts[${at}].events[${i}].sourcePosition.commit`),
+      prepare: checkWhole(sourcePosition?.prepare, `parts[${at}].events[${i}].sourcePosition.prepare`),
+    })),
+  }));
+  return { ...message, appends: [], imports };
+}
+
+function hasSourcePositions({ events }: TransactionPart): boolean {
+  return events.some(({ sourcePosition }) => sourcePosition !== undefined);
 }
 
 function matchFields({ query, all }: { readonly query?: unknown; readonly all?: unknown }): AppendCondition {

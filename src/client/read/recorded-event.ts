@@ -3,10 +3,11 @@
  * string and copies all data, which would cost more than the rest of a read. A test compares both.
  */
 import { isUtf8 } from 'node:buffer';
-import type { RecordedEvent as RecordedEventFields } from '../../domain/event.ts';
+import type { RecordedEvent as RecordedEventFields, SourcePosition } from '../../domain/event.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { SearchProgress, StoreIdentity as StoreMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { RequestReader, skip } from '../../wire/request-reader.ts';
+import { decodeSourcePosition } from '../../wire/source-position.ts';
 
 const noBytes = new Uint8Array(0);
 const textDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
@@ -31,6 +32,8 @@ export class RecordedEvent implements RecordedEventFields {
   createdAt = 0;
   /** The event was erased: it has no data, metadata, content type and tags. */
   erased = false;
+  /** Its place in `$all` of the store that `import --from` took it from. Other events have none. */
+  declare sourcePosition?: SourcePosition;
 
   /** When the event was appended, to the millisecond. */
   get created(): Date {
@@ -153,6 +156,7 @@ export function readEvent(reader: RequestReader, end: number): RecordedEvent {
     else if (tag === 72) event.position = reader.safeInteger();
     else if (tag === 80) event.createdAt = reader.safeInteger();
     else if (tag === 88) event.erased = reader.bool();
+    else if (tag === 98) event.sourcePosition = decodeSourcePosition(reader, reader.nestedEnd(end));
     // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- skip() rejects invalid wire types
     else reader.skip(tag & 7, tag >>> 3);
   }

@@ -80,7 +80,7 @@ export function resolveChange(
       case 'delete':
         return changeRetention(view.retention(subject), data, lastRevision, createdAt);
       case 'tombstone':
-        return tombstone(lastRevision);
+        return tombstone(lastRevision, view.retention(subject).skippedBelow);
       default:
         return unreachable(change, 'metadata change');
     }

@@ -21,6 +21,8 @@ export interface Retention {
    * append may use them again.
    */
   readonly forgottenBelow: number;
+  /** An import has skipped revisions below this one. It is never above `removedBelow`. */
+  readonly skippedBelow?: number | undefined;
   /** When it was deleted last, in microseconds. Releases before 0.3.0 do not record that. */
   readonly deletedAt?: number | undefined;
   /** Events created before this time are removed. Microseconds since the epoch. */
@@ -92,6 +94,7 @@ export function changeRetention(
     // Do not remove future events: a truncation beyond the end removes only the existing ones.
     removedBelow: Math.max(before.revision, Math.min(rules.truncateBefore ?? 0, next)),
     forgottenBelow: rules.deletes ? next : previous.forgottenBelow,
+    skippedBelow: previous.skippedBelow,
     deletedAt: rules.deletes ? createdAt : previous.deletedAt,
     removedBefore: before.createdAt,
     maxCount: rules.maxCount,
@@ -102,9 +105,9 @@ export function changeRetention(
 }
 
 /** The retention of a tombstoned stream. */
-export function tombstone(lastRevision: number | null): Retention {
+export function tombstone(lastRevision: number | null, skippedBelow?: number): Retention {
   const next = lastRevision === null ? 0 : lastRevision + 1;
-  return { ...KEEP_ALL, removedBelow: next, forgottenBelow: next, state: 'tombstoned' };
+  return { ...KEEP_ALL, removedBelow: next, forgottenBelow: next, skippedBelow, state: 'tombstoned' };
 }
 
 /** Whether the retention removes nothing, as without metadata. */
@@ -121,13 +124,12 @@ export function encodeRetention(retention: Retention): Uint8Array {
 export function decodeRetention(bytes: Uint8Array): Retention {
   const found = parseObject(new TextDecoder().decode(bytes))?.['retention'];
   if (typeof found !== 'object' || found === null) return KEEP_ALL;
-  const { removedBelow, forgottenBelow, deletedAt, removedBefore, maxCount, maxAge, state } = found as Record<
-    string,
-    unknown
-  >;
+  const fields = found as Record<string, unknown>;
+  const { removedBelow, forgottenBelow, skippedBelow, deletedAt, removedBefore, maxCount, maxAge, state } = fields;
   return {
     removedBelow: count(removedBelow) ?? 0,
     forgottenBelow: count(forgottenBelow) ?? 0,
+    skippedBelow: count(skippedBelow) ?? undefined,
     deletedAt: count(deletedAt) ?? undefined,
     removedBefore: count(removedBefore) ?? 0,
     maxCount: count(maxCount),

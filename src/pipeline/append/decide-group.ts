@@ -12,6 +12,7 @@ import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { defined } from '../../lib/assert.ts';
+import { MiB } from '../../lib/sizes.ts';
 import { formatEventTime } from '../../lib/text/event-time.ts';
 import type { Store } from '../../ports/store.ts';
 import { END_OF_IMPORT, isOwnAppend } from '../system/await-import.ts';
@@ -35,6 +36,9 @@ type Answer = AppendDecision['answer'];
 
 /** The time 0 stands for a store without events. */
 const EARLIEST_MICROS = 1;
+
+/** A jump copies its stream's metadata, which the size of the request does not account for. */
+const COPIED_BYTES_MAX = 4 * MiB;
 
 export interface DecidedGroup {
   /** In the order of the group, without appends that were answered before. */
@@ -70,6 +74,7 @@ export function decideGroup(
   const accepted: DecidedAppend[] = [];
   const postponed: PendingAppend[] = [];
   let { awaitsImport } = time;
+  const copies = { bytes: 0 };
 
   /** Returns null if the condition of the append needs a search. */
   const decideOne = (append: Append, pending: PendingAppend | null): Answer | null => {
@@ -85,14 +90,15 @@ export function decideGroup(
     const refusal =
       (time.clock.isHeld ? refusalOfOldTime(append, view) : null) ??
       (pending?.append.isSequence === true ? refusalOfOtherTime(asked ?? createdAt, createdAt) : null) ??
-      (pending === null ? null : refusalOf(append, pending.bytes, store));
+      (pending === null ? null : refusalOf(append, pending.bytes, store)) ??
+      refusalOfCopy(append, decision.parts, copies);
     if (refusal !== null) return refusal;
     for (const part of decision.parts) {
       inFlight.add(part);
       accepted.push(part);
     }
     if (asked === undefined && !isBackdated) awaitsImport = false;
-    return decision.parts.map(acceptedResult);
+    return requestedParts(append, decision.parts).map(acceptedResult);
   };
 
   for (const pending of group) {
@@ -112,10 +118,10 @@ export function decideGroup(
 }
 
 /** Decides the parts as single appends until one is refused. Fails only if the first one is. */
-function decideSequence({ streams }: Append, decideOne: (append: Append) => Answer | null): Answer {
+function decideSequence({ streams, level }: Append, decideOne: (append: Append) => Answer | null): Answer {
   const answers: Answer[] = [];
   for (const part of streams) {
-    const answer = defined(decideOne({ streams: [part], condition: null }), 'an answer without a condition');
+    const answer = defined(decideOne({ streams: [part], condition: null, level }), 'an answer without a condition');
     if (!(answer instanceof StoreError)) answers.push(answer);
     else if (answers.length === 0) return answer;
     else break;
@@ -160,6 +166,20 @@ function refusalOf(append: Append, bytes: number, store: Store): StoreError | nu
   const isUpkeep = append.streams.every(({ streamId }) => isSystemStream(streamId));
   const overloaded = isErasure ? store.refuseErasure() : null;
   return outdated ?? overloaded ?? store.refuseAppend(bytes, isUpkeep ? 'upkeep' : 'events');
+}
+
+/** Counts the metadata that a jump copies, and refuses the jump if its group has too much. */
+function refusalOfCopy(append: Append, parts: readonly DecidedAppend[], copies: { bytes: number }): StoreError | null {
+  if (parts.length === append.streams.length) return null;
+  copies.bytes += parts[0]?.events[0]?.data.length ?? 0;
+  if (copies.bytes <= COPIED_BYTES_MAX) return null;
+  const message = `appends that skip revisions may copy ${COPIED_BYTES_MAX} bytes of stream metadata at once; nothing was appended: try again`;
+  return new StoreError('OVERLOADED', message, { queue: 'copied stream metadata, in bytes', limit: COPIED_BYTES_MAX });
+}
+
+/** Leaves out the metadata event of a jump. */
+function requestedParts(append: Append, parts: readonly DecidedAppend[]): readonly DecidedAppend[] {
+  return parts.length === append.streams.length ? parts : parts.slice(1);
 }
 
 function acceptedResult(part: DecidedAppend): AppendResult {
@@ -223,7 +243,7 @@ async function locateDeletion(
 ): Promise<AppendResult | null> {
   const { view } = sources;
   const subject = subjectOfPart(part);
-  const { state, forgottenBelow } = view.retention(subject);
+  const { state, forgottenBelow, skippedBelow = 0 } = view.retention(subject);
   const hasNewEvents = (view.stream(subject)?.head.lastRevision ?? -1) >= forgottenBelow;
   let high = view.stream(part.streamId)?.head.lastRevision;
   const end = await lastEvent;
@@ -233,7 +253,7 @@ async function locateDeletion(
   // A tombstone is final, and the store forgets the metadata events before it.
   if (part.change === 'tombstone') return state === 'tombstoned' ? locate(high) : null;
   if (forgottenBelow === 0) return null;
-  if (hasNewEvents && (await positionOf(subject, forgottenBelow, sources)) < end) return null;
+  if (hasNewEvents && (await positionOf(subject, Math.max(forgottenBelow, skippedBelow), sources)) < end) return null;
   // A binary search finds the first event of the metadata stream after `end`.
   let low = 0;
   while (low < high) {

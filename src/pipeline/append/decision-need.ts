@@ -15,6 +15,7 @@ export function needOf(group: readonly PendingAppend[], awaitsImport = false): D
   const streams = new Map<string, ProposedEvent[]>();
   if (awaitsImport) streams.set(IMPORT_STREAM, []);
   const documents: string[] = [];
+  let firstRevisions: Map<string, number> | undefined;
   const needHead = (streamId: string): void => {
     if (!streams.has(streamId)) streams.set(streamId, []);
   };
@@ -24,10 +25,14 @@ export function needOf(group: readonly PendingAppend[], awaitsImport = false): D
   };
   for (const { append } of group) {
     for (const part of append.streams) {
-      const { streamId, events } = part;
+      const { streamId, events, firstRevision } = part;
       const known = streams.get(streamId);
       if (known === undefined) streams.set(streamId, [...events]);
       else for (const event of events) known.push(event);
+      if (firstRevision !== undefined) {
+        firstRevisions ??= new Map();
+        firstRevisions.set(streamId, Math.max(firstRevision, firstRevisions.get(streamId) ?? 0));
+      }
       if (part.change === undefined && part.erasure === undefined) {
         if (countsMetadata(part.expectedVersion)) needVersion(part);
         continue;
@@ -38,5 +43,6 @@ export function needOf(group: readonly PendingAppend[], awaitsImport = false): D
     }
     append.checks?.forEach(needVersion);
   }
+  if (firstRevisions !== undefined) return { streams, documents, firstRevisions };
   return documents.length === 0 ? { streams } : { streams, documents };
 }

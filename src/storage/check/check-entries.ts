@@ -65,9 +65,9 @@ export async function eachChunk(
 }
 
 /**
- * Checks that the revisions of each stream begin at 0 and are contiguous, except for forgotten
- * ones, and that its positions ascend. Counts the streams and entries in the range, without the
- * entries that `isLeftover` excuses.
+ * Checks that the revisions of each stream begin at 0 and are contiguous, except for forgotten or
+ * skipped ones, and that its positions ascend. Counts the streams and entries in the range, without
+ * the entries that `isLeftover` excuses.
  */
 export async function checkStreamIndex(
   view: StateView,
@@ -98,7 +98,9 @@ export async function checkStreamIndex(
       }
       const isFirst = same === null && !isGap;
       if (
-        isFirst ? place.firstPosition !== streamNumber : place.firstPosition <= (same?.firstPosition ?? streamNumber)
+        isFirst
+          ? place.firstPosition !== streamNumber
+          : place.firstPosition <= (same?.firstPosition ?? streamNumber - 1)
       ) {
         problems.add('order', `${name} has revision ${firstRevision} at position ${place.firstPosition}, out of order`);
       }
@@ -108,12 +110,12 @@ export async function checkStreamIndex(
   return { streams, records };
 }
 
-/** Whether members may have forgotten all events of the record's stream before the record. */
+/** Whether the revisions of the record's stream before the record may be forgotten or skipped. */
 async function isForgotten(view: StateView, firstRevision: number, place: RecordPlace): Promise<boolean> {
   const item = await itemWith(view, place.firstPosition);
   if (item instanceof RemovedRange) return false;
-  const [forgottenBelow = 0] = await view.forgottenBelow([item.streamId]);
-  return firstRevision <= forgottenBelow;
+  const [gapsBelow = 0] = await view.gapsBelow([item.streamId]);
+  return firstRevision <= gapsBelow;
 }
 
 /**

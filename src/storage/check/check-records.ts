@@ -167,7 +167,8 @@ export class RecordCheck {
     const { firstPosition, firstRevision, count, streamNumber, streamId } = record;
     const { counts } = this;
     const name = `record at position ${firstPosition}`;
-    if (firstRevision === 0 ? streamNumber !== firstPosition : streamNumber >= firstPosition) {
+    // An imported stream may begin above revision 0. The check of the stream index judges that gap.
+    if (firstRevision === 0 ? streamNumber !== firstPosition : streamNumber > firstPosition) {
       this.#problems.add('order', `${name}, revision ${firstRevision}, has stream number ${streamNumber}`);
     }
     counts.records += 1;

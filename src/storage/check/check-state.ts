@@ -61,8 +61,8 @@ export async function checkState(keyValue: KeyValue, options: CheckStateOptions 
     end: total,
     tagKeys: { haveText: true },
     visible: (appends) => Promise.resolve(appends),
-    forgottenBelow: async (streamIds) =>
-      isConsistent ? ((await retentions?.forgottenBelow(streamIds)) ?? []) : streamIds.map(() => Infinity),
+    gapsBelow: async (streamIds) =>
+      isConsistent ? ((await retentions?.gapsBelow(streamIds)) ?? []) : streamIds.map(() => Infinity),
   };
   const eventIds = meta && new EventIdCheck(view, problems, meta.eventIds.shape, meta.eventIds.progress);
   const erased = meta && (await problems.guard(() => keyValue.getMany([metaKeys.erased])))?.[0];

@@ -195,7 +195,7 @@ export class FollowedState {
       end: this.end,
       tagKeys: { haveText: false },
       visible: (appends, head) => this.reads.visible(appends, erasures, head),
-      forgottenBelow: (streamIds) => this.#retentions.forgottenBelow(streamIds),
+      gapsBelow: (streamIds) => this.#retentions.gapsBelow(streamIds),
       refresh: async (position) => {
         await this.#parts.pages.settle(position);
         await this.#untilVisible((await this.#parts.logEnd(Math.max(0, this.end - 1))) - 1);

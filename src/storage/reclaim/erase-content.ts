@@ -134,8 +134,8 @@ async function* placesOf(
   }
   const { streamNumber } = head;
   // If a deletion was undone, the engine's files may have the reclaimed originals of the events.
-  const [forgottenBelow = 0] = await state.view().forgottenBelow([streamId]);
-  if (forgottenBelow > 0 && ranges.at(-1)?.[0] !== 0) yield { pages: [], isComplete: false, streamNumber };
+  const [gapsBelow = 0] = await state.view().gapsBelow([streamId]);
+  if (gapsBelow > 0 && ranges.at(-1)?.[0] !== 0) yield { pages: [], isComplete: false, streamNumber };
   /** The revisions of the last record that was found. It may contain hundreds of the ranges. */
   let known: RevisionRange = [0, -1];
   for (const [from, to] of ranges) {

@@ -61,12 +61,30 @@ export async function loadDecisionFacts(
     const head = found[i];
     if (head !== null && head !== undefined) heads.set(streamId, head);
   }
+  const jumping = need.firstRevisions === undefined ? [] : await loadJumping(view, need.firstRevisions, heads);
   return {
     heads,
     retentions: await loadRetentions(retentions, need),
-    documents: await loadDocuments(view, need, heads),
+    documents: await loadDocuments(view, jumping.concat(need.documents ?? []), need, heads),
     revisions: await loadRevisions(view, need, heads, eventIds),
   };
+}
+
+/** Returns the streams that may jump and have metadata. Adds their metadata streams to `heads`. */
+async function loadJumping(
+  view: StateView,
+  firstRevisions: ReadonlyMap<string, number>,
+  heads: Map<string, StreamHead>,
+): Promise<string[]> {
+  const streamIds = [...firstRevisions].flatMap(([streamId, revision]) =>
+    revision > (heads.get(streamId)?.lastRevision ?? -1) + 1 ? streamId : [],
+  );
+  const found = streamIds.length === 0 ? [] : await readHeads(view.keyValue, streamIds.map(metadataStreamOf));
+  for (const [i, streamId] of streamIds.entries()) {
+    const head = found[i] ?? null;
+    if (head !== null) heads.set(metadataStreamOf(streamId), head);
+  }
+  return streamIds.filter((streamId) => heads.has(metadataStreamOf(streamId)));
 }
 
 const NO_RETENTIONS: ReadonlyMap<string, Retention> = new Map();
@@ -82,7 +100,8 @@ async function loadRetentions(retentions: Retentions, need: DecisionNeed): Promi
 
 async function loadDocuments(
   view: StateView,
-  { documents: streamIds = [], streams }: DecisionNeed,
+  streamIds: readonly string[],
+  { streams }: DecisionNeed,
   heads: ReadonlyMap<string, StreamHead>,
 ): Promise<ReadonlyMap<string, Uint8Array>> {
   if (streamIds.length === 0) return NO_DOCUMENTS;

@@ -44,8 +44,9 @@ import { RecentHeads } from './recent-heads.ts';
 import { Retentions, retentionsIn } from './retentions.ts';
 import {
   FORMAT_WITHOUT_EMPTY_RUNS,
-  FORMAT_WITHOUT_STREAM_RUNS,
+  formatFor,
   readConsistentEnd,
+  readFormat,
   readMeta,
   writeFirstMeta,
   writeFormat,
@@ -100,7 +101,8 @@ export class EventState {
   readonly #history: HistoryChecksum;
   #consistentFrom: number;
   #consistentEnd: number | null = null;
-  #allowsEmptyRuns = false;
+  /** The stored format is known to be at least this. */
+  #leastFormat = 0;
   /** The write in progress. Stays set after a failure, because nothing may be applied then. */
   #applying: Promise<void> | null = null;
 
@@ -354,7 +356,9 @@ export class EventState {
     const system = appends.filter(({ isSystem }) => isSystem);
     const retentions = retentionsIn(system);
     const erasures = erasuresIn(system);
-    const raisesFormat = eventIds.hasEmptyRuns && !this.#allowsEmptyRuns && (await this.#hasOlderFormat());
+    const format = formatFor(appends, retentions, eventIds.hasEmptyRuns);
+    // The key-value store may have raised the format further.
+    const raisesFormat = format > this.#leastFormat && format > (await readFormat(this.#keyValue));
     let pages: readonly Page[] = [];
     await this.#keyValue.write((batch) => {
       pages = fresh.flatMap((group) => writeGroup(batch, group, heads, words));
@@ -362,7 +366,7 @@ export class EventState {
       for (const [streamId, value] of retentions) batch.put(retentionKey(streamId), value);
       writeErasures(batch, erasures);
       eventIds.write(batch);
-      if (raisesFormat) writeFormat(batch, FORMAT_WITHOUT_STREAM_RUNS);
+      if (raisesFormat) writeFormat(batch, format);
       if (confState !== null && confState !== this.#confState) batch.put(metaKeys.confState, confState);
       if (!this.isConsistent) writeInconsistency(batch, this.#consistentFrom, this.#consistentEnd, applied.index);
       batch.put(metaKeys.applied, encodeApplied(applied));
@@ -373,15 +377,9 @@ export class EventState {
     this.#erasures.take(erasures);
     this.reads.take(appends, pages);
     this.#confState = confState;
-    this.#allowsEmptyRuns ||= eventIds.hasEmptyRuns;
+    this.#leastFormat = Math.max(this.#leastFormat, format);
     eventIds.done();
     return appends;
-  }
-
-  /** Reads the format again, because the key-value store may have raised it further. */
-  async #hasOlderFormat(): Promise<boolean> {
-    const meta = await readMeta(this.#keyValue, 'the event state');
-    return (meta?.format ?? 0) < FORMAT_WITHOUT_STREAM_RUNS;
   }
 
   /**
@@ -444,7 +442,7 @@ export class EventState {
       end: this.#applied.nextPosition,
       tagKeys: this.#tagKeys,
       visible: (appends, head) => this.reads.visible(appends, erasures, head),
-      forgottenBelow: (streamIds) => this.#retentions.forgottenBelow(streamIds),
+      gapsBelow: (streamIds) => this.#retentions.gapsBelow(streamIds),
       refresh: this.#refresh,
     };
   }

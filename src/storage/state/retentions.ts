@@ -116,6 +116,12 @@ export class Retentions {
     });
   }
 
+  /** For each stream, in order: revisions below this one may be forgotten or skipped. */
+  async gapsBelow(streamIds: readonly string[]): Promise<readonly number[]> {
+    const forgotten = await this.forgottenBelow(streamIds);
+    return (await this.of(streamIds)).map(({ skippedBelow = 0 }, i) => Math.max(skippedBelow, forgotten[i] ?? 0));
+  }
+
   #hold(streamId: string, retention: Retention): void {
     if (this.#held.size >= HELD_MAX) this.#held.clear();
     this.#held.set(streamId, retention);

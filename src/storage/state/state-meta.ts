@@ -3,8 +3,10 @@
  * id index. Read once when the state is opened. Refuses newer formats.
  */
 import { StoreError } from '../../domain/errors.ts';
+import { decodeRetention } from '../../domain/removal/retention.ts';
 import { readU32, writeU32 } from '../../lib/big-endian.ts';
 import { corruption } from '../../record/corruption.ts';
+import type { StoredRecord } from '../../record/record.ts';
 import type { KeyValue, KeyValueReader, WriteBatch } from '../key-value/key-value.ts';
 import { metaKeys } from './keys.ts';
 import { decodeProgress, encodeProgress, NOTHING_INDEXED } from './event-id-index/index-shape.ts';
@@ -16,10 +18,11 @@ import type { AppliedState } from './values.ts';
  * The version of keys, values, pages, records and groups together. Increased with every change that
  * older code cannot read.
  */
-export const STATE_FORMAT = 4;
+export const STATE_FORMAT = 5;
 /** A state keeps an old format until a write needs a later one, so older versions can open it. */
 export const FORMAT_WITHOUT_EMPTY_RUNS = 2;
 export const FORMAT_WITHOUT_STREAM_RUNS = 3;
+export const FORMAT_WITHOUT_IMPORTS = 4;
 
 export interface StateMeta {
   readonly format: number;
@@ -69,6 +72,23 @@ export async function readMeta(keyValue: KeyValue, place: string): Promise<State
   const consistentFrom = from === null ? 0 : decodePosition(from);
   const progress = decodeProgress(eventIds);
   return { format: found, applied: decodeApplied(applied), clusterId, confState, consistentFrom, eventIds: progress };
+}
+
+/** Reads only the format, which several layers raise. An empty store has the format 0. */
+export async function readFormat(reader: KeyValueReader): Promise<number> {
+  const [format = null] = await reader.getMany([metaKeys.format]);
+  return format === null ? 0 : readU32(format, 0);
+}
+
+/** Returns the format that a write needs, or 0 if every format can hold it. */
+export function formatFor(
+  records: readonly StoredRecord[],
+  retentions: ReadonlyMap<string, Uint8Array>,
+  hasEmptyRuns: boolean,
+): number {
+  if (records.some(({ hasSourcePositions }) => hasSourcePositions)) return STATE_FORMAT;
+  for (const value of retentions.values()) if (decodeRetention(value).skippedBelow !== undefined) return STATE_FORMAT;
+  return hasEmptyRuns ? FORMAT_WITHOUT_STREAM_RUNS : 0;
 }
 
 /** Turns an empty store into an empty event state, whose event id index has the given shape. */

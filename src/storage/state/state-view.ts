@@ -43,8 +43,8 @@ export interface StateView {
     appends: readonly StoredAppend[],
     head?: { readonly lastRevision: number },
   ) => Promise<readonly StoredAppend[]>;
-  /** See `Retentions.forgottenBelow`. */
-  readonly forgottenBelow: (streamIds: readonly string[]) => Promise<readonly number[]>;
+  /** See `Retentions.gapsBelow`. */
+  readonly gapsBelow: (streamIds: readonly string[]) => Promise<readonly number[]>;
   /**
    * This method exists only for a state that is not reclaimed in atomic writes of this process. It
    * brings the view up to date with all that was reclaimed up to this position, and with the events

@@ -20,7 +20,7 @@ export function storedView(keyValue: KeyValueReader, end: number): StateView {
     end,
     tagKeys: { haveText: false },
     visible: (appends) => Promise.resolve(appends),
-    forgottenBelow: (streamIds) => Promise.resolve(streamIds.map(() => 0)),
+    gapsBelow: (streamIds) => Promise.resolve(streamIds.map(() => 0)),
   };
 }
 

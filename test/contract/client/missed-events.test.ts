@@ -108,7 +108,12 @@ it('brings nothing to a user who may only append', async () => {
 it('cannot be asked for in a transaction', async () => {
   const { raw } = await start();
   const appends = [{ streamId: 's', events: [], expectedVersion: undefined, missedEvents: true }];
-  const request = AppendTransactionRequest.encode({ appends, deletions: [], condition: undefined }).finish();
+  const request = AppendTransactionRequest.encode({
+    appends,
+    imports: [],
+    deletions: [],
+    condition: undefined,
+  }).finish();
   expect(await raw().unary('AppendTransaction', request)).toMatchObject({
     code: 3,
     details: expect.stringContaining('appends[0].missed_events') as unknown,

@@ -111,6 +111,7 @@ describe('an invalid request', () => {
           { streamId: 'b', events: [event], expectedVersion: nothing },
         ],
         condition: undefined,
+        imports: [],
         deletions: [],
       }).finish(),
       'appends[1].expected_version',
@@ -121,6 +122,7 @@ describe('an invalid request', () => {
       AppendTransactionRequest.encode({
         appends: [{ streamId: 'a', events: [event], expectedVersion: undefined }],
         condition: { query: undefined, afterPosition: undefined },
+        imports: [],
         deletions: [],
       }).finish(),
       'condition.query',

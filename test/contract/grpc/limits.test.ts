@@ -72,6 +72,13 @@ describe('limits over the wire', () => {
         ),
     ],
     [
+      'importedRevision',
+      limits.importedRevision,
+      'appends[0].first_revision',
+      (n) =>
+        client.transaction([{ streamId: stream(), events: [{ type: 't' }], firstRevision: n }], { sequence: true }),
+    ],
+    [
       'queryItems',
       limits.queryItems,
       'filter.query.items',

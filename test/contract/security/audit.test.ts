@@ -84,7 +84,9 @@ it('has the deletions of a transaction, and the names of consumer groups', async
   const session = await connectRaw(address);
   const authorization = `Basic ${btoa(`${ADMIN.username}:${ADMIN.password}`)}`;
   const { stream, status } = new RawStream(session, 'AppendTransaction', { authorization });
-  stream.end(framed(AppendTransactionRequest.encode({ appends: [], deletions, condition: undefined }).finish()));
+  stream.end(
+    framed(AppendTransactionRequest.encode({ appends: [], imports: [], deletions, condition: undefined }).finish()),
+  );
   await status;
   session.destroy();
   await admin.groups.create('invoices');

@@ -154,7 +154,12 @@ const REQUESTS: Record<keyof typeof EventStoreService, (streamId: string) => Uin
   appendUnordered: sessionRequest,
   appendTransaction: (streamId) => {
     const appends = [{ ...FIELDS, streamId, events: [EVENT_MESSAGE] }];
-    return store.AppendTransactionRequest.encode({ appends, deletions: [], condition: undefined }).finish();
+    return store.AppendTransactionRequest.encode({
+      appends,
+      imports: [],
+      deletions: [],
+      condition: undefined,
+    }).finish();
   },
   readStream: (streamId) =>
     store.ReadStreamRequest.encode({ ...store.ReadStreamRequest.decode(NONE), streamId }).finish(),

@@ -4,7 +4,13 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import { DEFAULT_SHAPE } from '../../../src/storage/state/event-id-index/index-shape.ts';
-import { readMeta, STATE_FORMAT, writeFirstMeta, writeFormat } from '../../../src/storage/state/state-meta.ts';
+import {
+  FORMAT_WITHOUT_IMPORTS,
+  readMeta,
+  STATE_FORMAT,
+  writeFirstMeta,
+  writeFormat,
+} from '../../../src/storage/state/state-meta.ts';
 import type { KeyValue, KeyValueEntry, WriteBatch } from '../../../src/storage/key-value/key-value.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import {
@@ -160,7 +166,7 @@ describe('a store with the stream index in runs', () => {
     expect(await counts()).toEqual([0, 0, 5]);
     await runs.write(append(one(0)));
     expect(await counts()).toEqual([1, 1, 1]);
-    expect((await readMeta(engine, 'here'))?.format).toBe(STATE_FORMAT);
+    expect((await readMeta(engine, 'here'))?.format).toBe(FORMAT_WITHOUT_IMPORTS);
   });
 
   it('gets the same entries from a bulk load, also after a crash, and has no journal after its flush', async () => {

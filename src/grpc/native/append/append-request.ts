@@ -8,7 +8,9 @@
  * message that exceeds its parent.
  */
 import type { Append, AppendCondition, ExpectedVersion, StreamAppend } from '../../../domain/append.ts';
-import type { ProposedEvent } from '../../../domain/event.ts';
+import type { ProposedEvent, SourcePosition } from '../../../domain/event.ts';
+import { LEVEL_0_5 } from '../../../domain/feature-level.ts';
+import { limits } from '../../../domain/limits.ts';
 import { EVERY_EVENT } from '../../../domain/query/query.ts';
 import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import { validateStreamAppend, validateTransaction } from '../../../domain/validate/validate-append.ts';
@@ -24,6 +26,7 @@ import { isChecked } from './canonical/checked-messages.ts';
 import { readCanonicalAppend, VERSIONS } from './canonical/read-append.ts';
 import { asBuffer, decodeRequest, skip } from '../../../wire/request-reader.ts';
 import type { RequestReader } from '../../../wire/request-reader.ts';
+import { decodeSourcePosition } from '../../../wire/source-position.ts';
 import { deletionPart } from '../metadata-request.ts';
 import { readEvent } from './event-reader.ts';
 import { EVENT_PATHS, NOTHING_PREPARED, prepareEvents } from './prepared-events.ts';
@@ -118,8 +121,36 @@ function readEmpty(reader: RequestReader, end: number, meaning: ExpectedVersion)
   return meaning;
 }
 
+/** Reads an ImportedAppend, like {@link readStreamAppend}. */
+function readImported(reader: RequestReader, end: number, prefix: string, prepared: PreparedEvents): StreamAppend {
+  let part: StreamAppend | undefined;
+  let firstRevision: number | undefined;
+  const sources: SourcePosition[] = [];
+  while (reader.pos < end) {
+    const tag = reader.uint32();
+    if (tag === 10) part = readStreamAppend(reader, reader.nestedEnd(end), prefix, prepared);
+    else if (tag === 16) firstRevision = reader.safeInteger();
+    else if (tag === 26) sources.push(decodeSourcePosition(reader, reader.nestedEnd(end)));
+    else skip(reader, tag);
+  }
+  reader.expectEnd(end);
+  if (part === undefined) throw invalidArgument(`${prefix}append`, 'must be set');
+  if (firstRevision !== undefined && firstRevision > limits.importedRevision) {
+    throw invalidArgument(`${prefix}first_revision`, `is ${firstRevision}`, `at most ${limits.importedRevision}`);
+  }
+  if (sources.length > 0) {
+    if (sources.length !== part.events.length) {
+      throw invalidArgument(`${prefix}source_positions`, `has ${sources.length} items`, 'one for each event, or none');
+    }
+    // A copy of a prepared event would be validated again.
+    for (const [i, event] of part.events.entries()) Object.assign(event, { sourcePosition: sources[i] });
+  }
+  return Object.assign(part, { firstRevision });
+}
+
 function readTransaction(reader: RequestReader, prepared: PreparedEvents): Append {
   const streams: StreamAppend[] = [];
+  const imports: StreamAppend[] = [];
   const deletions: StreamAppend[] = [];
   let condition: AppendCondition | null = null;
   let isSequence = false;
@@ -128,6 +159,8 @@ function readTransaction(reader: RequestReader, prepared: PreparedEvents): Appen
     const tag = reader.uint32();
     if (tag === 10) {
       streams.push(readStreamAppend(reader, reader.nestedEnd(reader.len), `appends[${streams.length}].`, prepared));
+    } else if (tag === 42) {
+      imports.push(readImported(reader, reader.nestedEnd(reader.len), `appends[${imports.length}].`, prepared));
     } else if (tag === 18) condition = toCondition(ConditionMessage.decode(reader, reader.uint32()));
     else if (tag === 26) store = toStoreIdentity(StoreMessage.decode(reader, reader.uint32()), 'store');
     else if (tag === 32) isSequence = reader.bool();
@@ -136,8 +169,14 @@ function readTransaction(reader: RequestReader, prepared: PreparedEvents): Appen
       deletions.push(deletionPart(message, `deletions[${deletions.length}].`));
     } else skip(reader, tag);
   }
-  const append = { streams: [...streams, ...deletions], condition, ...(store === undefined ? {} : { store }) };
-  return isSequence ? { ...append, isSequence } : append;
+  const append = {
+    streams: [...streams, ...imports, ...deletions],
+    condition,
+    ...(store === undefined ? {} : { store }),
+  };
+  if (imports.length === 0) return isSequence ? { ...append, isSequence } : append;
+  if (streams.length > 0) throw invalidArgument('imports', 'is set together with appends', 'one of them');
+  return { ...append, isSequence: true, level: LEVEL_0_5 };
 }
 
 function toCondition({ query, all = false, afterPosition }: ConditionMessage): AppendCondition {

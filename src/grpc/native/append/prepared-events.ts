@@ -17,12 +17,19 @@ import { readEvent } from './event-reader.ts';
 /** Requests from this length on are prepared. Reading a smaller one takes less than a slice. */
 export const LARGE_REQUEST_BYTES = 64 * 1024;
 
-/** The fields that lead to the events of each kind of request, as tags on the wire. */
+/** The fields of a message that are events or contain some, by their tags on the wire. */
+interface EventPath {
+  readonly [tag: number]: EventPath | 'event';
+}
+
+const APPEND: EventPath = { 18: 'event' };
+
+/** The fields that lead to the events of each kind of request. */
 export const EVENT_PATHS = {
-  append: [18],
-  transaction: [10, 18],
-  session: [18, 18],
-} as const satisfies Readonly<Record<string, readonly number[]>>;
+  append: APPEND,
+  transaction: { 10: APPEND, 42: { 10: APPEND } },
+  session: { 18: APPEND },
+} as const satisfies Readonly<Record<string, EventPath>>;
 
 /** Shared by all large requests, and by nothing else: searches of others cannot hold them up. */
 const slices = new WorkSlices(systemClock);
@@ -59,7 +66,7 @@ interface PreparedEvent {
 export const NOTHING_PREPARED = new PreparedEvents(new Map());
 
 /** Prepares the events that `path` leads to. Never rejects. */
-export async function prepareEvents(message: Uint8Array, path: readonly number[]): Promise<PreparedEvents> {
+export async function prepareEvents(message: Uint8Array, path: EventPath): Promise<PreparedEvents> {
   const events = new Map<number, PreparedEvent>();
   const reader = new RequestReader(message);
   try {
@@ -78,13 +85,14 @@ export async function prepareEvents(message: Uint8Array, path: readonly number[]
 function* eventPlaces(
   reader: RequestReader,
   end: number,
-  [wanted, ...inner]: readonly number[],
+  path: EventPath,
 ): Generator<{ readonly at: number; readonly end: number }> {
   while (reader.pos < end) {
     const tag = reader.uint32();
     const at = reader.pos;
-    if (tag !== wanted) skip(reader, tag);
-    else if (inner.length > 0) yield* eventPlaces(reader, reader.nestedEnd(end), inner);
+    const inner = path[tag];
+    if (inner === undefined) skip(reader, tag);
+    else if (inner !== 'event') yield* eventPlaces(reader, reader.nestedEnd(end), inner);
     else yield { at, end: reader.nestedEnd(end) };
   }
 }

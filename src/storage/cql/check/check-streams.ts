@@ -22,7 +22,7 @@ export const checkStreams: EntriesCheck = async (view, problems, expected) => {
   const found = { heads: 0, records: 0, retentions: 0 };
   await eachChunk(view.keyValue, problems, kindRange('streamHead'), STREAMS_AT_ONCE, false, async (heads) => {
     const streamIds = heads.map(({ key }) => readStreamHeadKey(key));
-    const forgotten = (await problems.guard(() => view.forgottenBelow(streamIds))) ?? [];
+    const forgotten = (await problems.guard(() => view.gapsBelow(streamIds))) ?? [];
     const counting = heads.map((head, i) =>
       problems.guard(() => countRecords(view, problems, head, forgotten[i] ?? 0)),
     );
@@ -48,7 +48,7 @@ async function countRecords(
   view: StateView,
   problems: ProblemList,
   { value }: KeyValueEntry,
-  forgottenBelow: number,
+  gapsBelow: number,
 ): Promise<number> {
   const { streamNumber, lastRevision } = decodeHead(value);
   // A damaged revision must not make the scan endless.
@@ -57,7 +57,7 @@ async function countRecords(
     lt: streamIndexKey(streamNumber, Math.min(lastRevision + 1, view.end)),
   };
   const { records } = await checkStreamIndex(view, problems, range, async (firstRevision, { firstPosition }) => {
-    return firstRevision < forgottenBelow && (await itemWith(view, firstPosition)) instanceof RemovedRange;
+    return firstRevision < gapsBelow && (await itemWith(view, firstPosition)) instanceof RemovedRange;
   });
   return records;
 }

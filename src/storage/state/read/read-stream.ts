@@ -213,8 +213,8 @@ async function* itemsOf(
 function assertDropped(view: StateView, stream: FoundStream, key: Uint8Array, place: RecordPlace): Promise<void> {
   const { firstPosition, count } = place;
   return rechecked(view, firstPosition, async () => {
-    const [forgottenBelow = 0] = await view.forgottenBelow([stream.streamId]);
-    if (readStreamIndexKey(key).firstRevision + count <= forgottenBelow) return;
+    const [gapsBelow = 0] = await view.gapsBelow([stream.streamId]);
+    if (readStreamIndexKey(key).firstRevision + count <= gapsBelow) return;
     const [entry = null] = await view.keyValue.getMany([key]);
     if (entry === null) return;
     throw corruption(`record at position ${firstPosition}`, 'the stream index points to it, but it is not there');
@@ -224,8 +224,8 @@ function assertDropped(view: StateView, stream: FoundStream, key: Uint8Array, pl
 /** Throws STORAGE_CORRUPT unless members may have forgotten all revisions up to this one. */
 function assertForgotten(view: StateView, stream: FoundStream, revision: number): Promise<void> {
   return rechecked(view, stream.head.lastPosition, async () => {
-    const [forgottenBelow = 0] = await view.forgottenBelow([stream.streamId]);
-    if (revision >= forgottenBelow) throw hole(stream, revision);
+    const [gapsBelow = 0] = await view.gapsBelow([stream.streamId]);
+    if (revision >= gapsBelow) throw hole(stream, revision);
   });
 }
 

@@ -10,11 +10,12 @@
  */
 import { Buffer } from 'node:buffer';
 import { assert } from '../../../lib/assert.ts';
+import { readU32 } from '../../../lib/big-endian.ts';
 import { corruption } from '../../../record/corruption.ts';
-import { readMeta, STATE_FORMAT, writeFormat } from '../state-meta.ts';
+import { FORMAT_WITHOUT_IMPORTS, readFormat, readMeta, writeFormat } from '../state-meta.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../../key-value/key-value.ts';
 import { mergeEntries } from '../../key-value/merge-entries.ts';
-import { keyKinds, kindRange, positionOfKey, streamJournalKey } from '../keys.ts';
+import { keyKinds, kindRange, metaKeys, positionOfKey, streamJournalKey } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
 import { journalBytes, OpenRun } from './open-run.ts';
 import { PACK_ENTRIES_MAX } from './pack.ts';
@@ -190,13 +191,19 @@ export class StreamRuns implements KeyValue {
     const { streams, writes, freeBytes } = this.#run;
     if (bytes > freeBytes || streams >= this.#limits.streams || writes >= this.#limits.writes) await this.#merge(bytes);
     const run = this.#run;
+    const format = run.writes === 0 ? Math.max(FORMAT_WITHOUT_IMPORTS, await this.#formatAfter(changes)) : null;
     const encoded = run.encode(entries.encoded, entries.collected);
     await this.#engine.write((batch) => {
       replay(batch, changes);
       batch.put(streamJournalKey(run.writes), encoded);
-      if (run.writes === 0) writeFormat(batch, STATE_FORMAT);
+      if (format !== null) writeFormat(batch, format);
     });
     run.add(encoded);
+  }
+
+  async #formatAfter(changes: readonly Change[]): Promise<number> {
+    const value = changes.findLast(([key]) => Buffer.compare(key, metaKeys.format) === 0)?.[1] ?? null;
+    return value === null ? readFormat(this.#engine) : readU32(value, 0);
   }
 
   /** Entries are deleted in the engine only, so the run is merged first. */

@@ -102,6 +102,16 @@ export interface RecordedEvent {
   createdAt: number;
   /** Whether the event was erased. Its data, metadata, content type and tags are then empty. */
   erased: boolean;
+  /** Set only for an event that was imported with its place in another store. */
+  sourcePosition?: SourcePosition | undefined;
+}
+
+/** The place of an imported event in $all of the store that it came from. */
+export interface SourcePosition {
+  /** The commit position. The events of an explicit transaction share it. */
+  commit: number;
+  /** The prepare position. */
+  prepare: number;
 }
 
 /** The state a stream must be in for an append to succeed. Exactly one kind must be set. */
@@ -295,11 +305,34 @@ export interface AppendTransactionRequest {
     | boolean
     | undefined;
   /**
+   * A sequence whose events keep their places from another store. It replaces `appends`, so servers
+   * before 0.5.0 refuse the request. Errors and the response call its items `appends`.
+   */
+  imports: ImportedAppend[];
+  /**
    * Streams to delete in the same transaction, different from those of the appends. With deletions,
    * appends may be empty. The ids of the events identify a repeated transaction. Without appends,
    * a transaction is safe to repeat only if every deletion has an id.
    */
   deletions: DeleteStreamRequest[];
+}
+
+/** An append whose events keep their places from another store. */
+export interface ImportedAppend {
+  /** The stream and its events. */
+  append:
+    | AppendEventRequest
+    | undefined;
+  /**
+   * The revision of the first event, up to 2^40. A revision that the stream has passed is refused,
+   * unless the append is a repetition. A revision above the stream's next one truncates the stream
+   * there. If that removes events, it needs the right to delete. Not set: the next revision.
+   */
+  firstRevision?:
+    | number
+    | undefined;
+  /** One for each event, or none. */
+  sourcePositions: SourcePosition[];
 }
 
 /**
@@ -1166,6 +1199,7 @@ function createBaseRecordedEvent(): RecordedEvent {
     position: 0,
     createdAt: 0,
     erased: false,
+    sourcePosition: undefined,
   };
 }
 
@@ -1203,6 +1237,9 @@ export const RecordedEvent: MessageFns<RecordedEvent> = {
     }
     if (message.erased !== false) {
       writer.uint32(88).bool(message.erased);
+    }
+    if (message.sourcePosition !== undefined) {
+      SourcePosition.encode(message.sourcePosition, writer.uint32(98).fork()).join();
     }
     return writer;
   },
@@ -1306,6 +1343,71 @@ export const RecordedEvent: MessageFns<RecordedEvent> = {
             }
 
             message.erased = reader.bool();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.sourcePosition = SourcePosition.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSourcePosition(): SourcePosition {
+  return { commit: 0, prepare: 0 };
+}
+
+export const SourcePosition: MessageFns<SourcePosition> = {
+  encode(message: SourcePosition, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.commit !== 0) {
+      writer.uint32(8).uint64(message.commit);
+    }
+    if (message.prepare !== 0) {
+      writer.uint32(16).uint64(message.prepare);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SourcePosition {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSourcePosition();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.commit = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.prepare = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -2089,7 +2191,7 @@ export const AppendFailure: MessageFns<AppendFailure> = {
 };
 
 function createBaseAppendTransactionRequest(): AppendTransactionRequest {
-  return { appends: [], condition: undefined, store: undefined, sequence: undefined, deletions: [] };
+  return { appends: [], condition: undefined, store: undefined, sequence: undefined, imports: [], deletions: [] };
 }
 
 export const AppendTransactionRequest: MessageFns<AppendTransactionRequest> = {
@@ -2105,6 +2207,9 @@ export const AppendTransactionRequest: MessageFns<AppendTransactionRequest> = {
     }
     if (message.sequence !== undefined) {
       writer.uint32(32).bool(message.sequence);
+    }
+    for (const v of message.imports) {
+      ImportedAppend.encode(v!, writer.uint32(42).fork()).join();
     }
     for (const v of message.deletions) {
       DeleteStreamRequest.encode(v!, writer.uint32(162).fork()).join();
@@ -2157,12 +2262,88 @@ export const AppendTransactionRequest: MessageFns<AppendTransactionRequest> = {
             message.sequence = reader.bool();
             continue;
           }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.imports.push(ImportedAppend.decode(reader, reader.uint32()));
+            continue;
+          }
           case 20: {
             if (tag !== 162) {
               break;
             }
 
             message.deletions.push(DeleteStreamRequest.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseImportedAppend(): ImportedAppend {
+  return { append: undefined, firstRevision: undefined, sourcePositions: [] };
+}
+
+export const ImportedAppend: MessageFns<ImportedAppend> = {
+  encode(message: ImportedAppend, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.append !== undefined) {
+      AppendEventRequest.encode(message.append, writer.uint32(10).fork()).join();
+    }
+    if (message.firstRevision !== undefined) {
+      writer.uint32(16).uint64(message.firstRevision);
+    }
+    for (const v of message.sourcePositions) {
+      SourcePosition.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ImportedAppend {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseImportedAppend();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.append = AppendEventRequest.decode(reader, reader.uint32());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.firstRevision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.sourcePositions.push(SourcePosition.decode(reader, reader.uint32()));
             continue;
           }
         }

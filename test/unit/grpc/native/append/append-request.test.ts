@@ -35,7 +35,7 @@ describe('append requests', () => {
   it('have a time only outside of a transaction', () => {
     const timed = { streamId: 's', events: [good], expectedVersion: undefined, createdAt: 7 };
     expect(readAppendEvent(AppendEventRequest.encode(timed).finish()).streams[0]?.createdAt).toBe(7);
-    const transaction = { appends: [timed], condition: undefined, deletions: [] };
+    const transaction = { appends: [timed], condition: undefined, imports: [], deletions: [] };
     const error = rejection(() => readAppendTransaction(AppendTransactionRequest.encode(transaction).finish()));
     expect(error.details.field).toBe('appends[0].created_at');
   });
@@ -58,6 +58,7 @@ describe('append requests', () => {
         const both = AppendTransactionRequest.encode({
           appends: [message, other],
           condition: undefined,
+          imports: [],
           deletions: [],
         }).finish();
         expect(plainAppend(readAppendTransaction(both))).toEqual([expectedAppend(message), expectedAppend(other)]);
@@ -150,6 +151,7 @@ describe('events that were prepared', () => {
             wire: AppendTransactionRequest.encode({
               appends: [first, second],
               condition: undefined,
+              imports: [],
               deletions: [],
             }).finish(),
           },

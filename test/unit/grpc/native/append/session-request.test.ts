@@ -90,6 +90,7 @@ describe('a transaction in a list', () => {
     const withData = (length: number): AppendTransactionRequest => ({
       appends: [{ ...append, events: [{ ...event, data: Buffer.alloc(length) }] }],
       condition: undefined,
+      imports: [],
       deletions: [],
     });
     return withData(2 * bytes - AppendTransactionRequest.encode(withData(bytes)).finish().length);

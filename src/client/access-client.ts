@@ -6,6 +6,7 @@ import { AccessService } from '../wire/gen/graveyar/v1/access.ts';
 import type {
   ChangePasswordRequest,
   CreateTokenRequest,
+  ListUsersResponse,
   SetUserRequest,
   Token as TokenMessage,
 } from '../wire/gen/graveyar/v1/access.ts';
@@ -135,6 +136,22 @@ export class AccessClient {
   /** All users, sorted by name. */
   async users(options: CallOptions = {}): Promise<readonly User[]> {
     return (await this.#caller.call(AccessService.listUsers, {}, options)).users;
+  }
+
+  /**
+   * Returns the users, with what an import must know about them.
+   * @internal
+   */
+  listing(): Promise<ListUsersResponse> {
+    return this.#caller.call(AccessService.listUsers, {}, {});
+  }
+
+  /**
+   * Takes over a user of KurrentDB.
+   * @internal
+   */
+  async importUser(name: string, roles: string[], imported: SetUserRequest['imported']): Promise<void> {
+    await this.#caller.call(AccessService.setUser, { name, roles: { names: roles }, imported }, {});
   }
 
   /** Creates a role, or replaces its grants. */

@@ -17,6 +17,7 @@ import { noCallObserver } from '../telemetry/call-observer.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { RepeatedWarnings } from '../telemetry/repeated-warnings.ts';
 import { CallGate } from './access/call-gate.ts';
+import { Rehashes } from './access/rehashes.ts';
 import { CallContext } from './calls/call-context.ts';
 import type { CallConnection } from './calls/call-stream.ts';
 import { FailureReporter } from './calls/failure-reporter.ts';
@@ -146,7 +147,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   const keep = oncePerConnection(({ socket }) => {
     gate.busy(socket);
   });
-  const context = callContext(options, memory, keep);
+  const context = callContext(options, memory, keep, cluster?.forwarder ?? null);
   const warnings = new RepeatedWarnings(options.logger, options.clock);
   const parts = { pipeline, groups, projections, indexes, cluster, access, health, warnings };
   const methods = directMethods(parts, context, more);
@@ -224,7 +225,12 @@ function oncePerConnection(listener: ConnectionListener): ConnectionListener {
 }
 
 /** What all calls of the server share. */
-function callContext(options: GrpcServerOptions, memory: ServerMemory, authenticated: ConnectionListener): CallContext {
+function callContext(
+  options: GrpcServerOptions,
+  memory: ServerMemory,
+  authenticated: ConnectionListener,
+  forwarder: Forwarder | null,
+): CallContext {
   const { clock, logger, observer = noCallObserver, access, workers = null } = options;
   const { requests, responses, requestBytesMax, callsMax } = memory;
   return new CallContext({
@@ -232,7 +238,10 @@ function callContext(options: GrpcServerOptions, memory: ServerMemory, authentic
     observer,
     failures: new FailureReporter(logger, options.onFatal),
     unaryMillisMax: options.unaryMillisMax ?? 60_000,
-    gate: access?.required === true ? new CallGate(access, authenticated) : null,
+    gate:
+      access?.required === true
+        ? new CallGate(access, authenticated, new Rehashes(access, forwarder, clock, logger))
+        : null,
     memory: {
       requests,
       intake:

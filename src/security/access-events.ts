@@ -10,7 +10,7 @@ import { randomUUID } from 'node:crypto';
 import type { ProposedEvent, RecordedEvent } from '../domain/event.ts';
 import { ACL_LISTS } from '../domain/removal/metadata-document.ts';
 import { parseObject } from '../lib/text/raw-members.ts';
-import type { PasswordHash } from './authentication/password-hasher.ts';
+import type { StoredPassword } from './authentication/password-hasher.ts';
 import type { DefaultAclChange } from './default-acl.ts';
 import { ACTIONS } from './role.ts';
 import type { Action, Grant, Role } from './role.ts';
@@ -23,9 +23,11 @@ export interface User {
   readonly name: string;
   readonly roles: readonly string[];
   /** Null: the user cannot sign in with a password. */
-  readonly password: PasswordHash | null;
+  readonly password: StoredPassword | null;
   /** A disabled user keeps its password, roles and tokens, but none of them works. */
   readonly disabled?: true;
+  /** The user came from KurrentDB, and nobody has changed it, so another import may replace it. */
+  readonly imported?: true;
 }
 
 export interface Token {
@@ -75,11 +77,8 @@ export function decodeChange({ type, data }: Pick<RecordedEvent, 'type' | 'data'
   const { name, id } = members;
   const disabled = members['disabled'] === true;
   switch (type === '$user-removed' && disabled ? '$user' : type) {
-    case '$user': {
-      const { roles, password } = members;
-      if (!isText(name) || !isTexts(roles)) return null;
-      return { kind: 'user', value: { name, roles, password: readPassword(password), ...(disabled && { disabled }) } };
-    }
+    case '$user':
+      return readUser(members);
     case '$role': {
       const { grants } = members;
       if (!isText(name) || !Array.isArray(grants)) return null;
@@ -105,9 +104,20 @@ export function decodeChange({ type, data }: Pick<RecordedEvent, 'type' | 'data'
   }
 }
 
-function readPassword(value: unknown): PasswordHash | null {
-  const { salt, hash, cost } = (value ?? {}) as Readonly<Record<string, unknown>>;
-  if (!isText(salt) || !isText(hash) || !Array.isArray(cost)) return null;
+function readUser(members: Readonly<Record<string, unknown>>): AccessChange | null {
+  const { name, roles, password, disabled, imported } = members;
+  if (!isText(name) || !isTexts(roles)) return null;
+  const user = { name, roles, password: readPassword(password) };
+  return {
+    kind: 'user',
+    value: { ...user, ...(disabled === true && { disabled }), ...(imported === true && { imported }) },
+  };
+}
+
+function readPassword(value: unknown): StoredPassword | null {
+  const { salt, hash, cost, kurrentSalt } = (value ?? {}) as Readonly<Record<string, unknown>>;
+  if (!isText(salt) || !isText(hash)) return null;
+  if (!Array.isArray(cost)) return isText(kurrentSalt) ? { salt, hash, kurrentSalt } : null;
   const [n, r, p] = cost as readonly unknown[];
   return isCount(n) && isCount(r) && isCount(p) ? { salt, hash, cost: [n, r, p] } : null;
 }

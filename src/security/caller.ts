@@ -23,7 +23,7 @@ export interface Credentials {
 export interface Caller {
   readonly user: string;
   readonly by: 'password' | 'token' | 'certificate' | 'jwt' | 'operator-token';
-  /** The hash of the password or the id of the token. Invalid when the user has it no longer. */
+  /** The salt of the password or the id of the token. Invalid when the user has it no longer. */
   readonly proof: string;
   /** What the caller's JWT says. Absent: the store knows the user. */
   readonly jwt?: JwtIdentity;

@@ -4,6 +4,7 @@
 import { DEFAULT_GROUP_SETTINGS, DEFAULT_WEBHOOK } from '../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../domain/consumer-group.ts';
 import { ConsumerGroupsService as SERVICE } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
+import type { ImportedGroup } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { checkText } from '../arguments.ts';
 import type { Caller } from '../connection/caller.ts';
 import type { CallOptions } from '../client-options.ts';
@@ -28,6 +29,19 @@ export class GroupsClient {
     const request = creationMessage(name, group);
     if (request.webhook === undefined) await this.#caller.call(SERVICE.createGroup, request.group, options, 'append');
     else await this.#caller.call(SERVICE.createWebhook, request, options, 'append');
+  }
+
+  /**
+   * Takes over a persistent subscription of KurrentDB. Rejects like {@link create}.
+   * @internal
+   */
+  async importGroup(name: string, group: NewGroup, imported: ImportedGroup, options: CallOptions = {}): Promise<void> {
+    await this.#caller.call(
+      SERVICE.createGroup,
+      { ...creationMessage(name, group).group, imported },
+      options,
+      'append',
+    );
   }
 
   /**

@@ -16,6 +16,7 @@ import { callerOf } from '../calls/call.ts';
 import type { CallConnection } from '../calls/call-stream.ts';
 import { certificateNames, whyNamesAreIgnored } from './certificate-names.ts';
 import type { MethodRule } from './method-rules.ts';
+import type { Rehashes } from './rehashes.ts';
 import type { Call } from '../calls/call.ts';
 
 /** A call whose caller may call the method. */
@@ -136,11 +137,13 @@ interface NewCall extends CallFacts {
 export class CallGate {
   readonly #access: AccessControl;
   readonly #authenticated: (session: CallConnection) => void;
+  readonly #rehashes: Rehashes;
   /** A session's socket is a proxy, which is too slow to ask for each call. */
   readonly #addresses = new WeakMap<CallConnection, string>();
 
   /** `authenticated` gets the connection of each call with valid credentials. */
-  constructor(access: AccessControl, authenticated: (session: CallConnection) => void) {
+  constructor(access: AccessControl, authenticated: (session: CallConnection) => void, rehashes: Rehashes) {
+    this.#rehashes = rehashes;
     this.#authenticated = authenticated;
     this.#access = access;
   }
@@ -174,6 +177,7 @@ export class CallGate {
     const admit = (caller: Caller): AdmittedCall => {
       const { session } = base.stream;
       if (session !== undefined) this.#authenticated(session);
+      this.#rehashes.signedIn(caller, authorization);
       const action = actionOf(rule);
       if (action !== null) this.#access.checkAction(caller, action, call);
       return new AdmittedCall(this.#access, caller, rule, call);

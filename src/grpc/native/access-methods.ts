@@ -52,7 +52,7 @@ export function accessMethods(
   const method: Define = (key, definition, repeatable = true) =>
     leaderCalls(definition, AccessService[key].path, forwarder, repeatable);
   return {
-    ...users(accounts, method),
+    ...users(access, method),
     // After a change has succeeded, a repetition would be refused, because it carries the old
     // password.
     changePassword: method(
@@ -82,7 +82,7 @@ type Define = <Request, Response>(
 type Some<Key extends keyof typeof AccessService> = Record<Key, CallFactory>;
 
 function users(
-  accounts: Accounts,
+  { accounts, required }: AccessControl,
   method: Define,
 ): Some<'setUser' | 'disableUser' | 'enableUser' | 'removeUser' | 'listUsers'> {
   const switching = (disabled: boolean): UnaryMethod<string, void> => ({
@@ -97,8 +97,13 @@ function users(
     setUser: method('setUser', {
       read: (message) => decodeRequest(SetUserRequest, message),
       target: ({ name }) => name,
-      run: ({ name, password, roles: names }, signal, call) =>
-        accounts.setUser({ name, password, roles: names?.names, rolesMustExist: true }, userOf(call), signal),
+      run: ({ name, password, roles: names, imported }, signal, call) => {
+        const by = userOf(call);
+        if (imported === undefined)
+          return accounts.setUser({ name, password, roles: names?.names, rolesMustExist: true }, by, signal);
+        if (password !== undefined) throw invalidArgument('password', 'is set together with imported', 'one of them');
+        return accounts.importUser({ ...imported, name, roles: names?.names ?? [] }, by, signal);
+      },
       encode: nothing,
     }),
     removeUser: method('removeUser', {
@@ -111,10 +116,11 @@ function users(
       read: () => null,
       run: (_, signal) => accounts.current(signal),
       encode: ({ users: all }) => {
-        const found = all.map(({ name, roles: names, password, disabled }) => {
-          return { name, roles: [...names], hasPassword: password !== null, disabled };
+        const found = all.map(({ name, roles: names, password, disabled, imported }) => {
+          return { name, roles: [...names], hasPassword: password !== null, disabled, imported };
         });
-        return ListUsersResponse.encode({ users: found.sort((a, b) => (a.name < b.name ? -1 : 1)) }).finish();
+        found.sort((a, b) => (a.name < b.name ? -1 : 1));
+        return ListUsersResponse.encode({ users: found, authenticationOff: required ? undefined : true }).finish();
       },
     }),
   };

@@ -28,6 +28,7 @@ import { GroupDirectory, GROUPS_MAX } from './group-directory.ts';
 import type { DirectoryParts, Redefinition } from './group-directory.ts';
 import { groupStatuses } from './group-status.ts';
 import type { GroupStatus, StatusParts } from './group-status.ts';
+import type { GroupImport } from './imported-parkings.ts';
 import { LAG_STEP_MILLIS, LagHistory } from './lag/lag-history.ts';
 import { parkedPage, stillParked } from './parked-page.ts';
 import type { ParkedPage, ParkedRecord } from './parked-page.ts';
@@ -57,6 +58,8 @@ export interface NewGroup extends Pick<GroupDefinition, 'webhook'> {
   readonly aclNames?: readonly string[];
   /** The store that the start belongs to. Absent: any store will do. */
   readonly store?: StoreIdentity | undefined;
+  /** It is set for a persistent subscription that is taken over from KurrentDB. */
+  readonly imported?: GroupImport;
 }
 
 /** The parts and settings of consumer groups. */
@@ -154,11 +157,15 @@ export class ConsumerGroups {
   }
 
   /** Rejects with GROUP_EXISTS, and as a subscription to the same events does. */
-  async create({ start, store, ...definition }: NewGroup, signal: AbortSignal): Promise<void> {
+  async create({ start, store, imported, ...definition }: NewGroup, signal: AbortSignal): Promise<void> {
     const directory = await this.#job.current();
     const after = await startPlace(this.#parts.pipeline, definition, start, store, signal);
     const time = start.kind === 'time' ? { startsAt: start.micros } : {};
-    await this.#changing(directory, directory.create({ ...definition, ...time }, after));
+    const creation =
+      imported === undefined
+        ? directory.create({ ...definition, ...time }, after)
+        : directory.import(definition, after, imported);
+    await this.#changing(directory, creation);
   }
 
   /** Changes the definition. Rejects with GROUP_NOT_FOUND, or with what `redefine` throws. */

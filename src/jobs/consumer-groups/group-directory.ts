@@ -6,11 +6,13 @@
  * change the same state. After a failure that may have had an effect, and after a conflict, the
  * directory must be discarded: its state may be outdated.
  */
+import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { StreamAppend } from '../../domain/append.ts';
 import { groupStreams } from '../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../domain/consumer-group.ts';
 import { groupExists, groupNotFound, notServing, StoreError } from '../../domain/errors.ts';
+import type { ProposedEvent } from '../../domain/event.ts';
 import { LEVEL_0_3, LEVEL_0_4, LEVEL_0_5 } from '../../domain/feature-level.ts';
 import type { Feature } from '../../domain/feature-level.ts';
 import { needsNameList } from '../../domain/query/pattern.ts';
@@ -19,8 +21,10 @@ import type { JobInstance } from '../leader-job.ts';
 import { assert } from '../../lib/assert.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import type { GroupParts } from './group-runner.ts';
+import { storeParkings } from './imported-parkings.ts';
+import type { GroupImport } from './imported-parkings.ts';
 import { checkOrderChange } from './order-change.ts';
-import { startEvent } from './state/checkpoint-event.ts';
+import { importEvent, startEvent } from './state/checkpoint-event.ts';
 import { CheckpointStream } from './state/checkpoint-stream.ts';
 import { changeEvent, deletion, GROUPS_STREAM, readChange } from './state/records.ts';
 import type { GroupChange, GroupDefinition, UpdatedGroup } from './state/records.ts';
@@ -115,18 +119,27 @@ export class GroupDirectory implements JobInstance {
       const existing = this.#groups.get(name);
       if (existing?.definition.id === id) return;
       if (existing !== undefined) throw groupExists(name);
-      if (this.#groups.size >= this.#groupsMax) {
-        const message = `the store has ${this.#groupsMax} consumer groups, the most allowed: delete one first`;
-        throw new StoreError('OVERLOADED', message, { queue: 'consumer groups', limit: this.#groupsMax });
+      await this.#create(definition, after, startEvent(after));
+    });
+  }
+
+  /**
+   * Like {@link create}, with parked events. It replaces a consumer group that nobody has used.
+   * That may be an incomplete earlier attempt, because the parked events take several appends.
+   */
+  import(definition: GroupDefinition, after: number | null, { parked }: GroupImport): Promise<void> {
+    return this.#exclusively(async () => {
+      const { name } = definition;
+      const existing = this.#groups.get(name);
+      if (existing !== undefined) {
+        const { isUnused } = await CheckpointStream.open(this.#parts, existing.definition, this.signal);
+        const isIdle = existing.runner === null && (existing.definition.webhook ?? null) === null;
+        if (!isUnused || !isIdle) throw groupExists(name);
+        await this.#delete(name);
       }
-      this.#checkMemory(bytesOf(definition));
-      const { checkpoint: streamId } = groupStreams(name);
-      const events = [startEvent(after)];
-      const checkpoint: StreamAppend = { streamId, events, expectedVersion: { kind: 'no-stream' } };
-      await this.#append({ kind: 'created', definition: { ...definition, startsAfter: after } }, [
-        checkpoint,
-        keepNewest(streamId),
-      ]);
+      await this.#create({ ...definition, id: randomUUID() }, after, importEvent(after, 0));
+      const reason = notServing(`consumer group "${name}" is being imported: connect again`);
+      await this.get(name).pause(reason, () => storeParkings(this.#parts, definition, parked, this.signal));
     });
   }
 
@@ -154,17 +167,7 @@ export class GroupDirectory implements JobInstance {
    * Deletes a consumer group with its checkpoint and its parked events. Does nothing without one.
    */
   delete(name: string): Promise<void> {
-    return this.#exclusively(async () => {
-      const group = this.#groups.get(name);
-      // The deletion may fail. After it, consumers that connect again get GROUP_NOT_FOUND.
-      const reason = notServing(`consumer group "${name}" is being deleted: connect again`);
-      await group?.pause(reason, async () => {
-        const { checkpoint, parked } = groupStreams(name);
-        const hasParked = (await lastEvent(this.#pipeline, parked, this.signal)) !== null;
-        const deletions = hasParked ? [deletion(checkpoint), deletion(parked)] : [deletion(checkpoint)];
-        await this.#append({ kind: 'deleted', name }, deletions);
-      });
-    });
+    return this.#exclusively(() => this.#delete(name));
   }
 
   /** Ends all consumer groups after a last checkpoint of each. */
@@ -180,6 +183,32 @@ export class GroupDirectory implements JobInstance {
 
   get #pipeline(): EventPipeline {
     return this.#parts.pipeline;
+  }
+
+  async #create(definition: GroupDefinition, after: number | null, first: ProposedEvent): Promise<void> {
+    if (this.#groups.size >= this.#groupsMax) {
+      const message = `the store has ${this.#groupsMax} consumer groups, the most allowed: delete one first`;
+      throw new StoreError('OVERLOADED', message, { queue: 'consumer groups', limit: this.#groupsMax });
+    }
+    this.#checkMemory(bytesOf(definition));
+    const { checkpoint: streamId } = groupStreams(definition.name);
+    const checkpoint: StreamAppend = { streamId, events: [first], expectedVersion: { kind: 'no-stream' } };
+    await this.#append({ kind: 'created', definition: { ...definition, startsAfter: after } }, [
+      checkpoint,
+      keepNewest(streamId),
+    ]);
+  }
+
+  async #delete(name: string): Promise<void> {
+    const group = this.#groups.get(name);
+    // The deletion may fail. After it, consumers that connect again get GROUP_NOT_FOUND.
+    const reason = notServing(`consumer group "${name}" is being deleted: connect again`);
+    await group?.pause(reason, async () => {
+      const { checkpoint, parked } = groupStreams(name);
+      const hasParked = (await lastEvent(this.#pipeline, parked, this.signal)) !== null;
+      const deletions = hasParked ? [deletion(checkpoint), deletion(parked)] : [deletion(checkpoint)];
+      await this.#append({ kind: 'deleted', name }, deletions);
+    });
   }
 
   /** Returns what to append for an update, or null if the update changes nothing. */

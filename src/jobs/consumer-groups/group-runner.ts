@@ -13,6 +13,7 @@ import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { CheckpointSchedule } from './state/checkpoint-schedule.ts';
+import { NO_PLACE } from './dispatch/checkpoint.ts';
 import type { Checkpoint } from './dispatch/checkpoint.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
 import { RemovedStreams } from './dispatch/removed-streams.ts';
@@ -380,7 +381,8 @@ const BUFFER_BYTES = 4 * 1024 * 1024;
 /** The checkpoint after parked events were taken out. Those that are replayed are open again. */
 function withUnparked(checkpoint: Checkpoint, { events, reason }: Unparking): Checkpoint {
   const { open, parked } = checkpoint;
-  const again = reason === 'replayed' ? events.map(({ place }) => ({ place, attempts: 0, delayMillis: 0 })) : [];
+  const replayed = reason === 'replayed' ? events.filter(({ place }) => place !== NO_PLACE) : [];
+  const again = replayed.map(({ place }) => ({ place, attempts: 0, delayMillis: 0 }));
   const all = [...open, ...again].sort((a, b) => a.place - b.place);
   return { ...checkpoint, open: all, parked: parked - events.length };
 }

@@ -8,6 +8,7 @@
  * replaces whatever was there.
  */
 import { randomBytes } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import type { AppendResult, StreamAppend } from '../../domain/append.ts';
 import { isStoreError } from '../../domain/errors.ts';
 import { LEVEL_0_4, LEVEL_0_5 } from '../../domain/feature-level.ts';
@@ -22,6 +23,7 @@ import type { SystemStream } from '../../pipeline/system/system-stream.ts';
 import { ACCESS_STREAMS, encodeChange, isAction, streamOf } from '../access-events.ts';
 import type { AccessChange, AccessStream, Token, User } from '../access-events.ts';
 import { hashOfToken } from '../authentication/authenticator.ts';
+import { isKurrentHash, kurrentHash } from '../authentication/kurrent-hash.ts';
 import type { Caller } from '../caller.ts';
 import { isView } from '../default-acl.ts';
 import { isBuiltIn } from '../directory.ts';
@@ -50,6 +52,13 @@ export interface UserChange {
   readonly rolesMustExist?: boolean;
   /** Gets the user as the change finds it, or null. Throws to refuse the change. */
   readonly check?: (known: User | null) => void;
+}
+
+/** A user of KurrentDB, with the salt and the hash of its password. */
+export interface ImportedUser extends Pick<User, 'name' | 'roles'> {
+  readonly salt: Uint8Array;
+  readonly hash: Uint8Array;
+  readonly disabled: boolean;
 }
 
 /** Grants as requested, with actions that may not exist. */
@@ -109,11 +118,43 @@ export class Accounts {
       check?.(known);
       if (change.rolesMustExist === true) checkRoles(roles ?? [], known, directory);
       return userChanges(directory, {
-        ...known,
         name,
         roles: [...new Set(roles ?? known?.roles)],
         password: hash ?? known?.password ?? null,
+        ...(known?.disabled === true && { disabled: true }),
       });
+    });
+  }
+
+  /** Creates a user, or replaces one that was imported and not changed since. */
+  async importUser(user: ImportedUser, by: string | null, signal: AbortSignal): Promise<void> {
+    const { name, disabled } = user;
+    const roles = [...new Set(user.roles)];
+    checkUserChange({ name, roles, password: undefined }, 0);
+    const given = kurrentHash(user.salt, user.hash);
+    await this.#change(by, signal, (directory) => {
+      const known = directory.user(name);
+      if (known !== null && known.imported !== true) {
+        throw invalidArgument('name', `user "${name}" was created or changed in this store, so no import replaces it`);
+      }
+      const password = known?.password?.salt === given.salt ? known.password : given;
+      const value: User = { name, roles, password, imported: true, ...(disabled && { disabled }) };
+      return isDeepStrictEqual(value, known) ? [] : userChanges(directory, value);
+    });
+  }
+
+  /** Whether the caller has signed in with a password that still has KurrentDB's hash. */
+  needsRehash({ user, by }: Caller): boolean {
+    return by === 'password' && isKurrentHash(this.#parts.directory.user(user)?.password);
+  }
+
+  /** Gives the password with which the caller has signed in our hash. Running calls go on. */
+  async rehash({ user, proof: salt }: Caller, text: string, signal: AbortSignal): Promise<void> {
+    const password = await this.#parts.hasher.hash(text, Buffer.from(salt, 'base64url'));
+    await this.#change(user, signal, (directory) => {
+      const known = directory.user(user);
+      const isDue = known?.password?.salt === salt && isKurrentHash(known.password);
+      return isDue ? [{ kind: 'user', value: { ...known, password } }] : [];
     });
   }
 
@@ -127,8 +168,10 @@ export class Accounts {
       const known = directory.user(name);
       check?.(known);
       if (known === null) throw invalidArgument('name', `there is no user "${name}"`);
-      const { disabled: was = false, ...user } = known;
-      return was === disabled ? [] : [{ kind: 'user', value: { ...user, ...(disabled && { disabled }) } }];
+      const { disabled: was = false, roles, password } = known;
+      return was === disabled
+        ? []
+        : [{ kind: 'user', value: { name, roles, password, ...(disabled && { disabled }) } }];
     });
   }
 
@@ -307,10 +350,7 @@ export class Accounts {
         const expectedVersion = next === 0 ? NO_STREAM : ({ kind: 'revision', revision: next - 1 } as const);
         return { streamId, events, expectedVersion };
       });
-      const needsLevel = decided.some(
-        ({ kind, value }) => (kind === 'role' && matchesHidden(value)) || (kind === 'user' && value.disabled === true),
-      );
-      const append = { streams: parts, condition: null, ...(needsLevel && { level: LEVEL_0_4 }) };
+      const append = { streams: parts, condition: null, level: levelFor(decided) };
       try {
         const results = await pipeline.append(append, signal);
         await Promise.all(
@@ -327,6 +367,15 @@ export class Accounts {
 
 const ANY = { kind: 'any' } as const;
 const NO_STREAM = { kind: 'no-stream' } as const;
+
+/** The feature level that the changes need; undefined if every release understands them. */
+function levelFor(changes: readonly AccessChange[]): number | undefined {
+  if (changes.some(({ kind, value }) => kind === 'user' && value.imported === true)) return LEVEL_0_5;
+  const needsLevel = changes.some(
+    ({ kind, value }) => (kind === 'role' && matchesHidden(value)) || (kind === 'user' && value.disabled === true),
+  );
+  return needsLevel ? LEVEL_0_4 : undefined;
+}
 
 /** Throws INVALID_ARGUMENT for a name, a password or roles that no user can have. */
 export function checkUserChange({ name, password, roles = [] }: UserChange, minPasswordLength: number): void {

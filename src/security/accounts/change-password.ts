@@ -39,7 +39,7 @@ export async function changePassword(
   const login = { authorization, address: `caller ${by ?? ''}`, certificateNames: () => [] };
   const { proof } = await access.authenticate(login);
   const check = (known: User | null): void => {
-    if (known?.password?.hash !== proof) throw unauthenticated('the password was changed meanwhile');
+    if (known?.password?.salt !== proof) throw unauthenticated('the password was changed meanwhile');
   };
   await access.accounts.setUser({ name, password: change.next, roles: undefined, check }, by, signal);
 }

@@ -24,7 +24,7 @@ export function parentOf({ user, by, proof }: Caller, directory: Directory): str
     throw invalidArgument('authorization', 'cannot be exchanged for a sign-in token', allowed);
   }
   const password = directory.user(user)?.password;
-  if (password?.hash !== proof) throw unauthenticated('the password was changed meanwhile');
+  if (password?.salt !== proof) throw unauthenticated('the password was changed meanwhile');
   return password.salt;
 }
 

@@ -61,8 +61,7 @@ export class Authenticator {
    * logged, because people type passwords in their place.
    */
   claimedUser(authorization: string | null): string | null {
-    const { scheme, value } = partsOf(authorization ?? '');
-    const login = scheme === 'basic' ? readLogin(value) : null;
+    const login = loginOf(authorization);
     return login === null ? null : (this.#directory.user(login.user)?.name ?? null);
   }
 
@@ -71,7 +70,7 @@ export class Authenticator {
     if (jwt !== undefined) return this.#jwts?.isValid(jwt) === true;
     const known = this.#directory.enabledUser(user);
     if (known === null) return false;
-    if (by === 'password') return known.password?.hash === proof;
+    if (by === 'password') return known.password?.salt === proof;
     return by === 'certificate' || this.#isValidToken(proof);
   }
 
@@ -123,6 +122,12 @@ export class Authenticator {
 /** The hash under which a token is kept. Its secret is random, so that it needs no salt. */
 export function hashOfToken(secret: string): string {
   return hash('sha256', secret, 'base64url');
+}
+
+/** Returns the user and the password in the header, or null if it has none. */
+export function loginOf(authorization: string | null): Login | null {
+  const { scheme, value } = partsOf(authorization ?? '');
+  return scheme === 'basic' ? readLogin(value) : null;
 }
 
 function partsOf(authorization: string): { readonly scheme: string; readonly value: string } {

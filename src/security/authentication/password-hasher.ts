@@ -6,6 +6,11 @@ import { randomBytes, scrypt, timingSafeEqual } from 'node:crypto';
 import type { ScryptOptions } from 'node:crypto';
 import { StoreError } from '../../domain/errors.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
+import { isKurrentHash, matchesKurrentHash } from './kurrent-hash.ts';
+import type { KurrentHash } from './kurrent-hash.ts';
+
+/** The `salt` identifies the password: it changes with the password, and outlasts a rehash. */
+export type StoredPassword = PasswordHash | KurrentHash;
 
 /** A hashed password, with what is needed to verify it. Texts are base64url. */
 export interface PasswordHash {
@@ -36,8 +41,7 @@ export class PasswordHasher {
   }
 
   /** Rejects with OVERLOADED when too many passwords are waiting. */
-  async hash(password: string): Promise<PasswordHash> {
-    const salt = randomBytes(SALT_BYTES);
+  async hash(password: string, salt: Buffer = randomBytes(SALT_BYTES)): Promise<PasswordHash> {
     const hash = await this.#derive(password, salt, this.#cost);
     return { salt: salt.toString('base64url'), hash: hash.toString('base64url'), cost: this.#cost };
   }
@@ -46,7 +50,12 @@ export class PasswordHasher {
    * Whether the password is the hashed one. Null: the user is unknown or has no password, which
    * takes as long. Rejects like {@link hash}.
    */
-  async verify(password: string, known: PasswordHash | null): Promise<boolean> {
+  async verify(password: string, known: StoredPassword | null): Promise<boolean> {
+    if (isKurrentHash(known)) {
+      // KurrentDB's hash alone is so fast that the answer would reveal that the user exists.
+      await this.verify(password, null);
+      return matchesKurrentHash(password, known);
+    }
     const { salt, hash, cost } = known ?? this.#nobody;
     const expected = Buffer.from(hash, 'base64url');
     const actual = await this.#derive(password, Buffer.from(salt, 'base64url'), cost);

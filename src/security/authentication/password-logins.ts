@@ -16,7 +16,7 @@ import { networkOf } from '../../net/client-network.ts';
 import type { Credentials } from '../caller.ts';
 import type { Directory } from '../directory.ts';
 import { FailedLogins } from './failed-logins.ts';
-import type { PasswordHash, PasswordHasher } from './password-hasher.ts';
+import type { PasswordHasher, StoredPassword } from './password-hasher.ts';
 
 /** Right passwords that are remembered, and as many wrong ones. */
 const REMEMBERED_MAX = 10_000;
@@ -36,8 +36,8 @@ interface Attempt extends Login {
 }
 
 interface Verified {
-  /** The hash that the password was verified against. */
-  readonly hash: string;
+  /** The salt of the stored password that it was verified against. */
+  readonly salt: string;
   /** Connections on which the password was accepted. */
   readonly connections: WeakSet<object>;
 }
@@ -72,27 +72,27 @@ export class PasswordLogins {
   }
 
   /**
-   * The hash that the password belongs to, at once if the connection has shown it before. Rejects
+   * The salt of the stored password, at once if the connection has shown it before. Rejects
    * with UNAUTHENTICATED, or with OVERLOADED when too many logins wait.
    */
   verify({ user, password }: Login, { address, connection = {} }: Credentials): string | Promise<string> {
     const key = createHmac('sha256', this.#secret).update(`${user}:${password}`).digest('base64');
     const known = this.#remembered(user, key);
-    if (known?.connections.has(connection) === true && !this.#suspect.has(connection)) return known.hash;
+    if (known?.connections.has(connection) === true && !this.#suspect.has(connection)) return known.salt;
     return this.#attempt({ user, password, key, network: networkOf(address) }, connection);
   }
 
   #remembered(user: string, key: string): Verified | null {
     const known = this.#verified.get(key);
-    return known !== undefined && known.hash === this.#directory.enabledUser(user)?.password?.hash ? known : null;
+    return known !== undefined && known.salt === this.#directory.enabledUser(user)?.password?.salt ? known : null;
   }
 
   async #attempt(attempt: Attempt, connection: object): Promise<string> {
     if (this.#refused.get(`${attempt.network} ${attempt.key}`) === this.#directory.version) throw wrongPassword();
     try {
-      const { hash, connections } = await this.#inTurn(attempt);
+      const { salt, connections } = await this.#inTurn(attempt);
       connections.add(connection);
-      return hash;
+      return salt;
     } catch (error) {
       this.#suspect.add(connection);
       throw error;
@@ -133,13 +133,13 @@ export class PasswordLogins {
       throw wrongPassword();
     }
     this.#failures.succeeded(user, network);
-    const verified = this.#remembered(user, key) ?? { hash: known.hash, connections: new WeakSet() };
+    const verified = this.#remembered(user, key) ?? { salt: known.salt, connections: new WeakSet() };
     remember(this.#verified, key, verified);
     return verified;
   }
 
   /** After a start, the instances of a service log in from many networks. They share one hash. */
-  #matches(id: string, password: string, known: PasswordHash | null): Promise<boolean> {
+  #matches(id: string, password: string, known: StoredPassword | null): Promise<boolean> {
     const result =
       this.#hashing.get(id) ?? this.#hasher.verify(password, known).finally(() => this.#hashing.delete(id));
     this.#hashing.set(id, result);

@@ -14,6 +14,7 @@ import { EVENT_MESSAGE, APPEND_REQUEST } from '../../support/grpc/append-message
 import { startCluster } from '../../support/processes/cluster-processes.ts';
 import type { ClusterNode, ClusterProcesses } from '../../support/processes/cluster-processes.ts';
 import { runGraveyar } from '../../support/processes/server-process.ts';
+import { kurrentPassword } from '../../support/security/kurrent-password.ts';
 import { AUDIENCE, keySetOf, SigningKey } from '../../support/security/signing-key.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import type { TemporaryDirectory } from '../../support/temporary-directory.ts';
@@ -119,6 +120,20 @@ describe('a cluster with authentication', { timeout: 240_000 }, () => {
     await as('password 1').changePassword('password 1', 'password 2');
     expect(await as('password 2').users()).toMatchObject([{ name: 'admin', roles: ['admin'] }]);
     await expect(as(ADMIN.password).users()).rejects.toThrow(UnauthenticatedError);
+  });
+
+  it('replaces an imported hash when its user only reads from a follower', async () => {
+    const leader = await cluster.leader();
+    const admin = cluster.client();
+    const ann = { username: 'ann', password: 'short' };
+    await admin.access.importUser('ann', ['reader'], kurrentPassword(ann.password));
+    const followers = cluster.nodes.filter((node) => node !== leader);
+    const client = cluster.client({ credentials: ann, discover: false }, followers.slice(0, 1));
+    const storedAfterRead = async (): Promise<unknown> => {
+      await client.readAll({ consistency: 'local' }).toArray();
+      return (await admin.readStream('$users').toArray()).at(-1)?.json();
+    };
+    await expect.poll(storedAfterRead, { timeout: 90_000 }).toHaveProperty('password.cost');
   });
 
   it('forwards credentials to the leader, and knows all users on every member', async () => {

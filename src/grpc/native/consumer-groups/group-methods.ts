@@ -24,6 +24,7 @@ import { encodeCount, encodeParked, readListParked, readSelection } from './park
 import { readCreateWebhook, readSetWebhook, webhookTarget } from './webhook-requests.ts';
 
 const NO_FIELDS = new Uint8Array(0);
+const EVERYTHING = { kind: 'all', filter: null, includeSystem: true } as const;
 
 type Key = keyof typeof ConsumerGroupsService;
 type Define = <Request, Response>(key: Key, definition: UnaryMethod<Request, Response>) => CallFactory;
@@ -61,6 +62,8 @@ function changes(
       read: readCreateGroup,
       target: ({ name }) => name,
       run: async (group, signal, { admitted }) => {
+        // An import may park any event, and replace a consumer group with another source.
+        if (group.imported !== undefined) await admitted?.groups.check('group-admin', group.name, EVERYTHING);
         await groups.create(admitted === null ? group : await admitted.groups.toCreate(group), signal);
       },
       encode,

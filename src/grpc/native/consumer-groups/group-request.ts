@@ -31,6 +31,7 @@ import type { MessageDecoder } from '../../../wire/request-reader.ts';
 import { toFilter, toMicros } from '../filter-request.ts';
 import { toPageSize } from '../list-streams-request.ts';
 import { toStoreIdentity } from '../store-identity.ts';
+import { asImported } from './imported-group.ts';
 
 /** A page of consumer groups to list. */
 export interface GroupListing {
@@ -40,7 +41,9 @@ export interface GroupListing {
 
 /** Reads a CreateGroupRequest message. Throws INVALID_ARGUMENT. */
 export function readCreateGroup(message: Uint8Array): NewGroup {
-  return toNewGroup(decodeRequest(CreateGroupRequest, message));
+  const request = decodeRequest(CreateGroupRequest, message);
+  const group = toNewGroup(request);
+  return request.imported === undefined ? group : asImported(group, request.imported);
 }
 
 /** Validates a decoded CreateGroupRequest. Throws INVALID_ARGUMENT. */

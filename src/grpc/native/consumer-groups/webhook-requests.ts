@@ -18,6 +18,7 @@ interface WebhookRequest {
 export function readCreateWebhook(message: Uint8Array): WebhookRequest & { readonly group: NewGroup } {
   const { group, webhook = {} } = decodeRequest(CreateWebhookRequest, message);
   if (group === undefined) throw invalidArgument('group', 'must be set');
+  if (group.imported !== undefined) throw invalidArgument('group.imported', 'cannot be set for a webhook');
   return { name: group.name, group: toNewGroup(group), change: webhook };
 }
 

@@ -33,7 +33,12 @@ export interface Parking {
   readonly key: string;
   readonly attempts: number;
   readonly reason: string;
+  /** When another store parked the event, in microseconds since the epoch. */
+  readonly parkedAt?: number;
 }
+
+/** The place of a parked event that was removed before its import. A replay only unparks it. */
+export const NO_PLACE = Number.MAX_SAFE_INTEGER;
 
 /** The checkpoint of a consumer group that begins after a place. */
 export function checkpointAt(after: number | null): Checkpoint {

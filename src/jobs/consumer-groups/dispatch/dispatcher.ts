@@ -11,7 +11,7 @@
 import { HELD_EVENTS_MAX, isKeyed, retryDelay } from '../../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import { defined } from '../../../lib/assert.ts';
-import { checkpointOf } from './checkpoint.ts';
+import { checkpointOf, NO_PLACE } from './checkpoint.ts';
 import type { Checkpoint, Parking } from './checkpoint.ts';
 import type { Dispatched, DispatcherCounts, Refusal } from './delivery.ts';
 import type { Entry, EntryState, EventQueue, SourceEvent } from './entry.ts';
@@ -162,7 +162,7 @@ export class Dispatcher {
     for (const entry of this.#delayed) if (entry.attempts === 0) this.#putBack(entry);
     for (const event of events) {
       this.parked.delete(event.key, event.place);
-      if (isReplay) this.offer(event);
+      if (isReplay && event.place !== NO_PLACE) this.offer(event);
     }
   }
 

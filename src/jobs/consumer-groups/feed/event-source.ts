@@ -17,6 +17,7 @@ import type {
 import type { StreamAcls } from '../../../pipeline/system/stream-acls.ts';
 import { readSummaries } from '../../../record/event-summaries.ts';
 import type { EventSummary } from '../../../record/event-summaries.ts';
+import { NO_PLACE } from '../dispatch/checkpoint.ts';
 import type { SourceEvent } from '../dispatch/entry.ts';
 import type { Postponed } from '../dispatch/postponed-keys.ts';
 import { EventKeys } from './event-keys.ts';
@@ -155,6 +156,7 @@ export class EventSource {
     const near = places.findIndex((place, at) => at > 0 && place - (places[at - 1] ?? 0) > GAP_MAX);
     const together = near === -1 ? places : places.slice(0, near);
     const [first = 0, last = first] = [together[0], together.at(-1)];
+    if (first === NO_PLACE) return { events: [], examined: together };
     const wanted = new Set(together);
     const events: ReadEvent[] = [];
     let bytes = 0;

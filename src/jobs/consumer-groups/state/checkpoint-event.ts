@@ -39,9 +39,20 @@ export function startEvent(after: number | null): ProposedEvent {
   return jsonEvent(CHECKPOINT, { ...placesOf({ after, open: [] }), parked: 0, isStart: true });
 }
 
+/** Encodes the progress that a consumer group has made in another store. */
+export function importEvent(after: number | null, parked: number): ProposedEvent {
+  return jsonEvent(CHECKPOINT, { ...placesOf({ after, open: [] }), parked, isImported: true });
+}
+
+/** Whether a checkpoint is an {@link importEvent}. */
+export function isImportEvent({ data }: Pick<RecordedEvent, 'data'>): boolean {
+  return parseObject(new TextDecoder().decode(data))?.['isImported'] === true;
+}
+
 /** Whether a checkpoint is a {@link startEvent}. Older releases did not record that. */
 export function isStartEvent({ data, revision }: Pick<RecordedEvent, 'data' | 'revision'>): boolean {
-  return revision === 0 || parseObject(new TextDecoder().decode(data))?.['isStart'] === true;
+  if (revision === 0) return !isImportEvent({ data });
+  return parseObject(new TextDecoder().decode(data))?.['isStart'] === true;
 }
 
 /** Decodes a checkpoint for a consumer group with these settings. Null when it is invalid. */

@@ -10,7 +10,14 @@ import { FencedCheckpoint } from '../../fenced-checkpoint.ts';
 import type { CheckpointParts } from '../../fenced-checkpoint.ts';
 import type { Checkpoint } from '../dispatch/checkpoint.ts';
 import { checkpointAt } from '../dispatch/checkpoint.ts';
-import { checkpointEvent, isStartEvent, readCheckpoint, startEvent } from './checkpoint-event.ts';
+import {
+  checkpointEvent,
+  importEvent,
+  isImportEvent,
+  isStartEvent,
+  readCheckpoint,
+  startEvent,
+} from './checkpoint-event.ts';
 import type { GroupDefinition } from './records.ts';
 import { lastEvent } from './stream-reads.ts';
 
@@ -23,12 +30,15 @@ export class CheckpointStream {
   readonly createdAt: number;
   /** Whether the checkpoint records no progress yet. */
   readonly isAtStart: boolean;
+  /** Whether the checkpoint records no progress that was made in this store. */
+  readonly isUnused: boolean;
 
   private constructor(parts: CheckpointParts, definition: GroupDefinition, last: RecordedEvent) {
     this.#fenced = new FencedCheckpoint(parts, groupStreams(definition.name).checkpoint, last.revision);
     this.#definition = definition;
     this.createdAt = last.createdAt;
     this.isAtStart = isStartEvent(last);
+    this.isUnused = this.isAtStart || isImportEvent(last);
     // Without a valid checkpoint, the consumer group begins again: nothing may be skipped.
     this.checkpoint = readCheckpoint(last.data, definition.settings) ?? checkpointAt(null);
   }
@@ -49,6 +59,11 @@ export class CheckpointStream {
   /** The append that lets the consumer group begin after another place. */
   restartAfter(after: number | null): StreamAppend {
     return this.#fenced.part(startEvent(after));
+  }
+
+  /** Like {@link write}, for an imported consumer group that then has so many parked events. */
+  writeImported(parked: number, others: readonly StreamAppend[], signal: AbortSignal): Promise<void> {
+    return this.#fenced.write(importEvent(this.checkpoint.after, parked), others, signal);
   }
 
   /** Writes a checkpoint together with `others`. See {@link FencedCheckpoint.write}. */

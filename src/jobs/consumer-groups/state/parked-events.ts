@@ -39,9 +39,9 @@ export function applyParked(parked: Map<number, ParkedEvent>, event: RecordedEve
     for (const id of isCounts(members['ids']) ? members['ids'] : []) parked.delete(id);
     return;
   }
-  const { place, key, attempts, reason } = members;
+  const { place, key, attempts, reason, parkedAt } = members;
   if (!isCount(place) || !isCount(attempts) || typeof key !== 'string' || typeof reason !== 'string') return;
-  parked.set(revision, { id: revision, parkedAt: createdAt, place, key, attempts });
+  parked.set(revision, { id: revision, parkedAt: isCount(parkedAt) ? parkedAt : createdAt, place, key, attempts });
 }
 
 /** Reads the reason for parking from an entry in the stream of parked events. */

@@ -47,7 +47,11 @@ export interface User {
   /** Whether the user can sign in with a password. */
   hasPassword: boolean;
   /** Set only if the user is disabled. */
-  disabled?: boolean | undefined;
+  disabled?:
+    | boolean
+    | undefined;
+  /** Set only if the user was imported from KurrentDB, and nobody has changed it since. */
+  imported?: boolean | undefined;
 }
 
 /** What the holders of a role may do. */
@@ -101,7 +105,24 @@ export interface SetUserRequest {
    * The new roles; those that the user does not have yet must exist. If this is not set, the roles
    * stay unchanged, and a new user has none.
    */
-  roles: RoleNames | undefined;
+  roles:
+    | RoleNames
+    | undefined;
+  /**
+   * Takes over a user of KurrentDB, in place of `password`. Its roles need not exist. It replaces only
+   * a user that is marked as imported. Servers before 0.5.0 ignore it.
+   */
+  imported?: SetUserRequest_Imported | undefined;
+}
+
+/** See imported. */
+export interface SetUserRequest_Imported {
+  /** The salt of the hash, of 1 to 64 bytes. */
+  salt: Buffer;
+  /** PBKDF2-HMAC-SHA1 of the password, with 1,000 rounds and 20 bytes. The first sign-in replaces it. */
+  hash: Buffer;
+  /** Whether the user is disabled. */
+  disabled: boolean;
 }
 
 /** Response of SetUser. */
@@ -150,6 +171,8 @@ export interface ListUsersRequest {
 export interface ListUsersResponse {
   /** All users. */
   users: User[];
+  /** Set only if the leader runs without --authentication, so that users have no effect. */
+  authenticationOff?: boolean | undefined;
 }
 
 /** Request of SetRole. */
@@ -326,7 +349,7 @@ export const RoleNames: MessageFns<RoleNames> = {
 };
 
 function createBaseUser(): User {
-  return { name: "", roles: [], hasPassword: false, disabled: undefined };
+  return { name: "", roles: [], hasPassword: false, disabled: undefined, imported: undefined };
 }
 
 export const User: MessageFns<User> = {
@@ -342,6 +365,9 @@ export const User: MessageFns<User> = {
     }
     if (message.disabled !== undefined) {
       writer.uint32(32).bool(message.disabled);
+    }
+    if (message.imported !== undefined) {
+      writer.uint32(40).bool(message.imported);
     }
     return writer;
   },
@@ -389,6 +415,14 @@ export const User: MessageFns<User> = {
             }
 
             message.disabled = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.imported = reader.bool();
             continue;
           }
         }
@@ -609,7 +643,7 @@ export const Token: MessageFns<Token> = {
 };
 
 function createBaseSetUserRequest(): SetUserRequest {
-  return { name: "", password: undefined, roles: undefined };
+  return { name: "", password: undefined, roles: undefined, imported: undefined };
 }
 
 export const SetUserRequest: MessageFns<SetUserRequest> = {
@@ -622,6 +656,9 @@ export const SetUserRequest: MessageFns<SetUserRequest> = {
     }
     if (message.roles !== undefined) {
       RoleNames.encode(message.roles, writer.uint32(26).fork()).join();
+    }
+    if (message.imported !== undefined) {
+      SetUserRequest_Imported.encode(message.imported, writer.uint32(34).fork()).join();
     }
     return writer;
   },
@@ -661,6 +698,82 @@ export const SetUserRequest: MessageFns<SetUserRequest> = {
             }
 
             message.roles = RoleNames.decode(reader, reader.uint32());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.imported = SetUserRequest_Imported.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSetUserRequest_Imported(): SetUserRequest_Imported {
+  return { salt: Buffer.alloc(0), hash: Buffer.alloc(0), disabled: false };
+}
+
+export const SetUserRequest_Imported: MessageFns<SetUserRequest_Imported> = {
+  encode(message: SetUserRequest_Imported, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.salt.length !== 0) {
+      writer.uint32(10).bytes(message.salt);
+    }
+    if (message.hash.length !== 0) {
+      writer.uint32(18).bytes(message.hash);
+    }
+    if (message.disabled !== false) {
+      writer.uint32(24).bool(message.disabled);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SetUserRequest_Imported {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSetUserRequest_Imported();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.salt = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.hash = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.disabled = reader.bool();
             continue;
           }
         }
@@ -1012,13 +1125,16 @@ export const ListUsersRequest: MessageFns<ListUsersRequest> = {
 };
 
 function createBaseListUsersResponse(): ListUsersResponse {
-  return { users: [] };
+  return { users: [], authenticationOff: undefined };
 }
 
 export const ListUsersResponse: MessageFns<ListUsersResponse> = {
   encode(message: ListUsersResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.users) {
       User.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.authenticationOff !== undefined) {
+      writer.uint32(16).bool(message.authenticationOff);
     }
     return writer;
   },
@@ -1042,6 +1158,14 @@ export const ListUsersResponse: MessageFns<ListUsersResponse> = {
             }
 
             message.users.push(User.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.authenticationOff = reader.bool();
             continue;
           }
         }

@@ -229,10 +229,35 @@ export interface CreateGroupRequest {
     | undefined;
   /** UUID that makes the call safe to repeat. Empty: the server generates one. */
   id: string;
+  /**
+   * Takes over a persistent subscription of KurrentDB, which only administrators may do. It replaces a
+   * consumer group of its name that nobody has used. Servers before 0.5.0 ignore this field.
+   */
+  imported?: ImportedGroup | undefined;
 }
 
 /** No event acknowledged before the call, and every event acknowledged after it. */
 export interface CreateGroupRequest_FromEnd {
+}
+
+/** What a persistent subscription of KurrentDB brings along. */
+export interface ImportedGroup {
+  /** Its settings in KurrentDB's terms, as up to 4 KiB of JSON. */
+  annotation: string;
+  /** Up to 100,000 different parked events, oldest first. None may lie after the start. */
+  parked: ImportedGroup_Parked[];
+}
+
+/** See parked. */
+export interface ImportedGroup_Parked {
+  /** The position of the event, or its revision when the source is a stream. Not set: it was removed. */
+  place?:
+    | number
+    | undefined;
+  /** Why it was parked, in up to 1,024 bytes. */
+  reason: string;
+  /** When it was parked, in microseconds since 1970-01-01T00:00:00Z. */
+  parkedAt: number;
 }
 
 /** The consumer group is durable. */
@@ -1020,7 +1045,15 @@ export const GroupSettings: MessageFns<GroupSettings> = {
 };
 
 function createBaseCreateGroupRequest(): CreateGroupRequest {
-  return { name: "", source: undefined, start: undefined, store: undefined, settings: undefined, id: "" };
+  return {
+    name: "",
+    source: undefined,
+    start: undefined,
+    store: undefined,
+    settings: undefined,
+    id: "",
+    imported: undefined,
+  };
 }
 
 export const CreateGroupRequest: MessageFns<CreateGroupRequest> = {
@@ -1050,6 +1083,9 @@ export const CreateGroupRequest: MessageFns<CreateGroupRequest> = {
     }
     if (message.id !== "") {
       writer.uint32(66).string(message.id);
+    }
+    if (message.imported !== undefined) {
+      ImportedGroup.encode(message.imported, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -1131,6 +1167,14 @@ export const CreateGroupRequest: MessageFns<CreateGroupRequest> = {
             message.id = reader.string();
             continue;
           }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.imported = ImportedGroup.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1166,6 +1210,131 @@ export const CreateGroupRequest_FromEnd: MessageFns<CreateGroupRequest_FromEnd> 
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseImportedGroup(): ImportedGroup {
+  return { annotation: "", parked: [] };
+}
+
+export const ImportedGroup: MessageFns<ImportedGroup> = {
+  encode(message: ImportedGroup, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.annotation !== "") {
+      writer.uint32(10).string(message.annotation);
+    }
+    for (const v of message.parked) {
+      ImportedGroup_Parked.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ImportedGroup {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseImportedGroup();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.annotation = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.parked.push(ImportedGroup_Parked.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseImportedGroup_Parked(): ImportedGroup_Parked {
+  return { place: undefined, reason: "", parkedAt: 0 };
+}
+
+export const ImportedGroup_Parked: MessageFns<ImportedGroup_Parked> = {
+  encode(message: ImportedGroup_Parked, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.place !== undefined) {
+      writer.uint32(8).uint64(message.place);
+    }
+    if (message.reason !== "") {
+      writer.uint32(18).string(message.reason);
+    }
+    if (message.parkedAt !== 0) {
+      writer.uint32(24).uint64(message.parkedAt);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ImportedGroup_Parked {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseImportedGroup_Parked();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.place = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.parkedAt = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;

@@ -135,6 +135,8 @@ export class ConsumerGroups {
   readonly #job: LeaderJob<GroupDirectory>;
   readonly #measureFailures: FailureLog;
   #measured: readonly GroupStatus[] = [];
+  /** Since when a measurement has been awaited in vain, on the monotonic clock. */
+  #awaitedSince: number | null = null;
   #hasUnmeasured = false;
   #measuring: Promise<void> | null = null;
 
@@ -245,10 +247,16 @@ export class ConsumerGroups {
 
   /**
    * The first thousand consumer groups, for metrics. None when this member does not lead. Returns
-   * the last result when a new one takes too long.
+   * the last result when a new one fails or takes too long. Its lags then go on ageing, so that
+   * their alerts still fire.
    */
   async measure(): Promise<readonly GroupStatus[]> {
-    if (!this.#leadership.leader().self) return [];
+    const { clock } = this.#parts;
+    if (!this.#leadership.leader().self) {
+      this.#awaitedSince = null;
+      return [];
+    }
+    this.#awaitedSince ??= clock.monotonicMillis();
     this.#measuring ??= this.list(null, MEASURED_MAX, this.#job.stopped)
       .then(({ groups, more }) => {
         if (more && !this.#hasUnmeasured) {
@@ -257,6 +265,7 @@ export class ConsumerGroups {
         }
         this.#hasUnmeasured = more;
         this.#measured = groups;
+        this.#awaitedSince = null;
         this.#measureFailures.succeeded();
       })
       .catch((error: unknown) => {
@@ -266,8 +275,8 @@ export class ConsumerGroups {
       .finally(() => {
         this.#measuring = null;
       });
-    await Promise.race([this.#measuring, delay(this.#parts.clock, MEASURE_MILLIS)]);
-    return this.#measured;
+    await Promise.race([this.#measuring, delay(clock, MEASURE_MILLIS)]);
+    return this.#aged();
   }
 
   /** Adds to {@link history} whenever this member leads, until {@link stop}. */
@@ -375,6 +384,12 @@ export class ConsumerGroups {
     this.history.add([], 0);
     this.#parts.removals.close();
     this.#parts.parkedList.forget();
+  }
+
+  #aged(): readonly GroupStatus[] {
+    if (this.#awaitedSince === null) return this.#measured;
+    const millis = Math.round(this.#parts.clock.monotonicMillis() - this.#awaitedSince);
+    return this.#measured.map((one) => (one.lagEvents === 0 ? one : { ...one, lagMillis: one.lagMillis + millis }));
   }
 
   get #statusParts(): StatusParts {

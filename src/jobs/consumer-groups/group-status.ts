@@ -4,7 +4,7 @@
 import type { GroupStats } from '../../domain/consumer-group.ts';
 import { settledUntil } from './dispatch/checkpoint.ts';
 import type { GroupConsumer } from './group-consumer.ts';
-import { unreadOfStream } from './lag/group-lag.ts';
+import { unreadOfStream, withOldest } from './lag/group-lag.ts';
 import type { LagParts, Unsettled } from './lag/group-lag.ts';
 import { NO_EVENTS, sum } from './lag/tally.ts';
 import type { Tally } from './lag/tally.ts';
@@ -80,7 +80,9 @@ export async function groupStatuses(
     const { group, unsettled } = one;
     one.lag = sum(one.lag, await group.lag.count(group.definition, unsettled, end, late, signal));
   }
-  return found.map((one) => statusOf(parts, one, one.lag));
+  return inTurns(found, async (one) =>
+    statusOf(parts, one, await withOldest(parts, one.group.definition, one.lag, signal)),
+  );
 }
 
 /** Processes the items with bounded concurrency. */

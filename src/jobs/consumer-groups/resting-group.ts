@@ -29,7 +29,9 @@ export async function readResting(
   const { checkpoint: streamId } = groupStreams(definition.name);
   const local = hasWritten ? null : await lastEvent(parts.pipeline, streamId, signal, LOCAL);
   const last = local ?? (await lastEvent(parts.pipeline, streamId, signal));
-  const checkpoint = (last === null ? null : readCheckpoint(last.data, definition.settings)) ?? checkpointAt(null);
+  // Only a consumer group that is being deleted has no checkpoint, and no event waits for it.
+  if (last === null) return { ...checkpointAt(null), oldestCreatedAt: null, isCaughtUp: true };
+  const checkpoint = readCheckpoint(last.data, definition.settings) ?? checkpointAt(null);
   const [open] = checkpoint.open;
   const found = open === undefined ? [] : (await new EventSource(parts, definition).load([open.place], signal)).events;
   const created = [...found, ...checkpoint.postponed].map(({ createdAt }) => createdAt);

@@ -24,7 +24,7 @@ const GAUGES: Readonly<Record<string, readonly [help: string, value: (group: Gro
     ({ lagMillis }) => lagMillis / 1000,
   ],
   lag_is_upper_bound: [
-    '1 while the lag in events is only an upper bound, because not all events are counted yet.',
+    '1 while the lag in events and seconds is only an upper bound, because not all events are counted yet.',
     (group) => Number(group.lagIsUpperBound),
   ],
 };

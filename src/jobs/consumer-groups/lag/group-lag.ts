@@ -5,12 +5,12 @@
  */
 import type { Clock } from '../../../lib/clock.ts';
 import type { Checkpoint } from '../dispatch/checkpoint.ts';
-import { EventSource, LOAD_PLACES_MAX } from '../feed/event-source.ts';
+import { EventSource, LOAD_PLACES_MAX, visibilityOf } from '../feed/event-source.ts';
 import type { SourceParts } from '../feed/event-source.ts';
 import type { Removals } from '../feed/removals.ts';
 import { placeInStream } from '../feed/start-place.ts';
 import type { GroupDefinition } from '../state/records.ts';
-import { eventFrom, lastEvent, LOCAL } from '../state/stream-reads.ts';
+import { decoded, eventFrom, lastEvent, LOCAL } from '../state/stream-reads.ts';
 import { NO_EVENTS, sum, tallyOf } from './tally.ts';
 import type { Tally } from './tally.ts';
 import { UnreadEvents } from './unread-events.ts';
@@ -51,6 +51,26 @@ export async function unreadOfStream(
     return unreadOfStream(parts, streamId, early, 0, signal);
   }
   return { count: last + 1 - first.revision, first: first.revision, last, oldest: first.createdAt, isExact: true };
+}
+
+/**
+ * Gives an age to a lag that was not counted to its end. No event of the lag is older than the one
+ * at its first position, so the age is an upper bound, like the count.
+ */
+export async function withOldest(
+  parts: LagParts,
+  group: GroupDefinition,
+  lag: Tally,
+  signal: AbortSignal,
+): Promise<Tally> {
+  if (lag.isExact || lag.count === 0 || group.source.kind === 'stream') return lag;
+  const visibility = visibilityOf(parts, group);
+  const from = { kind: 'position', position: lag.first } as const;
+  const events = { filter: null, includeSystem: true, ...(visibility !== null && { visibility }) };
+  const read = { ...events, from, direction: 'forwards', limit: 1, consistency: LOCAL } as const;
+  const [first] = await Array.fromAsync(decoded(parts.pipeline.readAll(read, signal)));
+  const earliest = Math.max(first?.createdAt ?? Infinity, group.startsAt ?? 0);
+  return { ...lag, oldest: Math.min(lag.oldest, earliest) };
 }
 
 export class GroupLag {

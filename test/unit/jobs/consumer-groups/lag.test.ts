@@ -143,3 +143,46 @@ it('the status is an upper bound while the server takes no more subscriptions', 
   pipeline.subscribe = subscribe;
   expect(await lag(subject)).toBe(3);
 });
+
+it('has an age although there is no time to count any event', async () => {
+  const clock = new ManualClock();
+  const subject = await openGroups(clock, clock);
+  await subject.create('g', {}, CATEGORY);
+  await append(subject, 'orders', 3);
+  clock.jump(HOUR);
+  let now = clock.monotonicMillis();
+  vi.spyOn(clock, 'monotonicMillis').mockImplementation(() => (now += 1_000));
+  const { lagIsUpperBound, lagMillis } = await status(subject);
+  expect(lagIsUpperBound).toBe(true);
+  expect(lagMillis).toBeGreaterThanOrEqual(HOUR);
+});
+
+it('goes on ageing in the metrics while it cannot be measured', async () => {
+  const clock = new ManualClock();
+  const subject = await openGroups(clock, clock);
+  const { groups } = subject;
+  await subject.create('g', {}, CATEGORY);
+  await subject.create('idle', {}, { kind: 'stream', streamId: 'none' });
+  await append(subject, 'orders', 3);
+  await groups.measure();
+  const list = vi
+    .spyOn(groups, 'list')
+    .mockRejectedValue(new StoreError('OVERLOADED', 'busy', { queue: 'reads', limit: 1 }));
+  await groups.measure();
+  clock.jump(HOUR);
+  const expected = [
+    { lagEvents: 3, lagMillis: HOUR },
+    { lagEvents: 0, lagMillis: 0 },
+  ];
+  expect(await groups.measure()).toMatchObject(expected);
+  list.mockRestore();
+  expect(await groups.measure()).toMatchObject(expected);
+});
+
+it.each(SOURCES)('is 0 for $kind when a deletion has already removed the checkpoint', async (source) => {
+  const subject = await openGroups();
+  await append(subject, 'orders', 3);
+  await subject.create('g', {}, source);
+  await subject.pipeline.append({ streams: [deletion('$group-g')], condition: null }, signal);
+  expect(await status(subject)).toMatchObject({ lagEvents: 0, lagMillis: 0 });
+});

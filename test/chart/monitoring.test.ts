@@ -43,6 +43,7 @@ const CASES: readonly (readonly [alert: string, series: string, sound: string, f
   ['MemberBehind', 'store_replication_lag_entries{', '1000x90', '1001x90'],
   ['DiskFull', 'disk_full{', '0x90', '1x90'],
   ['DiskFillingUp', 'disk_free_bytes{', '2000-1x90', '1000-1x90'],
+  ['ReclaimingBehind', 'store_reclaim_lag_seconds{', '43200x90', '43201x90'],
   ['CertificateExpiring', 'tls_certificate_expiry_timestamp_seconds{', '1300000x90', '1200000x90'],
   ['CertificateExpiring', 'peer_tls_certificate_expiry_timestamp_seconds{', '1300000x90', '1200000x90'],
   ['ArchiveBehind', 'archive_oldest_unarchived_seconds{', '60x90', '61x90'],

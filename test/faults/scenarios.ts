@@ -27,6 +27,7 @@ import { chunksAreWholeTransactions, configurationIsKept, timeNeverGoesBack } fr
 import * as archive from './archive-scenarios.ts';
 import * as backup from './backup-scenarios.ts';
 import * as cql from './cql-scenarios.ts';
+import * as growth from './growth-scenarios.ts';
 import { groupsKeepPromises } from './group-scenarios.ts';
 import {
   projectionsCatchUp,
@@ -286,6 +287,11 @@ export const SCENARIOS = {
   'server projections catch up': projectionsCatchUp,
   'server projections come to rest': projectionsComeToRest,
   'server projections forget erased events': projectionsForget,
+  'a roll of the log writes little': growth.rollWritesLittle,
+  'reclaiming goes on beside erasures': growth.reclaimingGoesOn,
+  'erasures compact reclaimed pages once': growth.reclaimedPagesArePurgedOnce,
+  'erasures share their compactions': growth.closeRangesAreJoined,
+  'indexes are compacted in pieces': growth.indexesAreCompactedInPieces,
   'a late snapshot is ignored': lateSnapshotIsIgnored,
   'a candidacy is durable before votes are asked for': candidacyIsDurable,
   'both halves of a joint configuration elect': bothHalvesElect,

@@ -8,6 +8,7 @@ import { CLIENT_FAULTS } from './planted/client-faults.ts';
 import { CQL_FAULTS } from './planted/cql-faults.ts';
 import type { PlantedFault } from './fault.ts';
 import { GROUP_FAULTS } from './planted/group-faults.ts';
+import { GROWTH_FAULTS } from './planted/growth-faults.ts';
 import { INDEX_FAULTS } from './planted/index-faults.ts';
 import { LIFE_FAULTS } from './planted/life-faults.ts';
 import { LIVENESS_FAULTS } from './planted/liveness-faults.ts';
@@ -24,6 +25,7 @@ export const FAULTS: readonly PlantedFault[] = [
   ...STORAGE_FAULTS,
   ...NODE_FAULTS,
   ...LIFE_FAULTS,
+  ...GROWTH_FAULTS,
   ...LIVENESS_FAULTS,
   ...LOAD_FAULTS,
   ...INDEX_FAULTS,

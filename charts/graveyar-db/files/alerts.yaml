@@ -53,6 +53,13 @@ groups:
         annotations:
           summary: 'The disk of {{ $labels.instance }} will be full within a day.'
           runbook_url: docs/operating/monitoring.md#graveyardiskfillingup
+      - alert: GraveyarReclaimingBehind
+        expr: graveyar_store_reclaim_lag_seconds{job="graveyar"} > 12 * 3600
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} is {{ $value | humanizeDuration }} behind in freeing disk space.'
+          runbook_url: docs/operating/monitoring.md#graveyarreclaimingbehind
       - alert: GraveyarCertificateExpiring
         expr: >-
           graveyar_tls_certificate_expiry_timestamp_seconds{job="graveyar"} - time() < 14 * 24 * 3600

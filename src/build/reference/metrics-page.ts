@@ -47,6 +47,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   store_reclaim_erasures_pending: 'Erasures that this member has not yet carried out.',
   store_reclaim_erasures_total: 'Erasures that this member has carried out.',
   store_reclaim_freed_bytes_total: 'Bytes that reclaiming has freed.',
+  store_reclaim_lag_seconds: 'Seconds since reclaiming was last up to date, or 0 if `--reclaim-rate` is 0.',
   store_reclaim_passes_total: 'Completed passes of reclaiming over the events.',
   store_reclaim_remaining_positions: 'Positions that the current pass of reclaiming still has to examine.',
   store_reclaim_removed_events_total: 'Events whose space was reclaimed.',

@@ -29,6 +29,9 @@ export class StoredRuns {
   readonly #saving = new ConcurrencyLimit(1);
   #nextRun = FIRST_RUN;
   #saved = '';
+  /** Counts the deleted runs. All runs that an earlier process has deleted count as one. */
+  #deletions = 1;
+  #compactedDeletions = 0;
 
   constructor(store: IndexStore, indexes: Indexes) {
     this.#store = store;
@@ -80,19 +83,23 @@ export class StoredRuns {
         await this.#store.delete(run.id, blocks);
       }
       this.#known.delete(run.id);
+      this.#deletions += 1;
     }
     return dead.length > 0;
   }
 
   /** Removes all deleted runs from the files of the engine. */
   async compact(signal: AbortSignal): Promise<void> {
+    const deletions = this.#deletions;
+    if (deletions === this.#compactedDeletions) return;
     const large = this.#used().flatMap(({ id, bytes }) => (bytes >= LARGE_RUN_BYTES ? id : []));
     let from = FIRST_RUN;
     for (const to of [...large.sort((a, b) => a - b), this.#nextRun]) {
       signal.throwIfAborted();
-      if (from < to) await this.#store.compact?.(from, to);
+      if (from < to) await this.#store.compact?.(from, to, signal);
       from = to + 1;
     }
+    this.#compactedDeletions = deletions;
   }
 
   #used(): Run[] {

@@ -166,4 +166,4 @@ async function* placesOf(
 }
 
 /** How far apart joined ranges may be. */
-const GAP_MAX = 10_000;
+export const GAP_MAX = 10_000;

@@ -8,15 +8,17 @@
  * erasures never wait for that. Must not know who decides what is removed.
  */
 import { membershipRefused } from '../../domain/errors.ts';
+import { mergeRanges } from '../../domain/removal/erasure.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Overrun } from '../../ports/backups.ts';
 import type { ReclaimableState } from '../state/reclaimable-state.ts';
 import { kindRange, largeRecordKey, metaKeys, pageKey, streamIndexKey } from '../state/keys.ts';
 import { changedFrom } from './changed-from.ts';
-import { compactRange } from './compact-ranges.ts';
+import { compactRange, compactRanges } from './compact-ranges.ts';
 import { onConsistentState } from './consistent-work.ts';
-import { eraseContent } from './erase-content.ts';
+import { eraseContent, GAP_MAX } from './erase-content.ts';
+import type { PositionRange } from './erase-content.ts';
 import { forgetIds } from './forget-ids.ts';
 import { ForgottenPositions } from './forgotten-positions.ts';
 import { hashSomeTags } from './hash-tags.ts';
@@ -73,7 +75,8 @@ export const DEFAULT_RECLAIM_RATE = 32 * 1024 * 1024;
 export const CHECK_MILLIS = 1000;
 /**
  * A pass begins when no metadata has changed between two checks, so that one pass covers the
- * deletion of many streams, or after this many checks.
+ * deletion of many streams, or after the time of this many checks. The pause between two rounds of
+ * erasures has the same limit.
  */
 export const CHECKS_MAX = 30;
 const EVERYTHING_MILLIS = 3_600_000;
@@ -82,14 +85,7 @@ const FULL_PASS_REST = 10;
 /** Space is given back after so many bytes were read, if at least a tenth of them is gone. */
 const COMPACTION_BYTES = 256 * 1024 * 1024;
 const FREED_SHARE_MIN = 0.1;
-
-/** What was applied when a pass was decided on. It must not miss what came later. */
-interface KnownChanges {
-  /** The end of the state. The next pass handles changes of metadata after it. */
-  readonly since: number;
-  /** See `Erasures.changes`. */
-  readonly erasures: number;
-}
+const ALL_PAGES: readonly PositionRange[] = [[0, Infinity]];
 
 export class Reclaimer {
   readonly #parts: ReclaimerParts;
@@ -100,15 +96,21 @@ export class Reclaimer {
   #progress: ReclaimProgress = NOTHING_RECLAIMED;
   /** When the next pass over everything is due. */
   #fullPassAt = 0;
-  /** When the current one began, if there is one, in the active time of the pace. */
-  #fullPassSince: number | null = null;
   /** Whether an operator waits for a pass over everything that has not begun yet. */
   #isRequested = false;
   /** When it is due on a full disk. */
   #urgentPassAt = 0;
-  /** The changes of metadata at the last check, and the checks since a pass was due. */
+  /** The changes of metadata at the last check, and since when a pass has waited for their end. */
   #changesBefore = 0;
-  #checks = 0;
+  #changingSince: number | null = null;
+  /** All work that was due at this time is done. */
+  #caughtUpAt: number;
+  /** The next round of erasures does not begin before this time. */
+  #roundAt = 0;
+  /** The active time of the pace that all rounds of erasures have taken. */
+  #erasingMillis = 0;
+  /** The pages whose reclaimed content may still be in the engine's files, or in an index. */
+  #unpurged: readonly PositionRange[] = ALL_PAGES;
   #restUntil = 0;
   #freedBytes = 0;
   #removedEvents = 0;
@@ -120,6 +122,7 @@ export class Reclaimer {
     this.#parts = parts;
     const { state, clock, bytesPerSecond } = parts;
     this.#pace = new Pace(clock, bytesPerSecond || DEFAULT_RECLAIM_RATE, () => state.view().end);
+    this.#caughtUpAt = clock.monotonicMillis();
   }
 
   /** Works until the signal is aborted. Then rejects with its reason, or before with a failure. */
@@ -131,12 +134,12 @@ export class Reclaimer {
     for (;;) {
       await delay(clock, checkMillis, signal);
       if (state.tagKeys.haveText) await this.hashTags(signal);
-      const { changes: erasures } = state.erasures;
-      if (state.erasures.any) await this.erase(signal);
+      if (this.#isRoundDue) await this.erase(signal);
       if (bytesPerSecond === 0 || clock.monotonicMillis() < this.#restUntil) continue;
       const { end: since } = state.view();
       const from = await onConsistentState(state, { clock, signal }, () => this.#passFrom());
-      if (from !== null) await this.reclaim(from, signal, { since, erasures });
+      if (from !== null) await this.reclaim(from, signal, since);
+      else if (this.#changingSince === null) this.#caughtUpAt = clock.monotonicMillis();
     }
   }
 
@@ -150,9 +153,17 @@ export class Reclaimer {
     return this.#parts.everythingMillis ?? EVERYTHING_MILLIS;
   }
 
-  /** Whether this member may have removed events from its state. */
-  get #hasReclaimed(): boolean {
-    return this.#progress.end > 0;
+  get #waitMillisMax(): number {
+    return CHECKS_MAX * (this.#parts.checkMillis ?? CHECK_MILLIS);
+  }
+
+  get #isRoundDue(): boolean {
+    return this.#parts.state.erasures.any && this.#parts.clock.monotonicMillis() >= this.#roundAt;
+  }
+
+  /** A clock for the length of passes. It stands still during erasures and stalls. */
+  get #passMillis(): number {
+    return this.#pace.activeMillis - this.#erasingMillis;
   }
 
   /** Positions that the current pass still has to look at; 0: none runs. */
@@ -167,7 +178,10 @@ export class Reclaimer {
 
   /** Values for metrics, by name. */
   gauges(): ReadonlyMap<string, number> {
+    const { clock, bytesPerSecond } = this.#parts;
+    const lagMillis = bytesPerSecond === 0 ? 0 : clock.monotonicMillis() - this.#caughtUpAt;
     return new Map([
+      ['reclaim_lag_seconds', Math.floor(lagMillis / 1000)],
       ['reclaim_running', this.#task === 'idle' ? 0 : 1],
       ['reclaim_remaining_positions', this.remaining],
       ['reclaim_passes_total', this.#passes],
@@ -179,24 +193,22 @@ export class Reclaimer {
   }
 
   /**
-   * Removes everything that can go, from the page at or after `from` to the current end. Ends early
-   * when an erasure is applied: it must not wait for a long pass, which is continued later. Takes
-   * at least one step, so that a pass makes progress between many erasures.
+   * Removes everything that can go, from the page at or after `from` to the current end. Rounds of
+   * erasures take turns with the pass. Changes of metadata from the position `since` on are left to
+   * the next pass.
    */
-  async reclaim(from: number, signal: AbortSignal, known: KnownChanges = this.#known()): Promise<void> {
+  async reclaim(from: number, signal: AbortSignal, since: number = this.#parts.state.view().end): Promise<void> {
     const { state, clock, report } = this.#parts;
     const archived = await onConsistentState(state, { clock, signal }, () => this.#archivedEnd());
     const overrun = this.#overrun;
     const { end } = state.view();
     const isResumed = this.#progress.next < this.#progress.end;
-    const begin = isResumed ? this.#progress : { next: from, end, since: known.since };
+    const begin = isResumed ? this.#progress : { next: from, end, since };
     const started = clock.monotonicMillis();
-    const activeSince = this.#pace.activeMillis;
-    if (begin.next === 0) this.#fullPassSince = activeSince;
+    const activeSince = this.#passMillis;
     if (begin.next === 0 && !isResumed) this.#isRequested = false;
     this.#progress = begin;
     const pass = new PagePass(state, begin, { clock, signal });
-    const isOver = (): boolean => pass.done || state.erasures.changes !== known.erasures;
     const pace = this.#paceWithErasures();
     this.#pace.begin();
     report('reclaiming space', { from: begin.next, to: begin.end });
@@ -205,38 +217,38 @@ export class Reclaimer {
     let pieceRead = 0;
     let pieceFreed = 0;
     do {
-      await this.#pace.spend(await this.#step(pass, archived), signal);
+      await pace.spend(await this.#step(pass, archived), signal);
       await this.#removeIndexEntries(pass, signal);
       this.#progress = pass.progress;
-      if (pass.forgotten.isFull || isOver()) {
+      if (pass.forgotten.isFull || pass.done) {
         this.#freedBytes += await forgetIds(state, pass.forgotten, pace, signal);
         pass.forgotten.clear();
       }
       const read = pass.readBytes - pieceRead;
       const freed = pass.freedBytes - pieceFreed;
-      if (read < COMPACTION_BYTES && !isOver()) continue;
-      if (freed > read * FREED_SHARE_MIN) await this.#compact(pieceFrom, pass.progress.next, pace, signal);
+      if (read < COMPACTION_BYTES && !pass.done) continue;
+      if (freed > read * FREED_SHARE_MIN) await this.#compact([[pieceFrom, pass.progress.next]], pace, signal);
       pieceFrom = pass.progress.next;
       pieceRead = pass.readBytes;
       pieceFreed = pass.freedBytes;
-    } while (!isOver());
+    } while (!pass.done);
     if (this.#overrun !== overrun && this.#overrun !== null) this.#parts.overran?.(this.#overrun);
     if (pass.freedBytes > pass.readBytes * FREED_SHARE_MIN)
       await this.#compactIndexes(begin.next, pass.progress.next, pace, signal);
     // Removed events also take space in the Raft log and in the engine's write-ahead log.
     if (pass.freedBytes > 0) await this.#parts.trimLog();
-    this.#passes += pass.done ? 1 : 0;
+    this.#passes += 1;
     this.#freedBytes += pass.freedBytes;
-    this.#removedEvents += pass.removedEvents;
     this.#task = 'idle';
     const now = clock.monotonicMillis();
-    if (pass.done && this.#fullPassSince !== null) {
-      const rest = FULL_PASS_REST * (this.#pace.activeMillis - this.#fullPassSince);
+    const worked = this.#passMillis - activeSince;
+    if (begin.next === 0) {
+      const rest = FULL_PASS_REST * worked;
       this.#fullPassAt = now + Math.max(this.#everythingMillis, rest);
       this.#urgentPassAt = now + Math.max(DISK_FULL_MILLIS, rest);
-      this.#fullPassSince = null;
     }
-    this.#restUntil = now + (this.#pace.activeMillis - activeSince);
+    this.#restUntil = now + worked;
+    this.#caughtUpAt = started;
     report('space reclaimed', {
       readBytes: pass.readBytes,
       freedBytes: pass.freedBytes,
@@ -256,7 +268,11 @@ export class Reclaimer {
 
   /** The disk is asked at each step: the archived records may have made enough room. */
   async #step(pass: PagePass, archived: number): Promise<number> {
+    const { next: from } = pass.progress;
     const bytes = await pass.step(this.#limit(archived));
+    if (pass.reclaimed.length > 0)
+      this.#unpurged = mergeRanges([...this.#unpurged, [from, pass.progress.next]], GAP_MAX);
+    for (const { count } of pass.reclaimed) this.#removedEvents += count;
     const first = pass.reclaimed.find(({ firstPosition }) => firstPosition >= archived);
     if (first === undefined) return bytes;
     const own = { position: first.firstPosition, from: first.createdAt };
@@ -274,15 +290,12 @@ export class Reclaimer {
     return this.#parts.isDiskFull?.() === true ? Infinity : archived;
   }
 
-  /**
-   * The pace of the work between and after the steps of a pass. It may take hours, so erasures are
-   * carried out meanwhile.
-   */
+  /** The pace of a pass. A pass may take hours, so erasures are carried out meanwhile. */
   #paceWithErasures(): Pick<Pace, 'spend'> {
     return {
       spend: async (bytes, signal) => {
         await this.#pace.spend(bytes, signal);
-        if (!this.#parts.state.erasures.any) return;
+        if (!this.#isRoundDue) return;
         await this.erase(signal);
         this.#task = 'reclaiming';
         this.#pace.begin();
@@ -290,31 +303,32 @@ export class Reclaimer {
     };
   }
 
-  #known(): KnownChanges {
-    const { state } = this.#parts;
-    return { since: state.view().end, erasures: state.erasures.changes };
-  }
-
   /** Carries out the erasures that are applied now. */
   async erase(signal: AbortSignal): Promise<void> {
-    const { state, clock, report, forgetLog, indexes } = this.#parts;
+    const { state, clock, report, forgetLog, indexes, checkMillis = CHECK_MILLIS } = this.#parts;
     const { end } = state.view();
     const erased = state.erasures.beginRound();
     const erasures = erased.additions;
+    const activeSince = this.#pace.activeMillis;
     this.#task = 'erasing';
     this.#pace.begin();
     const { pages, ranges, forgottenFrom } = await eraseContent(state, erased, this.#pace, { clock, signal, indexes });
     await state.keyValue.flush();
-    // Pages that were rewritten earlier may have old values with erased content in the engine's
-    // files. It is not known which pages, so all are compacted. A page has fewer events than bytes.
-    const unknownFrom = this.#hasReclaimed && forgottenFrom !== null ? Math.max(0, forgottenFrom - PAGE_BYTES) : end;
-    for (const [from, to] of ranges) await this.#compact(from, Math.min(to, unknownFrom), this.#pace, signal);
-    await this.#compact(unknownFrom, end, this.#pace, signal);
-    if (indexes && unknownFrom < end)
-      await removeReclaimedContent(indexes, state.view(), unknownFrom, this.#pace, signal);
+    // It is not known which pages had the forgotten events, so all pages that may have old values
+    // are compacted. A page has fewer events than bytes.
+    const unknownFrom = Math.max(0, (forgottenFrom ?? Infinity) - PAGE_BYTES);
+    const hasReclaimed = this.#progress.end > 0;
+    const unknown = hasReclaimed ? rangesWithin(this.#unpurged, unknownFrom, end) : [];
+    await this.#compact(mergeRanges([...ranges, ...unknown]), this.#pace, signal);
+    if (indexes && unknown[0]) await removeReclaimedContent(indexes, state.view(), unknown[0][0], this.#pace, signal);
     await indexes?.finishErasures(end, signal);
     await forgetLog(signal);
     await state.erasures.finishRound(state.keyValue, end);
+    this.#unpurged = rangesWithin(this.#unpurged, 0, unknownFrom);
+    const worked = this.#pace.activeMillis - activeSince;
+    this.#erasingMillis += worked;
+    // The pause leaves time for a pass, and the erasures that arrive in it share the next round.
+    this.#roundAt = clock.monotonicMillis() + Math.min(Math.max(worked, checkMillis), this.#waitMillisMax);
     this.#erasures += erasures;
     this.#task = 'idle';
     report('erasures carried out', { erasures, pages, below: end });
@@ -337,6 +351,7 @@ export class Reclaimer {
   async #restore(): Promise<void> {
     const [stored = null] = await this.#parts.state.keyValue.getMany([metaKeys.reclaim]);
     if (stored !== null) this.#progress = decodeProgress(stored);
+    this.#unpurged = ALL_PAGES;
   }
 
   /** Where a pass must begin now; null if there is nothing to do. */
@@ -352,16 +367,16 @@ export class Reclaimer {
     const { changes } = state.retentions;
     const hasChanged = changes !== this.#changesBefore;
     this.#changesBefore = changes;
-    this.#checks = hasChanged ? this.#checks + 1 : 0;
-    if (hasChanged && this.#checks < CHECKS_MAX) return null;
-    this.#checks = 0;
+    this.#changingSince ??= clock.monotonicMillis();
+    if (hasChanged && clock.monotonicMillis() - this.#changingSince < this.#waitMillisMax) return null;
+    this.#changingSince = null;
     const view = state.view();
     return changedFrom({ ...view, end: Math.min(view.end, limit) }, since);
   }
 
-  async #compact(from: number, to: number, pace: Pick<Pace, 'spend'>, signal: AbortSignal): Promise<void> {
+  async #compact(ranges: readonly PositionRange[], pace: Pick<Pace, 'spend'>, signal: AbortSignal): Promise<void> {
     const { keyValue } = this.#parts.state;
-    for (const keyOf of [pageKey, largeRecordKey]) await compactRange(keyValue, keyOf, from, to, pace, signal);
+    for (const keyOf of [pageKey, largeRecordKey]) await compactRanges(keyValue, keyOf, ranges, pace, signal);
   }
 
   async #compactIndexes(from: number, to: number, pace: Pick<Pace, 'spend'>, signal: AbortSignal): Promise<void> {
@@ -375,4 +390,10 @@ export class Reclaimer {
       await pace.spend(bytes, signal);
     }
   }
+}
+
+/** Returns the parts of the ranges at first <= position < end. */
+function rangesWithin(ranges: readonly PositionRange[], first: number, end: number): readonly PositionRange[] {
+  const cut = ranges.map(([from, to]): PositionRange => [Math.max(from, first), Math.min(to, end)]);
+  return cut.filter(([from, to]) => from < to);
 }

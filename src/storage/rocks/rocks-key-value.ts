@@ -15,6 +15,7 @@ import { StoreError } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { CancelTimer } from '../../lib/clock.ts';
+import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { corruption } from '../../record/corruption.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../key-value/key-value.ts';
 import type { KeyRange } from '../state/keys.ts';
@@ -83,6 +84,8 @@ export class RocksKeyValue implements KeyValue {
   readonly #options: RocksOptions;
   readonly #wrap: WrapBatch;
   readonly #stopTrimming: CancelTimer | null;
+  /** A compaction holds a thread of the pool that reads and the log need too. */
+  readonly #compactions = new ConcurrencyLimit(1);
   #database: RocksDatabase;
   #closing: Promise<void> | null = null;
   /** Calls in progress, and what waits for their end. */
@@ -200,7 +203,7 @@ export class RocksKeyValue implements KeyValue {
   }
 
   compact(range: KeyRange): Promise<void> {
-    return this.#guard(() => compactRange(this.#database, range.gte, range.lt));
+    return this.#compactions.run(() => this.#guard(() => compactRange(this.#database, range.gte, range.lt)));
   }
 
   approximateSize(range: KeyRange): Promise<number> {

@@ -21,6 +21,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     recovery: ['bench/recovery.ts', 'time to recover from network partitions'],
     growth: ['bench/growth.ts', 'a large store, compared with an empty one'],
     'stream-scale': ['bench/stream-scale.ts', 'loads, appends and restarts with 1 and 10 million streams'],
+    erasure: ['bench/erasure.ts', 'bytes written for erasures in a store of 1 GiB'],
     reclaim: ['bench/reclaim.ts', 'disk space freed after deletions, and the cost to appends'],
     import: ['bench/import.ts', 'a large import, and the restart after it'],
     export: ['bench/export/run-export.ts', 'the Parquet export, compared with the JSON export'],

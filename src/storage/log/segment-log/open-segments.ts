@@ -25,6 +25,8 @@ interface OpenSegment extends SegmentFile {
 /** The next segment is prepared while the active one fills from the first share to the second. */
 const PREPARE_FROM = 0.5;
 const PREPARE_UNTIL = 0.9;
+/** A segment is this many times as large as the one before it, up to the configured size. */
+const GROWTH = 2;
 
 export class OpenSegments {
   readonly #fileSystem: FileSystem;
@@ -97,12 +99,17 @@ export class OpenSegments {
   prepareNext(end: number): void {
     const { sequence, bytes } = this.active.header;
     const share = (end / bytes - PREPARE_FROM) / (PREPARE_UNTIL - PREPARE_FROM);
-    if (share > 0) this.#preparer.prepare(sequence + 1, share);
+    if (share > 0) this.#preparer.prepare(sequence + 1, GROWTH * bytes, share);
   }
 
-  /** Makes the next segment active. It has room for `bytes` bytes of frames. */
-  async rotate(bytes: number): Promise<void> {
-    const segment = await this.#preparer.take(this.active.header.sequence + 1, SEGMENT_HEADER_BYTES + bytes);
+  /**
+   * Makes the next segment active. It has room for `bytes` bytes of frames. After a roll it is as
+   * small as possible, because the next roll may come before its zeros are used.
+   */
+  async rotate(bytes: number, isRoll: boolean): Promise<void> {
+    const { header } = this.active;
+    const wantedBytes = isRoll ? 0 : GROWTH * header.bytes;
+    const segment = await this.#preparer.take(header.sequence + 1, SEGMENT_HEADER_BYTES + bytes, wantedBytes);
     this.#segments.push({ ...segment, firstNumber: null });
   }
 

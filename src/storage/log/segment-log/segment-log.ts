@@ -232,7 +232,7 @@ export class SegmentLog {
     const rolls = first.rolls && this.#end > SEGMENT_HEADER_BYTES;
     if (rolls || this.#end + batchBytes(checkpoint) + first.bytes > this.#segments.active.header.bytes) {
       checkpoint = first.checkpoint?.() ?? [];
-      await this.#segments.rotate(batchBytes(checkpoint) + first.bytes);
+      await this.#segments.rotate(batchBytes(checkpoint) + first.bytes, rolls);
       this.#end = SEGMENT_HEADER_BYTES;
       this.#unconfirmed = false;
     }

@@ -13,7 +13,7 @@ import { isOutOfSpace } from '../../files/out-of-space.ts';
 import type { SegmentFile } from './segment-file.ts';
 import { createSegmentFile } from './segment-file.ts';
 
-/** The size of segments created for one large batch is a multiple of this. */
+/** A segment that is smaller or larger than the configured size has a multiple of this size. */
 const SIZE_STEP_BYTES = 1 << 20;
 
 export class SegmentPreparer {
@@ -40,40 +40,43 @@ export class SegmentPreparer {
     this.#next = ready === null ? null : Promise.resolve(ready);
   }
 
-  /** Fills segment `sequence` up to a share of its size in the background. 1 completes it. */
-  prepare(sequence: number, share = 1): void {
+  /**
+   * Fills segment `sequence` up to a share of its size in the background. 1 completes it. The first
+   * call decides the size: `wantedBytes` in whole MiB, but at most the size of a full segment.
+   */
+  prepare(sequence: number, wantedBytes: number, share = 1): void {
     if (this.#next !== null) {
       if (share > this.#due.value) this.#due.advance(share);
       return;
     }
     this.#due = new ThresholdWaiters(share);
     const pace = (filled: number): Promise<number> => this.#due.wait(filled).then(() => this.#due.value);
-    this.#next = createSegmentFile(this.#fileSystem, this.#directory, sequence, this.#segmentBytes, this.#logId, pace);
+    const bytes = Math.min(roundedUp(wantedBytes), this.#segmentBytes);
+    this.#next = createSegmentFile(this.#fileSystem, this.#directory, sequence, bytes, this.#logId, pace);
     this.#next.catch(() => undefined);
   }
 
   /**
    * Returns segment `sequence` with at least `bytes` bytes. Waits for its preparation, and starts
-   * it if necessary.
+   * it with `wantedBytes` if necessary.
    */
-  async take(sequence: number, bytes: number): Promise<SegmentFile> {
-    this.prepare(sequence);
-    const segment = await this.#prepared(sequence);
+  async take(sequence: number, bytes: number, wantedBytes: number): Promise<SegmentFile> {
+    const segment = await this.#prepared(sequence, Math.max(bytes, wantedBytes));
     this.#next = null;
     assert(segment?.header.sequence === sequence, `the prepared segment is not segment ${sequence}`);
     if (segment.header.bytes >= bytes) return segment;
     await this.discard(segment);
-    const size = Math.ceil(bytes / SIZE_STEP_BYTES) * SIZE_STEP_BYTES;
-    return createSegmentFile(this.#fileSystem, this.#directory, sequence, size, this.#logId);
+    return createSegmentFile(this.#fileSystem, this.#directory, sequence, roundedUp(bytes), this.#logId);
   }
 
-  async #prepared(sequence: number): Promise<SegmentFile | null> {
+  async #prepared(sequence: number, wantedBytes: number): Promise<SegmentFile | null> {
+    this.prepare(sequence, wantedBytes);
     try {
       return await this.#next;
     } catch (error) {
       if (!isOutOfSpace(error)) throw error;
       this.#next = null;
-      this.prepare(sequence);
+      this.prepare(sequence, wantedBytes);
       return this.#next;
     }
   }
@@ -97,4 +100,8 @@ export class SegmentPreparer {
       // The failure matters only to a caller that needs the segment, and none does any longer.
     }
   }
+}
+
+function roundedUp(bytes: number): number {
+  return Math.ceil(bytes / SIZE_STEP_BYTES) * SIZE_STEP_BYTES;
 }

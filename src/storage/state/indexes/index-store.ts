@@ -52,7 +52,7 @@ export interface IndexStore extends IndexReader {
   /** Deletes these blocks, and perhaps others of the run. */
   delete(run: number, blocks: readonly number[]): Promise<void>;
   /** Removes the deleted blocks of the runs from <= id < to from the files of the engine. */
-  compact?(from: number, to: number): Promise<void>;
+  compact?(from: number, to: number, signal: AbortSignal): Promise<void>;
   /** Removes what an older release has left when it deleted the manifest. */
   clear?(): Promise<void>;
 }

@@ -6,11 +6,15 @@
  * release, and its erasures are still complete. The manifest has the first key, and goes first.
  */
 import type { KeyValue, KeyValueReader } from '../../key-value/key-value.ts';
+import { compactRange } from '../../reclaim/compact-ranges.ts';
 import { FORMER_INDEXES, INDEX_BLOCKS, indexBlockKey } from '../keys.ts';
 import type { IndexStore } from './index-store.ts';
 
 const MANIFEST = indexBlockKey(0, 0);
 const KEYS_AT_ONCE = 256;
+/** The number of a block has three bytes in its key. */
+const RUN_BLOCKS = 2 ** 24;
+const UNPACED = { spend: (): Promise<void> => Promise.resolve() };
 
 /** `reader` fetches the blocks, so that concurrent lookups can share a multi-get. */
 export function localIndexStore(keyValue: KeyValue, reader: KeyValueReader = keyValue): IndexStore {
@@ -24,9 +28,14 @@ export function localIndexStore(keyValue: KeyValue, reader: KeyValueReader = key
       keyValue.write((batch) => blocks.forEach((bytes, block) => batch.put(indexBlockKey(run, block), bytes))),
     delete: (run, blocks) => deleteAll(blocks.map((block) => indexBlockKey(run, block))),
 
-    async compact(from, to) {
+    async compact(from, to, signal) {
+      const compactRun = (run: number): Promise<void> => {
+        const keyOf = (block: number): Uint8Array =>
+          block < RUN_BLOCKS ? indexBlockKey(run, block) : indexBlockKey(run + 1, 0);
+        return compactRange(keyValue, keyOf, 0, RUN_BLOCKS, UNPACED, signal);
+      };
       await keyValue.flush();
-      await keyValue.compact({ gte: indexBlockKey(from, 0), lt: indexBlockKey(to, 0) });
+      await compactRange(keyValue, (run) => indexBlockKey(run, 0), from, to, UNPACED, signal, compactRun);
     },
 
     async clear() {

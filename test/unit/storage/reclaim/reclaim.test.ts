@@ -135,16 +135,14 @@ describe('reclaiming', () => {
     expect(compacted.some(({ gte, lt }) => Buffer.compare(gte, key) <= 0 && Buffer.compare(key, lt) < 0)).toBe(true);
   });
 
-  it('ends a pass when an erasure is applied, and continues it later', async () => {
+  it('carries an erasure out within a pass, and completes the pass', async () => {
     const twins = await Twins.open();
     for (let i = 0; i < 200; i += 1) await twins.play({ kind: 'append', parts: [['a', 1, 3000]] });
     await twins.play({ kind: 'change', name: 'a', document: '{"$tb":150}' });
     const pass = twins.reclaimer.reclaim(0, SIGNAL);
     await twins.play({ kind: 'erase', name: 'a', from: 160, to: 160 });
     await pass;
-    expect(twins.reclaimer.remaining).toBeGreaterThan(0);
-    await twins.reclaimer.erase(SIGNAL);
-    await twins.reclaimer.reclaim(0, SIGNAL);
+    expect(twins.reclaimed.reclaimable.erasures.pending).toBe(0);
     expect(twins.reclaimer.remaining).toBe(0);
     expect(await answersOf(twins.reclaimed, [])).toEqual(await answersOf(twins.plain, []));
   });

@@ -97,6 +97,8 @@ export interface Append {
    * refused, and only the parts before it have a result.
    */
   readonly isSequence?: boolean;
+  /** For an append of a move: the caller, unless that is an administrator. */
+  readonly importer?: string;
   /**
    * The feature level, 4 or higher, that all members must have. Otherwise the append fails with
    * MEMBER_OUTDATED. By default, the level follows from the streams.

@@ -13,7 +13,7 @@
  */
 import type { Append } from './append.ts';
 import { StoreError } from './errors.ts';
-import { isSystemStream, SYSTEM_PREFIX } from './removal/stream-metadata.ts';
+import { isMoveStream, isSystemStream, SYSTEM_PREFIX } from './removal/stream-metadata.ts';
 
 /** The level of members that do not report one. */
 export const FIRST_LEVEL = 1;
@@ -57,6 +57,7 @@ export function featuresAbove(level: number): Feature[] {
 /** The level that a member needs to apply the append. */
 export function levelOf({ streams, level }: Append): number {
   if (level !== undefined) return level;
+  if (streams.some(({ streamId }) => isMoveStream(streamId))) return LEVEL_0_5;
   if (streams.some(({ streamId }) => streamId.startsWith(SYSTEM_PREFIX) && !isSystemStream(streamId))) return 3;
   return streams.some(({ change, erasure }) => change !== undefined || erasure !== undefined) ? 2 : FIRST_LEVEL;
 }

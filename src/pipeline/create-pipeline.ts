@@ -20,6 +20,7 @@ import { createReads } from './read/create-reads.ts';
 import type { ReadSettings, Reads } from './read/create-reads.ts';
 import { createSubscriptions } from './subscribe/create-subscriptions.ts';
 import type { SubscriptionOptions, Subscriptions } from './subscribe/create-subscriptions.ts';
+import { isOfMove, Move } from './system/move.ts';
 import { StreamAcls } from './system/stream-acls.ts';
 import { SystemStream } from './system/system-stream.ts';
 import type { FoldReports } from './system/system-stream.ts';
@@ -45,6 +46,8 @@ export interface ComposedPipeline extends EventPipeline {
   readonly subscriptions: Subscriptions;
   /** The access control lists of streams. Followed from the first use on. */
   readonly acls: StreamAcls;
+  /** Followed from the first use on. */
+  readonly move: Move;
   /** Folds a system stream into memory until it is stopped; see {@link SystemStream}. */
   follow(streamId: string, fold: (event: RecordedEvent) => void, onProblem?: FoldReports['onProblem']): SystemStream;
 }
@@ -61,24 +64,33 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
   const subscriptions = createSubscriptions(storeReads, { ...options.subscribe, clock, contact, slices });
   let acls: StreamAcls | null = null;
   let forks: readonly ForkPoint[] | null = null;
+  const follow: ComposedPipeline['follow'] = (streamId, fold, onProblem) =>
+    new SystemStream(storeReads, streamId, fold, clock, { logger, onFatal, onProblem });
+  let move: Move | null = null;
+  const followedMove = (): Move => (move ??= new Move({ appends, reads, follow, clock }));
   return {
     get acls() {
       return (acls ??= new StreamAcls(storeReads));
     },
-    follow: (streamId, fold, onProblem) =>
-      new SystemStream(storeReads, streamId, fold, clock, { logger, onFatal, onProblem }),
+    get move() {
+      return followedMove();
+    },
+    follow,
     get identity() {
       return store.identity;
     },
     async forks(signal) {
-      if (forks === null && signal !== null) await reads.catchUp(signal);
-      return (forks ??= await readForks(storeReads));
+      if (forks !== null) return forks;
+      if (signal !== null) await reads.catchUp(signal);
+      const found = await readForks(storeReads);
+      await followedMove().stream.settled();
+      return (forks ??= found);
     },
     appends,
     reads,
     subscriptions,
     append: (append, signal) => {
-      const results = appends.append(append, signal);
+      const results = (isOfMove(append) ? followedMove() : appends).append(append, signal);
       return append.streams.some(mayRemove) ? onceVisible(store, results, signal) : results;
     },
     readStream: (read, signal) => reads.readStream(read, signal),
@@ -94,6 +106,7 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
       reads.stop();
       acls?.stop();
       await appends.stop();
+      move?.stream.stop();
     },
   };
 }

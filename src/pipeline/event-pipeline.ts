@@ -3,6 +3,7 @@
  * API layer builds them with the validators of `src/domain`. The pipeline decides everything else.
  */
 import type { Append, AppendResult } from '../domain/append.ts';
+import type { MoveState } from '../domain/move/record.ts';
 import type { Filter } from '../domain/query/filter.ts';
 import type { Search } from '../domain/query/search.ts';
 import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
@@ -179,7 +180,7 @@ export interface StreamPage {
 }
 
 /** The pipeline, as a caller uses it. */
-export type CallerPipeline = Omit<EventPipeline, 'stop' | 'forks'>;
+export type CallerPipeline = Omit<EventPipeline, 'stop' | 'forks' | 'move'>;
 
 export interface EventPipeline {
   /** Cluster id and lineage of the store. Null while this process belongs to no cluster. */
@@ -191,6 +192,9 @@ export interface EventPipeline {
    * and so need not wait.
    */
   forks(signal: AbortSignal | null): Promise<readonly ForkPoint[]>;
+
+  /** The move into this store, if there is one. It is known once {@link forks} has resolved. */
+  readonly move: { readonly state: MoveState | null };
 
   /**
    * Decides and commits one atomic append, which is durable when the promise resolves. Returns one

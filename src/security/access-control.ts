@@ -23,7 +23,7 @@ import type { Polling } from './audit/polled-reads.ts';
 import { Authenticator } from './authentication/authenticator.ts';
 import { TrustedProxies } from './authentication/trusted-proxies.ts';
 import type { Caller, Credentials } from './caller.ts';
-import { mayManage, mayUseProjection } from './decide.ts';
+import { awaitsMove, mayManage, mayUseProjection, rightsWithMove } from './decide.ts';
 import type { Rights } from './decide.ts';
 import { Directory, isBuiltIn } from './directory.ts';
 import { FirstAdministrator } from './accounts/first-administrator.ts';
@@ -124,6 +124,8 @@ export interface ProjectionGuard {
 /** How long a call waits until this member has read the users, or has learned the newest ones. */
 const CATCH_UP_MILLIS = 5_000;
 const UNUSED_USERS = 'users and roles have no effect without --authentication: every client has full access';
+const MOVING =
+  'a move from another store is not complete, so only administrators may use this store; to complete the move, run "graveyar import --from" to its end, without --events-only';
 
 export class AccessControl {
   readonly required: boolean;
@@ -206,6 +208,7 @@ export class AccessControl {
     this.#firstCreated =
       required || adminPassword !== null ? this.#first.create(this.#streams.$users) : Promise.resolve();
     if (!required) return;
+    pipeline.move.onChange(() => this.#operations.checkNow());
     this.#reading = this.#settled().then(() => {
       this.#reading = null;
     });
@@ -374,7 +377,7 @@ export class AccessControl {
 
   /** Server projections as the caller may use them. */
   projectionsFor(caller: Caller, call: CallInfo): ProjectionGuard {
-    const may: ProjectionGuard['may'] = (action, name) => mayUseProjection(this.rightsOf(caller), action, name);
+    const may: ProjectionGuard['may'] = (action, name) => mayUseProjection(this.#storeRights(caller), action, name);
     const check: ProjectionGuard['check'] = (action, name) => {
       if (!may(action, name)) throw this.#refuse(caller, call, action, `server projection "${name}"`);
     };
@@ -396,8 +399,11 @@ export class AccessControl {
     const current = (): Rights => {
       this.#assertFollowing();
       const rights = rightsOfOwner(owner, this.#directory, this.#jwtRules);
-      if (typeof rights !== 'string') return rights;
-      throw new StoreError('PERMISSION_DENIED', rights, permissionDenied(owner.user, 'read', 'any stream').details);
+      if (typeof rights === 'string') throw noAccess(owner.user, rights);
+      const left = rightsWithMove(rights, this.#pipeline.move.state);
+      // A job waits for the end of a move, and must not skip what the move hides.
+      if (left === null || awaitsMove(left)) throw notServing(MOVING);
+      return left;
     };
     const caller = { expiresAt: Infinity, rights: current, spend: () => undefined, refuse };
     const rights = async (): Promise<Rights> => {
@@ -425,7 +431,7 @@ export class AccessControl {
   #identify(caller: Caller, call: CallInfo): GuardedCaller {
     return {
       expiresAt: caller.expiresAt,
-      rights: () => this.rightsOf(caller),
+      rights: () => this.#storeRights(caller),
       spend: (append) => {
         this.#audited(caller, () => {
           this.#limits.append(caller.user, append);
@@ -459,7 +465,7 @@ export class AccessControl {
 
   /** Resolves when everything that this member has applied is folded. */
   async #settled(): Promise<void> {
-    await Promise.all(ACCESS_STREAMS.map((name) => this.#streams[name].settled()));
+    await Promise.all([...Object.values(this.#streams), this.#pipeline.move.stream].map((stream) => stream.settled()));
   }
 
   /** What the caller may do now. Throws when its credentials have expired or were revoked. */
@@ -473,6 +479,13 @@ export class AccessControl {
     }
     // Not UNAUTHENTICATED: the client may have new credentials, and then repeats the call.
     throw notServing('the credentials of the call are no longer valid; retry with new ones');
+  }
+
+  /** Like {@link rightsOf}, for the content of the store. Throws while a move closes it. */
+  #storeRights(caller: Caller): Rights {
+    const rights = rightsWithMove(this.rightsOf(caller), this.#pipeline.move.state);
+    if (rights === null) throw noAccess(caller.user, MOVING);
+    return rights;
   }
 
   #refuse(caller: Caller, call: CallInfo, action: Action, target: string): ReturnType<typeof permissionDenied> {
@@ -489,6 +502,10 @@ export class AccessControl {
     if (whyNoRole !== null || this.#directory.roles.some(({ name }) => roles.includes(name))) return whyNoRole;
     return `--jwt-roles names "${roles.join('", "')}", which the store does not have`;
   }
+}
+
+function noAccess(user: string, reason: string): StoreError {
+  return new StoreError('PERMISSION_DENIED', reason, permissionDenied(user, 'read', 'any stream').details);
 }
 
 function hasAny(credentials: Credentials): boolean {

@@ -3,10 +3,11 @@
  * not read `$users` and `$tokens`: the credentials of a nightly job must not reveal hashes.
  */
 import type { GroupSource } from '../domain/consumer-group.ts';
+import type { MoveState } from '../domain/move/record.ts';
 import type { Filter } from '../domain/query/filter.ts';
 import type { Search } from '../domain/query/search.ts';
 import type { StreamAcl } from '../domain/removal/metadata-document.ts';
-import { isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts';
+import { isMoveStream, isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts';
 import { defaultNames, EVERYBODY, USER_STREAMS, viewOf, viewReaders } from './default-acl.ts';
 import type { DefaultAcl } from './default-acl.ts';
 import { ADMINISTRATOR, ALL_STREAMS, includes, matches, matchesAll } from './role.ts';
@@ -20,6 +21,8 @@ export interface Rights {
   readonly grants: readonly Grant[];
   /** The default ACL of the store, if it has one. It only adds to the grants. */
   readonly defaults?: DefaultAcl;
+  /** The move into the store, if there is one. */
+  readonly move?: MoveState;
 }
 
 /** An action on a stream, and the list of the stream's ACL that decides about it. */
@@ -43,6 +46,9 @@ export const NEEDS = {
 /** In ACLs, stands for the role `operator`, as in other event stores. */
 const OPERATORS = '$ops';
 
+/** What the importer does to the record of a move. */
+const RECORD_ACTIONS: ReadonlySet<StreamAction> = new Set(['read', 'append']);
+
 /** Whether the user is an administrator. Administrators may do everything. */
 export function isAdministrator({ roles }: Rights): boolean {
   return roles.has(ADMINISTRATOR);
@@ -60,12 +66,44 @@ export function mayTouch(
 ): boolean {
   if (isAdministrator(rights)) return true;
   if (action === 'read' && mayBackUp(rights, streamId)) return true;
-  if (isSystemStream(streamId)) return false;
+  if (isSystemStream(streamId)) return isMoveStream(streamId) && RECORD_ACTIONS.has(action) && mayImport(rights);
+  if (awaitsMove(rights)) return false;
   const names = acl === null || list === null ? null : namesIn(acl, list);
   if (names !== null) return isListed(rights, names);
   const { defaults } = rights;
   if (defaults !== undefined && list !== null && isListed(rights, defaultNames(defaults, streamId, list))) return true;
   return rights.grants.some(({ actions, streams }) => actions.includes(action) && matches(streams, streamId));
+}
+
+/**
+ * Whether the user may move another store into this one. Anyone who may read and append to all
+ * streams may begin a move. From then on, it belongs to that user and to administrators.
+ */
+export function mayImport(rights: Rights): boolean {
+  const { user, grants, move } = rights;
+  if (isAdministrator(rights)) return true;
+  if (move !== undefined && move.importer !== user) return false;
+  return [...RECORD_ACTIONS].every((action) =>
+    grants.some(({ actions, streams }) => actions.includes(action) && streams === ALL_STREAMS),
+  );
+}
+
+/** Whether a move keeps the user out, because the source's ACLs may not be in place yet. */
+export function awaitsMove(rights: Rights): boolean {
+  return rights.move?.importedEnd === null && !mayImport(rights);
+}
+
+/**
+ * Returns the user's rights to streams, consumer groups and projections in a store with this move,
+ * or null if there are none. A user who awaits the move keeps only `backup`, which ignores ACLs.
+ */
+export function rightsWithMove(granted: Rights, move: MoveState | null): Rights | null {
+  if (move === null) return granted;
+  const rights = { ...granted, move };
+  if (!awaitsMove(rights)) return rights;
+  const backups = granted.grants.filter(({ actions }) => actions.includes('backup'));
+  const grants = backups.map(({ streams }): Grant => ({ actions: ['backup'], streams }));
+  return grants.length === 0 ? null : { user: granted.user, roles: granted.roles, grants, move };
 }
 
 /** Whether the user may do this to some streams at least. */

@@ -28,10 +28,11 @@ import type {
   Visibility,
 } from '../pipeline/event-pipeline.ts';
 import { eventsIn } from '../pipeline/system/append-erasure.ts';
+import { isOfMove } from '../pipeline/system/move.ts';
 import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
 import { LOAD_BYTES_MAX } from '../pipeline/event-pipeline.ts';
 import { isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts';
-import { isAdministrator, mayReadAcross, mayReadAll, mayTouch, mayTouchSome, NEEDS } from './decide.ts';
+import { isAdministrator, mayImport, mayReadAcross, mayReadAll, mayTouch, mayTouchSome, NEEDS } from './decide.ts';
 import type { Rights, StreamNeed } from './decide.ts';
 import { viewOf } from './default-acl.ts';
 import type { CatchUp, OpenOperations } from './open-operations.ts';
@@ -78,19 +79,21 @@ export class GuardedPipeline implements CallerPipeline {
   }
 
   append(asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
-    if (asked.isSequence === true && asked.streams.some(mayJump)) return this.#appendJumps(asked, signal);
+    if (asked.isSequence === true && (asked.streams.some(mayJump) || isOfMove(asked))) return this.#import(asked, signal);
     return asked.condition === null ? this.#append(asked, signal) : this.#appendIf(asked.condition, asked, signal);
   }
 
   /** Only the decision knows whether a part removes events, so the part brings its refusal. */
-  async #appendJumps(asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
+  async #import(asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
     if (this.identity !== null) await this.#parts.caughtUp(signal);
-    if (isAdministrator(this.#caller.rights())) return this.#append(asked, signal);
+    const rights = this.#caller.rights();
+    if (isAdministrator(rights)) return this.#append(asked, signal);
+    if (isOfMove(asked) && !mayImport(rights)) throw this.#caller.refuse('append', 'the record of the move');
     const guard = async (part: StreamAppend): Promise<StreamAppend> => {
       if (!mayJump(part) || (await this.#may(NEEDS.delete, part.streamId))) return part;
       return { ...part, refuseRemoval: () => this.#caller.refuse('delete', `stream ${JSON.stringify(part.streamId)}`) };
     };
-    return this.#append({ ...asked, streams: await Promise.all(asked.streams.map(guard)) }, signal);
+    return this.#append({ ...asked, importer: rights.user, streams: await Promise.all(asked.streams.map(guard)) }, signal);
   }
 
   async #appendIf(condition: AppendCondition, asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {

@@ -77,6 +77,11 @@ export class OpenOperations {
     }
   }
 
+  /** Checks all operations at once, for a change that must not wait for the next period. */
+  checkNow(): void {
+    for (const operation of this.#open) void endIfForbidden(operation);
+  }
+
   /** Periodically finds the operations to recheck, as long as there are any. */
   async #watch(): Promise<void> {
     if (this.#watching) return;

@@ -40,6 +40,14 @@ export function isSystemStream(streamId: string): boolean {
   return streamId.startsWith(SYSTEM_PREFIX) && SYSTEM_NAME.test(streamId);
 }
 
+/** This stream has the state of a move from another store. The move's other streams begin alike. */
+export const MOVE_STREAM = '$graveyar-move';
+
+/** Returns whether the stream belongs to the record of a move, which the importer appends to. */
+export function isMoveStream(streamId: string): boolean {
+  return streamId === MOVE_STREAM || streamId.startsWith(`${MOVE_STREAM}-`);
+}
+
 /** The stream that stores the metadata of `streamId`. */
 export function metadataStreamOf(streamId: string): string {
   return METADATA_PREFIX + streamId;

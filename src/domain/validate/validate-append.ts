@@ -5,7 +5,7 @@
 import type { Append, AppendCondition, ExpectedVersion, StreamAppend } from '../append.ts';
 import { subjectOfPart } from '../removal/decide-metadata.ts';
 import { validateMetadataSize } from '../removal/metadata-document.ts';
-import { METADATA_EVENT_TYPE, subjectOf } from '../removal/stream-metadata.ts';
+import { isMoveStream, METADATA_EVENT_TYPE, subjectOf } from '../removal/stream-metadata.ts';
 import type { ProposedEvent } from '../event.ts';
 import { limits } from '../limits.ts';
 import { EVERY_EVENT } from '../query/query.ts';
@@ -16,6 +16,7 @@ import {
   validateCount,
   validateEventId,
   validateInteger,
+  validateStreamId,
   validateText,
   validateUserStreamId,
 } from './validate-text.ts';
@@ -31,6 +32,7 @@ const NONE_CHECKED: CheckedEvents = new Map();
 /** The place of a part in its request, and running totals. `prefix` is empty or ends with a dot. */
 interface Place {
   readonly prefix: string;
+  readonly isSequence?: boolean;
   events: number;
   bytes: number;
 }
@@ -89,7 +91,7 @@ export function validateTransaction(append: Append, checked = NONE_CHECKED): App
       const field = part.missedEvents === true ? 'missed_events' : 'created_at';
       throw invalidArgument(`appends[${index}].${field}`, 'is set', 'only outside of a transaction');
     }
-    const place: Place = { prefix: `appends[${index}].`, events, bytes };
+    const place: Place = { prefix: `appends[${index}].`, isSequence, events, bytes };
     const validated = validatePart(part, place, checked);
     ({ events, bytes } = place);
     return validated;
@@ -126,7 +128,8 @@ export function validateExpectedVersion(version: ExpectedVersion, field: () => s
 /** Validates one stream's part, and adds its events and bytes to the totals in `place`. */
 function validatePart(part: StreamAppend, place: Place, checked: CheckedEvents): StreamAppend {
   const { prefix } = place;
-  validateUserStreamId(part.streamId, () => `${prefix}stream_id`);
+  const validateId = place.isSequence === true && isMoveStream(part.streamId) ? validateStreamId : validateUserStreamId;
+  validateId(part.streamId, () => `${prefix}stream_id`);
   validateExpectedVersion(part.expectedVersion, () => `${prefix}expected_version.revision`);
   const count = part.events.length;
   validateCount(count, 1, limits.eventsPerAppend, 'events', () => `${prefix}events`);

@@ -15,7 +15,7 @@ import { defined } from '../../lib/assert.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { formatEventTime } from '../../lib/text/event-time.ts';
 import type { Store } from '../../ports/store.ts';
-import { END_OF_IMPORT, isOwnAppend } from '../system/await-import.ts';
+import { END_OF_IMPORT, keepsTime } from '../system/await-import.ts';
 import { DecisionOverlay } from './decision-overlay.ts';
 import { AHEAD_MICROS } from './event-clock.ts';
 import type { EventClock } from './event-clock.ts';
@@ -79,7 +79,7 @@ export function decideGroup(
   /** Returns null if the condition of the append needs a search. */
   const decideOne = (append: Append, pending: PendingAppend | null): Answer | null => {
     const asked = append.streams[0]?.createdAt;
-    const isBackdated = awaitsImport && isOwnAppend(append);
+    const isBackdated = keepsTime(append, awaitsImport);
     const last = inFlight.lastCreatedAt;
     const createdAt =
       asked === undefined ? Math.max(isBackdated ? EARLIEST_MICROS : time.now, last) : time.clock.kept(asked, last);

@@ -8,7 +8,7 @@
  */
 import type { Append } from '../../domain/append.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
-import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
+import { isMoveStream, isSystemStream } from '../../domain/removal/stream-metadata.ts';
 
 /** This stream exists once the wait has ended. */
 export const IMPORT_STREAM = '$graveyar-import';
@@ -29,7 +29,10 @@ export const END_OF_IMPORT: Append = {
   condition: null,
 };
 
-/** Whether the append concerns only the store itself, and no stream of an application. */
-export function isOwnAppend({ streams }: Append): boolean {
-  return streams.every((part) => isSystemStream(subjectOfPart(part)));
+/**
+ * Whether the append gets the time of the event before it. The record of a move always does, because
+ * it lies between imported events.
+ */
+export function keepsTime({ streams }: Append, awaitsImport: boolean): boolean {
+  return streams.every((part) => (awaitsImport ? isSystemStream(subjectOfPart(part)) : isMoveStream(part.streamId)));
 }

@@ -41,6 +41,7 @@ export function pipelineOver(client: GraveyarClient, stopServer: () => Promise<v
   return {
     identity: null,
     forks: () => Promise.resolve([]),
+    move: { state: null },
     append: (append, signal) => translated(runAppend(client, append, signal), signal),
     readStream: (read, signal) =>
       batches(client.readStream(read.streamId, { ...readOptions(read), ...from(read.fromRevision), signal }).batches()),

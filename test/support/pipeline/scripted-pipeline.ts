@@ -16,6 +16,7 @@ export function scriptedPipeline(given: Partial<EventPipeline>): EventPipeline {
   return {
     identity: null,
     forks: () => Promise.resolve([]),
+    move: { state: null },
     append: notExpected,
     readStream: notExpected,
     readAll: notExpected,

@@ -1,0 +1,143 @@
+/**
+ * Follows the state of a move from another store on every member, and admits the importer's appends.
+ *
+ * Invariants: a move begins before applications write, because it changes the positions that
+ * KurrentDB's clients see. Only a move in progress takes source positions. The bases never decrease.
+ */
+import type { Append, AppendResult, StreamAppend } from '../../domain/append.ts';
+import { isStoreError } from '../../domain/errors.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
+import { decodeState, MOVE_BEGUN, MOVE_COMPLETED, MOVE_SAVED } from '../../domain/move/record.ts';
+import type { MoveState } from '../../domain/move/record.ts';
+import { SourcePlaces } from '../../domain/move/source-places.ts';
+import { isMoveStream, MOVE_STREAM } from '../../domain/removal/stream-metadata.ts';
+import { systemEvent } from '../../domain/system-events.ts';
+import { invalidArgument } from '../../domain/validate/validate-text.ts';
+import type { Clock } from '../../lib/clock.ts';
+import type { EventPipeline, ReadConsistency } from '../event-pipeline.ts';
+import { eventsIn } from './append-erasure.ts';
+import type { SystemStream } from './system-stream.ts';
+
+/**
+ * Our revisions of `$ce-` and `$et-` lie above this number, unless the source has reached it. That
+ * leaves a billion positions to applications that keep revisions in 32 bits.
+ */
+const REVISION_BASE = 1_000_000_000;
+
+interface MoveParts {
+  readonly appends: Pick<EventPipeline, 'append'>;
+  readonly reads: Pick<EventPipeline, 'readStream' | 'readAll'>;
+  readonly follow: (streamId: string, fold: (event: RecordedEvent) => void) => SystemStream;
+  readonly clock: Clock;
+}
+
+/** Whether only the importer of a move may make the append. */
+export function isOfMove({ isSequence, streams }: Append): boolean {
+  if (isSequence !== true) return false;
+  return streams.some(
+    ({ streamId, events }) => isMoveStream(streamId) || events.some((event) => event.sourcePosition !== undefined),
+  );
+}
+
+/** Searches the store without permissions. */
+export function sourcePlaces(reads: MoveParts['reads'], signal: AbortSignal): SourcePlaces {
+  const direction = 'backwards';
+  return new SourcePlaces({
+    async lastOf(streamId, revision) {
+      // Each search begins with the end of a stream, and so brings this member up to date.
+      const consistency: ReadConsistency = { kind: revision === undefined ? 'linearizable' : 'local' };
+      const read = { streamId, direction, fromRevision: revision ?? null, limit: 1, consistency } as const;
+      try {
+        for await (const event of eventsIn(reads.readStream(read, signal))) return event;
+      } catch (error) {
+        if (!isStoreError(error) || !error.is('STREAM_NOT_FOUND')) throw error;
+      }
+      return null;
+    },
+    backwards(position, limit) {
+      const read = { direction, limit: limit ?? null, filter: null, consistency: { kind: 'local' } } as const;
+      return eventsIn(reads.readAll({ ...read, from: { kind: 'position', position } }, signal));
+    },
+  });
+}
+
+export class Move {
+  readonly stream: SystemStream;
+  readonly #parts: MoveParts;
+  #state: MoveState | null = null;
+  #onChange: () => void = () => undefined;
+
+  /** Follows the store until the caller stops {@link stream}. */
+  constructor(parts: MoveParts) {
+    this.#parts = parts;
+    this.stream = parts.follow(MOVE_STREAM, (event) => {
+      this.#state = decodeState(event) ?? this.#state;
+      this.#onChange();
+    });
+  }
+
+  /** The state that this member has applied, or null if no move has begun. */
+  get state(): MoveState | null {
+    return this.#state;
+  }
+
+  /** Sets what is called when {@link state} has changed. */
+  onChange(listener: () => void): void {
+    this.#onChange = listener;
+  }
+
+  /** Like `EventPipeline.append`, for an append that {@link isOfMove}. */
+  async append(append: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
+    const [first, ...others] = append.streams;
+    if (first?.streamId === MOVE_STREAM && others.length === 0) return this.#change(append, first, signal);
+    for (const [at, { streamId, events }] of append.streams.entries()) {
+      if (streamId === MOVE_STREAM || (isMoveStream(streamId) && events.some(({ type }) => type !== MOVE_SAVED))) {
+        throw invalidArgument(`appends[${at}].stream_id`, 'is reserved for the record of a move');
+      }
+    }
+    if (this.#state?.importedEnd !== null) await this.stream.current(signal);
+    if (this.#state?.importedEnd !== null) throw notMoving();
+    return this.#parts.appends.append(append, signal);
+  }
+
+  async #change(append: Append, part: StreamAppend, signal: AbortSignal): Promise<readonly AppendResult[]> {
+    const [event, ...others] = part.events;
+    if ((event?.type !== MOVE_BEGUN && event?.type !== MOVE_COMPLETED) || others.length > 0) {
+      throw invalidArgument('appends[0].events', 'do not change a move', `one ${MOVE_BEGUN} or ${MOVE_COMPLETED}`);
+    }
+    await this.stream.current(signal);
+    const places = sourcePlaces(this.#parts.reads, signal);
+    const state = await (event.type === MOVE_BEGUN ? this.#begun(places, append.importer) : this.#completed(places));
+    const events = [systemEvent(event.id, event.type, Buffer.from(JSON.stringify(state)))];
+    const streams = [{ streamId: MOVE_STREAM, expectedVersion: part.expectedVersion, events }];
+    const results = await this.#parts.appends.append({ ...append, streams }, signal);
+    for (const { lastRevision } of results) await this.stream.folded(lastRevision, signal);
+    return results;
+  }
+
+  async #begun(places: SourcePlaces, importer: string | undefined): Promise<MoveState> {
+    const last = await places.lastEvent();
+    // Only an administrator may close a store again that applications use.
+    if (last !== null && last.sourcePosition === undefined && (this.#state === null || importer !== undefined)) {
+      throw invalidArgument('appends', 'begin a move in a store with events of applications', 'a new store');
+    }
+    // As after a fork, the time keeps our positions apart from those of a rehearsal.
+    const bases = { positionBase: this.#parts.clock.nowMicros(), revisionBase: REVISION_BASE };
+    return { ...bases, importer: importer ?? null, ...this.#state, importedEnd: null };
+  }
+
+  async #completed(places: SourcePlaces): Promise<MoveState> {
+    const state = this.#state;
+    if (state === null) throw notMoving();
+    const progress = await places.progress();
+    const end = progress?.end.commit ?? 0;
+    const positionBase = Math.max(state.positionBase, end + 1);
+    const revisionBase = (progress?.revisionMax ?? end) < state.revisionBase ? state.revisionBase : positionBase;
+    const importedEnd = state.importedEnd ?? ((await places.lastEvent())?.position ?? -1) + 1;
+    return { ...state, positionBase, revisionBase, importedEnd };
+  }
+}
+
+function notMoving(): Error {
+  return invalidArgument('appends', 'have source positions or the record of a move, but no move is in progress');
+}

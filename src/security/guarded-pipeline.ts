@@ -79,7 +79,8 @@ export class GuardedPipeline implements CallerPipeline {
   }
 
   append(asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
-    if (asked.isSequence === true && (asked.streams.some(mayJump) || isOfMove(asked))) return this.#import(asked, signal);
+    if (asked.isSequence === true && (asked.streams.some(mayJump) || isOfMove(asked)))
+      return this.#import(asked, signal);
     return asked.condition === null ? this.#append(asked, signal) : this.#appendIf(asked.condition, asked, signal);
   }
 
@@ -93,7 +94,10 @@ export class GuardedPipeline implements CallerPipeline {
       if (!mayJump(part) || (await this.#may(NEEDS.delete, part.streamId))) return part;
       return { ...part, refuseRemoval: () => this.#caller.refuse('delete', `stream ${JSON.stringify(part.streamId)}`) };
     };
-    return this.#append({ ...asked, importer: rights.user, streams: await Promise.all(asked.streams.map(guard)) }, signal);
+    return this.#append(
+      { ...asked, importer: rights.user, streams: await Promise.all(asked.streams.map(guard)) },
+      signal,
+    );
   }
 
   async #appendIf(condition: AppendCondition, asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {

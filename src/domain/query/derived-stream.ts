@@ -2,7 +2,7 @@
  * KurrentDB's links, and its streams `$ce-<category>` and `$et-<type>`. Its clients know those as
  * streams of links; here they are filters, and the links are synthesized while reading. Pure.
  *
- * Invariant: the revision of such a link is the position of its event, as clients number it.
+ * Invariant: the revision of such a link is the position of its event, plus an offset.
  */
 import type { Filter } from './filter.ts';
 import { limits } from '../limits.ts';

@@ -3,11 +3,13 @@
  */
 import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
 import { notLeader } from '../../domain/errors.ts';
+import type { SourcePlaces } from '../../domain/move/source-places.ts';
 import type { ServedCall } from '../calls/identified-call.ts';
 import type { PipelineOf } from '../native/methods.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import type { IndexCatalog } from '../../pipeline/system/index-catalog.ts';
+import { sourcePlaces } from '../../pipeline/system/move.ts';
 import type { Accounts } from '../../security/accounts/accounts.ts';
 import { Positions } from './values/position.ts';
 
@@ -33,7 +35,8 @@ export async function positionsOf(
   { pipeline }: Pick<StoreParts, 'pipeline'>,
   signal: AbortSignal | null,
 ): Promise<Positions> {
-  return new Positions(await pipeline.forks(signal));
+  const places = (): SourcePlaces => sourcePlaces(pipeline, signal ?? new AbortController().signal);
+  return new Positions(await pipeline.forks(signal), pipeline.move, places);
 }
 
 /** Whether the client wants only the leader to answer. */

@@ -27,6 +27,8 @@ export interface ScanPlan {
   readonly store: Pick<StoreReads, 'removals' | 'appliedEnd' | 'isShortOfMemory'>;
   /** Whether to include events of system streams. */
   readonly includeSystem: boolean;
+  /** System events below this position are left out in any case. */
+  readonly systemFrom: number;
   /** Null: all streams are visible. */
   readonly visibility: Visibility | null;
   readonly direction: ReadDirection;
@@ -60,6 +62,7 @@ export const wholeScan = {
   from: 0,
   isIndexed: false,
   includeSystem: true,
+  systemFrom: 0,
   visibility: null,
   untilPosition: null,
   limit: null,
@@ -218,11 +221,11 @@ class ChunkScan {
    * Most reads consist of such appends, and the general way costs several times as much.
    */
   #takeWhole(append: StoredAppend): boolean {
-    const { filter, direction, includeSystem } = this.#plan;
+    const { filter, direction } = this.#plan;
     const needsReversing = direction === 'backwards' && append.count > 1;
     const needsRanges = filter !== null && (filter.cost > 0 || append.count > 1);
     if (needsRanges || needsReversing || append.count >= this.#remaining) return false;
-    if (append.isSystem && !includeSystem) return true;
+    if (this.#leavesOut(append)) return true;
     if (filter !== null && selectRanges(append, 0, 1, filter).length === 0) return false;
     const [from, to] = this.#bounds(append);
     if (from > 0 || to < append.count || !this.#builder.addWhole(append)) return false;
@@ -230,8 +233,12 @@ class ChunkScan {
     return true;
   }
 
+  #leavesOut(append: StoredAppend): boolean {
+    return append.isSystem && (!this.#plan.includeSystem || append.firstPosition < this.#plan.systemFrom);
+  }
+
   *#take(append: StoredAppend): Generator<ScanStep | null, void, undefined> {
-    if (append.isSystem && !this.#plan.includeSystem) return;
+    if (this.#leavesOut(append)) return;
     const forwards = this.#plan.direction === 'forwards';
     let [from, to] = this.#bounds(append);
     while (from < to && !this.ended) {

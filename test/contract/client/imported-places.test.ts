@@ -1,6 +1,7 @@
 // Imported events keep their revisions and source positions.
 import { randomUUID } from 'node:crypto';
 import { afterEach, beforeEach, expect, it } from 'vitest';
+import { MoveRecord } from '../../../src/cli/transfer/from-store/move-record.ts';
 import type { AppendResult, GraveyarClient, RecordedEvent, TransactionPart } from '../../../src/client/index.ts';
 import { isNotice } from '../../../src/domain/removal/removal-notice.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -110,6 +111,7 @@ it.each([0, 100_000])('keeps source positions through an erasure, with %d bytes 
     { commit: 2 ** 45, prepare: 7 },
   ];
   const events = sources.map((sourcePosition) => ({ type: 't', data: Buffer.alloc(bytes), sourcePosition }));
+  await (await MoveRecord.open(client)).begin();
   await send({ streamId: 'a', events });
   await client.eraseEvents('a', [1], { reason: 'a test' });
   // An application that appends an event which it has read does not import it.

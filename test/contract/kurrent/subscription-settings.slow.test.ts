@@ -85,21 +85,22 @@ it('the same start "end" again skips no event', async () => {
   expect(await own.groups.get('s::g')).toMatchObject({ lagEvents: 2 });
 });
 
-it('the start that the SDK for Go sends by default moves nothing', () => {
+it('the start that the SDK for Go sends by default moves nothing', async () => {
   const request = encodeFields({ 1: { 4: { 1: { 3: 's' }, 3: {} }, 2: 'g', 3: { 11: 20, 12: 500 } } });
   const source = { kind: 'stream', streamId: 's' } as const;
   const definition = { name: 's::g', id: '', source, settings: DEFAULT_GROUP_SETTINGS, startsAfter: 7 };
   const from = (userAgent: string) => redefinition(readUpdate(request), userAgent, new Positions([]));
-  for (const hasBegun of [false, true]) expect(from('grpc-go/1.71.0')(definition, hasBegun).start).toBeUndefined();
-  expect(from('grpc-node-js/1.14.0')(definition, false).start).toEqual({ kind: 'beginning' });
+  for (const hasBegun of [false, true])
+    expect((await from('grpc-go/1.71.0'))(definition, hasBegun).start).toBeUndefined();
+  expect((await from('grpc-node-js/1.14.0'))(definition, false).start).toEqual({ kind: 'beginning' });
 });
 
-it('position 0 is the same start as the beginning', () => {
+it('position 0 is the same start as the beginning', async () => {
   const request = encodeFields({ 1: { 5: { 1: {} }, 2: 'g', 3: { 11: 20, 12: 500 } } });
   const source = { kind: 'all', filter: null, includeSystem: true } as const;
   const definition = { name: '$all::g', id: '', source, settings: DEFAULT_GROUP_SETTINGS };
-  expect(readUpdate(request).first).toBe(0);
-  expect(redefinition(readUpdate(request), null, new Positions([]))(definition, true).start).toBeUndefined();
+  expect(readUpdate(request).first).toMatchObject({ commit: 0 });
+  expect((await redefinition(readUpdate(request), null, new Positions([])))(definition, true).start).toBeUndefined();
 });
 
 it('the status says why a subscription cannot go on', async () => {
@@ -190,17 +191,17 @@ it('a program that creates its subscription at each start learns that it exists,
   }
 });
 
-it('large values are stored as earlier releases store them, and yield to a change by one of these', () => {
+it('large values are stored as earlier releases store them, and yield to a change by one of these', async () => {
   const stored = { maxRetryCount: 5_000, extraStatistics: true, liveBufferSize: 20_000, startFrom: '0' };
   const source = { kind: 'stream', streamId: 's' } as const;
   const settings = { ...DEFAULT_GROUP_SETTINGS, retriesMax: 1_000 };
   const definition = { name: 's::g', id: '', source, settings, annotation: JSON.stringify(stored) };
-  const update = (retries: number) => {
+  const update = async (retries: number) => {
     const given = { 3: 1, 5: retries, 8: 7, 10: 20_000, 11: 20, 12: 500 };
     const request = encodeFields({ 1: { 4: { 1: { 3: 's' }, 3: {} }, 2: 'g', 3: given } });
-    return redefinition(readUpdate(request), null, new Positions([]))(definition, true);
+    return (await redefinition(readUpdate(request), null, new Positions([])))(definition, true);
   };
-  expect(update(5_000).settings).toMatchObject({ retriesMax: 1_000, checkpointEvents: 7 });
+  expect((await update(5_000)).settings).toMatchObject({ retriesMax: 1_000, checkpointEvents: 7 });
   expect(settingsInEffect(definition).retriesMax).toBe(5_000);
   expect(settingsInEffect({ ...definition, settings: { ...settings, retriesMax: 3 } }).retriesMax).toBe(3);
 });

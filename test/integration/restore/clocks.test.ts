@@ -3,7 +3,7 @@ import { afterAll, afterEach, expect, it, vi } from 'vitest';
 import { eventTimeOf, formatEventTime } from '../../../src/cli/events/event-time.ts';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import { forksIn, LINEAGE_STREAM } from '../../../src/domain/store-identity.ts';
-import { Positions } from '../../../src/grpc/kurrent/values/position.ts';
+import { Numbering } from '../../../src/grpc/kurrent/values/numbering.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { appendRecords } from '../../../src/transfer/backup/append-records.ts';
 import { openOrCreateArchive } from '../../../src/transfer/backup/open-archive.ts';
@@ -61,8 +61,8 @@ it('"ago" and the window of a prune count from the time of the store', async () 
 
 it('a fork with a slow clock reuses no position that KurrentDB clients saw in its parent', async () => {
   const { state } = await restoreInMemory(await archived(new Map(), new History().append('s')), null);
-  const positions = async (): Promise<Positions> =>
-    new Positions(await forksIn(state.reads.readStream(LINEAGE_STREAM, 0, 'forwards')));
+  const positions = async (): Promise<Numbering> =>
+    new Numbering(await forksIn(state.reads.readStream(LINEAGE_STREAM, 0, 'forwards')));
   const lost = (await positions()).write(1_000_000);
   vi.spyOn(systemClock, 'nowMicros').mockReturnValue(HOUR);
   const store: OpenStore = { state, add: (group) => state.applyRecords(group).then(() => undefined) };

@@ -39,7 +39,8 @@ export class MoveRecord {
     this.#client = client;
     this.#places = new SourcePlaces({
       lastOf: (streamId, revision) => lastOf(client, streamId, revision),
-      backwards: (from, limit) => client.readAll({ direction: 'backwards', from, limit }),
+      backwards: (from, limit) =>
+        client.readAll({ direction: 'backwards', from, ...(limit === undefined ? {} : { limit }) }),
     });
   }
 

@@ -17,7 +17,7 @@ import type { Collector } from '../collecting-call.ts';
 import { NO_STREAM_REVISION, readExpectedVersion } from '../values/expected-version.ts';
 import { checkLeader } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { wirePosition } from '../values/position.ts';
+import { twice, wirePosition } from '../values/position.ts';
 import { readStreamName } from '../values/stream-name.ts';
 import { readProposedEvent } from './proposed-event.ts';
 import { runAppend } from './run-append.ts';
@@ -80,7 +80,7 @@ function encodeOutcome(outcome: AppendOutcome, options: Options): Uint8Array {
     positionOption:
       position === null
         ? ({ $case: 'noPosition', noPosition: {} } as const)
-        : ({ $case: 'position', position: wirePosition(position) } as const),
+        : ({ $case: 'position', position: wirePosition(twice(position)) } as const),
   };
   return AppendResp.encode({ result: { $case: 'success', success } }).finish();
 }

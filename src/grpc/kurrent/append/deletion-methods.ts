@@ -20,7 +20,7 @@ import { decodeRequest, withLargeNumbers } from '../../../wire/request-reader.ts
 import { readExpectedVersion } from '../values/expected-version.ts';
 import type { StoreParts } from '../parts.ts';
 import { checkLeader, positionsOf } from '../parts.ts';
-import { wirePosition } from '../values/position.ts';
+import { twice, wirePosition } from '../values/position.ts';
 import { readStreamName } from '../values/stream-name.ts';
 import { refuseDeleted } from './run-append.ts';
 import { refuseSystemName } from './stream-part.ts';
@@ -36,7 +36,7 @@ export function deletionMethod(parts: StoreParts, tombstone: boolean): CallFacto
     },
     // The response of Tombstone has the same fields.
     encode: (position) =>
-      DeleteResp.encode({ positionOption: { $case: 'position', position: wirePosition(position) } }).finish(),
+      DeleteResp.encode({ positionOption: { $case: 'position', position: wirePosition(twice(position)) } }).finish(),
   });
 }
 

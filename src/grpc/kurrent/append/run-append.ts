@@ -70,7 +70,8 @@ export async function runAppend(
     if (result.duplicate && (await isRepeatedElsewhere(parts.pipeline, part, result, signal)))
       return { kind: 'conflict', revision: await last() };
     if (result.duplicate || part.change !== undefined) await reportAppend(parts, [part], results, signal);
-    const position = (await positionsOf(parts, null)).write(result.lastPosition);
+    const positions = await positionsOf(parts, null);
+    const position = await positions.ofResult(result);
     return { kind: 'appended', revision: result.lastRevision, position };
   } catch (error) {
     if (!isStoreError(error)) throw error;

@@ -1,18 +1,11 @@
 /**
  * Encodes what a client of a persistent subscription gets.
  */
-import type { Dispatched } from '../../../jobs/consumer-groups/dispatch/delivery.ts';
-import { messageEvent } from '../../../jobs/consumer-groups/feed/wire-events.ts';
+import type { RecordedEvent } from '../../../domain/event.ts';
 import type { CallerPipeline } from '../../../pipeline/event-pipeline.ts';
 import { ReadResp } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import { resolvedEvent } from '../read/links.ts';
 import type { EventForm } from '../read/links.ts';
-
-/** A delivery as a message, with the id by which the client settles it. */
-export interface EncodedDelivery {
-  readonly id: string;
-  readonly message: Uint8Array;
-}
 
 /** The first message: the client has joined. */
 export function confirmation(subscriptionId: string): Uint8Array {
@@ -21,16 +14,15 @@ export function confirmation(subscriptionId: string): Uint8Array {
 
 /** `pipeline`: as the caller may use it, for the events that links point to. */
 export async function encodeDelivery(
-  { content, attempt }: Dispatched,
+  event: RecordedEvent,
+  attempt: number,
   form: EventForm,
   pipeline: CallerPipeline,
   signal: AbortSignal,
-): Promise<EncodedDelivery> {
-  const event = messageEvent(content);
+): Promise<Uint8Array> {
   const resolved = await resolvedEvent(event, form, pipeline, signal);
   const count = { $case: 'retryCount', retryCount: attempt - 1 } as const;
-  const message = encode({ $case: 'event', event: { ...resolved, count } });
-  return { id: event.id, message };
+  return encode({ $case: 'event', event: { ...resolved, count } });
 }
 
 function encode(content: ReadResp['content']): Uint8Array {

@@ -9,6 +9,7 @@ import { isStoreError } from '../../../domain/errors.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import type { ConsumerGroups } from '../../../jobs/consumer-groups/consumer-groups.ts';
 import type { Refusal } from '../../../jobs/consumer-groups/dispatch/delivery.ts';
+import { messageEvent } from '../../../jobs/consumer-groups/feed/wire-events.ts';
 import type { GroupConsumer } from '../../../jobs/consumer-groups/group-consumer.ts';
 import { CONSUMERS_QUEUE } from '../../../jobs/consumer-groups/group-runner.ts';
 import type { CallContext } from '../../calls/call-context.ts';
@@ -32,7 +33,7 @@ import { confirmation, encodeDelivery } from './consumer-answers.ts';
 import { groupName } from './find-group.ts';
 import { subscriptionDropped, tooManySubscribers } from './group-failures.ts';
 import { givenSettings } from './group-settings.ts';
-import { nameOf, readTarget } from './group-target.ts';
+import { ALL, nameOf, readTarget } from './group-target.ts';
 import type { GroupTarget } from './group-target.ts';
 import { HeldEvents } from './held-events.ts';
 import type { Call } from '../../calls/call.ts';
@@ -154,7 +155,14 @@ class ConsumerCall extends ConsumingCall {
     // Otherwise the acknowledgement of a retry would settle the overdue delivery instead.
     this.#expire(consumer);
     for (const dispatched of deliveries) {
-      const { id, message } = await encodeDelivery(dispatched, form, pipeline, this.signal);
+      const event = messageEvent(dispatched.content);
+      if (target.stream === ALL && form.positions.hides(event)) {
+        consumer.acknowledge([dispatched.delivery]);
+        consumer.request(1);
+        continue;
+      }
+      const { id } = event;
+      const message = await encodeDelivery(event, dispatched.attempt, form, pipeline, this.signal);
       if (this.#held.has(id)) {
         const fields = { group: nameOf(target), id };
         this.#parts.warn('a consumer holds two events with one id, and its first answer will settle the older', fields);

@@ -4,7 +4,8 @@
 import type { GroupStatus } from '../../../jobs/consumer-groups/group-status.ts';
 import type { GroupDefinition } from '../../../jobs/consumer-groups/state/records.ts';
 import type { SubscriptionInfo } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
-import type { Positions } from '../values/position.ts';
+import { printPosition, twice } from '../values/position.ts';
+import type { NamedPlace, Positions } from '../values/position.ts';
 import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import { annotatedStart, givenSettings } from './group-settings.ts';
 import { ALL, targetOf } from './group-target.ts';
@@ -30,15 +31,15 @@ const PERCENTILES = {
  * Describes a consumer group as a persistent subscription. `lastPlace` is the place of the last
  * event of its source, or null if the source has no events.
  */
-export function subscriptionInfo(
+export async function subscriptionInfo(
   status: GroupStatus,
   lastPlace: number | null,
   positions: Positions,
-): SubscriptionInfo {
+): Promise<SubscriptionInfo> {
   const { definition, consumers, inFlight, delayed, parked, lagEvents, stall } = status;
   const { stream, group } = targetOf(definition.name, definition.source);
   const settings = givenSettings(definition);
-  const place = (at: number | null): string => (at === null ? '' : printPlace(stream, at, positions));
+  const place = async (at: number | null): Promise<string> => (at === null ? '' : printPlace(stream, at, positions));
   return {
     eventSource: stream,
     groupName: group,
@@ -57,8 +58,8 @@ export function subscriptionInfo(
     averagePerSecond: 0,
     totalItems: BigInt(status.delivered),
     countSinceLastMeasurement: 0n,
-    lastCheckpointedEventPosition: place(doneUntil(status, lastPlace)),
-    lastKnownEventPosition: place(lastPlace),
+    lastCheckpointedEventPosition: await place(doneUntil(status, lastPlace)),
+    lastKnownEventPosition: await place(lastPlace),
     resolveLinkTos: settings.resolveLinks,
     startFrom: annotatedStart(definition, 'givenStart') ?? startInEffect(definition, positions),
     messageTimeoutMilliseconds: settings.messageTimeoutMillis,
@@ -106,36 +107,30 @@ function doneUntil({ waiting, settledUntil }: GroupStatus, lastPlace: number | n
 export function startInEffect(definition: GroupDefinition, positions: Positions): string {
   const { name, source, startsAfter = null } = definition;
   const { stream } = targetOf(name, source);
-  const first = startsAfter === null ? 'start' : named(stream, startsAfter + 1, positions);
+  const first = startsAfter === null ? 'start' : ownNumber(stream, startsAfter + 1, positions);
   return annotatedStart(definition, 'startFrom') ?? printFirst(stream, first);
 }
 
-/** Where a consumer group begins: with this revision or client's position from 0, inclusive. */
-export type FirstPlace = number | 'start' | 'end';
+/** Where a consumer group begins, inclusive and as clients number it. A number is a revision. */
+export type FirstPlace = NamedPlace | number | 'start' | 'end';
 
 /** The numbers that stand for both ends. */
 const ENDS = { start: 0, end: -1 } as const;
 
 /** The beginning of a consumer group, as clients parse it. */
 export function printFirst(stream: string, first: FirstPlace): string {
-  if (typeof first === 'number') return printNumber(stream, hasPositions(stream) ? first + 1 : first);
-  return printNumber(stream, ENDS[first]);
+  const { commit, prepare } =
+    typeof first === 'object' ? first : twice(typeof first === 'number' ? first : ENDS[first]);
+  return stream === ALL ? printPosition({ commit, prepare: prepare === 0 ? commit : prepare }) : String(commit);
 }
 
 /** A revision or position of this store, as clients parse it. */
-export function printPlace(stream: string, place: number, positions: Positions): string {
-  return printFirst(stream, named(stream, place, positions));
+export async function printPlace(stream: string, place: number, positions: Positions): Promise<string> {
+  return stream === ALL ? printPosition(await positions.upTo(place)) : String(ownNumber(stream, place, positions));
 }
 
-/** Converts a revision or position of this store to a {@link FirstPlace}. */
-function named(stream: string, place: number, positions: Positions): number {
-  return hasPositions(stream) ? positions.write(place) - 1 : place;
-}
-
-function hasPositions(stream: string): boolean {
-  return stream === ALL || derivedFilter(stream) !== null;
-}
-
-function printNumber(stream: string, number: number): string {
-  return stream === ALL ? `C:${number}/P:${number}` : String(number);
+/** Returns the client's number for our revision or position, which is never one of a source. */
+export function ownNumber(stream: string, place: number, positions: Positions): number {
+  if (stream === ALL) return positions.write(place);
+  return derivedFilter(stream) === null ? place : positions.numbering(stream).write(place);
 }

@@ -31,7 +31,7 @@ import { consumerMethod } from './consumer-call.ts';
 import { findGroup } from './find-group.ts';
 import { groupNotFound } from './group-failures.ts';
 import { subscriptionInfo } from './group-info.ts';
-import { readCreate, readUpdate, redefinition, startInStore } from './group-requests.ts';
+import { readCreate, readUpdate, redefinition, startAt } from './group-requests.ts';
 import { ALL, nameOf, readTarget, targetOf } from './group-target.ts';
 
 const NO_FIELDS = new Uint8Array(0);
@@ -47,10 +47,9 @@ export function groupMethods(
     create: unary({
       read: readCreate,
       target: ({ name }) => name,
-      run: async (group, signal, call) => {
+      run: async ({ first, ...group }, signal, call) => {
         const allowed = await permitted(group, call);
-        const start =
-          group.start.kind === 'after' ? startInStore(group.start, await positionsOf(parts, signal)) : group.start;
+        const start = await startAt(first, await positionsOf(parts, signal));
         return groups.create({ ...allowed, start }, signal);
       },
       encode: noFields,
@@ -60,7 +59,8 @@ export function groupMethods(
       target: ({ target }) => nameOf(target),
       run: async (asked, signal, call) => {
         const name = await findGroup(groups, asked.target, 'group-admin', call);
-        await groups.redefine(name, redefinition(asked, call.header('user-agent'), await positionsOf(parts, signal)));
+        const positions = await positionsOf(parts, signal);
+        await groups.redefine(name, await redefinition(asked, call.header('user-agent'), positions));
       },
       encode: noFields,
     }),
@@ -121,7 +121,7 @@ export function restartMethod(groups: ConsumerGroups | null, path: string, forwa
 }
 
 /** Callers who may not read system streams get `$all` without them, as in their reads. */
-async function permitted(group: NewGroup, { admitted }: ServedCall): Promise<NewGroup> {
+async function permitted(group: Omit<NewGroup, 'start'>, { admitted }: ServedCall): Promise<Omit<NewGroup, 'start'>> {
   if (admitted === null) return group;
   const { source } = group;
   const isNarrowed = source.kind === 'all' && !(await admitted.groups.may('group-admin', source));
@@ -145,7 +145,7 @@ function readListedStream(message: Uint8Array): string | null {
   return stream?.$case === 'stream' ? readStreamName(stream.stream) : ALL;
 }
 
-type Info = ReturnType<typeof subscriptionInfo>;
+type Info = Awaited<ReturnType<typeof subscriptionInfo>>;
 
 async function listed(
   parts: StoreParts,

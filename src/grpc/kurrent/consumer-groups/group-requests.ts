@@ -15,13 +15,13 @@ import type {
   UpdateReq_Options as UpdateOptions,
 } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
-import { readPosition } from '../values/position.ts';
+import { readPosition, twice } from '../values/position.ts';
 import type { Positions } from '../values/position.ts';
 import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import { readIndex } from '../read/indexes.ts';
 import { readFilter } from '../read/read-filter.ts';
 import { readStreamName } from '../values/stream-name.ts';
-import { printFirst, startInEffect } from './group-info.ts';
+import { ownNumber, printFirst, startInEffect } from './group-info.ts';
 import type { FirstPlace } from './group-info.ts';
 import { givenSettings, readSettings, toGroupSettings, withGivenStart, writeAnnotation } from './group-settings.ts';
 import type { SubscriptionSettings } from './group-settings.ts';
@@ -30,15 +30,18 @@ import type { GroupTarget } from './group-target.ts';
 
 type StreamOption = CreateOptions['streamOption'] | UpdateOptions['streamOption'];
 
+/** A new consumer group, whose start {@link startAt} must still convert. */
+export type AskedGroup = Omit<NewGroup, 'start'> & Pick<Asked, 'first'>;
+
 /** Reads a CreateReq message. Throws INVALID_ARGUMENT, or the error of contradictory settings. */
-export function readCreate(message: Uint8Array): NewGroup {
+export function readCreate(message: Uint8Array): AskedGroup {
   const { options } = decodeRequest(CreateReq, message);
   const { target, first, given } = readOptions(options);
   const settings = toGroupSettings(given, null);
   const annotation = writeAnnotation(given, printFirst(target.stream, first));
   const source = sourceOf(target, options?.streamOption);
   validateGroupSource(source, 'options');
-  return { name: nameOf(target), source, start: startAt(first, source), settings, annotation, id: randomUUID() };
+  return { name: nameOf(target), source, first, settings, annotation, id: randomUUID() };
 }
 
 function sourceOf({ stream }: GroupTarget, option: CreateOptions['streamOption']): GroupSource {
@@ -64,23 +67,28 @@ export function readUpdate(message: Uint8Array): Asked {
  * that, its checkpoint counts. The end never moves the start, because clients also send it when
  * their user names none.
  */
-export function redefinition(
+export async function redefinition(
   { target, first, given }: Asked,
   userAgent: string | null,
   positions: Positions,
-): Redefinition {
+): Promise<Redefinition> {
+  // A start that is not valid here matters only if it would take effect.
+  const [start] = await Promise.allSettled([startAt(first, positions)]);
   // The SDK for Go sends the beginning instead of the end, so it may mean either.
   const isAmbiguous = first === 'start' && userAgent?.includes('grpc-go/') === true;
   return (definition, hasBegun) => {
     const before = startInEffect(definition, positions);
     const asked = printFirst(target.stream, first);
-    const beginning = [printFirst(target.stream, 'start'), printFirst(target.stream, 0)];
+    const beginning = [0, ownNumber(target.stream, 0, positions)].map((number) => printFirst(target.stream, number));
     const isKept = asked === before || (beginning.includes(asked) && beginning.includes(before));
     const moves = !isKept && !isAmbiguous && first !== 'end' && !hasBegun;
     const settings = toGroupSettings(given, definition.settings);
     validateGroupSettings(settings, 'options.settings');
     const update = { settings, annotation: writeAnnotation(given, moves ? asked : before) };
-    if (moves) return { ...update, start: startInStore(startAt(first, definition.source), positions) };
+    if (moves) {
+      if (start.status === 'rejected') throw start.reason;
+      return { ...update, start: start.value };
+    }
     const isSame = isDeepStrictEqual(givenSettings({ ...definition, ...update }), givenSettings(definition));
     const annotation = withGivenStart(isSame ? (definition.annotation ?? '') : update.annotation, asked);
     return { settings, annotation, keepsConsumers: isSame && isDeepStrictEqual(settings, definition.settings) };
@@ -98,8 +106,7 @@ function readOptions(options: CreateOptions | UpdateOptions | undefined): Asked 
   const target = checkTarget({ stream, group: groupName });
   // eslint-disable-next-line @typescript-eslint/no-deprecated -- likewise
   const named = streamOption === undefined ? earlierFirst(options.settings.revision) : firstOf(streamOption);
-  const isPosition = typeof named === 'number' && derivedFilter(stream) !== null;
-  const first = isPosition ? placeOfLink(named) : named;
+  const first = typeof named === 'number' ? placeOf(stream, named) : named;
   return { target, first, given: readSettings(options.settings) };
 }
 
@@ -109,14 +116,15 @@ function firstOf(option: NonNullable<StreamOption>): FirstPlace {
     return revisionOption?.$case === 'revision' ? Number(revisionOption.revision) : (revisionOption?.$case ?? 'start');
   }
   const { allOption } = option.all;
-  return allOption?.$case === 'position'
-    ? Math.max(0, readPosition(allOption.position))
-    : (allOption?.$case ?? 'start');
+  if (allOption?.$case !== 'position') return allOption?.$case ?? 'start';
+  return readPosition(allOption.position);
 }
 
-/** Our position for a revision of a `$ce-` or `$et-` stream. */
-function placeOfLink(revision: number): FirstPlace {
-  return revision === 0 ? 'start' : revision - 1;
+/** Returns what a revision stands for. Clients that name `$all` as a stream count from 0. */
+function placeOf(stream: string, revision: number): FirstPlace {
+  if (stream === ALL) return { view: null, ...twice(revision + 1) };
+  if (derivedFilter(stream) === null) return revision;
+  return revision === 0 ? 'start' : { view: stream, ...twice(revision) };
 }
 
 /** The largest number stands for the end. */
@@ -124,23 +132,19 @@ function earlierFirst(revision: bigint): FirstPlace {
   return revision >= BigInt(Number.MAX_SAFE_INTEGER) ? 'end' : Number(revision);
 }
 
-/** Clients may name a future revision. A future position belongs to another store, and fails. */
-function startAt(first: FirstPlace, source: GroupSource): GroupStart {
+/**
+ * Converts a client's start. Clients may name a future revision. Rejects like `Positions.first`,
+ * and a future position fails later, because it belongs to another store.
+ */
+export async function startAt(first: FirstPlace, positions: Positions): Promise<GroupStart> {
   if (first === 'end') return { kind: 'end' };
   if (first === 'start' || first === 0) return { kind: 'beginning' };
-  if (source.kind === 'all') return { kind: 'after', value: first - 1 };
+  if (typeof first === 'object') {
+    const position = await positions.first(first, 'at');
+    return position === 0 ? { kind: 'beginning' } : { kind: 'after', value: position - 1 };
+  }
   validateInteger(first, 0, () => 'options.stream.revision');
   return { kind: 'revision', revision: first };
-}
-
-/**
- * Converts the client's position in a start to the store's position. Throws if the position belongs
- * to another lineage.
- */
-export function startInStore(start: GroupStart, positions: Positions): GroupStart {
-  if (start.kind !== 'after') return start;
-  const first = positions.first(start.value + 1);
-  return first === 0 ? { kind: 'beginning' } : { kind: 'after', value: first - 1 };
 }
 
 function filterOf(option: CreateOptions['streamOption']): Extract<GroupSource, { kind: 'all' }>['filter'] {

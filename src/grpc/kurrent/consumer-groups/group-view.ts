@@ -21,7 +21,7 @@ import type { ServedCall } from '../../calls/identified-call.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { BINARY_TYPE, JSON_TYPE } from '../read/recorded-event.ts';
-import { printPlace } from './group-info.ts';
+import { ownNumber, printPlace } from './group-info.ts';
 import { givenSettings } from './group-settings.ts';
 import { ALL, nameOf, targetOf } from './group-target.ts';
 import type { GroupTarget } from './group-target.ts';
@@ -120,7 +120,7 @@ export class GroupView {
     for await (const { record, parked, content, reason } of groups.stillParked(definition, entries, signal)) {
       const event = content === null ? null : messageEvent(content);
       if (event !== null) await call.admitted?.groups.checkEvents(definition.name, () => [event.streamId]);
-      const number = definition.source.kind === 'stream' ? parked.place : positions.write(parked.place);
+      const number = definition.source.kind === 'stream' ? parked.place : ownNumber(stream, parked.place, positions);
       // Of a removed event, only its place in the source is known.
       const target = event === null ? `${number}@${stream}` : `${event.revision}@${event.streamId}`;
       const data = resolveLinks && event?.type === LINK_TYPE ? event.data : Buffer.from(target);
@@ -138,7 +138,7 @@ export class GroupView {
       const place = this.#placeIn(entry);
       if (place === null || place === this.#shownPlace) continue;
       this.#shownPlace = place;
-      const data = Buffer.from(JSON.stringify(printPlace(stream, place, positions)));
+      const data = Buffer.from(JSON.stringify(await printPlace(stream, place, positions)));
       yield { ...entry, streamId, type: CHECKPOINT_TYPE, contentType: JSON_TYPE, data, metadata: Buffer.alloc(0) };
     }
   }

@@ -126,16 +126,16 @@ async function checkRepetition(
   if (failed[0] !== undefined) throw new ChecksFailed(failed[0], failed);
 }
 
-function responseOf(
+async function responseOf(
   { streams }: Append,
   results: ReadonlyMap<string, AppendResult>,
   positions: Positions,
-): AppendRecordsResponse {
+): Promise<AppendRecordsResponse> {
   const resultOf = (stream: string): AppendResult => defined(results.get(stream), 'a result for each stream');
   // In the order of the request, also for a repetition.
   const written = [...new Set(streams.map(({ streamId }) => streamId))];
   return {
     revisions: written.map((stream) => ({ stream, revision: BigInt(resultOf(stream).lastRevision) })),
-    position: BigInt(positions.write(resultOf(defined(streams.at(-1), 'a part').streamId).lastPosition)),
+    position: BigInt(await positions.ofResult(resultOf(defined(streams.at(-1), 'a part').streamId))),
   };
 }

@@ -61,12 +61,17 @@ class SessionCollector implements Collector {
   }
 }
 
-function encodeResults({ streams }: Append, results: readonly AppendResult[], positions: Positions): Uint8Array {
-  const output = results.map(({ lastRevision, lastPosition }, at) => ({
+async function encodeResults(
+  { streams }: Append,
+  results: readonly AppendResult[],
+  positions: Positions,
+): Promise<Uint8Array> {
+  const numbers = await Promise.all(results.map((result) => positions.ofResult(result)));
+  const output = results.map(({ lastRevision }, at) => ({
     stream: streams[at]?.streamId ?? '',
     streamRevision: BigInt(lastRevision),
-    position: BigInt(positions.write(lastPosition)),
+    position: BigInt(numbers[at] ?? 0),
   }));
-  const position = BigInt(positions.write(Math.max(...results.map(({ lastPosition }) => lastPosition))));
+  const position = BigInt(Math.max(...numbers));
   return AppendSessionResponse.encode({ output, position }).finish();
 }

@@ -158,7 +158,7 @@ async function* statistics(
   if (mode?.$case === 'oneTime' || mode?.$case === 'transient') return;
   if (mode?.$case === 'name') {
     const found = await unlessUnstored(mode.name, job.get(mode.name, call));
-    yield found === null ? unstoredDetails(mode.name) : detailsOf(found, await positionsOf(parts, call.signal));
+    yield found === null ? unstoredDetails(mode.name) : await detailsOf(found, await positionsOf(parts, call.signal));
     return;
   }
   const stored = await job.list(call);
@@ -167,7 +167,7 @@ async function* statistics(
     const isVisible = call.guard?.may('projection-read', name) ?? true;
     if (isVisible && !stored.some((one) => one.name === name)) yield unstoredDetails(name);
   }
-  for (const projection of stored) yield detailsOf(projection, positions);
+  for (const projection of stored) yield await detailsOf(projection, positions);
 }
 
 /** Resolves with null if the call is about a system projection that is not stored. */

@@ -4,6 +4,7 @@
 import type { ServerProjection, ServerProjectionStatus } from '../../../domain/server-projection.ts';
 import { SYSTEM_FILTERS } from '../../../jobs/projections/sandbox/system-scripts.ts';
 import type { StatisticsResp_Details as Details } from '../../../wire/gen/bigint/kurrent/v1/projectionmanagement.ts';
+import { printPosition, twice } from '../values/position.ts';
 import type { Positions } from '../values/position.ts';
 
 /** A blocked projection must not look healthy to a client that watches for `Faulted`. */
@@ -43,10 +44,9 @@ export function unstoredDetails(name: string): Details {
 }
 
 /** Describes a stored projection. */
-export function detailsOf(projection: ServerProjection, positions: Positions): Details {
+export async function detailsOf(projection: ServerProjection, positions: Positions): Promise<Details> {
   const { name, status, error, fault, position, lagPositions } = projection;
-  const number = position === null ? 0 : positions.write(position);
-  const checkpoint = `C:${number}/P:${number}`;
+  const checkpoint = printPosition(position === null ? twice(0) : await positions.upTo(position));
   const done = (position ?? -1) + 1;
   const reasons = projection.warnings.map((warning) => `warning: ${warning}`);
   if (error !== null) reasons.unshift(fault === null ? error : `event ${fault.revision}@${fault.streamId}: ${error}`);

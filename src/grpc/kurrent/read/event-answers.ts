@@ -31,9 +31,11 @@ export class EventAnswers {
   readonly #form: EventForm;
   readonly #signal: AbortSignal;
   readonly #copier: EventCopier | null;
+  readonly #isOfAll: boolean;
 
-  /** `pipeline`: as the caller may use it. */
-  constructor(pipeline: CallerPipeline, form: EventForm, signal: AbortSignal) {
+  /** `pipeline`: as the caller may use it. `isOfAll` is false for the events of one stream. */
+  constructor(pipeline: CallerPipeline, form: EventForm, signal: AbortSignal, isOfAll: boolean) {
+    this.#isOfAll = isOfAll;
     this.#pipeline = pipeline;
     this.#form = form;
     this.#signal = signal;
@@ -48,6 +50,7 @@ export class EventAnswers {
     { wire, count }: EventBatch,
     preceding?: (position: number) => readonly ReadResp['content'][],
   ): Answers {
+    this.#form.positions.checkStart();
     const out = new MessageBuffer(this.#copier === null ? 0 : wire.length + count * GROWTH_BYTES);
     const events = new FieldCursor(wire, 0, wire.length);
     let converted = 0;
@@ -59,6 +62,7 @@ export class EventAnswers {
       }
       if (this.#copier?.copy(wire, events.start, events.end, out) === true) continue;
       const stored = readEvent(wire, events.start, events.end);
+      if (this.#isOfAll && this.#form.positions.hides(stored)) continue;
       const event = await resolvedEvent(stored, this.#form, this.#pipeline, this.#signal);
       out.add(ReadResp.encode({ content: { $case: 'event', event } }).finish());
       converted += 1;

@@ -3,8 +3,10 @@
  * protocols number their fields differently, so a record cannot be sent as it is. A test compares
  * the result with `recorded-event.ts`, which handles the events that need more than a copy.
  */
+import type { SourcePosition } from '../../../domain/event.ts';
 import { varintLength } from '../../../lib/varint.ts';
 import * as stored from '../../../record/event-fields.ts';
+import { readSourcePosition } from '../../../record/read-event.ts';
 import { FieldCursor } from '../../../lib/field-cursor.ts';
 import { fieldBytes, numeric, sized } from '../message-buffer.ts';
 import type { MessageBuffer } from '../message-buffer.ts';
@@ -56,11 +58,13 @@ export class EventCopier {
     const created = this.#created.entry;
     const contentType = this.#isJson(wire) ? JSON_ENTRY : BINARY_ENTRY;
     const revision = this.#value(stored.REVISION);
-    const position = this.#positions.write(this.#value(stored.POSITION));
+    const source = this.#sourcePosition(wire);
+    const position = source?.commit ?? this.#positions.write(this.#value(stored.POSITION));
+    const prepare = source?.prepare ?? position;
     const id = this.#structured ? this.#readBits(wire) : this.#value(stored.ID);
     const stream = fieldBytes(this.#value(stored.STREAM_ID));
     const type = fieldBytes(TYPE_KEY.length) + fieldBytes(this.#value(stored.TYPE));
-    const place = fieldBytes(stream) + 3 + varintLength(revision) + 2 * varintLength(position);
+    const place = fieldBytes(stream) + 3 + varintLength(revision) + varintLength(prepare) + varintLength(position);
     const payload = fieldBytes(this.#value(stored.METADATA)) + fieldBytes(this.#value(stored.DATA));
     const event = fieldBytes(fieldBytes(id)) + place + fieldBytes(type) + contentType.length + created.length + payload;
     const readEvent = fieldBytes(event) + 1 + varintLength(position);
@@ -69,7 +73,7 @@ export class EventCopier {
     if (this.#structured) out.field(sized(1), id).copy(this.#bits, 0, id);
     else this.#move(wire, stored.ID, 2, out);
     this.#move(wire, stored.STREAM_ID, 3, out.field(sized(2), stream));
-    out.field(numeric(3), revision).field(numeric(4), position).field(numeric(5), position);
+    out.field(numeric(3), revision).field(numeric(4), prepare).field(numeric(5), position);
     out.field(sized(6), type).field(sized(1), TYPE_KEY.length).copy(TYPE_KEY);
     this.#move(wire, stored.TYPE, 2, out);
     out.copy(contentType).copy(created);
@@ -81,11 +85,17 @@ export class EventCopier {
 
   #locate(wire: Uint8Array, start: number, end: number): void {
     this.#values.fill(0);
+    this.#starts[stored.SOURCE_POSITION >> 3] = 0;
     const reader = new FieldCursor(wire, start, end);
     while (reader.step()) {
       this.#starts[reader.tag >> 3] = reader.start;
       this.#values[reader.tag >> 3] = (reader.tag & 7) === 0 ? reader.number : reader.end - reader.start;
     }
+  }
+
+  #sourcePosition(wire: Uint8Array): SourcePosition | null {
+    const start = this.#start(stored.SOURCE_POSITION);
+    return start === 0 ? null : readSourcePosition(wire, start, start + this.#value(stored.SOURCE_POSITION));
   }
 
   #start(tag: number): number {

@@ -19,6 +19,7 @@ import { answer, EventAnswers } from './event-answers.ts';
 import type { Answers } from './event-answers.ts';
 import { fieldSearch, inIndex } from './indexes.ts';
 import { resolvedEvent } from './links.ts';
+import { namedStart } from './named-start.ts';
 import type { ReadRequest } from './read-request.ts';
 
 type Request<Kind> = Extract<ReadRequest, { kind: Kind }> & { readonly positions: Positions };
@@ -35,17 +36,19 @@ export async function* readAnswers(
 ): Answers {
   const pipeline = parts.pipelineOf(call);
   const request = { ...asked, positions: await positionsOf(parts, signal) };
-  const answers = new EventAnswers(pipeline, request, signal);
+  const answers = new EventAnswers(pipeline, request, signal, request.kind === 'all');
   if (request.kind === 'all') {
     if (request.read === null) return;
     const { index } = request;
-    const all = inStore(request.read, request.positions);
+    const all = await inStore(request.read, request, pipeline, signal);
+    if (all === null) return;
     const filter = index?.field === undefined ? all.filter : await fieldSearch(index.field, parts.indexes, signal);
     const batches =
       index === null
         ? pipeline.readAll(all, signal)
         : inIndex(index, pipeline.readAll({ ...all, filter, limit: null }, signal), all.limit ?? Infinity);
     for await (const batch of untilEnd(batches, parts.warn)) yield* answers.encode(batch);
+    request.positions.checkStart();
     return;
   }
   if (request.kind === 'derived') {
@@ -122,40 +125,48 @@ function withoutDeletion(event: RecordedEvent): RecordedEvent {
 /** Such a stream exists once the caller can see an event of it. */
 async function* derivedAnswers(
   { pipeline, warn }: Pick<StoreParts, 'warn'> & { readonly pipeline: CallerPipeline },
-  { read, filter, wantsLastRevision, positions }: Request<'derived'>,
+  { read, filter, wantsLastRevision, positions, named }: Request<'derived'>,
   answers: EventAnswers,
   signal: AbortSignal,
 ): Answers {
   const { direction, limit, consistency, fromRevision } = read;
-  const from = fromRevision === null ? null : ({ kind: 'position', position: Math.max(0, fromRevision - 1) } as const);
+  // There is nothing after the end, or before the start.
+  const isEmpty = named === null && fromRevision === (direction === 'forwards' ? Number.MAX_SAFE_INTEGER : 0);
+  const whole = { direction, from: null, limit, filter, consistency };
+  const all = isEmpty ? null : await inStore(whole, { named, positions }, pipeline, signal);
   let exists = false;
-  // There is nothing after the end, or before the first link.
-  if (fromRevision !== (direction === 'forwards' ? Number.MAX_SAFE_INTEGER : 0)) {
-    const all = inStore({ direction, from, limit, filter, consistency }, positions);
+  if (all !== null) {
     for await (const batch of untilEnd(pipeline.readAll(all, signal), warn)) {
       exists = true;
       yield* answers.encode(batch);
     }
   }
+  positions.checkStart();
   if (exists && !wantsLastRevision) return;
   const newest = { direction: 'backwards', from: null, limit: 1, filter, consistency } as const;
   for await (const { lastPosition } of pipeline.readAll(newest, signal)) {
     exists = true;
     if (wantsLastRevision)
-      yield answer({ $case: 'lastStreamPosition', lastStreamPosition: BigInt(positions.write(lastPosition)) });
+      yield answer({
+        $case: 'lastStreamPosition',
+        lastStreamPosition: BigInt(positions.numbering(read.streamId).write(lastPosition)),
+      });
   }
   if (!exists) yield notFound(read.streamId);
 }
 
-/**
- * Converts the client's position in a read to the store's position. Only a forwards read could skip
- * events.
- */
-function inStore(read: AllRead, positions: Positions): AllRead {
-  if (read.from?.kind !== 'position') return read;
-  const named = read.from.position;
-  const position = read.direction === 'forwards' ? positions.first(named) : positions.atOrBefore(named);
-  return { ...read, from: { kind: 'position', position: Math.max(0, position) } };
+/** Returns the read from the place that the client has named, or null if nothing is before it. */
+async function inStore(
+  whole: AllRead,
+  { named, positions }: Pick<Request<'all'>, 'named' | 'positions'>,
+  pipeline: CallerPipeline,
+  signal: AbortSignal,
+): Promise<AllRead | null> {
+  const read = { ...whole, systemFrom: positions.importedEnd };
+  if (named === null) return read;
+  const bound = read.direction === 'forwards' ? 'at' : 'backwards';
+  const position = await namedStart({ pipeline, positions, filter: read.filter, signal }, named, bound);
+  return position < 0 ? null : { ...read, from: { kind: 'position', position } };
 }
 
 async function* untilEnd(

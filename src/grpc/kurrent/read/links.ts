@@ -42,9 +42,9 @@ export async function resolvedEvent(
   pipeline: CallerPipeline,
   signal: AbortSignal,
 ): Promise<ReadEvent> {
-  const number = positions.write(stored.position);
-  const position = { $case: 'commitPosition', commitPosition: BigInt(number) } as const;
-  const listed = derived === null ? stored : linkTo(stored, derived, number);
+  const position = { $case: 'commitPosition', commitPosition: BigInt(positions.ofEvent(stored).commit) } as const;
+  const listed =
+    derived === null ? stored : linkTo(stored, derived, positions.numbering(derived).write(stored.position));
   const message = eventMessage(listed, structured, positions);
   if (!resolveLinks || !isLink(listed)) return { event: message, link: undefined, position };
   const target = isLink(stored) ? await linkedEvent(pipeline, stored, signal) : stored;

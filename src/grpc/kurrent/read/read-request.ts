@@ -7,7 +7,8 @@ import type { AllRead, StreamRead, SubscriptionStart, SubscriptionTarget } from 
 import { ReadReq, ReadReq_Options_ReadDirection } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 import type { ReadReq_Options as Options } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
-import { readPosition } from '../values/position.ts';
+import { readPosition, twice } from '../values/position.ts';
+import type { NamedPlace } from '../values/position.ts';
 import { readStreamName } from '../values/stream-name.ts';
 import { readIndex } from './indexes.ts';
 import type { Index } from './indexes.ts';
@@ -21,9 +22,11 @@ interface ReadForm extends Omit<EventForm, 'positions'> {
   readonly wantsLastRevision: boolean;
   /** If the client has named an index, the request's filter finds only its candidates. */
   readonly index: Index | null;
+  /** The client's start in `$all`, `$ce-` or `$et-`. Once converted, it replaces the request's. */
+  readonly named: NamedPlace | null;
 }
 
-/** The positions in this request are the client's positions, counted from 0. */
+/** A decoded request. */
 export type ReadRequest = ReadForm &
   (
     | { readonly kind: 'stream'; readonly read: StreamRead }
@@ -50,6 +53,7 @@ export function readReadRequest(message: Uint8Array): ReadRequest {
   const index = options.filterOption?.$case === 'filter' ? readIndex(options.filterOption.filter.filter) : null;
   const form: ReadForm = {
     index,
+    named: namedPlace(streamOption, derived !== null),
     derived: derived === null ? null : stream,
     structured: options.uuidOption?.content?.$case === 'structured',
     resolveLinks: options.resolveLinks,
@@ -74,8 +78,8 @@ export function readReadRequest(message: Uint8Array): ReadRequest {
   }
   const filter = filterOf(options, index);
   const read = { direction, limit, filter, includeSystem: index === null, consistency } as const;
-  const from = fromPosition(positionOf(streamOption.all), direction);
-  return { ...form, kind: 'all', read: from === 'nothing' ? null : { ...read, from } };
+  const isEmpty = positionOf(streamOption.all) === (direction === 'forwards' ? 'end' : 'start');
+  return { ...form, kind: 'all', read: isEmpty ? null : { ...read, from: null } };
 }
 
 function directionOf({ readDirection }: Options): StreamRead['direction'] {
@@ -105,28 +109,20 @@ function streamOf({ streamIdentifier, revisionOption }: StreamOption): {
   return { streamId, revision: revision === END ? 'end' : Number(revision) };
 }
 
-function positionOf({ allOption }: AllOption): number | 'start' | 'end' {
+function positionOf({ allOption }: AllOption): NamedPlace | 'start' | 'end' {
   if (allOption === undefined) throw invalidArgument('options.all.all_option', 'has no field set');
   if (allOption.$case !== 'position') return allOption.$case;
-  const { commitPosition, preparePosition } = allOption.position;
-  // Applications that store only the commit position send 0 for the prepare position.
-  if (preparePosition !== commitPosition && preparePosition !== 0n) {
-    const problem = 'is not a position of this store, whose commit and prepare positions are equal';
-    throw invalidArgument('options.all.position', problem);
-  }
-  return commitPosition === END ? 'end' : readPosition(allOption.position);
+  return allOption.position.commitPosition === END ? 'end' : readPosition(allOption.position);
 }
 
-/** Forwards reads include the event at the position, backwards reads begin before it. */
-function fromPosition(
-  position: number | 'start' | 'end',
-  direction: AllRead['direction'],
-): AllRead['from'] | 'nothing' {
-  const isBackwards = direction === 'backwards';
-  if (position === 'start') return isBackwards ? 'nothing' : null;
-  if (position === 'end') return isBackwards ? null : 'nothing';
-  if (!isBackwards) return { kind: 'position', position: Math.max(0, position) };
-  return position < 1 ? 'nothing' : { kind: 'position', position: position - 1 };
+function namedPlace(option: NonNullable<Options['streamOption']>, isDerived: boolean): NamedPlace | null {
+  if (option.$case === 'all') {
+    const position = positionOf(option.all);
+    return typeof position === 'string' ? null : position;
+  }
+  if (!isDerived) return null;
+  const { streamId, revision } = streamOf(option.stream);
+  return typeof revision === 'string' ? null : { view: streamId, ...twice(revision) };
 }
 
 /** Subscriptions begin after the given revision or position. */
@@ -136,7 +132,7 @@ function toTarget(options: Options, derived: Filter | null, index: Index | null)
     const { streamId, revision } = streamOf(streamOption.stream);
     if (derived === null)
       return { kind: 'stream', streamId, start: startAfter(revision), endsAtTombstone: true, awaitsFirstEvent: true };
-    return { kind: 'all', filter: derived, start: startAfter(typeof revision === 'number' ? revision - 1 : revision) };
+    return { kind: 'all', filter: derived, start: startAfter(revision === 'end' ? 'end' : 'start') };
   }
   const all = streamOption?.$case === 'all' ? positionOf(streamOption.all) : 'start';
   const checkpointEvery = intervalOf(options);
@@ -144,14 +140,14 @@ function toTarget(options: Options, derived: Filter | null, index: Index | null)
     kind: 'all',
     filter: filterOf(options, index),
     includeSystem: index === null,
-    start: startAfter(all),
+    start: startAfter(all === 'end' ? 'end' : 'start'),
     checkpointEvery,
   };
 }
 
 function startAfter(place: number | 'start' | 'end'): SubscriptionStart {
   if (place === 'end') return { kind: 'end' };
-  return place === 'start' || place < 0 ? { kind: 'beginning' } : { kind: 'after', value: place };
+  return place === 'start' ? { kind: 'beginning' } : { kind: 'after', value: place };
 }
 
 function filterOf({ filterOption }: Options, index: Index | null): Filter | null {

@@ -31,7 +31,7 @@ export function eventMessage(event: RecordedEvent, structured: boolean, position
     id: writeUuid(event.id, structured),
     streamIdentifier: writeStreamName(event.streamId),
     streamRevision: BigInt(event.revision),
-    ...wirePosition(positions.write(event.position)),
+    ...wirePosition(positions.ofEvent(event)),
     metadata: {
       type: event.type,
       'content-type': event.contentType === JSON_TYPE ? JSON_TYPE : BINARY_TYPE,

@@ -3,20 +3,22 @@
  * then new events. Clients with a filter also get checkpoints, from which they can resume.
  */
 import { isStoreError } from '../../../domain/errors.ts';
+import { comparePositions } from '../../../domain/move/source-places.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
-import type { SubscriptionMessage } from '../../../pipeline/event-pipeline.ts';
+import type { CallerPipeline, SubscriptionMessage, SubscriptionStart } from '../../../pipeline/event-pipeline.ts';
 import type { ReadResp, ReadResp_CaughtUp as CaughtUp } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { lastBatch } from '../append/run-append.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { wirePosition } from '../values/position.ts';
-import type { Positions } from '../values/position.ts';
+import { twice, wirePosition } from '../values/position.ts';
+import type { ClientPosition, Positions } from '../values/position.ts';
 import { timestampOf } from '../values/ticks.ts';
 import { answer, EventAnswers } from './event-answers.ts';
 import type { Answers } from './event-answers.ts';
 import { followField, indexFilter } from './indexes.ts';
 import { reportLostFirstEvent } from './lost-checkpoints.ts';
 import type { LostCheckpoints } from './lost-checkpoints.ts';
+import { namedStart } from './named-start.ts';
 import type { ReadRequest } from './read-request.ts';
 
 type AskedSubscription = Extract<ReadRequest, { kind: 'subscription' }>;
@@ -39,9 +41,9 @@ export async function* subscriptionAnswers(
   const pipeline = parts.pipelineOf(call);
   const positions = await positionsOf(parts, signal);
   const request = { ...asked, positions };
-  const answers = new SubscriptionAnswers(parts, request, new EventAnswers(pipeline, request, signal), signal);
-  const { kind, start: named } = request.target;
-  const start = kind === 'all' && named.kind === 'after' ? { ...named, value: positions.seen(named.value) } : named;
+  const events = new EventAnswers(pipeline, request, signal, asked.target.kind === 'all');
+  const answers = new SubscriptionAnswers(parts, request, events, signal);
+  const start = await startOf(request, pipeline, signal);
   // Clients expect to receive their own appends before the caught-up message.
   const target = { ...request.target, start, linearizable: true };
   const messages =
@@ -76,6 +78,16 @@ export async function* subscriptionAnswers(
   }
 }
 
+async function startOf(
+  { named, target, positions }: SubscriptionRequest,
+  pipeline: CallerPipeline,
+  signal: AbortSignal,
+): Promise<SubscriptionStart> {
+  if (named === null || target.kind !== 'all') return target.start;
+  const first = await namedStart({ pipeline, positions, filter: target.filter, signal }, named, 'after');
+  return first === 0 ? { kind: 'beginning' } : { kind: 'after', value: first - 1 };
+}
+
 /** What the client of one subscription knows. */
 class SubscriptionAnswers {
   readonly #parts: StoreParts;
@@ -96,6 +108,8 @@ class SubscriptionAnswers {
   }
 
   async *encode(message: SubscriptionMessage): Answers {
+    const { derived, positions } = this.#request;
+    positions.checkStart();
     switch (message.kind) {
       case 'confirmed':
         this.#reported = message.nextPosition - 1;
@@ -103,19 +117,19 @@ class SubscriptionAnswers {
         return;
       case 'events': {
         const { batch } = message;
-        this.#revision =
-          this.#request.derived === null ? batch.lastRevision : this.#request.positions.write(batch.lastPosition);
+        this.#revision = derived === null ? batch.lastRevision : positions.numbering(derived).write(batch.lastPosition);
         const preceding = (position: number): ReadResp['content'][] => this.#checkpointsUpTo(position - 1);
         yield* this.#events.encode(batch, this.#interval === undefined ? undefined : preceding);
-        yield* this.#checkpoint(batch.lastPosition);
+        yield* await this.#checkpoint(batch.lastPosition);
         return;
       }
       case 'checkpoint':
-        yield* this.#checkpoint(message.position);
+        yield* await this.#checkpoint(message.position);
         return;
       case 'caught-up':
-        yield* this.#checkpoint(message.position);
-        yield* this.#finalCheckpoint(message.position);
+        yield* await this.#checkpoint(message.position);
+        // Without this checkpoint, a client of a quiet store would never save the store's end.
+        yield* await this.#checkpointAt(message.position);
         if (!this.#parts.omitsCaughtUp) yield* await this.#caughtUp(message.position);
         return;
       case 'fell-behind':
@@ -129,21 +143,24 @@ class SubscriptionAnswers {
     return target.kind === 'all' ? target.checkpointEvery : undefined;
   }
 
-  #checkpoint(position: number | null): Uint8Array[] {
-    const contents = position === null ? [] : this.#checkpointsUpTo(position);
-    return contents.length === 0 ? [] : [Buffer.concat(contents.map(answer))];
+  /** Among imported events, a checkpoint needs a read. So the intervals of a batch share one. */
+  async #checkpoint(position: number | null): Promise<Uint8Array[]> {
+    if (position === null || position - this.#reported < (this.#interval ?? Infinity)) return [];
+    if (position < this.#request.positions.importedEnd) return this.#checkpointAt(position);
+    return [Buffer.concat(this.#checkpointsUpTo(position).map(answer))];
   }
 
-  /** Without this checkpoint, a client of a quiet store would never save the store's end. */
-  #finalCheckpoint(position: number | null): Uint8Array[] {
+  async #checkpointAt(position: number | null): Promise<Uint8Array[]> {
     if (this.#interval === undefined || position === null || position <= this.#reported) return [];
     this.#reported = position;
-    return [answer(this.#reportedCheckpoint(this.#now))];
+    return [answer(checkpointOf(await this.#upTo(position), this.#now))];
   }
 
-  #reportedCheckpoint(timestamp: CaughtUp['timestamp']): ReadResp['content'] {
-    const place = wirePosition(this.#request.positions.write(this.#reported));
-    return { $case: 'checkpoint', checkpoint: { ...place, timestamp } };
+  /** The client's start may lie behind the last imported event, and the client must not go back. */
+  async #upTo(position: number): Promise<ClientPosition> {
+    const { named, positions } = this.#request;
+    const reached = await positions.upTo(position);
+    return named !== null && comparePositions(named, reached) > 0 ? named : reached;
   }
 
   /**
@@ -151,14 +168,16 @@ class SubscriptionAnswers {
    */
   #checkpointsUpTo(position: number): ReadResp['content'][] {
     const every = this.#interval;
-    if (every === undefined || position - this.#reported < every) return [];
+    const { positions } = this.#request;
+    if (every === undefined || position - this.#reported < every || position < positions.importedEnd) return [];
+    this.#reported = Math.max(this.#reported, positions.importedEnd - every);
     const due = Math.floor((position - this.#reported) / every);
     if (due > CHECKPOINTS_MAX) this.#reported += (due - 1) * every;
     const timestamp = this.#now;
     const contents: ReadResp['content'][] = [];
     while (position - this.#reported >= every) {
       this.#reported += every;
-      contents.push(this.#reportedCheckpoint(timestamp));
+      contents.push(checkpointOf(twice(positions.write(this.#reported)), timestamp));
     }
     return contents;
   }
@@ -167,11 +186,11 @@ class SubscriptionAnswers {
     if (this.#isLive) return [];
     this.#isLive = true;
     const caughtUp: CaughtUp = { timestamp: this.#now, streamRevision: undefined, position: undefined };
-    const { target, derived, positions } = this.#request;
+    const { target, derived } = this.#request;
     if (derived !== null) {
       caughtUp.streamRevision = this.#revision === null ? undefined : BigInt(this.#revision);
     } else if (target.kind === 'all') {
-      caughtUp.position = position === null ? undefined : wirePosition(positions.write(position));
+      caughtUp.position = position === null ? undefined : wirePosition(await this.#upTo(position));
     } else {
       const revision = this.#revision ?? (await this.#revisionAt(target.streamId, position));
       caughtUp.streamRevision = revision === null ? undefined : BigInt(revision);
@@ -188,4 +207,8 @@ class SubscriptionAnswers {
   get #now(): NonNullable<CaughtUp['timestamp']> {
     return timestampOf(this.#parts.clock.nowMicros());
   }
+}
+
+function checkpointOf(position: ClientPosition, timestamp: CaughtUp['timestamp']): ReadResp['content'] {
+  return { $case: 'checkpoint', checkpoint: { ...wirePosition(position), timestamp } };
 }

@@ -1,15 +1,23 @@
 /**
- * Converts positions. To clients, position 0 means "before the first event"; here, it is the first
- * event. So clients see positions that are one higher than the store's. Commit and prepare position
- * are always equal.
+ * Converts positions of `$all`, and revisions of `$ce-` and `$et-`, between clients and the store.
  *
- * Clients do not say which lineage a position is from. So from a fork on, their positions continue
- * at the time of the fork in microseconds. No store takes a million events a second for long, so
- * neither the parent nor a sibling has used these numbers, and those that they did use are refused.
+ * After a move from another store, clients see the source's position on each imported event. All
+ * numbers of our own lie above those of the source, so a number tells whose it is.
+ *
+ * Invariant: positions rise within `$all`. So it leaves out the system events among imported ones.
  */
 import { status as Code } from '@grpc/grpc-js';
+import type { AppendResult } from '../../../domain/append.ts';
+import { notServing } from '../../../domain/errors.ts';
+import type { RecordedEvent, SourcePosition } from '../../../domain/event.ts';
+import type { MoveState } from '../../../domain/move/record.ts';
+import type { SourcePlaces } from '../../../domain/move/source-places.ts';
 import type { ForkPoint } from '../../../domain/store-identity.ts';
+import { isSystemEvent } from '../../../domain/system-events.ts';
+import { defined } from '../../../lib/assert.ts';
+import type { EventPipeline } from '../../../pipeline/event-pipeline.ts';
 import { CompatibleError } from '../compatible-error.ts';
+import { Numbering } from './numbering.ts';
 
 /** A position in the form of the protocol's messages. */
 export interface WirePosition {
@@ -17,82 +25,161 @@ export interface WirePosition {
   readonly preparePosition: bigint;
 }
 
-/** From our position `from` on, clients see positions that are higher by `shift` plus one. */
-interface Section {
-  readonly from: number;
-  readonly shift: number;
+/** A position as clients number it. The two numbers differ only for some imported events. */
+export type ClientPosition = SourcePosition;
+
+/** What a client names as a start: a position of `$all`, or else a revision of `view`, twice. */
+export interface NamedPlace extends ClientPosition {
+  readonly view: string | null;
 }
 
-const FIRST: Section = { from: -1, shift: 0 };
+/** Whether a start includes the event that it names. */
+export type Bound = 'at' | 'after';
 
-/** The positions of one store, as clients see them. `named` is a result of {@link readPosition}. */
+/** The positions of one store for one call. They follow a move that goes on during the call. */
 export class Positions {
-  readonly #sections: readonly Section[];
+  readonly #forks: readonly ForkPoint[];
+  readonly #move: EventPipeline['move'];
+  readonly #places: (() => SourcePlaces) | undefined;
+  #numberings: { readonly state: MoveState | null; readonly all: Numbering; readonly views: Numbering };
+  #hasAssumedNoMove = false;
 
-  /** `forks` are the forks that led to the store, oldest first. */
-  constructor(forks: readonly ForkPoint[]) {
-    this.#sections = forks.reduce(
-      (sections, { position, at }) => {
-        const shift = Math.max(at - position, (sections.at(-1) ?? FIRST).shift + 1);
-        return [...sections.filter(({ from }) => from < position), { from: position, shift }];
-      },
-      [FIRST],
-    );
+  /** `forks` are the forks that led to the store, oldest first. `places` must come with `move`. */
+  constructor(forks: readonly ForkPoint[], move: EventPipeline['move'] = { state: null }, places?: () => SourcePlaces) {
+    this.#forks = forks;
+    this.#move = move;
+    this.#places = places;
+    const all = new Numbering(forks);
+    this.#numberings = { state: null, all, views: all };
   }
 
   /** Whether the store was restored, copied or forked. */
   get isForked(): boolean {
-    return this.#sections.length > 1;
+    return this.#forks.length > 0;
   }
 
-  /** The client's number for our position. */
+  /** No imported event is at or above this position of ours. */
+  get importedEnd(): number {
+    const { state } = this.#move;
+    return state === null ? 0 : (state.importedEnd ?? Infinity);
+  }
+
+  /** Returns our own numbers for the revisions of a view, or with null for the positions. */
+  numbering(view: string | null): Numbering {
+    const { state } = this.#move;
+    if (state !== this.#numberings.state) {
+      const all = new Numbering(this.#forks, state?.positionBase);
+      this.#numberings = { state, all, views: new Numbering(this.#forks, state?.revisionBase) };
+    }
+    return view === null ? this.#numberings.all : this.#numberings.views;
+  }
+
+  /** The client's number for the position of an event that was not imported. */
   write(position: number): number {
-    if (!this.isForked) return position + 1;
-    return position + 1 + (this.#sections.findLast(({ from }) => from <= position) ?? FIRST).shift;
+    return this.numbering(null).write(position);
   }
 
-  /** Returns our last position that is not beyond the named one. */
-  atOrBefore(named: number): number {
-    const at = this.#sections.findLastIndex(({ from, shift }) => from + shift <= named);
-    const { shift } = this.#sections[at] ?? FIRST;
-    return Math.min(named - shift, (this.#sections[at + 1]?.from ?? Infinity) - 1);
+  /** The client's position for an event. */
+  ofEvent({ position, sourcePosition }: RecordedEvent): ClientPosition {
+    return sourcePosition ?? twice(this.write(position));
+  }
+
+  /** The client's position from which a subscription goes on after our position. */
+  async upTo(position: number): Promise<ClientPosition> {
+    if (position >= this.importedEnd) return twice(this.write(position));
+    const last = await this.#search().lastEvent(position);
+    return last === null ? twice(0) : this.ofEvent(last);
+  }
+
+  /** The client's commit position for the last event of an append, which may be a retry. */
+  async ofResult({ lastPosition, duplicate }: AppendResult): Promise<number> {
+    return duplicate ? (await this.upTo(lastPosition)).commit : this.write(lastPosition);
+  }
+
+  /** Whether `$all` leaves the event out. */
+  hides(event: RecordedEvent): boolean {
+    return event.position < this.importedEnd && isSystemEvent(event);
+  }
+
+  /** Whether the place is a number of a move's source. See also {@link checkStart}. */
+  isOfSource({ view, commit }: NamedPlace): boolean {
+    const { state } = this.#move;
+    this.#hasAssumedNoMove ||= state === null && commit > 0;
+    return state !== null && commit <= (view === null ? state.positionBase : state.revisionBase);
+  }
+
+  /** Throws NOT_SERVING if a member that lags has taken the start for ours, unaware of a move. */
+  checkStart(): void {
+    if (this.#hasAssumedNoMove && this.#move.state !== null) throw notServing('a move into this store has begun');
   }
 
   /**
-   * Converts a position that the client has seen to the store's position. Throws if it belongs to
-   * another lineage.
+   * Returns our first position at or after the place. Rejects if the place belongs to another
+   * lineage, or is a number of the source that cannot be translated.
    */
-  seen(named: number): number {
-    const position = this.atOrBefore(named);
-    if (this.write(position) !== named + 1) throw lostPosition(named, this.write(position));
-    return position;
+  async first(named: NamedPlace, bound: Bound): Promise<number> {
+    const { view, commit } = named;
+    if (!this.isOfSource(named)) {
+      if (commit === 0) return 0;
+      return bound === 'at' ? this.numbering(view).first(commit - 1) : this.numbering(view).seen(commit - 1) + 1;
+    }
+    if (commit === 0 && (view === null || bound === 'at')) return 0;
+    const found = await (view === null ? this.#findPosition(named, bound) : this.#findLink(view, commit, bound));
+    if (found === null) throw untranslatable(named);
+    return found;
   }
 
   /**
-   * Like {@link seen}, for an inclusive start. Clients also name the number after a position that
-   * they have seen.
+   * Returns our position at which a backwards read from the place begins, or -1. Such a read
+   * includes a revision, but not a position. It can skip nothing, so any number of ours will do.
    */
-  first(named: number): number {
-    const position = this.atOrBefore(named);
-    return this.write(position) === named ? position + 1 : this.seen(named);
+  async last(named: NamedPlace): Promise<number> {
+    const { view, commit } = named;
+    if (this.isOfSource(named)) return (await this.first(named, view === null ? 'at' : 'after')) - 1;
+    const number = view === null ? commit - 1 : commit;
+    return number < 1 ? -1 : Math.max(0, this.numbering(view).atOrBefore(number - 1));
+  }
+
+  #findPosition({ commit, prepare }: SourcePosition, bound: Bound): Promise<number | null> {
+    // Clients also read from the number after a saved one, and some save only the commit position.
+    if (bound === 'at') return this.#search().after({ commit, prepare: prepare - 1 }, 1);
+    return this.#search().after({ commit, prepare: prepare === 0 ? commit : prepare });
+  }
+
+  async #findLink(view: string, revision: number, bound: Bound): Promise<number | null> {
+    const target = await this.#search().target(view, revision);
+    if (target !== null) return this.#findPosition(target, bound);
+    if (revision === 0) return 0;
+    return bound === 'at' ? this.#search().afterLink(view, revision - 1) : null;
+  }
+
+  #search(): SourcePlaces {
+    return defined(this.#places, 'the places of a store with a move')();
   }
 }
 
-/** Returns both numbers of a position, from a result of {@link Positions.write}. */
-export function wirePosition(written: number): WirePosition {
-  const number = BigInt(written);
-  return { commitPosition: number, preparePosition: number };
+/** Returns the position that has this number as its commit position and its prepare position. */
+export function twice(number: number): ClientPosition {
+  return { commit: number, prepare: number };
 }
 
-/**
- * Returns the client's position, counted from 0 as ours are. The value -1 means before the first
- * event.
- */
-export function readPosition({ commitPosition }: WirePosition): number {
-  return Number(commitPosition) - 1;
+/** Returns a position for a message. */
+export function wirePosition({ commit, prepare }: ClientPosition): WirePosition {
+  return { commitPosition: BigInt(commit), preparePosition: BigInt(prepare) };
 }
 
-function lostPosition(named: number, shared: number): Error {
-  const problem = `the store was restored or forked after position ${shared}, and position ${named + 1} is not valid here`;
-  return new CompatibleError(Code.FAILED_PRECONDITION, `${problem}: start over`, 'invalid-position', {});
+/** Returns the position of `$all` in a message. */
+export function readPosition({ commitPosition, preparePosition }: WirePosition): NamedPlace {
+  return { view: null, commit: Number(commitPosition), prepare: Number(preparePosition) };
+}
+
+/** Returns a position in the text form that clients parse. */
+export function printPosition({ commit, prepare }: ClientPosition): string {
+  return `C:${commit}/P:${prepare}`;
+}
+
+function untranslatable({ view, commit }: NamedPlace): Error {
+  const place = view === null ? `position ${commit}` : `revision ${commit} of ${JSON.stringify(view)}`;
+  const message = `this store was moved from another one, and the import has not seen ${place} there: import again if the source has more events, or start over`;
+  return new CompatibleError(Code.FAILED_PRECONDITION, message, 'invalid-position', {});
 }

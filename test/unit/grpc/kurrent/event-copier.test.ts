@@ -28,6 +28,7 @@ const events = fc.record({
     fc.constantFrom('00000000-0000-0000-0000-000000000080', 'ffffffff-ffff-ffff-0000-000080000000'),
   ),
   contentType: fc.constantFrom('', 'application/json', 'application/jsom'),
+  sourcePosition: fc.option(fc.record({ commit: number, prepare: number }), { nil: undefined }),
   tags: fc.array(name, { maxLength: 2 }),
 });
 
@@ -44,7 +45,7 @@ it.each([true, false])('a copied event equals a converted one (ids as numbers: %
       const { length } = out;
       const framed = Buffer.from(out.take());
       expect(framed.readUInt32BE(1)).toBe(length - 5);
-      const position = { $case: 'commitPosition', commitPosition: BigInt(positions.write(event.position)) };
+      const position = { $case: 'commitPosition', commitPosition: BigInt(positions.ofEvent(event).commit) };
       expect(ReadResp.decode(framed.subarray(5)).content).toEqual({
         $case: 'event',
         event: { event: eventMessage(event, structured, positions), position },

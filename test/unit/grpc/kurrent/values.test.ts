@@ -3,7 +3,8 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { describeVersion } from '../../../../src/domain/expected-version.ts';
 import { readExpectedVersion, versionNumber } from '../../../../src/grpc/kurrent/values/expected-version.ts';
-import { Positions, readPosition, wirePosition } from '../../../../src/grpc/kurrent/values/position.ts';
+import { Numbering } from '../../../../src/grpc/kurrent/values/numbering.ts';
+import { Positions, readPosition, twice, wirePosition } from '../../../../src/grpc/kurrent/values/position.ts';
 import { readStreamName, writeStreamName } from '../../../../src/grpc/kurrent/values/stream-name.ts';
 import { ticks } from '../../../../src/grpc/kurrent/values/ticks.ts';
 import { readUuid, writeUuid } from '../../../../src/grpc/kurrent/values/uuid.ts';
@@ -28,27 +29,27 @@ describe('values of the compatible protocol', () => {
     expect(() => readUuid(undefined, 'id')).toThrow('id: must be set');
   });
 
-  it('number positions from 1, so that 0 is before the first event', () => {
+  it('number positions from 1, so that 0 is before the first event', async () => {
     const positions = new Positions([]);
-    expect(wirePosition(positions.write(0))).toEqual({ commitPosition: 1n, preparePosition: 1n });
-    expect(readPosition({ commitPosition: 0n, preparePosition: 0n })).toBe(-1);
-    const position = fc.maxSafeNat();
-    fc.assert(fc.property(position, (own) => readPosition(wirePosition(positions.write(own))) === own));
+    expect(wirePosition(twice(positions.write(0)))).toEqual({ commitPosition: 1n, preparePosition: 1n });
+    expect(await positions.first(readPosition({ commitPosition: 0n, preparePosition: 0n }), 'after')).toBe(0);
+    const back = (own: number) => positions.first(readPosition(wirePosition(twice(positions.write(own)))), 'at');
+    await fc.assert(fc.asyncProperty(fc.maxSafeNat(), async (own) => (await back(own)) === own));
   });
 
   it('never give a position of a parent or a sibling to another event', () => {
     const fork = (position: number, at: number) => ({ parent: { clusterId: 'c', lineage: `${at}` }, position, at });
-    const parent = new Positions([fork(10, 1000)]);
-    const child = new Positions([fork(10, 1000), fork(20, 5000)]);
+    const parent = new Numbering([fork(10, 1000)]);
+    const child = new Numbering([fork(10, 1000), fork(20, 5000)]);
     expect([9, 10, 19, 20].map((position) => child.write(position))).toEqual([10, 1001, 1010, 5001]);
     for (let position = 0; position < 30; position += 1) expect(child.seen(child.write(position) - 1)).toBe(position);
     expect(child.seen(parent.write(19) - 1)).toBe(19);
-    for (const lost of [10, parent.write(20) - 1, new Positions([fork(10, 3000)]).write(10) - 1, 4999])
+    for (const lost of [10, parent.write(20) - 1, new Numbering([fork(10, 3000)]).write(10) - 1, 4999])
       expect(() => child.seen(lost)).toThrow('restored or forked');
     expect([child.first(10), child.first(1000), child.atOrBefore(999)]).toEqual([10, 10, 9]);
     expect(() => child.first(11)).toThrow('after position 10, and position 12 is not valid');
     // A clock that went back must not make positions go back.
-    expect(new Positions([fork(10, 1000), fork(20, 5)]).write(20)).toBe(1012);
+    expect(new Numbering([fork(10, 1000), fork(20, 5)]).write(20)).toBe(1012);
   });
 
   it('count time in ticks of 100 ns', () => {

@@ -24,11 +24,13 @@ export class Progress {
   #count = 0;
   #fraction: number | null = null;
   readonly #status: StatusLine;
+  /** A few words that follow the counts. */
+  remark = '';
 
   constructor(options: ProgressOptions) {
     this.#options = options;
     this.#startedAt = options.clock.monotonicMillis();
-    this.#status = new StatusLine(options, () => this.line());
+    this.#status = new StatusLine(options, () => `${this.line()}  ${this.remark}`.trimEnd());
   }
 
   /**

@@ -45,16 +45,18 @@ const ORIGINAL_TIME = 'originalCreatedAt';
 const UNITS = { day: 86_400, hour: 3600, minute: 60 };
 
 export class EventTimes {
-  readonly #clock: Pick<Clock, 'nowMicros'> | null;
+  readonly #clock: Pick<Clock, 'nowMicros'>;
   /** The event whose time all later ones must reach. */
   #newest = { place: '', original: 0, time: 0 };
   #change: TimeChange | null = null;
-  #changes: TimeChange[] = [];
-  #retimed = 0;
+  #changes: readonly TimeChange[];
+  #retimed: number;
 
-  /** Without a clock, a time in the future stays, and the server refuses it. */
-  constructor(clock: Pick<Clock, 'nowMicros'> | null) {
+  /** `earlier` has the changes of the runs that this one continues. */
+  constructor(clock: Pick<Clock, 'nowMicros'>, earlier: TimeChanges = { retimed: 0, timeChanges: [] }) {
     this.#clock = clock;
+    this.#changes = earlier.timeChanges;
+    this.#retimed = earlier.retimed;
   }
 
   get changes(): TimeChanges {
@@ -65,7 +67,7 @@ export class EventTimes {
   /** Returns the time that the next event gets. `place` names the event in the result. */
   next(original: number, place: string): number {
     // The first users of a store that awaits an import have the time 1.
-    const possible = Math.max(1, Math.min(original, this.#clock?.nowMicros() ?? Infinity));
+    const possible = Math.max(1, Math.min(original, this.#clock.nowMicros()));
     if (possible > this.#newest.time) {
       this.#newest = { place, original, time: possible };
       this.#change = null;

@@ -6,16 +6,15 @@ import type { Command } from 'commander';
 import { listArgument } from '../../config/warnings/flag-warnings.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { addServerFlags } from '../server-address.ts';
 import { grouped } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { describeChanges } from './event-times.ts';
+import { linesForPerson, linesOfOutcome } from './from-store/report.ts';
 import type { StoreImportFlags } from './from-store/run-store-import.ts';
 import type { ImportResult } from './import-events.ts';
-import { describeDoubtful } from './links/source-links.ts';
 import type { FileImportFlags } from './run-file-import.ts';
 
 interface ImportFlags extends StoreImportFlags, FileImportFlags {
@@ -24,8 +23,6 @@ interface ImportFlags extends StoreImportFlags, FileImportFlags {
 }
 
 const FILE_FLAGS = ['name', 'format', 'column', 'ignoreOtherColumns', 'timeZone'];
-const LEFT_OUT =
-  'with a name that begins with $, which KurrentDB reserves; --json lists them; from graveyar_db, export and import copy them';
 
 const HELP = `
 The file has one JSON object per line, or is a JSON array of them. It may be compressed with gzip:
@@ -49,11 +46,11 @@ store skips the events whose ids it has. A line without "id" gets one derived fr
 in its stream, and its text. If one of these changes, the event is appended again. Use --name to give a renamed file its
 original name, or to name standard input.
 
---from copies a running KurrentDB or EventStoreDB instead: streams, metadata, ids, times and order, and the scripts of
-projections, which arrive stopped. It copies no users, persistent subscriptions or other system streams.
-It reads the events back to verify them. This store must be new, as for
---keep-times. After an interruption, run the same command again. For a short downtime, import with --events-only while
-the source is in use, stop its writers, and import once more without the flag. The source must not scavenge in between.
+--from copies a running KurrentDB or EventStoreDB instead: events with their ids, times, revisions and positions, metadata,
+and the scripts of projections, which arrive stopped. --take-over also brings users, persistent subscriptions and the states
+of projections. This store must be new, as for --keep-times. Begin with --dry-run, which names what cannot be carried over.
+For a short downtime, run --follow while the source is in use. Then stop its writers, end --follow with Ctrl-C, and import
+once more without that flag. After an interruption, run the same command again.
 
 Examples:
   GRAVEYAR_SOURCE_PASSWORD=changeit graveyar import --from 'kurrentdb://admin@old-store:2113?tlsCaFile=ca.crt'
@@ -71,6 +68,17 @@ export function addImportCommand(program: Command, terminal: Terminal): void {
       new Option('--from <url>', 'connection string of a KurrentDB or EventStoreDB to copy').conflicts(FILE_FLAGS),
     )
     .option('--events-only', 'with --from: leave metadata and deletions to a later import')
+    .addOption(
+      new Option('--follow', 'with --from: like --events-only, but keep up with the source until Ctrl-C').conflicts(
+        'dryRun',
+      ),
+    )
+    .addOption(
+      new Option(
+        '--take-over',
+        'with --from: also bring users, persistent subscriptions and states of projections',
+      ).conflicts(['follow', 'eventsOnly']),
+    )
     .option('--exclude <stream...>', 'with --from: streams to leave out; repeatable')
     .option('--name <name>', "name to derive ids from, for lines without an id (default: the file's name)")
     .option('--keep-times', 'keep the times of the events; the store must have no newer event')
@@ -88,9 +96,10 @@ export function addImportCommand(program: Command, terminal: Terminal): void {
     .option('--json', 'print the result as JSON')
     .addHelpText('after', HELP);
   addServerFlags(command).action((file: string | undefined, flags: ImportFlags) => {
-    const { from, eventsOnly, exclude } = flags;
+    const { from, eventsOnly, exclude, follow, takeOver } = flags;
     if (file === undefined && from !== undefined) return importFromStore(from, flags, terminal);
-    if (file !== undefined && (from ?? eventsOnly ?? exclude) === undefined) return importFile(file, flags, terminal);
+    if (file !== undefined && (from ?? eventsOnly ?? exclude ?? follow ?? takeOver) === undefined)
+      return importFile(file, flags, terminal);
     throw new CommandFailure('give either a file, or --from with its flags', EXIT.usage);
   });
 }
@@ -99,42 +108,29 @@ async function importFromStore(from: string, flags: ImportFlags, terminal: Termi
   // Loads the code of the other protocol, which no other client command needs.
   const { runStoreImport } = await import('./from-store/run-store-import.ts');
   const result = await runStoreImport(from, flags, terminal);
-  const { renumbered, doubtfulLinks, leftOut, projections } = result;
-  const lines = flags.dryRun === true ? [] : ['verified: the events match the source'];
-  if (renumbered.length > 0) {
-    lines.push(
-      `${counted(renumbered.length, 'stream has', 'streams have')} lower revisions here, because the source lacks the first events; --json lists them`,
-    );
-  }
-  if (doubtfulLinks > 0) {
-    lines.push(`${describeDoubtful(doubtfulLinks)}: the link is older than its target, or an earlier import wrote it`);
-  }
-  if (leftOut.length > 0) lines.push(`left out ${counted(leftOut.length, 'stream')} ${LEFT_OUT}`);
-  if (leftOut.includes('$settings'))
-    lines.push('the default ACLs of the source were not copied; set them with graveyar roles set-default-acl');
-  for (const { name, emit, refusal, lacksKurrentRules } of projections) {
-    const repeats = 'starting it emits the events again that it has emitted in the source, unless you first run';
-    const command = `graveyar projections update '${name}' --emit-from ${result.end}`;
-    const stopped = emit ? `is stopped; ${repeats}: ${command}` : 'is stopped';
-    const outcome = refusal === null ? stopped : `was left out (--json has its script): ${refusal}`;
-    lines.push(printable(`the projection "${name}" ${outcome}`));
-    if (lacksKurrentRules === true)
-      lines.push("  it lacks KurrentDB's rules; once all members run 0.4.0, update it with --kurrent-rules");
-  }
-  await report(result, lines, flags, terminal);
+  await report(
+    result,
+    { before: linesForPerson(result, flags), after: linesOfOutcome(result, flags) },
+    flags,
+    terminal,
+  );
+  if (result.differences === 0) return;
+  throw new CommandFailure(
+    `not verified: ${counted(result.differences, 'stream differs', 'streams differ')} from the source`,
+  );
 }
 
 async function importFile(file: string, flags: ImportFlags, terminal: Terminal): Promise<void> {
   const { runFileImport } = await import('./run-file-import.ts');
   const { notes, ...result } = await runFileImport(file, flags, terminal);
   for (const note of notes) terminal.stderr.write(`note: ${note}\n`);
-  await report(result, [], flags, terminal);
+  await report(result, { before: [], after: [] }, flags, terminal);
 }
 
 /** Prints the result. Rejects if a dry run has found anything that the import would refuse. */
 async function report(
   result: Omit<ImportResult, 'notes'> & { readonly seconds: number },
-  more: readonly string[],
+  { before, after }: Readonly<Record<'before' | 'after', readonly string[]>>,
   { json = false, dryRun = false }: ImportFlags,
   { stdout }: Terminal,
 ): Promise<void> {
@@ -145,7 +141,11 @@ async function report(
     ? `dry run: found ${counted(events, 'valid event')}${there}; nothing was written`
     : `imported ${counted(events, 'event')} in ${seconds.toFixed(1)} s (${rate}/s)${there}`;
   if (json) await writeJson(stdout, result);
-  else await write(stdout, `${[summary, ...more, ...describeChanges(result, dryRun), ...refusals].join('\n')}\n`);
+  else
+    await write(
+      stdout,
+      `${[...before, summary, ...after, ...describeChanges(result, dryRun), ...refusals].join('\n')}\n`,
+    );
   const shown = refused > refusals.length ? `; the first ${refusals.length} are listed` : '';
   if (refused > 0) throw new CommandFailure(`${counted(refused, 'problem')} would stop the import${shown}`);
 }

@@ -21,6 +21,8 @@ export interface ImportedEvent {
   readonly event: ProposedEvent;
   /** Microseconds since the epoch. Undefined: the event gets the current time. */
   readonly createdAt: number | undefined;
+  /** The revision that the event must get. Undefined: it gets the next one of its stream. */
+  readonly firstRevision?: number | undefined;
 }
 
 /** The place of an event in the store. */
@@ -39,6 +41,8 @@ export interface WriterHooks<T> {
   /** Divides the selected events into parts. Each part is stored before the next is made. */
   divide?(items: readonly T[]): AsyncIterable<readonly T[]>;
   stored(item: T, place: Stored): void;
+  /** Returns the events to append in place of a refused one, or null if the import must stop. */
+  replace?(item: T, cause: unknown): readonly T[] | null;
   /** Returns the error for an event that the server has refused. */
   refused(item: T, cause: unknown): Error;
 }
@@ -48,6 +52,7 @@ interface Part {
   readonly streamId: string;
   readonly events: ProposedEvent[];
   readonly createdAt: number | undefined;
+  readonly firstRevision: number | undefined;
 }
 
 /** The store has given out a position for the second time. */
@@ -121,7 +126,8 @@ export class OrderedWriter<T extends ImportedEvent> {
    * After a refusal, it tries half as many events. That finds the refused event, separates existing
    * events from new ones, and arrives at the smaller transactions of servers before 0.3.0.
    */
-  async #store(items: readonly T[]): Promise<void> {
+  async #store(given: readonly T[]): Promise<void> {
+    const items = [...given];
     let size = items.length;
     for (let at = 0; at < items.length;) {
       stopIfInterrupted(this.#hooks.interrupted);
@@ -129,7 +135,11 @@ export class OrderedWriter<T extends ImportedEvent> {
       const results = await this.#append(partsOf(sent)).catch((error: unknown) => {
         if (isTemporary(error)) throw error;
         if (sent.length > 1 && !(error instanceof CommandFailure)) return [];
-        throw this.#hooks.refused(defined(sent[0], 'an event'), error);
+        const item = defined(sent[0], 'an event');
+        const others = this.#hooks.replace?.(item, error) ?? null;
+        if (others === null) throw this.#hooks.refused(item, error);
+        items.splice(at, 1, ...others);
+        return [];
       });
       size = results.length === 0 ? Math.ceil(sent.length / 2) : sent.length * 2;
       for (const { firstRevision, lastRevision, firstPosition, duplicate } of results) {
@@ -184,10 +194,11 @@ export class OrderedWriter<T extends ImportedEvent> {
 
 function partsOf(items: readonly ImportedEvent[]): Part[] {
   const parts: Part[] = [];
-  for (const { stream, event, createdAt } of items) {
+  for (const { stream, event, createdAt, firstRevision } of items) {
     const last = parts.at(-1);
-    if (last?.streamId === stream && last.createdAt === createdAt) last.events.push(event);
-    else parts.push({ streamId: stream, events: [event], createdAt });
+    const next = last?.firstRevision === undefined ? undefined : last.firstRevision + last.events.length;
+    if (last?.streamId === stream && last.createdAt === createdAt && firstRevision === next) last.events.push(event);
+    else parts.push({ streamId: stream, events: [event], createdAt, firstRevision });
   }
   return parts;
 }

@@ -46,7 +46,8 @@ it.each(['a file', 'the store'])('keeps links in a repeated import from %s', asy
       await graveyar(target, 'import', '--from', `kurrentdb://${source.address}?tls=false`, ...flags);
     else expect(await importInto(target, await graveyar(source, 'export', '-'), ...flags)).toMatchObject({ code: 0 });
   }
-  await target.client().append('deleted', events('x'));
+  // A graveyar_db as the source does not tell the revision of a deleted stream, as the report says.
+  if (kind === 'a file') await target.client().append('deleted', events('x'));
   expect(await linked(target)).toBe(await linked(source));
 });
 

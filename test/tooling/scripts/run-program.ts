@@ -24,6 +24,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     erasure: ['bench/erasure.ts', 'bytes written for erasures in a store of 1 GiB'],
     reclaim: ['bench/reclaim.ts', 'disk space freed after deletions, and the cost to appends'],
     import: ['bench/import.ts', 'a large import, and the restart after it'],
+    move: ['bench/move.ts', 'an import from a running store, and its last step'],
     export: ['bench/export/run-export.ts', 'the Parquet export, compared with the JSON export'],
     backup: [
       'bench/backup/run-backup.ts',

@@ -1,66 +1,68 @@
 /**
- * Makes this store hold a sequence of events: compares those that it has already, appends the
- * others, and reads them back. So the store itself is the checkpoint. The store's own events, such
- * as users, may lie in between.
+ * Appends the events of the source with their revisions and positions, and verifies them in
+ * windows. Each event is read back, and a sample of the streams is read in both stores.
+ *
+ * Invariant: an event that is not found here is never passed over. Its stream becomes `suspect`, so
+ * the last step compares the whole stream.
  */
-import { createHash } from 'node:crypto';
-import { StreamTombstonedError } from '../../../client/index.ts';
-import type { GraveyarClient } from '../../../client/index.ts';
-import type { RecordedEvent } from '../../../domain/event.ts';
-import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
-import { isSystemStream, subjectOf } from '../../../domain/removal/stream-metadata.ts';
+import { GraveyarError } from '../../../client/index.ts';
+import type { RecordedEvent, SourcePosition } from '../../../domain/event.ts';
 import { CommandFailure, describeFailure } from '../../../exit/failure.ts';
-import { NeedsNewStore, tooOld } from '../event-times.ts';
-import { derivedId } from '../line-ids.ts';
+import { SourceError } from '../../../grpc/kurrent/source/source-calls.ts';
+import { isAfter } from '../../../grpc/kurrent/source/source-store.ts';
+import type { SourceEvent } from '../../../grpc/kurrent/source/source-store.ts';
+import { NeedsNewStore } from '../event-times.ts';
 import { OrderedWriter } from '../ordered-writer.ts';
 import type { ImportedEvent } from '../ordered-writer.ts';
-import { newestTime, probe } from '../probes.ts';
+import { fingerprint, firstDifference, forEachStream, matches, readEdge } from './compare-stream.ts';
+import type { Fingerprint } from './compare-stream.ts';
+import { fitName, placeOf, reportRepeatedId, reportRepeatedRevision, substituteId } from './fit-event.ts';
+import { ANEW } from './move.ts';
+import type { Move, MoveCheckpoint } from './move.ts';
 
-const ANEW = 'import into a new store, started with --await-import if it has authentication or an archive';
-/** The advice for an event that this store cannot take. */
-export const EXCLUDE = 'to go on without the stream, import into a new store with --exclude';
-
-/** Names an event of the source in a message. */
-export function placeOf({ id, streamId }: RecordedEvent): string {
-  return `event ${id} of stream "${streamId}"`;
+/** Takes the events that an import copies. */
+export interface EventSink {
+  /** `event` fits this store, and `sourceName` is the name of its stream in the source. */
+  add(event: SourceEvent, sourceName: string, createdAt: number): Promise<void>;
+  /** Resolves when the events so far are stored. */
+  flush(): Promise<void>;
+  /** Resolves when the events so far are stored and verified, with the checkpoint's new fields. */
+  verify(before: MoveCheckpoint): Promise<Partial<MoveCheckpoint>>;
 }
 
-export class EventCopy {
-  readonly #client: GraveyarClient;
-  readonly #stored: AsyncIterator<RecordedEvent, unknown>;
-  readonly #sent = createHash('sha256');
-  readonly #writer: OrderedWriter<ImportedEvent & { readonly event: RecordedEvent }>;
-  /** The next event of this store to compare. Null: there is none; undefined: it was not read. */
-  #next: RecordedEvent | null | undefined;
-  /** The number of the store's own events before that one. */
-  #own = 0;
-  /** By stream: the revision below which metadata may have removed events here. */
-  readonly #removedBelow = new Map<string, number>();
-  #newest: number | undefined;
-  /** The position of the first event that this import has appended. */
-  #firstPosition: number | undefined;
-  /** Events that were in the store already. */
-  existing = 0;
-  /** The position after the last event of the source that this store has. */
-  end = 0;
-  /** Existing links with another text, such as those that a release up to 0.3.0 has imported. */
-  otherLinks = 0;
+interface Sent {
+  readonly print: Fingerprint;
+  readonly sourceName: string;
+  readonly sourcePosition: SourcePosition;
+  readonly createdAt: number;
+}
 
-  constructor(client: GraveyarClient, isDryRun: boolean, interrupted: AbortSignal) {
-    this.#client = client;
-    this.#stored = client.readAll({ includeSystem: true })[Symbol.asyncIterator]();
-    this.#writer = new OrderedWriter(client, {
-      interrupted,
-      select: (batch) => Promise.resolve(isDryRun ? [] : batch),
-      stored: ({ event }, { revision, position, duplicate }) => {
-        this.#firstPosition ??= position;
-        this.end = position + 1;
-        if (revision === event.revision) return;
-        if (!duplicate) throw new CommandFailure(`another client is writing to this store; ${ANEW}`);
-        throw new CommandFailure(
-          `${placeOf(event)}: the stream has this id twice, and ids are unique here; ${EXCLUDE}`,
-        );
-      },
+type Item = ImportedEvent & { readonly event: SourceEvent };
+
+/** A call for each stream would take longer than the copy, so later windows read fewer streams. */
+const FIRST_SAMPLES = 256;
+const SAMPLES_PER_WINDOW = 16;
+const EVENTS_PER_SAMPLE = 32;
+
+const AHEAD = "events that were ahead of the server's clock have the time of their import";
+const LATE = 'events that the source got after the last step had begun have the time of their import';
+
+export class EventCopy implements EventSink {
+  readonly #move: Move;
+  readonly #writer: OrderedWriter<Item>;
+  readonly #stored: SourcePosition | null;
+  readonly #window: Sent[] = [];
+  #keepsTimes = true;
+
+  /** An earlier run has appended the events up to `stored`, so those are only verified. */
+  constructor(move: Move, stored: SourcePosition | null) {
+    this.#move = move;
+    this.#stored = stored;
+    this.#writer = new OrderedWriter(move.client, {
+      interrupted: move.interrupted,
+      select: (batch) => Promise.resolve(batch),
+      stored: () => undefined,
+      replace: (item, cause) => this.#replace(item, cause),
       refused: ({ event }, cause) => {
         const { lines, exitCode } = describeFailure(cause);
         return new CommandFailure(`${placeOf(event)}: ${lines.join('\n')}`, exitCode, { cause });
@@ -68,86 +70,103 @@ export class EventCopy {
     });
   }
 
-  /** Takes the next event, with the revision and time that it must have here. */
-  async add(event: RecordedEvent): Promise<void> {
-    const stored = await this.#peek();
-    if (stored === null) return this.#append(event);
-    // The import writes the metadata events of one stream right after all other events.
-    const isMetadata = subjectOf(stored.streamId) !== null;
-    const hasGap = this.existing + this.#own < stored.position - (isMetadata ? stored.revision : 0);
-    if (isMetadata && (!hasGap || event.createdAt > stored.createdAt)) {
-      throw new CommandFailure(
-        `the source has new events, but an earlier import was completed with its metadata; ${ANEW}`,
-      );
-    }
-    if (fingerprint(stored).equals(fingerprint(event))) this.#next = undefined;
-    else if (event.type === LINK_TYPE && fingerprint(stored).equals(fingerprint({ ...event, data: stored.data }))) {
-      this.#next = undefined;
-      this.otherLinks += 1;
-    } else if (!hasGap || !(await this.#mayLack(event))) throw foreign(stored);
-    this.existing += 1;
-    if (this.#next === undefined) this.end = stored.position + 1;
+  add(event: SourceEvent, sourceName: string, createdAt: number): Promise<void> {
+    const { streamId: stream, revision, sourcePosition } = event;
+    this.#window.push({ print: fingerprint(event), sourceName, sourcePosition, createdAt });
+    if (!isAfter(sourcePosition, this.#stored)) return Promise.resolve();
+    return this.#writer.write({
+      stream,
+      event,
+      firstRevision: revision,
+      createdAt: this.#keepsTimes ? createdAt : undefined,
+    });
   }
 
-  /** Waits for all appends, and rejects unless the store has exactly the events that were added. */
-  async verify(onProgress: (events: number) => void): Promise<void> {
-    const stored = await this.#peek();
-    await this.#stored.return?.();
+  #replace(item: Item, cause: unknown): readonly Item[] | null {
+    const { record, ledger } = this.#move;
+    if (cause instanceof NeedsNewStore && (record.checkpoint as MoveCheckpoint).isFinishing) {
+      this.#keepsTimes = false;
+      ledger.report('time', LATE, false);
+      return [{ ...item, createdAt: undefined }];
+    }
+    const code = cause instanceof GraveyarError ? cause.code : null;
+    if (code === 'EVENT_ID_CONFLICT') return [{ ...item, event: { ...item.event, id: substituteId(item.event) } }];
+    // The stream has this revision already. The verification misses the event, and reports that.
+    return code === 'WRONG_EXPECTED_VERSION' ? [] : null;
+  }
+
+  flush(): Promise<void> {
+    return this.#writer.drain();
+  }
+
+  async verify(before: MoveCheckpoint): Promise<Partial<MoveCheckpoint>> {
     await this.#writer.drain();
-    if (stored !== null && subjectOf(stored.streamId) === null) throw foreign(stored);
-    if (this.#firstPosition === undefined) return;
-    const found = createHash('sha256');
-    let events = this.existing;
-    for await (const event of this.#client.readAll({ from: this.#firstPosition })) {
-      found.update(fingerprint(event));
-      onProgress(events++);
+    const window = this.#window.splice(0);
+    if (window.length === 0) return {};
+    const wanted = Math.max(SAMPLES_PER_WINDOW, FIRST_SAMPLES - before.sampled);
+    const [end, sampled] = await Promise.all([this.#readBack(window, before.end), this.#sample(window, wanted)]);
+    return { end, sampled: before.sampled + sampled };
+  }
+
+  /** Returns the position after the window's last event here. */
+  async #readBack(window: readonly Sent[], from: number): Promise<number> {
+    const missing: Sent[] = [];
+    let end = from;
+    let at = 0;
+    for await (const stored of this.#move.client.readAll({ from })) {
+      const position = this.#sourcePositionOf(stored);
+      if (position === null) continue;
+      let sent = window[at];
+      for (; sent !== undefined && isAfter(position, sent.sourcePosition); sent = window[++at]) missing.push(sent);
+      if (sent === undefined) break;
+      end = stored.position + 1;
+      // The source has scavenged this event since an earlier run copied it.
+      if (isAfter(sent.sourcePosition, position)) continue;
+      if (!matches(stored, sent.print)) {
+        throw new CommandFailure(`verification failed: ${placeOf(sent.print)} differs from the source; ${ANEW}`);
+      }
+      if (stored.id !== sent.print.id) reportRepeatedId(sent.print, this.#move.ledger.report);
+      if (stored.createdAt < sent.createdAt) this.#move.ledger.report('time', AHEAD, false);
+      at += 1;
     }
-    if (found.digest().equals(this.#sent.digest())) return;
-    throw new CommandFailure(
-      `verification failed: another client has written, or events are ahead of the server's clock; ${ANEW}`,
-    );
+    await this.#noteMissing(missing.concat(window.slice(at)));
+    return end;
   }
 
-  async #peek(): Promise<RecordedEvent | null> {
-    while (this.#next === undefined) {
-      const next = await this.#stored.next();
-      if (next.done === true) this.#next = null;
-      else if (isSystemStream(subjectOf(next.value.streamId) ?? next.value.streamId)) this.#own += 1;
-      else this.#next = next.value;
-    }
-    return this.#next;
+  #sourcePositionOf({ sourcePosition, streamId }: RecordedEvent): SourcePosition | null {
+    // A take-over writes the results of projections, whose streams begin with `$`.
+    if (sourcePosition !== undefined || streamId.startsWith('$')) return sourcePosition ?? null;
+    throw new CommandFailure(`another client has written to the stream "${streamId}" of this store; ${ANEW}`);
   }
 
-  /** Whether metadata may have removed the event here. Otherwise the gap is of another stream. */
-  async #mayLack({ streamId, revision }: RecordedEvent): Promise<boolean> {
-    let end = this.#removedBelow.get(streamId);
-    if (end === undefined) {
-      const { refusal, lastRevision } = await probe(this.#client, streamId, [derivedId('')]);
-      const isTombstoned = refusal instanceof StreamTombstonedError;
-      if (!isTombstoned && (await this.#client.streamMetadata(streamId)).revision === null) return false;
-      end = (lastRevision ?? Infinity) + 1;
-      this.#removedBelow.set(streamId, end);
-    }
-    return revision < end;
+  /** Mostly, these events lie before a gap that a scavenge has left, and are removed in both stores. */
+  #noteMissing(missing: readonly Sent[]): Promise<void> {
+    const { client, ledger } = this.#move;
+    const byStream = Map.groupBy(missing, ({ sourceName }) => sourceName);
+    return forEachStream(byStream, async ([stream, events]) => {
+      ledger.add('suspect', stream);
+      const { event: first } = await readEdge(client, fitName(stream), 'forwards');
+      for (const { print } of events) {
+        if (first !== null && print.revision >= first.revision) reportRepeatedRevision(print, ledger.report);
+      }
+    });
   }
 
-  async #append(event: RecordedEvent): Promise<void> {
-    const { streamId, createdAt } = event;
-    this.#newest ??= await newestTime(this.#client);
-    if (createdAt < this.#newest) throw new NeedsNewStore(`${placeOf(event)}: ${tooOld(createdAt, this.#newest)}`);
-    this.#sent.update(fingerprint(event));
-    await this.#writer.write({ stream: streamId, event, createdAt });
+  /** Reads up to `wanted` streams of the window in both stores, and returns their number. */
+  async #sample(window: readonly Sent[], wanted: number): Promise<number> {
+    const streams = [...Map.groupBy(window, ({ sourceName }) => sourceName)];
+    const step = Math.ceil(streams.length / wanted);
+    const sample = streams.filter((_, at) => at % step === 0);
+    await forEachStream(sample, async ([stream, events]) => {
+      const count = Math.min(events.length, EVENTS_PER_SAMPLE);
+      try {
+        if ((await firstDifference(this.#move, stream, events[0]?.print.revision ?? 0, count)) === null) return;
+      } catch (error) {
+        if (!(error instanceof SourceError) || error.reason !== 'unreadable') throw error;
+      }
+      // Metadata, which comes last, may yet explain the difference.
+      this.#move.ledger.add('suspect', stream);
+    });
+    return sample.length;
   }
-}
-
-/** Everything that an import keeps of an event. */
-function fingerprint({ streamId, revision, createdAt, id, type, contentType, data, metadata }: RecordedEvent): Buffer {
-  const head = [streamId, revision, createdAt, id, type, contentType, data.length, metadata.length];
-  return Buffer.concat([Buffer.from(JSON.stringify(head)), data, metadata]);
-}
-
-function foreign({ streamId, position }: RecordedEvent): CommandFailure {
-  return new CommandFailure(
-    `this store differs from the source at position ${position} (stream "${streamId}"); ${ANEW}`,
-  );
 }

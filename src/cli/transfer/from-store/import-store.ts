@@ -1,118 +1,145 @@
 /**
- * Imports a whole store: copies its events in order, verifies them, and then applies the metadata.
- * The metadata comes last because it gets the current time, and event times never go back.
+ * Imports a whole store. It copies and verifies the events, and once the source is quiet, runs the
+ * last step: metadata, deletions and the take-over. Only then does it open the target to its users.
+ *
+ * Invariant: the move completes only if the source has not changed during the last step.
  */
 import type { GraveyarClient } from '../../../client/index.ts';
-import { isStoreError } from '../../../domain/errors.ts';
-import { validateStreamAppend } from '../../../domain/validate/validate-append.ts';
-import { CommandFailure, stopIfInterrupted } from '../../../exit/failure.ts';
-import type { SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
-import { EventLineError } from '../../events/event-line.ts';
-import { EventTimes, withOriginalTime } from '../event-times.ts';
-import { REFUSALS_MAX } from '../import-events.ts';
+import { CommandFailure } from '../../../exit/failure.ts';
+import type { SourceEvent, SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
+import { delay } from '../../../lib/clock.ts';
 import type { ImportResult } from '../import-events.ts';
-import { SourceLinks } from '../links/source-links.ts';
-import { EventCopy, EXCLUDE, placeOf } from './event-copy.ts';
-import { SourceProjections } from './source-projections.ts';
-import type { ImportedProjection } from './source-projections.ts';
-import { applyEntry, isRenumbered, StreamLedger } from './stream-ledger.ts';
+import { checkTarget, firstCheckpoint, newestEvent } from './check-stores.ts';
+import { DryCopy } from './dry-copy.ts';
+import { EventCopy } from './event-copy.ts';
+import type { EventSink } from './event-copy.ts';
+import { placeOf } from './fit-event.ts';
+import { lastStep, skippedStep } from './last-step.ts';
+import type { LastStep } from './last-step.ts';
+import { Ledger } from './ledger.ts';
+import type { Finding } from './findings.ts';
+import { MoveRecord } from './move-record.ts';
+import type { Move, StoreImportOptions } from './move.ts';
+import { SourceFollower } from './source-follower.ts';
 
-export interface StoreImportOptions {
-  /** Streams to leave out. */
-  readonly exclude: readonly string[];
-  /** Leaves the metadata to a later import, which can then add more events. */
-  readonly eventsOnly: boolean;
-  readonly originalTimes?: boolean;
-  readonly dryRun?: boolean;
-  readonly onProgress: (events: number, fraction: number) => void;
-  readonly interrupted: AbortSignal;
-}
-
-export interface StoreImportResult extends Omit<ImportResult, 'notes'> {
-  /** Streams whose revisions are lower here, because the source has dropped their first events. */
-  readonly renumbered: readonly string[];
-  /** The number of links that may lead to another event than in the source. */
+export interface StoreImportResult extends Omit<ImportResult, 'notes'>, Omit<LastStep, 'findings'> {
+  /** Whether the target is open to its users. */
+  readonly isComplete: boolean;
+  /** Always 0, because links keep their revisions. Scripts for earlier releases may read it. */
   readonly doubtfulLinks: number;
   /** Streams that were not copied, because their names begin with `$`. */
   readonly leftOut: readonly string[];
-  /** They come last, like the metadata. */
   /** The position after the last imported event. */
   readonly end: number;
-  readonly projections: readonly ImportedProjection[];
+  /** The number of comparisons of stream reads while the events were copied. */
+  readonly sampled: number;
+  readonly findings: readonly Finding[];
+  /** The number of findings that the list lacks. */
+  readonly unlistedFindings: number;
 }
 
-/** The part of the progress bar for copying. The rest is for verifying. */
-const COPYING = 0.9;
-const CHANGES_IN_FLIGHT = 64;
+const POLL_MILLIS = 200;
+const CHECKPOINT_MILLIS = 5000;
+/** A source must be quiet for so long before the last step, and longer once a writer was seen. */
+const QUIET_MILLIS = 250;
+const QUIET_AFTER_WRITES_MILLIS = 2000;
+/** The import gives up if the source has changed this often while it should be quiet. */
+const LATE_WRITES_MAX = 3;
 
-/** Imports the events that the source has now. May be repeated after any interruption. */
+/** Imports what the source has. May be repeated after any interruption. */
 export async function importStore(
-  source: Pick<SourceStore, 'end' | 'events' | 'firstRevision'>,
+  source: SourceStore,
   client: GraveyarClient,
-  { exclude, eventsOnly, originalTimes = false, dryRun = false, onProgress, interrupted }: StoreImportOptions,
+  options: StoreImportOptions,
 ): Promise<StoreImportResult> {
-  const end = await source.end();
-  const ledger = new StreamLedger(exclude);
-  const links = new SourceLinks(source, ledger);
-  const projections = new SourceProjections();
-  const copy = new EventCopy(client, dryRun, interrupted);
-  const times = new EventTimes(null);
-  const refusals: string[] = [];
-  let events = 0;
-  let refused = 0;
-  let reached = 0;
-  for await (const event of source.events()) {
-    reached = event.position;
-    if (event.position > end) break;
-    stopIfInterrupted(interrupted);
-    onProgress(events, (COPYING * event.position) / Math.max(1, end));
-    if (!exclude.includes(event.streamId)) projections.add(event);
-    const revision = ledger.add(event);
-    if (revision === null) continue;
-    let copied = {
-      ...(await links.translate(event)),
-      revision,
-      createdAt: times.next(event.createdAt, placeOf(event)),
-    };
-    try {
-      if (originalTimes) copied = withOriginalTime(copied, event.createdAt);
-      validateStreamAppend({ streamId: event.streamId, events: [copied], expectedVersion: { kind: 'any' } });
-    } catch (error) {
-      if (!isStoreError(error) && !(error instanceof EventLineError)) throw error;
-      const refusal = `${placeOf(event)}: ${error.message}; ${EXCLUDE}`;
-      if (!dryRun) throw new CommandFailure(refusal);
-      if (++refused <= REFUSALS_MAX) refusals.push(refusal);
-      continue;
-    }
-    await copy.add(copied);
-    events += 1;
-  }
-  if (reached < end) {
-    throw new CommandFailure(`the source stopped at position ${reached} of ${end}; import again to continue`);
-  }
-  await copy.verify((verified) => {
-    stopIfInterrupted(interrupted);
-    onProgress(events, COPYING + ((1 - COPYING) * verified) / events);
-  });
-  const { entries } = ledger;
-  const changed =
-    eventsOnly || dryRun ? [] : entries.filter(({ document, tombstoned }) => document !== null || tombstoned);
-  // The first one goes alone: its position tells a later import where the events end.
-  for (let size = 1; changed.length > 0; size = CHANGES_IN_FLIGHT) {
-    stopIfInterrupted(interrupted);
-    await Promise.all(changed.splice(-size).map((entry) => applyEntry(client, source, entry)));
-  }
-  const renumbered = entries.filter(isRenumbered).map(({ streamId }) => streamId);
+  using ledger = new Ledger();
+  const record = await MoveRecord.open(client);
+  const move: Move = { ...options, source, client, record, ledger };
+  const saved = await checkTarget(move);
+  const newest = await newestEvent(client);
+  using dry = options.dryRun ? new DryCopy(move) : null;
+  if (dry === null) await ledger.load(record.notes());
+  const sink = dry ?? new EventCopy(move, newest?.sourcePosition ?? null);
+  const follower = new SourceFollower(move, sink, dry === null ? saved : firstCheckpoint(move), newest);
+  if (options.follow) return await follow(move, follower, sink);
+  await follower.catchUp();
+  await follower.save();
+  const { findings, ...step } = await finish(move, follower);
+  for (const finding of ledger.entries('finding')) findings.add(JSON.parse(finding) as Finding);
+  const { end, sampled, times } = follower.checkpoint;
+  const { events, existing: duplicates, refused, refusals } = follower;
   return {
     events,
-    duplicates: copy.existing,
-    ...times.changes,
+    duplicates,
     refused,
     refusals,
-    renumbered,
-    end: copy.end,
-    doubtfulLinks: links.doubtful + copy.otherLinks,
-    leftOut: [...ledger.leftOut],
-    projections: eventsOnly || dryRun ? [] : await projections.createIn(client),
+    end,
+    sampled,
+    ...times,
+    ...step,
+    isComplete: record.state === 'complete',
+    doubtfulLinks: 0,
+    leftOut: [...ledger.entries('left-out'), ...(move.takeOver ? [] : ledger.entries('system', '$settings'))],
+    findings: findings.listed,
+    unlistedFindings: findings.unlisted,
   };
+}
+
+/** Ends only with an error or an interruption. */
+async function follow(move: Move, follower: SourceFollower, sink: EventSink): Promise<never> {
+  const { clock, interrupted, onStatus } = move;
+  for (let savedAt = -Infinity; ;) {
+    const askedAt = clock.monotonicMillis();
+    const changed = await follower.catchUp();
+    await sink.flush();
+    if (askedAt - savedAt >= CHECKPOINT_MILLIS) {
+      await follower.save();
+      savedAt = askedAt;
+    }
+    // This store now has all that the source had when it was asked.
+    const lag = (clock.monotonicMillis() - askedAt) / 1000;
+    onStatus(changed === null ? 'lag 0 s, caught up' : `lag ${lag.toFixed(1)} s`);
+    await delay(clock, POLL_MILLIS, interrupted);
+  }
+}
+
+async function finish(move: Move, follower: SourceFollower): Promise<LastStep> {
+  const { record, takeOver, eventsOnly, dryRun } = move;
+  if (eventsOnly && !dryRun) return skippedStep();
+  const { finished } = follower.checkpoint;
+  const isDone = record.state === 'complete' && (finished?.tookOver === true || !takeOver);
+  if (follower.mayWrite && !isDone) return complete(move, follower);
+  const step = await lastStep(move, { setsMetadata: false, isInUse: follower.isInUse });
+  return { ...step, differences: finished?.differences ?? 0 };
+}
+
+/** Repeats the last step until the source has stayed the same during it. */
+async function complete(move: Move, follower: SourceFollower): Promise<LastStep> {
+  const { record, clock, interrupted, onStatus } = move;
+  let late: SourceEvent | null = null;
+  for (let attempt = 1; ; attempt++) {
+    onStatus('checking that the source is quiet');
+    await delay(clock, late === null ? QUIET_MILLIS : QUIET_AFTER_WRITES_MILLIS, interrupted);
+    let changed = await follower.catchUp();
+    if (changed === null) {
+      await follower.save({ isFinishing: true });
+      const step = await lastStep(move, { setsMetadata: true, isInUse: follower.isInUse });
+      changed = await follower.catchUp();
+      if (changed === null) {
+        await follower.save({ finished: { tookOver: move.takeOver, differences: step.differences } });
+        await record.complete();
+        if (late !== null)
+          step.findings.report('writer', `${wrote(late)}; it is here, but make sure that its writer has stopped`, true);
+        return step;
+      }
+    }
+    late = changed;
+    await follower.save();
+    if (attempt < LATE_WRITES_MAX) continue;
+    throw new CommandFailure(`${wrote(late)}, so the move is not complete; stop all writers, and import again`);
+  }
+}
+
+function wrote(event: SourceEvent): string {
+  return `the source got ${placeOf(event)} during the import`;
 }

@@ -6,7 +6,8 @@ import { openTls } from '../../../client/connection/open-tls.ts';
 import { EXIT } from '../../../exit/exit-code.ts';
 import { CommandFailure, stopIfInterrupted } from '../../../exit/failure.ts';
 import { parseConnectionString, PASSWORD_VARIABLE } from '../../../grpc/kurrent/source/connection-string.ts';
-import { SourceError, SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
+import { SourceCalls, SourceError } from '../../../grpc/kurrent/source/source-calls.ts';
+import { SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
 import { Progress } from '../../progress.ts';
 import { withClient } from '../../server-address.ts';
 import type { ServerFlags } from '../../server-address.ts';
@@ -14,11 +15,14 @@ import { warningsTo } from '../../terminal.ts';
 import type { Terminal } from '../../terminal.ts';
 import { importStore } from './import-store.ts';
 import type { StoreImportResult } from './import-store.ts';
+import type { StoreImportOptions } from './move.ts';
 
 /** The flags, as commander passes them. */
 export interface StoreImportFlags extends ServerFlags {
   readonly exclude?: readonly string[];
   readonly eventsOnly?: boolean;
+  readonly follow?: boolean;
+  readonly takeOver?: boolean;
   readonly originalTimes?: boolean;
   readonly dryRun?: boolean;
 }
@@ -30,31 +34,46 @@ export async function runStoreImport(
   terminal: Terminal,
 ): Promise<StoreImportResult & { readonly seconds: number }> {
   const { clock, interrupted } = terminal;
-  const { exclude = [], eventsOnly = false, originalTimes = false, dryRun = false } = flags;
-  const source = openSource(from, terminal);
+  const { follow = false, eventsOnly = follow, takeOver = false, originalTimes = false, dryRun = false } = flags;
+  const calls = openSource(from, terminal);
+  const source = new SourceStore(calls);
   const progress = new Progress({ clock, stream: terminal.stderr, unit: 'events' });
-  const options = {
-    exclude,
+  let copied = 0;
+  const options: StoreImportOptions = {
+    exclude: new Set(flags.exclude),
     eventsOnly,
+    follow,
+    takeOver,
     originalTimes,
     dryRun,
+    clock,
     interrupted,
-    onProgress: progress.update.bind(progress),
+    onProgress: (events, fraction, lagMicros) => {
+      copied = events;
+      progress.update(events, fraction);
+      if (follow) progress.remark = `lag ${Math.max(0, Math.round(lagMicros / 1e6))} s`;
+    },
+    onStatus: (status) => {
+      progress.update(copied, null);
+      progress.remark = status;
+    },
   };
   try {
     await source.checkAdministrator();
+    if (follow) calls.outlastOutages(options.onStatus);
     const result = await withClient(flags, terminal, (client) => importStore(source, client, options));
-    progress.update(result.events, 1);
+    options.onStatus('');
     return { ...result, seconds: progress.seconds };
   } catch (error) {
     stopIfInterrupted(interrupted);
-    throw error instanceof SourceError ? new CommandFailure(`${error.message}\nimport again to continue`) : error;
+    throw error instanceof SourceError ? new CommandFailure(error.message) : error;
   } finally {
+    calls.close();
     progress.finish();
   }
 }
 
-function openSource(from: string, terminal: Terminal): SourceStore {
+function openSource(from: string, terminal: Terminal): SourceCalls {
   const { clock, environment, interrupted } = terminal;
   try {
     const address = parseConnectionString(from, '--from', environment[PASSWORD_VARIABLE], warningsTo(terminal));
@@ -63,7 +82,7 @@ function openSource(from: string, terminal: Terminal): SourceStore {
       path === null ? [] : [[part, readFileSync(path)] as const],
     );
     const files = tls === null ? null : openTls(Object.fromEntries(given), { clock, warn: () => undefined });
-    return new SourceStore(address, files, clock, interrupted);
+    return new SourceCalls(address, files, clock, interrupted);
   } catch (error) {
     throw new CommandFailure((error as Error).message, EXIT.usage);
   }

@@ -13,7 +13,6 @@ import { counted } from '../../../lib/text/quantities.ts';
 import type { EventLine } from '../../events/event-line.ts';
 import { probe } from '../probes.ts';
 import type { Probed } from '../probes.ts';
-import { describeDoubtful } from './source-links.ts';
 
 type Line = Omit<EventLine, 'createdAt'>;
 
@@ -50,7 +49,7 @@ export class FileLinks {
     }
     if (doubtful > 0) {
       notes.push(
-        `${describeDoubtful(doubtful)}: the line has no "linkTarget", or the import could not look the target up`,
+        `${counted(doubtful, 'link')} may lead to another event than in the source: the line has no "linkTarget", or the import could not look the target up`,
       );
     }
     return notes;

@@ -1,197 +1,185 @@
 /**
- * Reads all events of another store that speaks this protocol, for an import. Reads from the
- * leader, because a follower may lack the newest events. Continues after a lost connection.
+ * Reads another store that speaks this protocol, for an import. It never writes there. Events are
+ * not validated, and links are not resolved. All methods reject with `SourceError`.
  */
-import { Metadata, status as Code } from '@grpc/grpc-js';
-import type { ServiceError } from '@grpc/grpc-js';
-import type { RecordedEvent } from '../../../domain/event.ts';
-import { limits } from '../../../domain/limits.ts';
-import { defined } from '../../../lib/assert.ts';
-import { delay } from '../../../lib/clock.ts';
-import type { Clock } from '../../../lib/clock.ts';
-import { printHostPort } from '../../../net/host-port.ts';
-import type { HostPort } from '../../../net/host-port.ts';
-import { deadlineForGrpc } from '../../../wire/call-deadline.ts';
-import { secureChannel } from '../../../wire/channel-tls.ts';
-import type { ChannelTls } from '../../../wire/channel-tls.ts';
+import type { RecordedEvent, SourcePosition } from '../../../domain/event.ts';
+import { PersistentSubscriptionsService } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
+import type { SubscriptionInfo } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import {
   ReadReq_Options_ReadDirection as Direction,
-  StreamsClient,
+  StreamsService,
 } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
-import type {
-  ReadReq,
-  ReadReq_Options as Options,
-  ReadResp,
-  ReadResp_ReadEvent_RecordedEvent as EventMessage,
-} from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
-import type { WirePosition } from '../values/position.ts';
+import type { ReadReq, ReadReq_Options as Options, ReadResp } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { readStreamName, writeStreamName } from '../values/stream-name.ts';
 import { readUuid } from '../values/uuid.ts';
-import type { SourceAddress } from './connection-string.ts';
+import { SourceError } from './source-calls.ts';
+import type { SourceCalls } from './source-calls.ts';
 
-/** The other store cannot be read. */
-export class SourceError extends Error {
-  override readonly name = 'SourceError';
+/** An event of the other store. Its `position` is the commit position there. */
+export interface SourceEvent extends RecordedEvent {
+  readonly sourcePosition: SourcePosition;
 }
 
-/** Consecutive attempts that return no event. */
-const ATTEMPTS_MAX = 10;
-const PAUSE_MILLIS = 200;
-/** A longer read continues with another call. */
-const CALL_MILLIS = 60_000;
-const ALL_EVENTS = 2n ** 63n - 1n;
+/** What a read of a stream's last event tells. */
+export interface StreamEnd {
+  /** A deleted stream is `missing`. At an `unreadable` one, the store answers with an error. */
+  readonly state: 'found' | 'missing' | 'tombstoned' | 'unreadable';
+  readonly last: SourceEvent | null;
+  /** The last revision, which a store may also tell for a stream whose events are all removed. */
+  readonly lastRevision: number | null;
+}
+
+/** By default, the whole stream is read forwards. */
+export interface StreamRange {
+  readonly backwards?: boolean;
+  readonly from?: number;
+  readonly count?: number;
+}
+
 const START = { $case: 'start', start: {} } as const;
 const END = { $case: 'end', end: {} } as const;
-const TEMPORARY = new Set([
-  Code.UNAVAILABLE,
-  Code.DEADLINE_EXCEEDED,
-  Code.CANCELLED,
-  Code.ABORTED,
-  Code.INTERNAL,
-  Code.RESOURCE_EXHAUSTED,
-]);
+
+/** Whether the first position comes later in `$all`. Null is before all positions. */
+export function isAfter(one: SourcePosition, other: SourcePosition | null): boolean {
+  return other === null || (one.commit === other.commit ? one.prepare > other.prepare : one.commit > other.commit);
+}
 
 export class SourceStore {
-  readonly #address: SourceAddress;
-  readonly #tls: ChannelTls | null;
-  readonly #clock: Clock;
-  readonly #signal: AbortSignal;
-  #host: HostPort;
+  readonly #calls: SourceCalls;
 
-  /** `tls`: the content of the address's files. `signal` ends all reads. */
-  constructor(address: SourceAddress, tls: ChannelTls | null, clock: Clock, signal: AbortSignal) {
-    this.#address = address;
-    this.#tls = tls;
-    this.#clock = clock;
-    this.#signal = signal;
-    this.#host = defined(address.hosts[0], 'a host in the connection string');
+  constructor(calls: SourceCalls) {
+    this.#calls = calls;
   }
 
-  /**
-   * Rejects with {@link SourceError} unless the user may read system streams. From other users, a
-   * store may silently hide streams and their ACLs.
-   */
+  /** Rejects unless the user is an administrator. From others, a store may silently hide streams. */
   async checkAdministrator(): Promise<void> {
-    // This name is a system stream both in KurrentDB and in this store. `$settings` is not a system
-    // stream here.
-    const stream = { streamIdentifier: writeStreamName('$graveyar-import'), revisionOption: END };
-    try {
-      await Array.fromAsync(this.#events(() => request({ $case: 'stream', stream }, 'newest')));
-    } catch (cause) {
-      const status = cause instanceof SourceError ? (cause.cause as Partial<ServiceError>) : null;
-      if (status?.code !== Code.PERMISSION_DENIED) throw cause;
-      throw new SourceError('a complete import needs an administrator of the source', { cause });
-    }
+    // Unlike `$settings`, this name is a system stream both in KurrentDB and in graveyar_db.
+    await this.last('$graveyar-import');
   }
 
-  /** The position of the newest event, as that store numbers it; 0 if it has none. */
-  async end(): Promise<number> {
-    const newest = request({ $case: 'all', all: { allOption: END } }, 'newest');
-    for await (const { position } of this.#events(() => newest)) return position;
-    return 0;
+  /** Returns the newest event of `$all`, or null if the store is empty. */
+  async newest(): Promise<SourceEvent | null> {
+    const answers = await this.#answers(request({ $case: 'all', all: { allOption: END } }, true, 1));
+    return answers.map(eventIn).find((event) => event !== null) ?? null;
   }
 
-  /**
-   * Returns the revision of the first event that a read of the stream returns; null if there is
-   * none.
-   */
-  async firstRevision(streamId: string): Promise<number | null> {
-    const stream = { streamIdentifier: writeStreamName(streamId), revisionOption: START };
+  /** Yields the events of `$all`, beginning with the one at `from` if the store still has it. */
+  events(from: SourcePosition | null): AsyncIterable<SourceEvent> {
+    let last: SourcePosition | null = null;
+    return this.#calls.run(StreamsService.read, {
+      request: () => {
+        const start = last ?? from;
+        const position = start && { commitPosition: BigInt(start.commit), preparePosition: BigInt(start.prepare) };
+        const allOption = position === null ? START : ({ $case: 'position', position } as const);
+        return request({ $case: 'all', all: { allOption } }, false, Infinity);
+      },
+      take: (answer) => {
+        const event = eventIn(answer);
+        if (event === null || !isAfter(event.sourcePosition, last)) return null;
+        last = event.sourcePosition;
+        return event;
+      },
+    });
+  }
+
+  /** Yields events of a stream. A missing, deleted or tombstoned stream has none. */
+  async *read(streamId: string, range: StreamRange = {}): AsyncGenerator<SourceEvent, void, undefined> {
+    const { backwards = false } = range;
+    let { from, count = Infinity } = range;
     try {
-      for await (const { revision } of this.#events(() => request({ $case: 'stream', stream }, 'oldest')))
-        return revision;
+      yield* this.#calls.run(StreamsService.read, {
+        request: () => (count === 0 || from === -1 ? null : streamRequest(streamId, backwards, from, count)),
+        take: (answer) => {
+          const event = eventIn(answer);
+          if (event === null) return null;
+          from = event.revision + (backwards ? -1 : 1);
+          count -= 1;
+          return event;
+        },
+      });
     } catch (error) {
-      const cause = (error as Error).cause as Partial<ServiceError> | undefined;
-      if (cause?.metadata?.get('exception')[0] !== 'stream-deleted') throw error;
-    }
-    return null;
-  }
-
-  /** All events in order, system events too, not validated. Rejects with {@link SourceError}. */
-  events(): AsyncIterable<RecordedEvent> {
-    return this.#events((position) => {
-      const allOption = position === null ? START : ({ $case: 'position', position } as const);
-      return request({ $case: 'all', all: { allOption } }, 'all');
-    });
-  }
-
-  async *#events(requestFrom: (last: WirePosition | null) => ReadReq): AsyncGenerator<RecordedEvent, void, undefined> {
-    let last: WirePosition | null = null;
-    for (let attempt = 1; ; attempt++) {
-      try {
-        for await (const event of this.#read(requestFrom(last))) {
-          // A read includes the event at which it begins.
-          if (event.commitPosition === last?.commitPosition && event.preparePosition <= last.preparePosition) continue;
-          last = event;
-          attempt = 1;
-          yield toEvent(event);
-        }
-        return;
-      } catch (error) {
-        this.#signal.throwIfAborted();
-        this.#host = this.#nextHost(error, attempt);
-        await delay(this.#clock, (attempt - 1) * PAUSE_MILLIS, this.#signal);
-      }
+      if (!(error instanceof SourceError) || error.reason !== 'tombstoned') throw error;
     }
   }
 
-  /** Where to try again. Throws if that is useless. */
-  #nextHost(error: unknown, attempt: number): HostPort {
-    const { code = Code.UNKNOWN, metadata, message } = error as Partial<ServiceError> & Error;
-    const { 'leader-endpoint-host': host, 'leader-endpoint-port': port } = metadata?.getMap() ?? {};
-    const { hosts } = this.#address;
-    if (attempt < ATTEMPTS_MAX) {
-      if (typeof host === 'string') return { host, port: Number(port) };
-      if (TEMPORARY.has(code)) return hosts[attempt % hosts.length] ?? this.#host;
-    }
-    throw new SourceError(`cannot read from ${printHostPort(this.#host)}: ${message}`, { cause: error });
+  /** Returns the first event that a read from this revision gets, or null. */
+  async first(streamId: string, from = 0): Promise<SourceEvent | null> {
+    return (await Array.fromAsync(this.read(streamId, { from, count: 1 })))[0] ?? null;
   }
 
-  async *#read(message: ReadReq): AsyncGenerator<EventMessage, void, undefined> {
-    const { credentials, options } = secureChannel(this.#tls, this.#host.host);
-    const own = { 'grpc.max_receive_message_length': limits.requestBytes, 'grpc.use_local_subchannel_pool': 1 };
-    const client = new StreamsClient(printHostPort(this.#host), credentials, { ...options, ...own });
-    const headers = new Metadata();
-    headers.set('requires-leader', 'true');
-    if (this.#address.authorization !== null) headers.set('authorization', this.#address.authorization);
-    const call = client.read(message, headers, {
-      deadline: deadlineForGrpc(this.#clock, this.#clock.monotonicMillis() + CALL_MILLIS),
-    });
-    // Cancelling makes the call emit an error, which may come after the loop.
-    call.on('error', () => undefined);
-    const cancel = (): void => {
-      call.cancel();
-    };
-    this.#signal.addEventListener('abort', cancel);
+  /** Returns the last event that a read gets, or null. */
+  async last(streamId: string): Promise<SourceEvent | null> {
+    return (await Array.fromAsync(this.read(streamId, { backwards: true, count: 1 })))[0] ?? null;
+  }
+
+  /** Like {@link last}, but tells why a stream has no events. */
+  async endOf(streamId: string): Promise<StreamEnd> {
+    let end: StreamEnd = { state: 'found', last: null, lastRevision: null };
     try {
-      for await (const { content } of call as AsyncIterable<ReadResp>) {
-        if (content?.$case === 'event' && content.event.event !== undefined) yield content.event.event;
+      for (const answer of await this.#answers(streamRequest(streamId, true, undefined, 1))) {
+        const { content } = answer;
+        const last = eventIn(answer);
+        if (last !== null) return { ...end, last, lastRevision: last.revision };
+        if (content?.$case === 'streamNotFound') end = { ...end, state: 'missing' };
+        if (content?.$case === 'lastStreamPosition') end = { ...end, lastRevision: Number(content.lastStreamPosition) };
       }
-    } finally {
-      this.#signal.removeEventListener('abort', cancel);
-      cancel();
-      client.close();
+      return end;
+    } catch (error) {
+      if (!(error instanceof SourceError) || error.reason === 'other') throw error;
+      return { ...end, state: error.reason };
     }
+  }
+
+  /** Returns the live status of a persistent subscription, or null if the store cannot tell it. */
+  async subscription(stream: string, groupName: string): Promise<SubscriptionInfo | null> {
+    const streamOption =
+      stream === '$all'
+        ? ({ $case: 'all', all: {} } as const)
+        : ({ $case: 'streamIdentifier', streamIdentifier: writeStreamName(stream) } as const);
+    const answers = this.#calls.run(PersistentSubscriptionsService.getInfo, {
+      request: () => ({ options: { streamOption, groupName } }),
+      take: ({ subscriptionInfo }) => subscriptionInfo ?? null,
+    });
+    try {
+      return (await Array.fromAsync(answers))[0] ?? null;
+    } catch (error) {
+      if (error instanceof SourceError && error.reason === 'unreadable') return null;
+      throw error;
+    }
+  }
+
+  #answers(message: ReadReq): Promise<ReadResp[]> {
+    return Array.fromAsync(this.#calls.run(StreamsService.read, { request: () => message, take: (answer) => answer }));
   }
 }
 
-function request(streamOption: Options['streamOption'], which: 'all' | 'oldest' | 'newest'): ReadReq {
+function streamRequest(streamId: string, backwards: boolean, from: number | undefined, count: number): ReadReq {
+  const edge = backwards ? END : START;
+  const revisionOption = from === undefined ? edge : ({ $case: 'revision', revision: BigInt(from) } as const);
+  const stream = { streamIdentifier: writeStreamName(streamId), revisionOption };
+  return request({ $case: 'stream', stream }, backwards, count);
+}
+
+function request(streamOption: Options['streamOption'], backwards: boolean, count: number): ReadReq {
   return {
     options: {
       streamOption,
-      readDirection: which === 'newest' ? Direction.Backwards : Direction.Forwards,
+      readDirection: backwards ? Direction.Backwards : Direction.Forwards,
       resolveLinks: false,
-      countOption: { $case: 'count', count: which === 'all' ? ALL_EVENTS : 1n },
+      countOption: { $case: 'count', count: BigInt(Math.min(count, Number.MAX_SAFE_INTEGER)) },
       filterOption: { $case: 'noFilter', noFilter: {} },
       uuidOption: { content: { $case: 'string', string: {} } },
-      // eslint-disable-next-line @typescript-eslint/no-deprecated -- older servers still read it
-      controlOption: undefined,
+      // eslint-disable-next-line @typescript-eslint/no-deprecated -- it asks for a stream's last revision
+      controlOption: { compatibility: 1 },
     },
   };
 }
 
-function toEvent(message: EventMessage): RecordedEvent {
+function eventIn({ content }: ReadResp): SourceEvent | null {
+  const message = content?.$case === 'event' ? content.event.event : undefined;
+  if (message === undefined) return null;
   const { type = '', 'content-type': contentType = '', created = '0' } = message.metadata;
+  const commit = Number(message.commitPosition);
   return {
     id: readUuid(message.id, 'id').toLowerCase(),
     type,
@@ -201,7 +189,8 @@ function toEvent(message: EventMessage): RecordedEvent {
     tags: [],
     streamId: readStreamName(message.streamIdentifier),
     revision: Number(message.streamRevision),
-    position: Number(message.commitPosition),
+    position: commit,
+    sourcePosition: { commit, prepare: Number(message.preparePosition) },
     createdAt: Number(BigInt(created) / 10n),
   };
 }

@@ -1,0 +1,105 @@
+/**
+ * Checks that the two stores belong together, before an import writes. The target must be new, or
+ * hold an earlier run with the same source and flags. Each check rejects with the reason.
+ */
+import type { GraveyarClient } from '../../../client/index.ts';
+import type { RecordedEvent } from '../../../domain/event.ts';
+import { isSystemStream, metadataStreamOf, subjectOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
+import { CommandFailure } from '../../../exit/failure.ts';
+import { isAfter } from '../../../grpc/kurrent/source/source-store.ts';
+import type { SourceEvent, SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
+import { readEdge } from './compare-stream.ts';
+import { fitName, placeOf } from './fit-event.ts';
+import { ANEW } from './move.ts';
+import type { Anchor, Move, MoveCheckpoint } from './move.ts';
+
+/** Returns the checkpoint from which the import goes on. */
+export async function checkTarget(move: Move): Promise<MoveCheckpoint> {
+  const { client, record, exclude, originalTimes } = move;
+  const saved = record.checkpoint as MoveCheckpoint | null;
+  if (saved === null) {
+    await checkIsNew(client);
+    return firstCheckpoint(move);
+  }
+  if (saved.originalTimes !== originalTimes) {
+    const used = saved.originalTimes ? 'with' : 'without';
+    throw new CommandFailure(`this import began ${used} --original-times; go on in the same way, or ${ANEW}`);
+  }
+  // Without the flag, the ACLs would get back the names of groups that are roles here.
+  if (saved.finished?.tookOver === true && !move.takeOver && !move.eventsOnly) {
+    throw new CommandFailure('this move was completed with --take-over; repeat it with that flag');
+  }
+  const dropped = saved.exclude.find((stream) => !exclude.has(stream));
+  if (dropped !== undefined) {
+    throw new CommandFailure(`this import began with --exclude "${dropped}"; exclude that stream again, or ${ANEW}`);
+  }
+  for (const stream of [...exclude].filter((name) => !saved.exclude.includes(name))) {
+    if (stream.startsWith(SYSTEM_PREFIX) || (await readEdge(client, fitName(stream))).state === 'missing') continue;
+    throw new CommandFailure(`--exclude: this store has the stream "${stream}" already; ${ANEW}`);
+  }
+  return { ...saved, exclude: [...exclude] };
+}
+
+/** The checkpoint before the first event. */
+export function firstCheckpoint({ exclude, originalTimes }: Move): MoveCheckpoint {
+  return {
+    seen: null,
+    copied: null,
+    end: 0,
+    events: 0,
+    sampled: 0,
+    times: { retimed: 0, timeChanges: [] },
+    exclude: [...exclude],
+    originalTimes,
+    isFinishing: false,
+    finished: null,
+  };
+}
+
+async function checkIsNew(client: GraveyarClient): Promise<void> {
+  for await (const { streamId } of client.readAll({ includeSystem: true })) {
+    const stream = subjectOf(streamId) ?? streamId;
+    if (isSystemStream(stream)) continue;
+    throw new CommandFailure(
+      `this store is not new: it has the stream "${stream}"; ${ANEW}\n` +
+        "an import that a release before 0.5.0 began cannot go on, because its events lack the source's revisions and positions",
+    );
+  }
+}
+
+/** Returns the newest event of an application. It has a `sourcePosition` if it was imported. */
+export async function newestEvent(client: GraveyarClient): Promise<RecordedEvent | null> {
+  for await (const event of client.readAll({ direction: 'backwards' })) {
+    // A take-over writes the results of projections, whose streams begin with `$`.
+    if (!event.streamId.startsWith(SYSTEM_PREFIX)) return event;
+  }
+  return null;
+}
+
+/**
+ * Rejects unless the source has the history that the checkpoint comes from. `found` is its first
+ * event from the position of `seen` on. A scavenge may have dropped `seen` itself.
+ */
+export async function checkSource(
+  source: SourceStore,
+  { seen, copied }: Pick<MoveCheckpoint, 'seen' | 'copied'>,
+  found: SourceEvent | null,
+): Promise<void> {
+  if (seen === null || found?.id === seen.id) return;
+  if (found === null || !isAfter(found.sourcePosition, seen.sourcePosition)) throw otherSource(seen);
+  if (copied === null) return;
+  const event = await source.first(copied.streamId, copied.revision);
+  if (event?.revision === copied.revision) {
+    if (event.id !== copied.id) throw otherSource(copied);
+  } else if ((await source.endOf(copied.streamId)).state !== 'tombstoned') {
+    // Without a tombstone, only metadata can have removed the event.
+    if ((await source.last(metadataStreamOf(copied.streamId))) === null) throw otherSource(copied);
+  }
+}
+
+function otherSource(anchor: Anchor): CommandFailure {
+  const lacks = `${placeOf(anchor)} at position ${anchor.sourcePosition.commit}`;
+  return new CommandFailure(
+    `the source is another store than before, or was restored: it lacks ${lacks}; name the first source, or ${ANEW}`,
+  );
+}

@@ -1,0 +1,78 @@
+/**
+ * The work of an import that falls into the downtime: metadata, deletions and the take-over.
+ */
+import { stopIfInterrupted } from '../../../exit/failure.ts';
+import { counted } from '../../../lib/text/quantities.ts';
+import { parseObject } from '../../../lib/text/raw-members.ts';
+import { Findings } from './findings.ts';
+import { fitName } from './fit-event.ts';
+import type { Move } from './move.ts';
+import { settleStreams } from './settle-streams.ts';
+import type { SettledStreams } from './settle-streams.ts';
+import type { TakeOverContext } from './take-over/context.ts';
+import { takeOverProjections } from './take-over/projections.ts';
+import type { ImportedProjection } from './take-over/projections.ts';
+import { takeOverSubscriptions } from './take-over/subscriptions.ts';
+import { aclNamesOf, takeOverUsers } from './take-over/users.ts';
+
+export interface LastStep extends Readonly<SettledStreams> {
+  /** The numbers of users and persistent subscriptions in the source. */
+  readonly users: number;
+  readonly subscriptions: number;
+  readonly projections: readonly ImportedProjection[];
+  /** How long the step took. A dry run estimates it. */
+  readonly lastStepSeconds: number;
+  readonly findings: Findings;
+}
+
+/** A dry run makes only the calls to the source. Each of them has about two calls to the target. */
+const REAL_TO_DRY = 3;
+
+/** The result of an import that leaves the last step to a later one. */
+export function skippedStep(): LastStep {
+  const settled = { streams: 0, differences: 0, renumbered: [] };
+  return { ...settled, users: 0, subscriptions: 0, projections: [], lastStepSeconds: 0, findings: new Findings() };
+}
+
+/** Safe to repeat. `isInUse` says that applications have appended to the target. */
+export async function lastStep(
+  move: Move,
+  { setsMetadata, isInUse }: { readonly setsMetadata: boolean; readonly isInUse: boolean },
+): Promise<LastStep> {
+  const { client, source, record, ledger, exclude, takeOver, dryRun, clock } = move;
+  const startedAt = clock.monotonicMillis();
+  const findings = new Findings();
+  let items = 0;
+  const context: TakeOverContext = {
+    client,
+    source,
+    dryRun,
+    isInUse,
+    places: record,
+    takesOver: takeOver,
+    report: findings.report,
+    streams: (prefix) => ledger.entries('system', prefix),
+    streamName: (name) => (exclude.has(name) ? null : fitName(name)),
+    progress: () => {
+      stopIfInterrupted(move.interrupted);
+      move.onStatus(`users, subscriptions and projections: ${counted(++items, 'item')}`);
+    },
+  };
+  const aclNames = await aclNamesOf(context);
+  const settled = await settleStreams({ ...move, aclNames, report: findings.report }, setsMetadata);
+  const users = await takeOverUsers(context);
+  const subscriptions = await takeOverSubscriptions(context);
+  const projections = await takeOverProjections(context);
+  await checkCategories(context);
+  const lastStepSeconds = ((clock.monotonicMillis() - startedAt) / 1000) * (dryRun ? REAL_TO_DRY : 1);
+  return { ...settled, users, subscriptions, projections, lastStepSeconds, findings };
+}
+
+/** The source can end a category at another character, or at the last one. */
+async function checkCategories({ source, report }: TakeOverContext): Promise<void> {
+  const definition = await source.last('$projections-$by_category');
+  const query = parseObject(Buffer.from(definition?.data ?? []).toString())?.['query'];
+  if (typeof query !== 'string' || /^\s*first\s+-\s*$/iu.test(query)) return;
+  const here = 'here, $ce-NAME always has the streams that begin with NAME-';
+  report('category', `$by_category has the setting ${JSON.stringify(query)} in the source; ${here}`, true);
+}

@@ -1,0 +1,119 @@
+// `graveyar import --from` goes on where it was, and only between the stores with which it began.
+import { ServerCredentials } from '@grpc/grpc-js';
+import { expect, it } from 'vitest';
+import { eventId } from '../../support/events.ts';
+import { moving } from '../../support/kurrent/moving.ts';
+import { SourceServer } from '../../support/kurrent/source-server.ts';
+import { testTls } from '../../support/test-certificate.ts';
+
+it('reads only what is new, also if a scavenge has dropped its last event', async () => {
+  const { source, move, revisions } = await moving();
+  source.fill('long', 500);
+  source.fill('s', 2);
+  await move('--events-only');
+  source.fill('s', 2);
+  source.setMetadata('s', '{"$tb":3}', 3);
+  source.scavenge('s', 0, 1, 2);
+  source.sent = 0;
+  expect(await move()).toMatchObject({ events: 503, duplicates: 502 });
+  expect(source.sent).toBeLessThan(10);
+  expect(await revisions('s')).toEqual([3]);
+});
+
+it('continues at another member, and after an interruption within a transaction of the source', async () => {
+  const { source, member, client, runFrom, move } = await moving();
+  const other = await source.listen();
+  for (let at = 0; at < 900; at++) source.append('s', { data: 'x'.repeat(9000), commit: 1e6 });
+  const stop = new AbortController();
+  source.calls.on('sent', (count) => {
+    if (count === 100) other.stop();
+    if (count === 900) stop.abort();
+  });
+  const url = `esdb://127.0.0.1:${other.port},127.0.0.1:${member.port}?tls=false`;
+  expect((await runFrom(url, [], stop.signal)).stderr).toContain('interrupted');
+  const { events, duplicates } = await move();
+  expect([events, duplicates > 0]).toEqual([900, true]);
+  expect(await Array.fromAsync(client.readAll(), ({ id }) => id)).toEqual(source.all.map(({ id }) => id));
+});
+
+it('takes a write that comes during the last step, and says so', async () => {
+  const { source, move, revisions } = await moving();
+  source.append('s');
+  source.setMetadata('s', '{"$maxCount":5}');
+  source.calls.on('read', (name) => name === '$$s' && !source.streams.has('late') && source.append('late'));
+  expect((await move()).findings).toMatchObject([{ kind: 'writer', needsPerson: true }, { kind: 'time' }]);
+  expect(await revisions('late')).toEqual([0]);
+});
+
+it('does not succeed while a writer runs, and completes once it has stopped', async () => {
+  const { source, run, move, revisions } = await moving();
+  source.calls.on('read', (name) => name === '$all' && source.append('s'));
+  expect(await run()).toMatchObject({
+    code: 1,
+    stdout: '',
+    stderr: expect.stringContaining('stop all writers') as string,
+  });
+  source.calls.removeAllListeners();
+  expect(await move()).toMatchObject({ isComplete: true, findings: [] });
+  expect(await revisions('s')).toHaveLength(source.all.length);
+});
+
+it('adds late events to a completed move, until an application appends here', async () => {
+  const { source, client, run, move, revisions } = await moving();
+  source.append('s');
+  await move();
+  source.append('s');
+  expect((await run('--follow')).stderr).toContain('the move is complete');
+  await move();
+  await client.append('own', [{ type: 't' }]);
+  source.append('s');
+  for (const flags of [[], ['--dry-run']]) expect((await run(...flags)).stderr).toContain('applications have appended');
+  expect(await revisions('s')).toEqual([0, 1]);
+});
+
+it.each([
+  ['fewer events', [150]],
+  ['other events', [150, 300, 450]],
+  ['other positions', [100, 200, 400]],
+])('refuses to go on with a source that has %s', async (_, positions) => {
+  const { source, move, runFrom, revisions } = await moving();
+  source.fill('s', 2);
+  await move('--events-only');
+  const other = new SourceServer();
+  for (const commit of positions) other.append('s', { commit, prepare: commit, id: eventId(commit) });
+  expect((await runFrom((await other.listen()).url)).stderr).toContain('another store than before');
+  expect(await revisions('s')).toEqual([0, 1]);
+});
+
+it('refuses flags that contradict the first run', async () => {
+  const { source, run, move } = await moving();
+  for (const stream of ['a', 'b']) source.append(stream);
+  await move('--events-only', '--exclude', 'a');
+  expect((await run()).stderr).toContain('began with --exclude "a"');
+  expect((await run('--exclude', 'a', 'b')).stderr).toContain('has the stream "b" already');
+  expect((await run('--exclude', 'a', '--original-times')).stderr).toContain('began without --original-times');
+  expect(await move('--exclude', 'a', 'c')).toMatchObject({ events: 1 });
+});
+
+it('refuses a target that is not new, even if its events are deleted', async () => {
+  const { source, client, run } = await moving();
+  source.append('s');
+  await client.append('trial', [{ type: 't' }]);
+  await client.deleteStream('trial');
+  expect((await run()).stderr).toMatch(/not new: it has the stream "trial".*before 0\.5\.0/s);
+});
+
+it('refuses a source that stops before its end', async () => {
+  const { source, run } = await moving();
+  source.fill('s', 2);
+  source.calls.once('sent', () => source.scavenge('s', 1));
+  expect((await run()).stderr).toContain('position 150 of 300');
+});
+
+it('names the remedy for a missing CA, and for a source without TLS', async () => {
+  const { source, member, runFrom } = await moving();
+  const pair = { cert_chain: testTls.cert, private_key: testTls.key };
+  const { port } = await source.listen(0, ServerCredentials.createSsl(null, [pair]));
+  expect((await runFrom(`esdb://127.0.0.1:${port}`)).stderr).toContain('add tlsCaFile=');
+  expect((await runFrom(`esdb://127.0.0.1:${member.port}`)).stderr).toContain('add tls=false');
+});

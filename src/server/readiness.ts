@@ -19,6 +19,8 @@ import type { LeaderContact } from './leader-contact.ts';
 const NO_LEADER = 'no leader is known';
 /** The log gets at most one new cause in this time. */
 const LOG_MILLIS = 2_000;
+/** After its start, a member waits this long for the other members without a warning. */
+export const START_MILLIS = 30_000;
 
 /** The member whose readiness is tracked. */
 export interface FollowedMember extends Pick<ReplicatedNode, 'whyNoLeader'> {
@@ -103,14 +105,17 @@ export class Readiness {
 
   /** Logs each new cause of a lost contact, and a snapshot's progress. Never rejects. */
   async logCauses(logger: Logger, clock: Clock): Promise<void> {
+    const startedAt = clock.monotonicMillis();
     let logged: string | null = null;
     while (!this.stopped) {
       const reason = (this.#contact.stuck ?? this.#copying) === null ? this.#leaderless : this.notReady;
-      if (reason !== null && reason !== logged) {
-        if (reason !== this.#copying) logger.warn('this member cannot serve', { reason });
+      const level = this.#caughtUp || clock.monotonicMillis() - startedAt >= START_MILLIS ? 'warn' : 'info';
+      const line = `${level} ${reason ?? ''}`;
+      if (reason !== null && line !== logged) {
+        if (reason !== this.#copying) logger[level]('this member cannot serve', { reason });
         else logger.info(reason);
       }
-      logged = reason;
+      logged = line;
       await delay(clock, LOG_MILLIS, this.#stop.signal).catch(() => undefined);
     }
   }

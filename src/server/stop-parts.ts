@@ -63,7 +63,7 @@ export async function stopParts(
     () => label?.stop(),
     () => grpc?.stop(left(), http?.stopApi(left())),
     () => access?.audit.stop(),
-    () => access?.trail.flush(),
+    () => access?.trail.flush(left()),
     () => access?.stop(),
     () => pipeline?.stop(),
     () => parts.stopNoting?.(),

@@ -3,7 +3,7 @@
  * their errors, so every failure is counted, and a lasting one stays in the log. Must not know the
  * tasks.
  */
-import { isCatchingUp } from '../domain/errors.ts';
+import { isCatchingUp, isStoreError } from '../domain/errors.ts';
 import { InvariantViolation } from '../lib/assert.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
@@ -14,6 +14,9 @@ import type { LogFields, Logger } from './logger.ts';
 export const REMINDER_MILLIS = 60_000;
 /** Limits the lines between two reminders, because each failure may have a different message. */
 export const REASONS_MAX = 5;
+/** For this long, failures that a start or a change of the leader explains are no warnings. */
+export const HANDOVER_MILLIS = 10_000;
+const HANDOVER_CODES = ['NOT_LEADER', 'NOT_SERVING', 'OUTCOME_UNKNOWN'] as const;
 const BUGS = [InvariantViolation, TypeError, RangeError, ReferenceError];
 
 export interface BackgroundTask {
@@ -63,6 +66,7 @@ export class FailureLog {
   readonly #logged = new Set<string>();
   #remindAt = -Infinity;
   #failures = 0;
+  #firstFailedAt = 0;
 
   /** See {@link BackgroundTask.task}. Names that users have chosen belong in `fields`. */
   constructor(task: string, parts: Pick<BackgroundTask, 'clock' | 'logger'>, fields: LogFields = {}) {
@@ -75,6 +79,7 @@ export class FailureLog {
   /** Records a failed attempt. A bug is logged with its stack. */
   failed(error: unknown, level: 'warn' | 'error' = isBug(error) ? 'error' : 'warn'): void {
     const { clock, logger } = this.#parts;
+    if (this.#failures === 0) this.#firstFailedAt = clock.monotonicMillis();
     this.#failures += 1;
     countFailures(this.#task, 1);
     if (clock.monotonicMillis() >= this.#remindAt) {
@@ -82,10 +87,13 @@ export class FailureLog {
       this.#logged.clear();
     }
     const reason = errorMessage(error);
-    if (this.#logged.has(reason) || this.#logged.size >= REASONS_MAX) return;
-    this.#logged.add(reason);
+    const isEarly = clock.monotonicMillis() - this.#firstFailedAt < HANDOVER_MILLIS;
+    const isHandover = isEarly && isStoreError(error) && HANDOVER_CODES.some((code) => error.is(code));
+    const kind = isHandover ? 'handover' : reason;
+    if (this.#logged.has(kind) || this.#logged.size >= REASONS_MAX) return;
+    this.#logged.add(kind);
     const fields = { ...this.#fields, reason, failures: this.#failures, ...(isBug(error) && { error }) };
-    logger[level](`cannot ${this.#task}; retrying`, fields);
+    logger[isHandover ? 'info' : level](`cannot ${this.#task}; retrying`, fields);
   }
 
   /** Records a successful attempt, which is logged only after a failure. */

@@ -34,7 +34,8 @@ it('counts and logs a failed start, read and checkpoint of a consumer group', as
   consumer.acknowledge((await consumer.next()).map(({ delivery }) => delivery));
   await subject.groups.stop();
   expect(tasks.map((failures) => failures())).toEqual([1, 1, 1]);
-  expect(subject.logged.map(({ level }) => level).join(' ')).toBe('warn info warn info warn info');
+  // Each failure and each recovery has a line. These failures are too short for a warning.
+  expect(subject.logged.map(({ level }) => level)).toEqual(Array(6).fill('info'));
 });
 
 it('counts a receiver that is down, and a webhook that cannot start', async () => {

@@ -35,6 +35,8 @@ const CONTROL_BOUNDS: QueueBounds = { count: 4096, bytes: 16 * MiB };
 const CONTROL_KEPT_WHILE_AWAY = 64;
 /** Minimum time between two reports that a member is unreachable. */
 const UNREACHABLE_MILLIS = 1_000;
+/** A member may be away for this long without a warning, so that it can start or restart. */
+export const RESTART_MILLIS = 30_000;
 
 export class PeerLink {
   readonly peer: Peer;
@@ -44,6 +46,8 @@ export class PeerLink {
   #reportedAt = -Infinity;
   /** The state that was last logged: each change is logged once. */
   #state = '';
+  /** Since when each stream that has no connection has been without one. */
+  readonly #lostAt = new Map<Purpose, number>();
 
   /** Starts to connect. */
   constructor(options: PeerLinkOptions) {
@@ -83,13 +87,14 @@ export class PeerLink {
       bounds,
       keptWhileAway,
       onReady: () => {
+        this.#lostAt.delete(purpose);
         this.#log('connected', () => {
           logger.info('connected to a member', { memberId, address });
         });
         onConnected();
       },
       onLost: (reason, how) => {
-        this.#lost(reason, how);
+        this.#lost(purpose, reason, how);
       },
       onDropped: () => {
         this.#unreachable();
@@ -97,12 +102,15 @@ export class PeerLink {
     });
   }
 
-  #lost(reason: string, how: LossKind): void {
-    const { logger, onDisconnected } = this.#options;
+  #lost(purpose: Purpose, reason: string, how: LossKind): void {
+    const { clock, logger, onDisconnected } = this.#options;
     const { id: memberId, address } = this.peer;
+    const now = clock.monotonicMillis();
+    if (!this.#lostAt.has(purpose)) this.#lostAt.set(purpose, now);
+    const level = how === 'refused' || now - Math.min(...this.#lostAt.values()) >= RESTART_MILLIS ? 'warn' : 'info';
     // The error of a broken connection varies between attempts, but means the same to the reader.
-    this.#log(how === 'refused' ? reason : 'away', () => {
-      logger.warn('cannot reach a member', { memberId, address, reason });
+    this.#log(how === 'refused' ? reason : level, () => {
+      logger[level]('cannot reach a member', { memberId, address, reason });
     });
     this.#unreachable();
     if (how === 'broken') onDisconnected();

@@ -192,17 +192,19 @@ export class PeerServer {
   #note(error: unknown, address: string): void {
     if (error instanceof FrameError) {
       this.#refuse('protocol', address, error.message);
+    } else if (isStoreError(error) && error.retryable) {
+      // Each start and each handover causes these errors. The caller reports one that lasts.
+      this.#options.logger.debug('asked a member to try again', { address, reason: error.message });
     } else if (isStoreError(error)) {
-      this.#refuse('membership', address, error.message, !error.retryable);
+      this.#refuse('membership', address, error.message);
     } else {
       this.#options.logger.error('a connection on the peer port failed', { address, error });
       if (error instanceof InvariantViolation) this.#options.onFatal(error);
     }
   }
 
-  /** `isFinal`: false if a retry may succeed. Only final refusals are audited. */
-  #refuse(kind: ConnectionRefusal, address: string, reason: string, isFinal = true): void {
-    if (isFinal) this.#options.audit?.refused(address, reason);
+  #refuse(kind: ConnectionRefusal, address: string, reason: string): void {
+    this.#options.audit?.refused(address, reason);
     this.#options.refused?.(kind);
     this.#warnings.warn(kind, 'refused a connection on the peer port', { address, reason });
   }

@@ -14,6 +14,7 @@ import type { Message } from '../../raft/messages.ts';
 import type { FrameConnection } from './frames/frame-connection.ts';
 import { FRAME_HEAD, FrameKind } from './frames/frame.ts';
 import { decodeFailure } from './frames/failure-codec.ts';
+import { WithoutCluster } from './handshake/greeting.ts';
 import { BATCH_BYTES } from './limits.ts';
 import { encodeMessages } from './frames/message-writer.ts';
 import { OutgoingQueue } from './outgoing-queue.ts';
@@ -141,8 +142,7 @@ export class PeerStream {
 
   #lost(attempt: AbortController, error: unknown): void {
     if (attempt !== this.#attempt || this.#closed) return;
-    const isRefused = isStoreError(error) && (error.is('MEMBERSHIP_REFUSED') || error.is('IDENTITY_CONFLICT'));
-    const how = isRefused ? 'refused' : this.#connection === null ? 'away' : 'broken';
+    const how = isRefusal(error) ? 'refused' : this.#connection === null ? 'away' : 'broken';
     this.#forget();
     this.#cancelRetry = this.#options.clock.setTimer(this.#backoff.next(), () => {
       this.#connect();
@@ -163,4 +163,11 @@ export class PeerStream {
     attempt.abort(new Error('given up'));
     connection?.close(new Error('given up'));
   }
+}
+
+function isRefusal(error: unknown): boolean {
+  if (!isStoreError(error)) return error instanceof WithoutCluster;
+  // A member that stops in the middle of a TLS handshake has refused nothing.
+  const hasLeft = (error.cause as NodeJS.ErrnoException | undefined)?.code === 'ECONNRESET';
+  return !hasLeft && (error.is('MEMBERSHIP_REFUSED') || error.is('IDENTITY_CONFLICT'));
 }

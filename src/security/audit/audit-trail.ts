@@ -12,6 +12,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { StreamAppend } from '../../domain/append.ts';
+import { StoreError } from '../../domain/errors.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf, readMetadataRules } from '../../domain/removal/stream-metadata.ts';
 import { systemEvent } from '../../domain/system-events.ts';
@@ -54,7 +55,8 @@ export const AUDIT_STREAM = '$audit';
 export const DIFFERENT_MAX = 1_000;
 const PAUSE_MILLIS = 1_000;
 const STORE_MILLIS = 10_000;
-const FLUSH_MILLIS = 1_000;
+/** A flush can outlast a handover, but does not wait long for a cluster that is down. */
+const FLUSH_MILLIS = { min: 1_000, max: 5_000 };
 /** During an outage, entries wait this long for the stream, and in at most this many bytes. */
 export const BACKLOG_MILLIS_MAX = 10 * 60_000;
 export const BACKLOG_BYTES_MAX = 2 * 1024 * 1024;
@@ -120,12 +122,16 @@ export class AuditTrail {
     await this.#append({ streamId: AUDIT_STREAM, events, expectedVersion: { kind: 'any' } });
   }
 
-  /** Writes the remaining entries at once. Call it before {@link stop}. Waits a second at most. */
-  async flush(): Promise<void> {
+  /**
+   * Writes the remaining entries at once. Call it before {@link stop}. It waits for what is left of
+   * the grace period, within the limits of {@link FLUSH_MILLIS}.
+   */
+  async flush(graceMillis = 0): Promise<void> {
+    const millis = Math.min(Math.max(Math.round(graceMillis), FLUSH_MILLIS.min), FLUSH_MILLIS.max);
     this.#hurry.abort(new Error('the server is stopping'));
-    const late = (): Error => new Error(`not stored within ${describeDuration(FLUSH_MILLIS)}`);
+    const late = (): Error => new Error(`not stored within ${describeDuration(millis)}`);
     const { clock, logger } = this.#parts;
-    await withDeadline(clock, FLUSH_MILLIS, this.#stopped.signal, late, async () => {
+    await withDeadline(clock, millis, this.#stopped.signal, late, async () => {
       await this.#running;
       await this.#storing;
     }).catch((error: unknown) => {
@@ -243,7 +249,8 @@ export class AuditTrail {
   }
 
   #inTime<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T> {
-    const late = (): Error => new Error(`no answer within ${describeDuration(STORE_MILLIS)}`);
+    const reason = `no answer within ${describeDuration(STORE_MILLIS)}`;
+    const late = (): Error => new StoreError('OUTCOME_UNKNOWN', reason, { reason });
     return withDeadline(this.#parts.clock, STORE_MILLIS, this.#stopped.signal, late, work);
   }
 }

@@ -1,5 +1,6 @@
 // Which certificates members accept from each other, on both sides of a connection.
 import { X509Certificate } from 'node:crypto';
+import { once } from 'node:events';
 import type { PeerCertificate } from 'node:tls';
 import { describe, expect, it } from 'vitest';
 import { createAuthority, issueCertificate } from '../../../src/certificates/issue-certificate.ts';
@@ -7,8 +8,9 @@ import { certificateProblem } from '../../../src/cluster/peer/handshake/member-c
 import type { TlsMaterial } from '../../../src/net/tls/tls-source.ts';
 import { clusterCertificates } from '../../support/processes/cluster-certificates.ts';
 import { peerCertificates } from '../../support/cluster/peer-certificates.ts';
-import { messageOf, startMember } from '../../support/cluster/peer-transports.ts';
+import { messageOf, startMember, untilConnected } from '../../support/cluster/peer-transports.ts';
 import type { RecordedMember } from '../../support/cluster/peer-transports.ts';
+import { connectTo } from '../../support/cluster/stranger.ts';
 import { eventually } from '../../support/eventually.ts';
 import { testTls } from '../../support/test-certificate.ts';
 
@@ -56,6 +58,16 @@ describe('members with TLS', () => {
     a.transport.setPeers([b.peer]);
     await eventually('the reason', () => a.warnings.some((warning) => warning.includes(reason)));
     expect([b.received, b.connected]).toEqual([[], []]);
+  });
+
+  it('do not count it as a refusal when a caller leaves during the handshake', async () => {
+    const [a, b] = [await member(1, good), await member(2, good)];
+    const socket = await connectTo(b.peer.address);
+    // These are the first bytes of a TLS record.
+    await once(socket.end(Buffer.from([22, 3, 1])).resume(), 'close');
+    a.transport.setPeers([b.peer]);
+    await untilConnected(a, b);
+    expect([b.warnings, b.refused]).toEqual([[], []]);
   });
 
   it('neither accept members without TLS, nor are accepted by them', async () => {

@@ -2,6 +2,7 @@
 import { createServer } from 'node:net';
 import type { Socket } from 'node:net';
 import { describe, expect, it } from 'vitest';
+import { membershipRefused, notServing } from '../../../src/domain/errors.ts';
 import { MessageType } from '../../../src/raft/messages.ts';
 import type { Message } from '../../../src/raft/messages.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -205,4 +206,14 @@ describe('a member without a cluster', () => {
     expect(a.warnings).toEqual(['this member belongs to no cluster yet']);
     expect(b.connected).toEqual([]);
   });
+});
+
+it.each([
+  { error: notServing('the member is starting'), warnings: [] },
+  { error: membershipRefused('no invitation'), warnings: ['no invitation'] },
+])('warns only of a request that is refused for good: $error.code', async ({ error, warnings }) => {
+  const [a, b] = [await startMember({ id: 1 }), await startMember({ id: 2, join: () => Promise.reject(error) })];
+  const joined = a.transport.join(b.peer.address, '', new AbortController().signal);
+  await expect(joined).rejects.toMatchObject({ code: error.code });
+  expect(b.warnings).toEqual(warnings);
 });

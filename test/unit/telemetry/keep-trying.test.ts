@@ -4,6 +4,8 @@ import { expect, it } from 'vitest';
 import { catchingUp, notServing } from '../../../src/domain/errors.ts';
 import { InvariantViolation } from '../../../src/lib/assert.ts';
 import {
+  FailureLog,
+  HANDOVER_MILLIS,
   keepRepeating,
   keepTrying,
   REASONS_MAX,
@@ -36,6 +38,22 @@ function subject() {
   return { background, task, lines, stopping, pass };
 }
 
+it('warns of a missing leader only when that lasts, and of other failures at once', () => {
+  const clock = new ManualClock();
+  const levels: string[] = [];
+  const logger = { ...silentLogger, info: () => levels.push('info'), warn: () => levels.push('warn') };
+  const failures = new FailureLog(randomUUID(), { clock, logger });
+  const failAfter = (millis: number, error: Error = notServing('no leader')): string[] => {
+    levels.length = 0;
+    clock.advance(millis);
+    failures.failed(error);
+    return [...levels];
+  };
+  expect([failAfter(0), failAfter(HANDOVER_MILLIS - 1), failAfter(1)]).toEqual([['info'], [], ['warn']]);
+  failures.succeeded();
+  expect([failAfter(0), failAfter(0, new Error('no disk'))]).toEqual([['info'], ['warn']]);
+});
+
 it('counts every failure, logs a lasting one each minute, and logs the recovery', async () => {
   const { background, task, lines, pass } = subject();
   let error: Error | null = new Error('no answer');
@@ -54,7 +72,7 @@ it('counts every failure, logs a lasting one each minute, and logs the recovery'
 
 it('logs a limited number of different reasons', async () => {
   const { background, lines, pass } = subject();
-  void keepTrying(background, () => Promise.reject(notServing(randomUUID())));
+  void keepTrying(background, () => Promise.reject(new Error(randomUUID())));
   await pass(2 * REASONS_MAX);
   expect(lines).toHaveLength(REASONS_MAX);
 });

@@ -97,8 +97,8 @@ export class IncomingTls {
       socket.on('error', () => undefined).destroy();
     });
     this.#server.on('tlsClientError', (error, socket) => {
-      const { address, reason } = failedHandshake(error, socket);
-      refused(address, reason);
+      const { address, reason, hasLeft } = failedHandshake(error, socket);
+      if (!hasLeft) refused(address, reason);
     });
   }
 

@@ -36,7 +36,7 @@ async function following(failure: Error | null) {
     if (type === '$t13') throw new Error('a defect');
     world.folded.push(type);
   };
-  const reports = { logger: { ...silentLogger, warn: vi.fn() }, onProblem: vi.fn(), onFatal: vi.fn() };
+  const reports = { logger: { ...silentLogger, info: vi.fn(), warn: vi.fn() }, onProblem: vi.fn(), onFatal: vi.fn() };
   const stream = new SystemStream(store, '$group-s', fold, clock, reports);
   onTestFinished(async () => {
     stream.stop();
@@ -49,7 +49,7 @@ it('reports failed reads, and then passes on each event once and in order', asyn
   const { pipeline, clock, world, reports, stream } = await following(notServing('a snapshot is arriving'));
   await append(pipeline, '$other', 3);
   await append(pipeline, '$group-s', 4, 5);
-  expect(reports.logger.warn.mock.calls).toMatchObject([['cannot follow the stream $group-s; retrying', {}]]);
+  expect(reports.logger.info.mock.calls).toMatchObject([['cannot follow the stream $group-s; retrying', {}]]);
   world.failure = null;
   clock.advance(100);
   await stream.folded(3, signal);

@@ -189,6 +189,33 @@ it('writes the last lines when it stops', async () => {
   expect(lines).toEqual([{ target: 's', count: 1 }]);
 });
 
+it.each([
+  [0, 1_000],
+  [3_000, 3_000],
+  [60_000, 5_000],
+])('with %i ms of grace, waits %i ms for the leader before it warns', async (graceMillis, millis) => {
+  const { trail, clock, warnings } = await scene({ leads: () => false, send: () => new Promise(() => undefined) });
+  trail.record({ user: 'ann' }, true);
+  const flushed = trail.flush(graceMillis);
+  clock.advance(millis - 1);
+  await setImmediate();
+  expect(warnings).toEqual([]);
+  clock.advance(1);
+  await flushed;
+  expect(warnings).toHaveLength(1);
+});
+
+it('asks another member to try again when its entries are stored too slowly', async () => {
+  const { trail, clock } = await scene({}, () => ({
+    metadata: () => Promise.resolve(null),
+    append: () => new Promise(() => undefined),
+  }));
+  const stored = trail.append([]);
+  await setImmediate();
+  clock.advance(10_000);
+  await expect(stored).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN', retryable: true });
+});
+
 it('stores the last entries at once when it is flushed', async () => {
   const { trail, stored } = await scene({});
   trail.record({ user: 'ann' }, true);

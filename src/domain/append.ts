@@ -28,6 +28,8 @@ export interface StreamAppend {
   readonly createdAt?: number | undefined;
   /** Only in a sequence: the revision that the first event must get. See `decide-jump.ts`. */
   readonly firstRevision?: number | undefined;
+  /** The only event is a placeholder, which is removed at once. It needs `firstRevision`. */
+  readonly leavesEmpty?: boolean;
   /** Set if the caller may not delete. Returns the error for a jump that would remove events. */
   readonly refuseRemoval?: () => StoreError;
   /** Whether the caller asks that a conflict bring the events after the expected version. */

@@ -29,7 +29,7 @@ export const limits = {
   /** Parts of a transaction with the option `sequence`, which imports use. */
   appendsPerSequence: 1000,
   /** The revision at which an imported append may begin. */
-  importedRevision: 2 ** 40,
+  importedRevision: 2 ** 32,
   /** A stream's metadata, encoded as JSON. */
   streamMetadataBytes: 64 * KiB,
   /** Users and roles in one access control list of a stream. */

@@ -5,6 +5,7 @@
  */
 import type { EventFacts, EventId, RecordedEvent } from '../domain/event.ts';
 import { decodeErasure, ERASURES_STREAM } from '../domain/removal/erasure.ts';
+import { decodeRetention } from '../domain/removal/retention.ts';
 import { subjectOf } from '../domain/removal/stream-metadata.ts';
 
 /**
@@ -55,6 +56,12 @@ export interface StoredAppend {
 /** Returns all events of the append. */
 export function eventsOf(append: StoredAppend): RecordedEvent[] {
   return Array.from({ length: append.count }, (_, ordinal) => append.event(ordinal));
+}
+
+/** Whether the jump before the append has removed it. Live readers must pass over such a record. */
+export function isPlaceholder(append: StoredAppend, before: StoredAppend | undefined): boolean {
+  if (before?.continues !== true || !before.isSystem || subjectOf(before.streamId) !== append.streamId) return false;
+  return append.firstRevision < decodeRetention(before.event(0).metadata).removedBelow;
 }
 
 /** The streams whose events an append to a system stream may remove or erase. */

@@ -40,6 +40,7 @@ const LENGTHS_MAX = { '--name': 63, '--owner': 256, '--cluster-id': 128 };
 interface RestoreFlags extends ArchiveFlags {
   readonly into: string;
   readonly salvage?: boolean;
+  readonly keepRevisions?: boolean;
   readonly oldAcls?: boolean;
   readonly toTime?: string;
   readonly toPosition?: number;
@@ -62,6 +63,7 @@ export function addRestoreCommand(backup: Command, terminal: Terminal): void {
         'also restore the events that follow lost or damaged files, and report the gaps',
       ).conflicts(['toTime', 'toPosition']),
     )
+    .option('--keep-revisions', 'with --salvage: keep revisions, and put erased events in the place of lost ones')
     .option('--old-acls', 'restore the ACLs as they were, even if that reopens streams that were closed later')
     .option(
       '--name <name>',
@@ -83,7 +85,7 @@ async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
   const { clock, stdout } = terminal;
   const into = storePlace('--into', flags.into, terminal.environment);
   momentOf('--to-time', flags.toTime, flags.toPosition, clock);
-  const { name, owner = null, clusterId } = flags;
+  const { name, owner = null, clusterId, oldAcls, keepRevisions } = flags;
   checkName('--name', name);
   checkName('--owner', owner);
   checkName('--cluster-id', clusterId);
@@ -101,7 +103,7 @@ async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
       throw new CommandFailure(`${found}: restore into a new directory or keyspace`, EXIT.conflict);
     return unchanged(`${found} and was not changed`);
   }
-  const options = { clusterId, member: { name, owner }, salvage: flags.salvage === true, oldAcls: flags.oldAcls };
+  const options = { clusterId, member: { name, owner }, salvage: flags.salvage === true, oldAcls, keepRevisions };
   const report = await fillPlace(into, async () => {
     const lineages =
       flags.ifArchiveExists === true

@@ -27,8 +27,8 @@ export interface TransactionPart {
   /**
    * Only with `sequence`: the revision of the first event. A revision that the stream has passed is
    * refused, unless the part is a repetition. A revision above the stream's next one truncates the
-   * stream there. If that removes events, it needs the right to delete. Servers before 0.5.0 refuse
-   * the call.
+   * stream there. If that removes events, it needs the right to delete. A part without events
+   * leaves the stream empty before this revision. Servers before 0.5.0 refuse the call.
    */
   readonly firstRevision?: number | undefined;
 }

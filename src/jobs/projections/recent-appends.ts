@@ -10,6 +10,7 @@ import { isSystemStream, subjectOf } from '../../domain/removal/stream-metadata.
 import { defined } from '../../lib/assert.ts';
 import { eraseEvents } from '../../record/erase-events.ts';
 import { StoredRecord } from '../../record/record.ts';
+import { isPlaceholder } from '../../record/stored-append.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import { erasuresAmong } from './store-events.ts';
 
@@ -42,7 +43,9 @@ export class RecentAppends {
     if (first === undefined || last === undefined) return;
     if (first.firstPosition !== this.#end) this.clear(first.firstPosition);
     this.#end = last.firstPosition + last.count;
-    const appends = applied.filter((append) => !append.isSystem || isKept(append.streamId));
+    const appends = applied.filter((append, i) =>
+      append.isSystem ? isKept(append.streamId) : i === 0 || !isPlaceholder(append, applied[i - 1]),
+    );
     if (appends.length > 0) {
       // System appends count too, because they share their buffers with the others.
       const bytes = applied.reduce((sum, append) => sum + append.bytes.length + APPEND_BYTES, BATCH_BYTES);

@@ -31,7 +31,8 @@ export function needOf(group: readonly PendingAppend[], awaitsImport = false): D
       else for (const event of events) known.push(event);
       if (firstRevision !== undefined) {
         firstRevisions ??= new Map();
-        firstRevisions.set(streamId, Math.max(firstRevision, firstRevisions.get(streamId) ?? 0));
+        const firstKept = part.leavesEmpty === true ? firstRevision + 1 : firstRevision;
+        firstRevisions.set(streamId, Math.max(firstKept, firstRevisions.get(streamId) ?? 0));
       }
       if (part.change === undefined && part.erasure === undefined) {
         if (countsMetadata(part.expectedVersion)) needVersion(part);

@@ -10,7 +10,7 @@
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { defined } from '../../lib/assert.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
-import { affectedBy } from '../../record/stored-append.ts';
+import { affectedBy, isPlaceholder } from '../../record/stored-append.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { SubscriptionObserver } from '../../telemetry/subscription-observer.ts';
 import type { LiveConsumer, LiveRoute } from './live-consumer.ts';
@@ -123,6 +123,7 @@ export class LiveHub {
     // The records of a snapshot do not show everything that was removed. So consumers read them
     // from the store, which rejects reads until it has caught up.
     if (!this.#store.caughtUp) for (const consumer of this.consumers()) consumer.fallBehind();
+    let before: StoredAppend | undefined;
     for (const append of appends) {
       // The store may report appends that were applied before the hub listened.
       if (append.firstPosition < this.#end) continue;
@@ -134,7 +135,8 @@ export class LiveHub {
         this.#bytes += buffer.byteLength;
       }
       if (append.isSystem) for (const streamId of affectedBy(append)) this.#reportRemoval(streamId);
-      this.#routes.route(append, this.#bytes);
+      if (!isPlaceholder(append, before)) this.#routes.route(append, this.#bytes);
+      before = append;
       this.#end += append.count;
     }
     if (this.#consumers === 0) return;

@@ -356,7 +356,7 @@ export class EventState {
     const system = appends.filter(({ isSystem }) => isSystem);
     const retentions = retentionsIn(system);
     const erasures = erasuresIn(system);
-    const format = formatFor(appends, retentions, eventIds.hasEmptyRuns);
+    const format = formatFor(appends, eventIds.hasEmptyRuns);
     // The key-value store may have raised the format further.
     const raisesFormat = format > this.#leastFormat && format > (await readFormat(this.#keyValue));
     let pages: readonly Page[] = [];

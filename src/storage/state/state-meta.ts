@@ -11,6 +11,7 @@ import type { KeyValue, KeyValueReader, WriteBatch } from '../key-value/key-valu
 import { metaKeys } from './keys.ts';
 import { decodeProgress, encodeProgress, NOTHING_INDEXED } from './event-id-index/index-shape.ts';
 import type { IndexProgress, IndexShape } from './event-id-index/index-shape.ts';
+import { retentionsIn } from './retentions.ts';
 import { decodeApplied, decodePosition, encodeApplied, encodePosition } from './values.ts';
 import type { AppliedState } from './values.ts';
 
@@ -81,14 +82,15 @@ export async function readFormat(reader: KeyValueReader): Promise<number> {
 }
 
 /** Returns the format that a write needs, or 0 if every format can hold it. */
-export function formatFor(
-  records: readonly StoredRecord[],
-  retentions: ReadonlyMap<string, Uint8Array>,
-  hasEmptyRuns: boolean,
-): number {
-  if (records.some(({ hasSourcePositions }) => hasSourcePositions)) return STATE_FORMAT;
-  for (const value of retentions.values()) if (decodeRetention(value).skippedBelow !== undefined) return STATE_FORMAT;
+export function formatFor(records: readonly StoredRecord[], hasEmptyRuns: boolean): number {
+  if (records.some(hasImportedPlaces)) return STATE_FORMAT;
   return hasEmptyRuns ? FORMAT_WITHOUT_STREAM_RUNS : 0;
+}
+
+/** Whether the record has source positions, or tells of skipped revisions. */
+export function hasImportedPlaces(record: StoredRecord): boolean {
+  if (!record.isSystem) return record.hasSourcePositions;
+  return [...retentionsIn([record]).values()].some((value) => decodeRetention(value).skippedBelow !== undefined);
 }
 
 /** Turns an empty store into an empty event state, whose event id index has the given shape. */

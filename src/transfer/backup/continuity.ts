@@ -3,10 +3,11 @@
  * the archive of another with the same name, and only the records show that. Pure.
  *
  * In one history, time never goes back, each stream keeps its number and uses each revision once,
- * and every skipped revision has a removed position before it.
+ * and every skipped revision has a removed position before it, unless an import has skipped it.
  */
 import { crc32 } from 'node:zlib';
 import { decodeRetention } from '../../domain/removal/retention.ts';
+import type { Retention } from '../../domain/removal/retention.ts';
 import { endOf } from '../../ports/record-source.ts';
 import { StoredRecord } from '../../record/record.ts';
 import { RemovedRange } from '../../record/removed-records.ts';
@@ -21,6 +22,8 @@ interface Followed {
   /** Null means that only a deletion has told of the stream so far. */
   number: number | null;
   nextRevision: number;
+  /** Where the stream first lacked a revision since its last retention, and how many it lacks. */
+  gap: { readonly revision: number; readonly position: number; count: number } | null;
 }
 
 export class Continuity {
@@ -31,6 +34,8 @@ export class Continuity {
   #time = 0;
   /** The removed or missing positions that no skipped revision accounts for yet. */
   #unclaimed = 0;
+  /** Whether any record so far was removed or missing. */
+  #hasRemoved = false;
   /**
    * One stream in this many is followed. The number doubles whenever too many streams are followed.
    */
@@ -45,6 +50,7 @@ export class Continuity {
   check(items: readonly PageItem[]): void {
     for (const item of items) {
       this.#unclaimed += Math.max(0, item.firstPosition - this.#position);
+      this.#hasRemoved ||= item.firstPosition > this.#position || !(item instanceof StoredRecord);
       this.#position = item.firstPosition;
       if (item instanceof RemovedRange) this.#unclaimed += item.count;
       else this.#checkRecord(item);
@@ -65,22 +71,36 @@ export class Continuity {
       stream.nextRevision += count;
     }
     if (!(record instanceof StoredRecord && record.isSystem)) return;
-    for (const [subject, encoded] of retentionsIn([record])) {
-      this.#skipTo(subject, this.#followed(subject), decodeRetention(encoded).forgottenBelow);
-    }
+    for (const [subject, encoded] of retentionsIn([record])) this.#settle(subject, decodeRetention(encoded));
   }
 
-  #skipTo(streamId: string, stream: Followed | undefined, revision: number): void {
-    if (stream === undefined || revision <= stream.nextRevision) return;
-    this.#unclaimed -= revision - stream.nextRevision;
-    if (this.#unclaimed < 0) throw this.#mixed(streamId, `lacks its revision ${stream.nextRevision}`);
+  #skipTo(streamId: string, stream: Followed, revision: number): void {
+    if (revision <= stream.nextRevision) return;
+    stream.gap ??= { revision: stream.nextRevision, position: this.#position, count: 0 };
+    stream.gap.count += revision - stream.nextRevision;
+    if (!this.#hasRemoved) throw this.#mixed(streamId, `lacks its revision ${stream.nextRevision}`);
     stream.nextRevision = revision;
+  }
+
+  /** The event of a jump may be removed, so only the next retention tells what a gap was. */
+  #settle(streamId: string, { forgottenBelow, skippedBelow }: Retention): void {
+    const stream = this.#followed(streamId);
+    if (stream === undefined) return;
+    if (skippedBelow === undefined) {
+      this.#skipTo(streamId, stream, forgottenBelow);
+      if (stream.gap === null) return;
+      this.#unclaimed -= stream.gap.count;
+      if (this.#unclaimed < 0)
+        throw this.#mixed(streamId, `lacks its revision ${stream.gap.revision}`, stream.gap.position);
+    } else stream.nextRevision = Math.max(stream.nextRevision, skippedBelow, forgottenBelow);
+    stream.gap = null;
   }
 
   #followed(streamId: string): Followed | undefined {
     const known = this.#streams.get(streamId);
     if (known !== undefined || !this.#isSampled(streamId)) return known;
-    if (this.#streams.size < this.#streamsMax) this.#streams.set(streamId, { number: null, nextRevision: 0 });
+    if (this.#streams.size < this.#streamsMax)
+      this.#streams.set(streamId, { number: null, nextRevision: 0, gap: null });
     else {
       this.#sampling *= 2;
       for (const id of this.#streams.keys()) if (!this.#isSampled(id)) this.#streams.delete(id);
@@ -92,12 +112,9 @@ export class Continuity {
     return this.#sampling === 1 || (crc32(streamId) + 1) % this.#sampling === 0;
   }
 
-  #mixed(streamId: string, finding: string): MixedHistories {
-    const where = `at position ${this.#position}, the stream ${JSON.stringify(streamId)} ${finding}`;
+  #mixed(streamId: string, finding: string, position = this.#position): MixedHistories {
+    const where = `at position ${position}, the stream ${JSON.stringify(streamId)} ${finding}`;
     const advice = 'back up each store to a new target; only moments before the second store wrote can be restored';
-    return new MixedHistories(
-      `two stores have written to the archive in ${this.#url}: ${where}; ${advice}`,
-      this.#position,
-    );
+    return new MixedHistories(`two stores have written to the archive in ${this.#url}: ${where}; ${advice}`, position);
   }
 }

@@ -1,19 +1,21 @@
 /**
  * Gives the records behind a lost file new positions and revisions, because a store can have no
  * hole in either. Deletions, erasures and links are translated, so that they mean the same events.
- * Pure.
+ * If revisions are kept, erased placeholders take those of lost events instead. Pure.
  *
  * Invariant: equal input gives equal records, so an interrupted salvage can go on. It keeps about
  * 200 bytes for each stream.
  */
 import type { DecidedAppend } from '../../domain/append.ts';
 import { GROUP_STREAMS } from '../../domain/consumer-group.ts';
-import type { RecordedEvent } from '../../domain/event.ts';
+import type { ProposedEvent, RecordedEvent } from '../../domain/event.ts';
+import { limits } from '../../domain/limits.ts';
 import { NO_REVISION, relinked, targetOf } from '../../domain/query/relink.ts';
+import { placeholderAt } from '../../domain/removal/decide-jump.ts';
 import { decodeErasure, encodeErasure, ERASURES_STREAM, mergeRanges } from '../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
 import { decodeRetention, encodeRetention } from '../../domain/removal/retention.ts';
-import { readMetadataRules, subjectOf, withTruncation } from '../../domain/removal/stream-metadata.ts';
+import { isSystemStream, readMetadataRules, subjectOf, withTruncation } from '../../domain/removal/stream-metadata.ts';
 import { CHECKPOINT_TYPE, LOST_CHECKPOINT } from '../../domain/server-projection.ts';
 import { defined } from '../../lib/assert.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
@@ -24,6 +26,7 @@ import { StoredRecord } from '../../record/record.ts';
 import { RemovedRange } from '../../record/removed-records.ts';
 import type { PageItem, RecordStub } from '../../record/removed-records.ts';
 import { eventsOf } from '../../record/stored-append.ts';
+import { BackupError } from '../backup/backup-error.ts';
 
 interface Stream {
   readonly number: number;
@@ -34,7 +37,7 @@ interface Stream {
 }
 
 interface Renumbered extends DecidedAppend {
-  readonly events: readonly RecordedEvent[];
+  readonly events: readonly (ProposedEvent & Pick<RecordedEvent, 'erased'>)[];
 }
 
 export class Renumbering {
@@ -44,12 +47,18 @@ export class Renumbering {
   end = 0;
   readonly #keptBelow: number;
   readonly #streams = new Map<string, Stream>();
-  readonly #transaction: Renumbered[] = [];
+  readonly #transaction: (Renumbered | RemovedRange)[] = [];
   /** For each stream, the archived revision below which its events are known to be removed. */
   readonly #removedBelow = new Map<string, number>();
+  readonly #finallyRemoved: ReadonlyMap<string, number> | null;
 
-  /** The items below the restorable position `keptBelow` stay as they are. */
-  constructor(keptBelow: number) {
+  /**
+   * The items below the restorable position `keptBelow` stay as they are.
+   * @param finallyRemoved For each stream, the revision below which the archive's last retention
+   * removes its events. With this map, the streams of applications keep their revisions.
+   */
+  constructor(keptBelow: number, finallyRemoved: ReadonlyMap<string, number> | null) {
+    this.#finallyRemoved = finallyRemoved;
     this.#keptBelow = keptBelow;
   }
 
@@ -59,8 +68,13 @@ export class Renumbering {
     if (item instanceof StoredRecord) {
       if (!isOfGroups(item)) this.#add(item);
       if (item.continues) return [];
-    } else if (!(item instanceof RemovedRange)) this.#noteRemoved(item.streamId, item.firstRevision + item.count);
-    return this.#transaction.splice(0).map((append, i, all) => encode(append, i < all.length - 1));
+    } else if (!(item instanceof RemovedRange)) {
+      this.#fill(item.streamId, item.firstRevision + item.count, item);
+      this.#noteRemoved(item.streamId, item.firstRevision + item.count);
+    }
+    return this.#transaction
+      .splice(0)
+      .map((append, i, all) => (append instanceof RemovedRange ? append : encode(append, i < all.length - 1)));
   }
 
   #keep(item: PageItem): PageItem {
@@ -73,6 +87,11 @@ export class Renumbering {
 
   #add(record: StoredRecord): void {
     const { streamId, firstRevision, count, createdAt, isSystem } = record;
+    // The jump before a placeholder cannot remove it under a new revision.
+    if (!isSystem && firstRevision < (this.#removedBelow.get(streamId) ?? 0)) return;
+    const subject = isSystem ? subjectOf(streamId) : null;
+    if (subject === null) this.#fill(streamId, firstRevision, record);
+    else this.#fill(subject, decodeRetention(record.event(count - 1).metadata).removedBelow, record);
     const stream = this.#streamOf(record, this.end);
     if (firstRevision > stream.next) {
       stream.skipped.push([stream.next, firstRevision - 1]);
@@ -92,7 +111,31 @@ export class Renumbering {
     this.end += count;
   }
 
-  #streamOf({ streamId }: StoredRecord | RecordStub, number: number): Stream {
+  /** If revisions are kept, brings the stream up to the revision `end`, before the item `at`. */
+  #fill(streamId: string, end: number, at: StoredRecord | RecordStub): void {
+    const next = this.#streams.get(streamId)?.next ?? 0;
+    if (this.#finallyRemoved === null || isSystemStream(streamId) || end <= next) return;
+    const { createdAt } = at;
+    const from = Math.max(next, Math.min(this.#finallyRemoved.get(streamId) ?? 0, end - 1));
+    if (end - from > endOf(at)) {
+      const problem = `stream ${JSON.stringify(streamId)} skips to revision ${end}, and its metadata is lost`;
+      throw new BackupError('STORAGE_CORRUPT', `${problem}: salvage without --keep-revisions, into a new store`);
+    }
+    // A later backup accepts a gap in a stream only after a removed position.
+    if (from > next) this.#transaction.push(RemovedRange.of(this.end++, 1, createdAt));
+    const stream = this.#streamOf({ streamId }, this.end);
+    for (let firstRevision = from; firstRevision < end; firstRevision += limits.eventsPerAppend) {
+      const length = Math.min(limits.eventsPerAppend, end - firstRevision);
+      const events = Array.from({ length }, (_, i) => ({ ...placeholderAt(firstRevision + i), erased: true }));
+      const place = { streamNumber: stream.number, firstRevision, firstPosition: this.end };
+      this.#transaction.push({ streamId, ...place, createdAt, events });
+      this.end += length;
+    }
+    stream.next = end;
+    this.incomplete.set(streamId, end - 1);
+  }
+
+  #streamOf({ streamId }: { readonly streamId: string }, number: number): Stream {
     const stream = this.#streams.get(streamId) ?? { number, next: 0, skipped: [] };
     this.#streams.set(streamId, stream);
     return stream;
@@ -133,13 +176,19 @@ export class Renumbering {
       this.#noteRemoved(subject, retention.removedBelow);
       const removedBelow = this.#revisionOf(subject, retention.removedBelow);
       const forgottenBelow = this.#revisionOf(subject, retention.forgottenBelow);
+      const mayHaveGaps = retention.skippedBelow !== undefined || this.#finallyRemoved?.has(subject) === true;
+      const skippedBelow = mayHaveGaps ? removedBelow : undefined;
       // The next change of the metadata applies its `$tb` again.
       const { truncateBefore, deletes } = readMetadataRules(event.data);
       const data =
         truncateBefore === null || deletes
           ? event.data
           : withTruncation(event.data, String(this.#revisionOf(subject, truncateBefore)));
-      return { ...event, data, metadata: encodeRetention({ ...retention, removedBelow, forgottenBelow }) };
+      return {
+        ...event,
+        data,
+        metadata: encodeRetention({ ...retention, removedBelow, forgottenBelow, skippedBelow }),
+      };
     }
     const erasure = event.streamId === ERASURES_STREAM ? decodeErasure(event.data) : null;
     if (erasure === null) return event;

@@ -36,6 +36,8 @@ export interface RestoreOptions extends AddOptions, Pick<CopyPurpose, 'member'> 
   readonly clusterId?: string | undefined;
   /** Whether streams get the ACLs of the moment, even if later ACLs have closed them. */
   readonly oldAcls?: boolean | undefined;
+  /** Whether a salvage keeps the revisions of the events that follow lost ones. */
+  readonly keepRevisions?: boolean | undefined;
 }
 
 /** The result of a restore. `--json` prints these names. */

@@ -5,9 +5,12 @@
  * events as its own. So every subscriber that may have seen a lost event is refused.
  */
 import { createHash, randomUUID } from 'node:crypto';
+import { decodeRetention } from '../../domain/removal/retention.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { formatEventTime } from '../../lib/text/event-time.ts';
 import type { RecordSource } from '../../ports/record-source.ts';
+import { recordsIn } from '../../record/removed-records.ts';
+import { retentionsIn } from '../../storage/state/retentions.ts';
 import type { Archive } from '../backup/archive.ts';
 import { BackupError } from '../backup/backup-error.ts';
 import { itemsWithin } from '../backup/chain.ts';
@@ -38,18 +41,19 @@ export async function salvageStore(
   if (lost.length === 0) return restoreStore(archive, openTarget, options);
   const { manifest, end, links } = archive;
   const parent = { clusterId: manifest.clusterId, lineage: manifest.lineage };
-  const { signal, member, clusterId = parent.clusterId } = options;
+  const { signal, member, clusterId = parent.clusterId, keepRevisions = false } = options;
   const position = gapAt({ gaps: gapsOf(archive) }, end)?.from ?? end;
   // Other files would give other numbers, so only a salvage of the same files may go on.
   const files = createHash('sha256')
     .update(links.map(({ file }) => file.name).join())
+    .update(keepRevisions ? 'with kept revisions' : '')
     .digest('hex')
     .slice(0, 16);
   const replica = `the salvage ${files} of lineage ${parent.lineage}, as cluster ${clusterId}`;
   const target = await openTarget({ replica, kept: { clusterId, lineage: randomUUID() }, member });
   try {
     const resumedAt = Math.min(position, target.state.appliedEnd);
-    const renumbering = new Renumbering(position);
+    const renumbering = new Renumbering(position, keepRevisions ? await finallyRemoved(archive, options) : null);
     await addMissing(renumbered(archive, renumbering), target, options);
     if ((await forkedAt(target.state, parent)) === null) await appendFork(target, parent, position);
     const { restrictions, administrators } = await keepRestrictions(ownRecords(archive, 0), Infinity, target);
@@ -68,7 +72,7 @@ export async function salvageStore(
       restrictions,
       administrators,
       salvage,
-      warnings: warningsOf(salvage, position),
+      warnings: warningsOf(salvage, position, keepRevisions),
     };
   } finally {
     await target.close();
@@ -91,7 +95,21 @@ async function findLost(archive: Archive, { onProgress }: RestoreOptions): Promi
   }));
 }
 
-/** Returns the renumbered records. The `end` of this source is only an upper bound. */
+/** Returns the revision below which the archive removes events, for each stream that has one. */
+async function finallyRemoved(archive: Archive, { signal, onProgress }: RestoreOptions): Promise<Map<string, number>> {
+  const found = new Map<string, number>();
+  for await (const items of readArchive(archive, Infinity).records(0)) {
+    signal.throwIfAborted();
+    onProgress(items[0]?.firstPosition ?? 0, archive.reach);
+    for (const [streamId, encoded] of retentionsIn(recordsIn(items))) {
+      const { removedBelow } = decodeRetention(encoded);
+      if (removedBelow > 0) found.set(streamId, removedBelow);
+    }
+  }
+  return found;
+}
+
+/** Returns the renumbered records. The `end` of this source is only an estimate. */
 function renumbered(archive: Archive, renumbering: Renumbering): RecordSource {
   return {
     end: archive.reach,
@@ -107,7 +125,11 @@ function renumbered(archive: Archive, renumbering: Renumbering): RecordSource {
   };
 }
 
-function warningsOf({ events, lost, incompleteStreams: streams }: Salvage, position: number): readonly string[] {
+function warningsOf(
+  { events, lost, incompleteStreams: streams }: Salvage,
+  position: number,
+  keepsRevisions: boolean,
+): readonly string[] {
   const gaps = lost.map(({ from, to, after, before }) => {
     const times = `${after === null ? 'the start' : formatEventTime(after)} and ${before === null ? 'the end' : formatEventTime(before)}`;
     return `positions ${from} to ${to - 1} are lost: ${counted(to - from, 'event')} between ${times}`;
@@ -119,7 +141,7 @@ function warningsOf({ events, lost, incompleteStreams: streams }: Salvage, posit
     .join(', ');
   return [
     ...gaps,
-    `salvaged ${counted(events, 'event')} from position ${position} on, with new positions and revisions; consumer groups are as they were there`,
+    `salvaged ${counted(events, 'event')} from position ${position} on, with new positions${keepsRevisions ? '' : ' and revisions'}; consumer groups are as they were there`,
     ...(streams.length === 0 ? [] : [`these streams lack events before their last one: ${named}${more}`]),
     'any stream may lack its last events; repeat the deletions, erasures and changes of rights of the lost time',
   ];

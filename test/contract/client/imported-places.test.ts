@@ -26,7 +26,7 @@ function at(firstRevision: number, streamId = 'a'): TransactionPart {
 const send = (...parts: TransactionPart[]): Promise<readonly AppendResult[]> => client.transaction(parts, SEQUENCE);
 const revisionsOf = (events: readonly RecordedEvent[]): number[] => events.map(({ revision }) => revision);
 
-it.each([1, 60, 2 ** 40])('begins a stream at revision %d', async (first) => {
+it.each([1, 60, 2 ** 32])('begins a stream at revision %d', async (first) => {
   await send(at(first));
   await client.append('a', [{ type: 't' }], { expectedVersion: first + 1 });
   const all = [first, first + 1, first + 2];
@@ -43,6 +43,18 @@ it('removes the events before a jump, keeps the time, and recognizes a repetitio
   expect(results.map(({ firstRevision }) => firstRevision)).toEqual([0, 2, 10, 20, 22]);
   expect(await send(...parts)).toEqual(results.map((result) => ({ ...result, duplicate: true })));
   expect(revisionsOf(await client.readStream('a').toArray())).toEqual([20, 21, 22, 23]);
+});
+
+it.each([1, 65])('leaves a stream empty before revision %d', async (next) => {
+  await client.setStreamMetadata('a', { maxCount: 5 });
+  const part = { ...at(next), events: [] };
+  expect(await send(part, part)).toMatchObject([{ duplicate: false }, { duplicate: true }]);
+  expect(await client.streamMetadata('a')).toMatchObject({ revision: 1, metadata: { maxCount: 5 } });
+  expect(await client.readStream('a').toArray()).toEqual([]);
+  expect(await client.readAll().toArray()).toEqual([]);
+  expect(await client.append('a', [{ type: 't' }], { expectedVersion: next - 1 })).toMatchObject({
+    firstRevision: next,
+  });
 });
 
 it('refuses a passed revision, a moved id, and a revision outside of a sequence', async () => {
@@ -75,7 +87,7 @@ it('ends a sequence whose jumps copy more than 4 MiB of metadata', async () => {
   expect(await send(...parts)).toHaveLength(65);
 });
 
-it('takes a live subscriber across jumps', async () => {
+it('takes a live subscriber across jumps, and shows it no placeholder', async () => {
   const seen: number[] = [];
   let isLive = false;
   const follow = async (): Promise<void> => {
@@ -88,6 +100,7 @@ it('takes a live subscriber across jumps', async () => {
   await eventually('the subscription to be live', () => isLive);
   await send(at(5));
   await eventually('the first events', () => seen.length === 2);
+  await send({ ...at(50), events: [] });
   await send(at(50));
   await following;
   expect(seen).toEqual([5, 6, 50, 51]);
@@ -103,6 +116,7 @@ it('needs the right to delete only for a jump that removes events', async () => 
   client = as({ username: 'ann', password: 'password 1' });
   expect(await send(at(5), at(7), at(5, 'b'), at(50, 'b'), at(10))).toHaveLength(4);
   await expect(send(at(10))).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+  await expect(send({ ...at(10), events: [] })).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
 });
 
 it.each([0, 100_000])('keeps source positions through an erasure, with %d bytes of data', async (bytes) => {

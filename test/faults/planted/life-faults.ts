@@ -16,8 +16,8 @@ export const LIFE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'gap-taken-for-damage',
     mistake: 'a stream may lack only its oldest events, so a member that was behind is quarantined',
-    find: 'if (revision >= forgottenBelow) throw hole(stream, revision);',
-    replace: 'if (revision >= forgottenBelow || revision > 0) throw hole(stream, revision);',
+    find: 'if (revision >= gapsBelow) throw hole(stream, revision);',
+    replace: 'if (revision >= gapsBelow || revision > 0) throw hole(stream, revision);',
     caughtBy: whole(100),
   },
   {

@@ -15,7 +15,8 @@ import * as keys from '../../../src/storage/state/keys.ts';
 import { encodeHead, encodePlace } from '../../../src/storage/state/values.ts';
 import { EAGER, openPatientStore, untilRemoved } from '../../support/cql/cql-subjects.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';
-import { proposed } from '../../support/events.ts';
+import { RemovingNode } from '../../support/cql/removing-nodes.ts';
+import { ANY, proposed } from '../../support/events.ts';
 import { appendOfStep } from '../../support/store/life-steps.ts';
 import type { LifeStep } from '../../support/store/life-steps.ts';
 
@@ -96,6 +97,30 @@ it.each([2, 3] as const)('accepts schema %i after a crash before any write, or w
   expect(reports.flatMap(({ problems }) => problems)).toEqual([]);
   expect(await check(tables)).toMatchObject({ clean: true, events: 32, removedEvents: 12, streams: 10 });
 });
+
+it.each([2, 3] as const)(
+  'reads, erases, reclaims and accepts streams that skip revisions, in schema %i',
+  async (schema) => {
+    const tables = memoryTables(schema);
+    const node = await RemovingNode.open(tables, 'leader');
+    const follower = await RemovingNode.open(tables, 'follower');
+    const streams = [7, 1_000_000, 1_000_001].flatMap((firstRevision) =>
+      ['kept', 'erased', 'deleted'].map((streamId) => {
+        const events = [proposed(firstRevision, { data: Buffer.from(String(firstRevision)) })];
+        return { streamId, firstRevision, events, expectedVersion: ANY };
+      }),
+    );
+    await node.pipeline.append({ streams, condition: null, isSequence: true }, signal);
+    await node.delete('deleted');
+    await node.untilErased(await node.erase('erased'));
+    await untilRemoved(node.store);
+    expect(await follower.texts('kept')).toEqual(['1000000', '1000001']);
+    expect(await follower.texts('erased')).toEqual(['', '']);
+    await follower.close();
+    await node.close();
+    expect(await check(tables)).toMatchObject({ problems: [], events: 17 });
+  },
+);
 
 type Plant = (tables: CqlTables, writer: KeyWriter) => unknown;
 const lose =

@@ -12,6 +12,9 @@ export interface Wanted {
   readonly streamId: string;
   readonly events: readonly Omit<ProposedEvent, 'id'>[];
   readonly createdAt: number;
+  /** Revisions to skip before the first event. */
+  readonly skipped?: number;
+  readonly continues?: boolean;
 }
 
 /** Assigns places to appends, starting with an empty store, and records the events. */
@@ -20,15 +23,24 @@ export class Decider {
   readonly log: RecordedEvent[] = [];
   readonly #heads = new Map<string, { readonly streamNumber: number; readonly next: number }>();
 
-  decide({ streamId, events, createdAt }: Wanted): DecidedAppend {
+  decide({ streamId, events, createdAt, skipped = 0, continues = false }: Wanted): DecidedAppend {
     const firstPosition = this.log.length;
-    const { streamNumber, next } = this.#heads.get(streamId) ?? { streamNumber: firstPosition, next: 0 };
+    const { streamNumber, next: end } = this.#heads.get(streamId) ?? { streamNumber: firstPosition, next: 0 };
+    const next = end + skipped;
     const withIds = events.map((event, i) => ({ ...event, id: eventId(firstPosition + i) }));
     for (const [i, event] of withIds.entries()) {
       this.log.push({ ...event, streamId, createdAt, revision: next + i, position: firstPosition + i });
     }
     this.#heads.set(streamId, { streamNumber, next: next + events.length });
-    return { streamId, streamNumber, firstRevision: next, firstPosition, createdAt, events: withIds };
+    return {
+      streamId,
+      streamNumber,
+      firstRevision: next,
+      firstPosition,
+      createdAt,
+      events: withIds,
+      ...(continues ? { continues } : {}),
+    };
   }
 }
 

@@ -27,6 +27,7 @@ const NAMES = ['a', 'b', 'c', 'd'];
 export type TwinStep =
   | { readonly kind: 'append'; readonly parts: readonly (readonly [name: string, count: number, bytes: number])[] }
   | { readonly kind: 'change'; readonly name: string; readonly document: string }
+  | { readonly kind: 'jump'; readonly name: string; readonly skipped: number; readonly leavesEmpty: boolean }
   | { readonly kind: 'tombstone'; readonly name: string }
   | { readonly kind: 'erase'; readonly name: string; readonly from: number; readonly to: number }
   | { readonly kind: 'reclaim' };
@@ -60,6 +61,15 @@ export const anyTwinStep: fc.Arbitrary<TwinStep> = fc.oneof(
       name,
       from: fc.nat({ max: 8 }),
       to: fc.nat({ max: 8 }),
+    }),
+  },
+  {
+    weight: 2,
+    arbitrary: fc.record({
+      kind: fc.constant('jump' as const),
+      name,
+      skipped: fc.constantFrom(1, 3, 50_000),
+      leavesEmpty: fc.boolean(),
     }),
   },
   { weight: 4, arbitrary: fc.constant({ kind: 'reclaim' as const }) },
@@ -172,6 +182,8 @@ export class Twins {
               ),
             })),
         );
+      case 'jump':
+        return this.#jump(one, createdAt);
       case 'change':
       case 'tombstone':
         return this.#change(one, createdAt);
@@ -194,10 +206,33 @@ export class Twins {
     if (before.state === 'tombstoned') return;
     const last = this.#last(one.name);
     const data = new TextEncoder().encode(one.kind === 'change' ? one.document : '{}');
-    const retention = one.kind === 'change' ? changeRetention(before, data, last, createdAt) : tombstone(last);
+    const retention =
+      one.kind === 'change' ? changeRetention(before, data, last, createdAt) : tombstone(last, before.skippedBelow);
     this.#retentions.set(one.name, retention);
     const event = proposed(0, { type: '$metadata', data, metadata: encodeRetention(retention) });
     await this.#apply([{ streamId: `$$${one.name}`, createdAt, events: [event] }]);
+  }
+
+  async #jump(
+    { name: streamId, skipped, leavesEmpty }: Extract<TwinStep, { kind: 'jump' }>,
+    createdAt: number,
+  ): Promise<void> {
+    const before = this.#retentions.get(streamId) ?? KEEP_ALL;
+    if (before.state === 'tombstoned') return;
+    const skippedBelow = (this.#last(streamId) ?? -1) + 1 + skipped;
+    const retention: Retention = {
+      ...before,
+      skippedBelow,
+      removedBelow: skippedBelow + Number(leavesEmpty),
+      state: 'open',
+    };
+    this.#retentions.set(streamId, retention);
+    const change = proposed(0, { type: '$metadata', data: Buffer.from('{}'), metadata: encodeRetention(retention) });
+    const event = proposed(0, { tags: [streamId], sourcePosition: { commit: createdAt, prepare: createdAt - 1 } });
+    await this.#apply([
+      { streamId: `$$${streamId}`, createdAt, events: [change], continues: true },
+      { streamId, createdAt, events: [event], skipped },
+    ]);
   }
 
   #last(streamId: string): number | null {

@@ -12,6 +12,7 @@ import type { ProposedEvent, SourcePosition } from '../../../domain/event.ts';
 import { LEVEL_0_5 } from '../../../domain/feature-level.ts';
 import { limits } from '../../../domain/limits.ts';
 import { EVERY_EVENT } from '../../../domain/query/query.ts';
+import { leavingEmpty } from '../../../domain/removal/decide-jump.ts';
 import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import { validateStreamAppend, validateTransaction } from '../../../domain/validate/validate-append.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
@@ -145,6 +146,8 @@ function readImported(reader: RequestReader, end: number, prefix: string, prepar
     // A copy of a prepared event would be validated again.
     for (const [i, event] of part.events.entries()) Object.assign(event, { sourcePosition: sources[i] });
   }
+  if (part.events.length === 0 && firstRevision !== undefined && firstRevision > 0)
+    return leavingEmpty(part, firstRevision);
   return Object.assign(part, { firstRevision });
 }
 

@@ -5,6 +5,7 @@
  * It does not look for surplus entries of types, tags and event ids. A deposed leader may leave
  * them, and no answer depends on them.
  */
+import { limits } from '../../../domain/limits.ts';
 import { checkStreamIndex, eachChunk } from '../../check/check-entries.ts';
 import type { EntriesCheck } from '../../check/check-entries.ts';
 import type { ProblemList } from '../../check/problem-list.ts';
@@ -54,7 +55,10 @@ async function countRecords(
   // A damaged revision must not make the scan endless.
   const range = {
     gte: streamIndexKey(streamNumber, 0),
-    lt: streamIndexKey(streamNumber, Math.min(lastRevision + 1, view.end)),
+    lt: streamIndexKey(
+      streamNumber,
+      Math.min(lastRevision + 1, view.end + Math.min(gapsBelow, limits.importedRevision)),
+    ),
   };
   const { records } = await checkStreamIndex(view, problems, range, async (firstRevision, { firstPosition }) => {
     return firstRevision < gapsBelow && (await itemWith(view, firstPosition)) instanceof RemovedRange;

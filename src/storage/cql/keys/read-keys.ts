@@ -12,6 +12,9 @@ import { mergeParts } from './merge-parts.ts';
 import { childFor, scanTree } from './spill-tree.ts';
 import type { AskedTable } from './spill-tree.ts';
 
+/** After this many empty partitions of a stream's index, a scan reads as many at once. */
+const EMPTY_PARTS_AT_ONCE = 32;
+
 /** The table, with what the reader has in memory. */
 export interface ScannedTable extends AskedTable {
   /**
@@ -59,13 +62,19 @@ async function scanRows(asked: AskedTable, range: KeyRange, options: PartScan): 
     return mergeParts(shards, options, scan);
   }
   let found: readonly FoundRow[] = [];
-  for (const part of partsOf(range, table.layout, options.reverse)) {
+  const parts = partsOf(range, table.layout, options.reverse);
+  for (let empty = 0; found.length < options.limit;) {
+    // Skipped and forgotten revisions leave long runs of empty partitions.
+    const length = empty < EMPTY_PARTS_AT_ONCE || isWordKey(gte) ? 1 : EMPTY_PARTS_AT_ONCE;
+    const next = Array.from({ length }, () => parts.next()).flatMap((part) => (part.done === true ? [] : [part.value]));
+    if (next.length === 0) break;
     const some = { ...options, limit: options.limit - found.length };
-    const more = isWordKey(gte)
-      ? scanTree(asked, wordTreeOf(part, table.layout), rows, some)
-      : scan({ part, ...rows }, some);
-    found = found.concat(await more);
-    if (found.length === options.limit) break;
+    const scans = next.map((part) =>
+      isWordKey(gte) ? scanTree(asked, wordTreeOf(part, table.layout), rows, some) : scan({ part, ...rows }, some),
+    );
+    const more = (await Promise.all(scans)).flat().slice(0, some.limit);
+    found = found.concat(more);
+    empty = more.length === 0 ? empty + next.length : 0;
   }
   return found;
 }

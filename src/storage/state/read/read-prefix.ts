@@ -16,6 +16,7 @@ import { rankOf } from './page-source.ts';
 import type { PageSource } from './page-source.ts';
 import { readAllBackwards, readAllForwards } from './read-all.ts';
 import { readPages } from './read-query.ts';
+import { earliestStart } from './read-stream.ts';
 import type { StateView } from '../state-view.ts';
 
 /** One step in the index costs at most about as much as a scan of this many positions. */
@@ -63,19 +64,20 @@ export async function* readPrefix(
 
 /** The pages in which the streams have events at first <= position <= last, in small steps. */
 async function* indexedPages(
-  { keyValue }: StateView,
+  { keyValue, gapsBelow }: StateView,
   prefix: string,
   [first, last]: readonly [number, number],
 ): AsyncGenerator<readonly number[], void> {
   let streams: readonly StreamSummary[] = [];
   do {
     streams = await listStreams(keyValue, prefix, streams.at(-1)?.streamId ?? null, STREAMS_AT_ONCE);
-    let ranges = streams
-      .filter(({ firstPosition, lastPosition }) => lastPosition >= first && firstPosition <= last)
-      .map(({ firstPosition: streamNumber, lastRevision }) => ({
-        gte: streamIndexKey(streamNumber, 0),
-        lt: streamIndexKey(streamNumber, lastRevision + 1),
-      }));
+    const wanted = streams.filter(({ firstPosition, lastPosition }) => lastPosition >= first && firstPosition <= last);
+    const hasLong = wanted.some(({ lastRevision }) => earliestStart(lastRevision) > 0);
+    const gaps = hasLong ? await gapsBelow(wanted.map(({ streamId }) => streamId)) : [];
+    let ranges = wanted.map(({ firstPosition: streamNumber, lastRevision }, i) => ({
+      gte: streamIndexKey(streamNumber, earliestStart(Math.min(gaps[i] ?? 0, lastRevision))),
+      lt: streamIndexKey(streamNumber, lastRevision + 1),
+    }));
     do {
       const found = await Promise.all(ranges.map((range) => keyValue.scan(range, { limit: ENTRIES_AT_ONCE })));
       yield found

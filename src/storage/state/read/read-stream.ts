@@ -1,11 +1,12 @@
 /**
  * Reads one stream in the order of revisions, forwards or backwards. The stream index locates the
  * pages of its records, and the pages are fetched together. Every revision is accounted for: a gap
- * is reported as STORAGE_CORRUPT unless the stream's retention allows members to forget the events.
+ * is reported as STORAGE_CORRUPT unless the retention says that it is forgotten or skipped.
  * There may be older records before a gap: those that the member already had when it got the later
  * ones by snapshot.
  */
 import type { StreamHead } from '../../../domain/append.ts';
+import { limits } from '../../../domain/limits.ts';
 import { corruption } from '../../../record/corruption.ts';
 import type { KeyValueEntry } from '../../key-value/key-value.ts';
 import { keyAfter, pageKey, readStreamIndexKey, streamIndexKey } from '../keys.ts';
@@ -36,7 +37,8 @@ export async function placeOf(
   revision: number,
 ): Promise<{ readonly firstRevision: number; readonly place: RecordPlace } | null> {
   if (revision > stream.head.lastRevision) return null;
-  const [entry] = await view.keyValue.scan(revisions(stream.head, 0, revision), { limit: 1, reverse: true });
+  const range = revisions(stream.head, earliestStart(revision), revision);
+  const [entry] = await view.keyValue.scan(range, { limit: 1, reverse: true });
   if (entry !== undefined) {
     const { firstRevision } = readStreamIndexKey(entry.key);
     const place = decodePlace(entry.value);
@@ -115,8 +117,9 @@ export async function* readStreamBackwards(
 ): AsyncGenerator<readonly StoredRecord[]> {
   const { head } = stream;
   const last = Math.min(from, head.lastRevision);
+  const [gapsBelow = 0] = await view.gapsBelow([stream.streamId]);
   let end: number | null = null;
-  for await (const items of itemChunks(view, stream, 0, last, true)) {
+  for await (const items of itemChunks(view, stream, earliestStart(Math.min(gapsBelow, last)), last, true)) {
     const records: StoredRecord[] = [];
     for (const item of items) {
       const itemEnd = item.firstRevision + item.count;
@@ -133,6 +136,14 @@ export async function* readStreamBackwards(
     yield records;
   }
   if (end !== 0) await assertForgotten(view, stream, end === null ? last : end - 1);
+}
+
+/**
+ * Returns the lowest revision at which the record with this one can begin. A scan should not begin
+ * lower, because the CQL engine reads a partition for each 1,024 revisions, even for skipped ones.
+ */
+export function earliestStart(revision: number): number {
+  return Math.max(0, revision - limits.eventsPerAppend);
 }
 
 /** The index keys of the stream's records that begin at first <= revision <= last. */
@@ -221,7 +232,7 @@ function assertDropped(view: StateView, stream: FoundStream, key: Uint8Array, pl
   });
 }
 
-/** Throws STORAGE_CORRUPT unless members may have forgotten all revisions up to this one. */
+/** Throws STORAGE_CORRUPT unless all revisions up to this one may be forgotten or skipped. */
 function assertForgotten(view: StateView, stream: FoundStream, revision: number): Promise<void> {
   return rechecked(view, stream.head.lastPosition, async () => {
     const [gapsBelow = 0] = await view.gapsBelow([stream.streamId]);

@@ -11,8 +11,10 @@ import { BackupError } from '../backup-error.ts';
 import { deriveKey } from './encryption.ts';
 import { isIntact, nameOf } from './names.ts';
 
-/** The newest format that this release reads, and the one that it writes. */
+/** The newest format of manifests that this release reads, and the one that it writes. */
 export const ARCHIVE_FORMAT = 1;
+/** Only a file with imported places has this format, so older releases read the others. */
+export const IMPORTS_FORMAT = 2;
 export const MANIFEST_NAME = /^manifest\.[\da-f]{32}$/;
 
 /** A store, and where its history came from. */
@@ -67,8 +69,8 @@ export function decodeManifest(where: string, name: string, content: Buffer): Ma
 }
 
 /** Returns the error for something of a newer format. */
-export function tooNew(what: string, format: number): BackupError {
-  const message = `${what} has format ${format}, but this release reads formats up to ${ARCHIVE_FORMAT}: upgrade graveyar`;
+export function tooNew(what: string, format: number, newest = ARCHIVE_FORMAT): BackupError {
+  const message = `${what} has format ${format}, but this release reads formats up to ${newest}: upgrade graveyar`;
   return new BackupError('STORAGE_FORMAT_TOO_NEW', message);
 }
 

@@ -12,7 +12,7 @@ import type { PageItem } from '../../../record/removed-records.ts';
 import type { Seal } from './encryption.ts';
 import { decodeGapTable, encodeGapTable } from './gaps.ts';
 import type { Gap } from './gaps.ts';
-import { ARCHIVE_FORMAT, tooNew } from './manifest.ts';
+import { IMPORTS_FORMAT, tooNew } from './manifest.ts';
 import { announceGapTable, isIntact, nameOf, stemOf } from './names.ts';
 import type { FileFacts, RecordFile } from './names.ts';
 
@@ -54,7 +54,7 @@ export function streamHash(bytes: Uint8Array, from = 0, to = bytes.length): numb
 /** Encodes a `FileDraft`. */
 export async function encodeRecordFile(
   { lineage, seal }: Sealing,
-  { raw, hashes }: { readonly raw: Buffer; readonly hashes: Uint32Array },
+  { raw, hashes, format }: { readonly raw: Buffer; readonly hashes: Uint32Array; readonly format: number },
   drafted: FileFacts,
 ): Promise<{ readonly file: RecordFile; readonly content: Buffer }> {
   const table = encodeGapTable(drafted.gaps);
@@ -63,7 +63,7 @@ export async function encodeRecordFile(
   hashes.forEach((hash, i) => writeU32(index, HASH_BYTES * i, hash));
   const stem = stemOf(facts);
   const header = Buffer.alloc(HEADER_BYTES, MAGIC);
-  header.writeUInt32BE(ARCHIVE_FORMAT, MAGIC.length);
+  header.writeUInt32BE(format, MAGIC.length);
   // Each chunk of output takes a trip to the thread pool.
   const packed = await compress(raw, { params: FASTEST, chunkSize: 1024 + Math.ceil(raw.length / 4) });
   const sections = [
@@ -109,7 +109,7 @@ export async function unpackRecordFile(sealing: Sealing, file: RecordFile, conte
   const { lineage, seal } = sealing;
   if (content.length < HEADER_BYTES || !isIntact(lineage, file.name, content)) return null;
   const format = content.readUInt32BE(MAGIC.length);
-  if (format > ARCHIVE_FORMAT) throw tooNew(`the file ${file.name}`, format);
+  if (format > IMPORTS_FORMAT) throw tooNew(`the file ${file.name}`, format, IMPORTS_FORMAT);
   const packed = seal.open(`${lineage}/${stemOf(file)}/records`, content.subarray(indexEndOf(sealing, file)));
   if (packed === null) return null;
   return decompress(packed, { chunkSize: file.rawBytes + 64, maxOutputLength: file.rawBytes }).catch(() => null);

@@ -6,6 +6,7 @@ import { checkState } from '../../../../src/storage/check/check-state.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import type { EventState } from '../../../../src/storage/state/event-state.ts';
 import { appendRecords } from '../../../../src/transfer/backup/append-records.ts';
+import { Continuity } from '../../../../src/transfer/backup/continuity.ts';
 import { salvageStore } from '../../../../src/transfer/restore/salvage-store.ts';
 import { archived, History, SECOND } from '../../../support/backup/histories.ts';
 import type { TargetFiles } from '../../../support/backup/memory-target.ts';
@@ -19,6 +20,9 @@ async function eventsOf(state: EventState, streamId: string): Promise<RecordedEv
   const records = (await Array.fromAsync(state.reads.readStream(streamId, 0, 'forwards'))).flat();
   return records.flatMap((record) => Array.from({ length: record.count }, (_, i) => record.event(i)));
 }
+
+const keepingRevisions: typeof salvageStore = (from, open, options) =>
+  salvageStore(from, open, { ...options, keepRevisions: true });
 
 it('names the gap, keeps later removals exact, and goes on after an interruption', async () => {
   const history = new History().append('a').append('a', 'b').append('a', 'b').append('a', 'b');
@@ -66,7 +70,20 @@ it('lets a link lead to the same event, or to none if that is lost', async () =>
   expect(links).toEqual(['0@s', '999999999999999@s', '1@s']);
 });
 
-it('keeps every visible event outside the lost files, in any history', async () => {
+it('keeps revisions if asked, with erased events in the place of lost ones', async () => {
+  const archive = await archived(new Map(), new History().append('a').append('a').append('a'));
+  archive.setAside(archive.links[1]?.file.name ?? '');
+  const { state, report } = await restoreInMemory(archive, null, keepingRevisions);
+  expect(report.salvage?.incompleteStreams).toEqual(['a']);
+  const events = await eventsOf(state, 'a');
+  expect(events.map(({ type, data, erased }) => (erased === true ? type : Buffer.from(data).toString()))).toEqual([
+    'a:0',
+    '$missing',
+    'a:2',
+  ]);
+});
+
+it.each([false, true])('keeps every visible event outside the lost files; with its revision: %s', async (keeps) => {
   const steps = fc.array(anyTwinStep, { maxLength: 30, size: 'max' });
   const property = fc.asyncProperty(
     steps,
@@ -84,16 +101,19 @@ it('keeps every visible event outside the lost files, in any history', async () 
       const { files } = archive;
       fc.pre(files.length > losses.length);
       for (const loss of losses) archive.setAside(files[loss % files.length]?.name ?? '');
-      const { state, keyValue } = await restoreInMemory(archive, null, salvageStore);
-      expect((await checkState(keyValue)).problems).toEqual([]);
       const isLost = ({ position }: RecordedEvent): boolean =>
         archive.missing.some(({ from, to }) => from <= position && position < to);
       const lostStreams = new Set(twins.decider.log.filter(isLost).map(({ streamId }) => streamId));
-      const content = ({ id, data, createdAt, erased }: RecordedEvent): unknown =>
-        lostStreams.has('$erasures') ? [id, createdAt] : [id, createdAt, data.length, erased];
+      // The revisions that a stream has skipped are known only from its metadata.
+      fc.pre(!keeps || !played.some((step) => step.kind === 'jump' && lostStreams.has(`$$${step.name}`)));
+      const { state, keyValue } = await restoreInMemory(archive, null, keeps ? keepingRevisions : salvageStore);
+      expect((await checkState(keyValue)).problems).toEqual([]);
+      new Continuity('a later backup').check((await Array.fromAsync(state.records(0, 'forwards'))).flat());
+      const content = ({ id, data, createdAt, erased, revision }: RecordedEvent): unknown =>
+        lostStreams.has('$erasures') ? [id, createdAt] : [id, createdAt, data.length, erased, keeps && revision];
       for (const name of ['a', 'b', 'c', 'd'].filter((one) => !lostStreams.has(`$$${one}`))) {
         const expected = (await eventsOf(original, name)).filter((event) => !isLost(event)).map(content);
-        const found = (await eventsOf(state, name)).map(content);
+        const found = (await eventsOf(state, name)).filter(({ type }) => type !== '$missing').map(content);
         // A lost event no longer pushes older ones beyond a maximum count or age.
         const isExact = !lostStreams.has(name) && state.tail().lastCreatedAt === original.tail().lastCreatedAt;
         expect(isExact ? found : found.slice(found.length - expected.length)).toEqual(expected);

@@ -319,12 +319,15 @@ export interface AppendTransactionRequest {
 
 /** An append whose events keep their places from another store. */
 export interface ImportedAppend {
-  /** The stream and its events. */
+  /**
+   * The stream and its events. Without events, the stream is left empty, and its next event gets
+   * first_revision, which must be above 0.
+   */
   append:
     | AppendEventRequest
     | undefined;
   /**
-   * The revision of the first event, up to 2^40. A revision that the stream has passed is refused,
+   * The revision of the first event, up to 2^32. A revision that the stream has passed is refused,
    * unless the append is a repetition. A revision above the stream's next one truncates the stream
    * there. If that removes events, it needs the right to delete. Not set: the next revision.
    */

@@ -25,6 +25,7 @@ import { warningsTo, write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { warnIfUnused } from '../unused-flags.ts';
 import { checkBackupRight } from './backup-right.ts';
+import { emptyStreams } from './empty-streams.ts';
 import { ExportNotes } from './export-notes.ts';
 import { isLateLine, lastPosition, lateMetadata } from './late-metadata.ts';
 import { findTargets } from './links/find-targets.ts';
@@ -40,6 +41,7 @@ interface ExportFlags extends ParquetFlags {
   readonly format: 'json' | 'parquet';
   readonly resume?: boolean;
   readonly keepDeleted?: boolean;
+  readonly keepRevisions?: boolean;
 }
 
 /** Every exported line begins with this. */
@@ -55,9 +57,9 @@ corrects the lines that were deleted, erased or replaced since, and warns if the
 retention, access control, custom metadata and tombstones of streams are exported too. That needs the action backup on all
 streams. With a filter or --partial, the file has only what the user may read.
 
-An import assigns new positions, and a stream whose first events were removed begins at revision 0. Users, roles, tokens,
-consumer groups and audit records are never exported; \`graveyar copy\` keeps all of this. Notes on standard error say what
-applies to this export.
+An import assigns new positions. Without --keep-revisions, a stream whose first events were removed begins at revision 0.
+Users, roles, tokens, consumer groups and audit records are never exported; \`graveyar copy\` keeps all of this. Notes on
+standard error say what applies to this export.
 
 --format parquet writes a folder of compressed files for SQL engines such as DuckDB, which cannot be imported. Run the same
 command again to add the new events, and to rewrite the files whose events were erased or deleted since.
@@ -85,6 +87,11 @@ export function addExportCommand(program: Command, terminal: Terminal): void {
     .option('--from <position>', 'first position to export', countArgument)
     .option('--resume', 'continue after the last complete line of the file')
     .option('--keep-deleted', 'with --resume and JSON: keep the lines of deleted events; erasures still apply')
+    .addOption(
+      new Option('--keep-revisions', 'also write the revisions of empty and deleted streams, for import').conflicts(
+        'partial',
+      ),
+    )
     .option('--partial', 'export only what the user may read; the user then does not need the action "backup"')
     .addHelpText('after', HELP);
   warnIfUnused(command, ['--lineage', '--key-file'], 'without --archive', terminal);
@@ -93,6 +100,7 @@ export function addExportCommand(program: Command, terminal: Terminal): void {
     if (flags.system === true) warningsTo(terminal)(NO_SYSTEM_EVENTS);
     if (flags.format === 'json') return runExport(file, flags, terminal);
     if (flags.keepDeleted === true) throw new CommandFailure('--keep-deleted needs --format json', EXIT.usage);
+    if (flags.keepRevisions === true) throw new CommandFailure('--keep-revisions needs --format json', EXIT.usage);
     const { exportParquet } = await import('./parquet/export-parquet.ts');
     return exportParquet(file, flags, limitsOf(flags, terminal), terminal);
   });
@@ -101,6 +109,9 @@ export function addExportCommand(program: Command, terminal: Terminal): void {
 async function runExport(file: string, flags: ExportFlags, terminal: Terminal): Promise<void> {
   if (flags.archive !== undefined) throw new CommandFailure('--archive needs --format parquet', EXIT.usage);
   const { filter, matches } = await searchOf(flags, undefined, terminal);
+  const { keepRevisions = false } = flags;
+  if (keepRevisions && filter !== null)
+    throw new CommandFailure('--keep-revisions cannot be used with a filter', EXIT.usage);
   const progress = new Progress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events' });
   const notes = new ExportNotes();
   notes.say(
@@ -127,7 +138,7 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
         correct: (from) => correctExport(correction, from),
       };
       const { output, from } = await openOutput(file, flags, terminal, resumption);
-      const options = { output, from, last, filter, matches, progress, limits, notes };
+      const options = { output, from, last, filter, matches, progress, limits, notes, keepRevisions };
       return writeTo(file, output, terminal, () => copy(client, options));
     });
     const seconds = progress.seconds.toFixed(1);
@@ -170,6 +181,7 @@ interface CopyOptions {
   readonly progress: Progress;
   readonly limits: ReadLimits;
   readonly notes: ExportNotes;
+  readonly keepRevisions: boolean;
 }
 
 /** --timeout limits the time without data, not the whole export. */
@@ -199,6 +211,9 @@ async function copy(client: GraveyarClient, options: CopyOptions): Promise<numbe
     progress.update(count, last === null ? null : (at - (from ?? 0) + 1) / Math.max(1, last - (from ?? 0) + 1));
   }
   if (filter !== null) return count;
+  for await (const empty of options.keepRevisions ? emptyStreams(client, limits) : []) {
+    await write(output, empty.map((line) => `${JSON.stringify(line)}\n`).join(''));
+  }
   for await (const event of lateMetadata(client, end, limits)) {
     const line = formatMetadataLine(event, { late: true });
     if (line !== null) await write(output, `${line}\n`);

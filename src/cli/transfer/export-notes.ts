@@ -1,6 +1,5 @@
 /**
- * Says what an export cannot carry: what an import of its file would do differently. Removed events
- * get no placeholders to keep the revisions, because subscribers would see them.
+ * Says what an export cannot carry: what an import of its file would do differently.
  */
 import type { RecordedEvent } from '../../domain/event.ts';
 import { decodeRetention } from '../../domain/removal/retention.ts';
@@ -11,7 +10,8 @@ import { isSystemEvent } from '../../domain/system-events.ts';
 const NAMED_MAX = 5;
 
 const NOTES = {
-  renumbered: 'streams with removed events begin at revision 0 after an import, and do not exist while they are empty',
+  renumbered:
+    'streams with removed events begin at revision 0 after an import, and do not exist while they are empty, unless export and import use --keep-revisions',
   aging: 'the maximum age of events counts from the import, unless it uses --keep-times',
   changed: 'streams changed during the export, and the file may lack the change; export again, or use --resume',
   hidden: 'the file misses the erasures and deletions of streams that this user may no longer read',

@@ -82,6 +82,7 @@ export function addImportCommand(program: Command, terminal: Terminal): void {
     .option('--exclude <stream...>', 'with --from: streams to leave out; repeatable')
     .option('--name <name>', "name to derive ids from, for lines without an id (default: the file's name)")
     .option('--keep-times', 'keep the times of the events; the store must have no newer event')
+    .option('--keep-revisions', 'give each event the "revision" of its line, and leave links as they are')
     .option('--original-times', 'add the time of each event in the source to its metadata, as "originalCreatedAt"')
     .option('--time-zone <zone>', 'time zone for times that have no zone, such as UTC or Europe/Berlin')
     .option('--column <field=column>', 'the column of a table that holds a field; repeatable', listArgument)

@@ -14,12 +14,14 @@ import { CommandFailure, describeFailure, stopIfInterrupted } from '../../exit/f
 import type { Clock } from '../../lib/clock.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { EventLineError } from '../events/event-line.ts';
+import type { EmptyStream } from './empty-streams.ts';
 import { ErasedFlags } from './erased-flags.ts';
 import { describeChanges, EventTimes, NeedsNewStore, tooOld, withOriginalTime } from './event-times.ts';
 import type { TimeChanges } from './event-times.ts';
 import { GarbledLineError } from './input/copy-text.ts';
 import type { LineParser, ParsedEvent } from './input/line-parser.ts';
 import type { LineBatch } from './input/line-source.ts';
+import { KeptRevisions } from './kept-revisions.ts';
 import { formerId } from './line-ids.ts';
 import { FileLinks } from './links/file-links.ts';
 import type { MetadataLine } from './metadata-line.ts';
@@ -30,6 +32,7 @@ import { newestTime, probe, probeEach } from './probes.ts';
 export interface ImportOptions {
   readonly parser: LineParser;
   readonly keepTimes: boolean;
+  readonly keepRevisions: boolean;
   readonly originalTimes: boolean;
   readonly dryRun: boolean;
   readonly clock: Clock;
@@ -67,6 +70,7 @@ const AGAIN = 'import the file again to continue: no event is appended twice';
 const UNCHANGED = ", if the file's name and the imported lines stay exactly as they are";
 const TIMES_IGNORED =
   'the times in the file are ignored, and the events get the time of the import; see --keep-times and --original-times';
+const EMPTY_IGNORED = 'the empty streams in the file are ignored; see --keep-revisions';
 const UNFLAGGED =
   'erased events have no content here, but lack the flag "erased": this user may not read or erase them';
 
@@ -88,6 +92,8 @@ class Import {
   readonly #writer: OrderedWriter<Line>;
   readonly #times: EventTimes;
   readonly #links: FileLinks;
+  readonly #revisions: KeptRevisions | null;
+  readonly #empty: { readonly number: number; readonly line: EmptyStream }[] = [];
   readonly #erased = new ErasedFlags();
   readonly #notes = new Set<string>();
   readonly #done = { events: 0, duplicates: 0, refused: 0, refusals: [] as string[] };
@@ -108,10 +114,11 @@ class Import {
     this.#options = options;
     this.#times = new EventTimes(options.clock);
     this.#links = new FileLinks(client);
+    this.#revisions = options.keepRevisions ? new KeptRevisions(client, options.dryRun) : null;
     this.#writer = new OrderedWriter<Line>(client, {
       interrupted: options.interrupted,
       select: (lines) => this.#select(lines),
-      divide: (lines) => this.#links.translate(lines),
+      ...(options.keepRevisions ? {} : { divide: (lines: readonly Line[]) => this.#links.translate(lines) }),
       stored: (line, { revision, duplicate }) => {
         if ('erased' in line.event) this.#erased.note(line.stream, revision);
         this.#links.stored(line, revision);
@@ -124,6 +131,7 @@ class Import {
   async run(source: AsyncIterable<LineBatch>): Promise<ImportResult> {
     const { keepTimes, dryRun, parser, interrupted } = this.#options;
     try {
+      await this.#revisions?.checkServer();
       if (keepTimes) this.#newest = await newestTime(this.#client);
       await this.#read(source).catch((error: unknown) => this.#stopAt(error));
       await this.#setMetadata();
@@ -142,7 +150,9 @@ class Import {
         let line: Line | null = null;
         try {
           const parsed = parser.take(batch, at);
-          if (parsed !== null) line = this.#take(parsed, batch.lines[at] ?? '');
+          if (parsed === null) continue;
+          if (this.#revisions !== null && !('nextRevision' in parsed)) await this.#revisions.take(parsed);
+          line = this.#take(parsed, batch.lines[at] ?? '');
         } catch (error) {
           if (!(error instanceof EventLineError)) throw error;
           this.#refuse(parser.number, error);
@@ -176,10 +186,15 @@ class Import {
   }
 
   /** Returns the event to append, if the line has one. Throws EventLineError. */
-  #take(parsed: ParsedEvent | MetadataLine, text: string): Line | null {
+  #take(parsed: ParsedEvent | MetadataLine | EmptyStream, text: string): Line | null {
     const { parser, keepTimes, originalTimes } = this.#options;
     const { number } = parser;
     const { stream } = parsed;
+    if ('nextRevision' in parsed) {
+      if (this.#revisions === null) this.#notes.add(EMPTY_IGNORED);
+      else this.#empty.push({ number, line: parsed });
+      return null;
+    }
     if ('metadata' in parsed) {
       this.#metadata.set(stream, { number, line: parsed });
       this.#window.characters += text.length;
@@ -198,7 +213,8 @@ class Import {
     } else if (parsed.createdAt !== undefined) this.#notes.add(TIMES_IGNORED);
     const { revision, linkTarget } = parsed;
     const needsText = parsed.isDerived && this.#hasFormerIds !== false;
-    return { stream, event, createdAt, revision, linkTarget, number, text: needsText ? text : null };
+    const firstRevision = this.#revisions === null ? undefined : revision;
+    return { stream, event, createdAt, firstRevision, revision, linkTarget, number, text: needsText ? text : null };
   }
 
   /** Throws if an earlier line has the id for another event, which the store would skip. */
@@ -272,9 +288,13 @@ class Import {
   /** Sets the metadata after the events, so that a retention applies to all of them. */
   async #setMetadata(): Promise<void> {
     await this.#writer.drain();
-    for (const { number, line } of this.#metadata.values()) {
+    for (const { number, line } of [...this.#empty.splice(0), ...this.#metadata.values()]) {
       stopIfInterrupted(this.#options.interrupted);
-      await applyMetadata(this.#client, line, this.#options.dryRun).catch((error: unknown) => {
+      const applying =
+        'metadata' in line
+          ? applyMetadata(this.#client, line, this.#options.dryRun)
+          : this.#revisions?.leaveEmpty(line);
+      await applying?.catch((error: unknown) => {
         if (isTemporary(error)) throw error;
         this.#refuse(number, error);
       });

@@ -39,8 +39,9 @@ export async function* lateMetadata(
   }
 }
 
-/** Whether an export wrote the line for late metadata. */
+/** Whether an export wrote the line for late metadata, or for an empty stream. */
 export function isLateLine(line: string): boolean {
-  const { streamMetadata, revision, position } = parseObject(line) ?? {};
+  const { streamMetadata, revision, position, nextRevision } = parseObject(line) ?? {};
+  if (nextRevision !== undefined) return true;
   return streamMetadata !== undefined && revision !== undefined && position === undefined;
 }

@@ -4,8 +4,7 @@
  *
  * {"stream":"sensor-7","id":"…","streamMetadata":{"maxCount":1000,"custom":{"owner":"ann"}}}
  *
- * A truncation is not part of it: the file lacks the removed events, and their stream begins again
- * at revision 0 in the store that imports it.
+ * A truncation is not part of it: the file lacks the removed events.
  */
 import { InvalidArgumentError } from '../../client/index.ts';
 import { metadataMessage } from '../../client/stream-metadata.ts';

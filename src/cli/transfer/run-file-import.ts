@@ -23,6 +23,7 @@ import { LineParser } from './input/line-parser.ts';
 export interface FileImportFlags extends ServerFlags {
   readonly name?: string;
   readonly keepTimes?: boolean;
+  readonly keepRevisions?: boolean;
   readonly originalTimes?: boolean;
   readonly dryRun?: boolean;
   readonly format?: InputOptions['format'];
@@ -39,7 +40,7 @@ export async function runFileImport(
   flags: FileImportFlags,
   terminal: Terminal,
 ): Promise<ImportResult & { readonly seconds: number }> {
-  const { keepTimes = false, originalTimes = false, dryRun = false, format } = flags;
+  const { keepTimes = false, keepRevisions = false, originalTimes = false, dryRun = false, format } = flags;
   const { clock, interrupted } = terminal;
   const columns = new Columns(flags.column ?? [], flags.ignoreOtherColumns ?? false);
   const zone = flags.timeZone === undefined ? null : timeZoneOf('--time-zone', flags.timeZone);
@@ -55,6 +56,7 @@ export async function runFileImport(
       return importEvents(batches, client, {
         parser,
         keepTimes,
+        keepRevisions,
         originalTimes,
         dryRun,
         clock,

@@ -8,6 +8,8 @@ import { EventLineError, ForeignLineError, parseEventLine } from '../../events/e
 import type { EventLine } from '../../events/event-line.ts';
 import { parseEventTime, readingsIn } from '../../events/event-time.ts';
 import type { TimeZone } from '../../events/event-time.ts';
+import { parseEmptyStream } from '../empty-streams.ts';
+import type { EmptyStream } from '../empty-streams.ts';
 import { LineIds } from '../line-ids.ts';
 import { parseMetadataLine } from '../metadata-line.ts';
 import type { MetadataLine } from '../metadata-line.ts';
@@ -70,7 +72,10 @@ export class LineParser {
   }
 
   /** Parses the next line, which is at this index. Null: it is empty. Throws EventLineError. */
-  take({ lines, unit, numbers, problems, cells }: LineBatch, at: number): ParsedEvent | MetadataLine | null {
+  take(
+    { lines, unit, numbers, problems, cells }: LineBatch,
+    at: number,
+  ): ParsedEvent | MetadataLine | EmptyStream | null {
     const text = lines[at] ?? '';
     this.#unit = unit ?? 'line';
     this.#isDerived = false;
@@ -80,7 +85,7 @@ export class LineParser {
     if (text.trim() === '') return null;
     if (cells !== 'text') this.#noteBackslashes(text);
     try {
-      const metadata = parseMetadataLine(text, this.#idOfLine);
+      const metadata = parseMetadataLine(text, this.#idOfLine) ?? (cells === undefined ? parseEmptyStream(text) : null);
       if (metadata !== null) return metadata;
       const line = cells === undefined ? text : this.#columns.toLine(text, cells === 'text');
       const { stream, event, createdAt, revision, linkTarget } = parseEventLine(line, this.#idOfLine);

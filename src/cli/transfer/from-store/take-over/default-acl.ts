@@ -60,9 +60,9 @@ export async function takeOverDefaultAcl(context: TakeOverContext, names: Names,
   if (!context.dryRun) await context.client.access.setDefaultAcl(SETTINGS, JSON.stringify(settings));
 }
 
-async function readSettings({ source, report }: TakeOverContext, names: Names): Promise<object> {
+async function readSettings({ source, streams, report }: TakeOverContext, names: Names): Promise<object> {
   const event = await source.last(SETTINGS);
-  if (event === null && (await source.last(metadataStreamOf(SETTINGS))) === null) {
+  if (event === null && ![...streams(SETTINGS)].includes(SETTINGS)) {
     report(
       KIND,
       `The source has no ${SETTINGS}. So here too, every user may read and change all streams without an ACL.`,

@@ -81,7 +81,10 @@ async function takeOver(
   const source = sourceOf(context, entry);
   validateGroupSource(source, 'source');
   const name = nameOf(checkTarget({ stream: source.kind === 'stream' ? source.streamId : stream, group }));
-  if (kept.has(name)) return say('stays as it is, because this store is in use.', false);
+  if (kept.has(name)) {
+    say('stays as it is, because this store is in use.', false);
+    return;
+  }
   const given = settingsOf(entry);
   const settings = toGroupSettings(given, null);
   validateGroupSettings(settings, 'settings');

@@ -17,6 +17,8 @@ export const UNREAD_ANSWERS_MAX = 100;
 
 const BAD_REQUEST = 'HTTP/1.1 400 Bad Request\r\nconnection: close\r\n\r\n';
 const TEXT = { 'content-type': 'text/plain; charset=utf-8' };
+/** A proxy may send the whole URL in place of the path (RFC 9112, section 3.2.2). */
+const ORIGIN = /^https?:\/\/[^/?]*/iu;
 
 /** Returns the answer to a request. `target` is the path with the query. */
 export type HttpAnswers = (method: string, target: string) => { readonly status: number; readonly text: string };
@@ -38,7 +40,7 @@ export class HttpRequests {
         this.#close(socket, 'the client pipelines HTTP requests');
         return;
       }
-      const { status, text } = answer(method, url);
+      const { status, text } = answer(method, url.replace(ORIGIN, ''));
       response.writeHead(status, { ...TEXT, connection: 'close' }).end(text);
     });
     this.#http1.on('clientError', (error: NodeJS.ErrnoException, socket) => {

@@ -118,6 +118,15 @@ describe.each([
   });
 });
 
+it.each([
+  ['http://store:2113/health/live?liveCode=200', /^HTTP\/1.1 200 /],
+  ['HTTPS://[::1]/gossip', /graveyar cluster/],
+  ['http://store?/health/live', /^HTTP\/1.1 404 /],
+])('a proxy may ask for the whole URL %s', async (url, answer) => {
+  const { socket } = await start({});
+  expect(await text(socket(`GET ${url} HTTP/1.1\r\n\r\n`))).toMatch(answer);
+});
+
 /** Opens and resets calls, and then begins one more. `first` is the number of earlier calls. */
 function resets(first: number, count: number): Buffer {
   const headers = callHeaders(`/${WATCH}`);

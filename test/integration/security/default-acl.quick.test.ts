@@ -138,7 +138,6 @@ describe('$settings', () => {
     ['$settings', { $userStreamAcl: { $r: [1] } }, '$userStreamAcl.$r'],
     ['$settings', { $userStreamAcl: { $r: Array<string>(limits.aclNames + 1).fill('a') } }, '$userStreamAcl.$r'],
     ['$$$ce-orders', { $maxCount: 1 }, '$maxCount'],
-    ['$$$other', {}, 'reserved'],
   ])('refuses %s with %j', async (stream, document, cause) => {
     const { admin, write } = await scene();
     const details = expect.stringContaining(cause) as string;
@@ -170,6 +169,27 @@ describe('$settings', () => {
       });
     await unless('any');
     await expect(unless('Placed')).rejects.toMatchObject({ code: 'APPEND_CONDITION_FAILED' });
+  });
+});
+
+describe('the metadata of another stream that begins with $', () => {
+  it('takes effect, and needs the right that $systemStreamAcl gives', async () => {
+    const { admin, write, shown } = await scene();
+    await admin.append('$bc-7', [{ ...EVENT, data: 1 }]);
+    await admin.append('$bc-7', [{ ...EVENT, data: 2 }]);
+    await write('$settings', { $systemStreamAcl: { $mw: 'ann' } });
+    const metadata = { $maxCount: 1, $acl: { $r: 'bob' } };
+    expect(await write('$$$bc-7', metadata, { by: 'bob' })).toMatchObject({ code: Code.PERMISSION_DENIED });
+    expect(await write('$$$bc-7', metadata, { by: 'ann' })).toMatchObject(APPENDED);
+    expect(await shown('$bc-7', 'bob')).toEqual(['2']);
+    expect(await shown('$bc-7', 'ann')).toBe(Code.PERMISSION_DENIED);
+  });
+
+  it('is refused where its ACL would not decide', async () => {
+    const { write } = await scene();
+    const refusal = { code: Code.INVALID_ARGUMENT, details: expect.stringContaining('reserved') as string };
+    for (const stream of ['$settings', '$users', '$$orders-1', '$idx-all', '$persistentsubscription-a::b-parked'])
+      expect(await write(`$$${stream}`, {}), stream).toMatchObject(refusal);
   });
 });
 

@@ -10,6 +10,12 @@ import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import { setsDefaultAcl } from './default-acl-append.ts';
 
 /**
+ * Metadata would not decide who may use these streams. It does for other names that begin with `$`,
+ * such as the output of projections.
+ */
+const WITHOUT_METADATA = /^\$(?:settings$|idx-|persistentsubscription-)/u;
+
+/**
  * Throws INVALID_ARGUMENT for a name that begins with `$`. Clients of this API expect such streams
  * to have an effect, as `$ce-` streams do, which ordinary ones would not have.
  */
@@ -24,10 +30,10 @@ export function streamPart(
   expectedVersion: ExpectedVersion,
   events: readonly ProposedEvent[],
 ): StreamAppend {
-  // Clients limit the results of a projection through their metadata.
-  if (subjectOf(streamId)?.startsWith('$projections-') !== true && !setsDefaultAcl(streamId))
-    refuseSystemName(subjectOf(streamId) ?? streamId, 'stream_id');
+  const subject = subjectOf(streamId);
+  const isReserved = subject === null ? !setsDefaultAcl(streamId) : WITHOUT_METADATA.test(subject);
+  if (isReserved) refuseSystemName(subject ?? streamId, 'stream_id');
   const part = { streamId, expectedVersion, events };
-  if (subjectOf(streamId) === null) return validateStreamAppend(part);
+  if (subject === null) return validateStreamAppend(part);
   return { ...validateMetadataAppend(part), mayBeWrittenBack: true };
 }

@@ -56,8 +56,8 @@ export interface AllRead {
   readonly filter: Filter | Search | null;
   /** Whether to include events of system streams. Default: false. */
   readonly includeSystem?: boolean;
-  /** Leaves out the system events below this position. Loads ignore it. Default: 0. */
-  readonly systemFrom?: number;
+  /** Below it, system events and those of a move's take-over are left out, except by loads. */
+  readonly importedEnd?: number;
   /** Whether to include removal notices (`read/removal-notices.ts`). Default: false. */
   readonly includeRemovals?: boolean | undefined;
   /** Whether a forwards `readAll` ends with a batch that has `examined`. Loads ignore it. */

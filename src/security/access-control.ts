@@ -23,7 +23,7 @@ import type { Polling } from './audit/polled-reads.ts';
 import { Authenticator } from './authentication/authenticator.ts';
 import { TrustedProxies } from './authentication/trusted-proxies.ts';
 import type { Caller, Credentials } from './caller.ts';
-import { awaitsMove, mayManage, mayUseProjection, rightsWithMove } from './decide.ts';
+import { mayManage, mayUseProjection } from './decide.ts';
 import type { Rights } from './decide.ts';
 import { Directory, isBuiltIn } from './directory.ts';
 import { FirstAdministrator } from './accounts/first-administrator.ts';
@@ -34,6 +34,7 @@ import { IssuerKeys } from './authentication/jwt/issuer-keys.ts';
 import { JwtVerifier } from './authentication/jwt/jwt-verifier.ts';
 import type { JwtIdentity, JwtRules } from './authentication/jwt/jwt-verifier.ts';
 import type { KeySource } from './authentication/jwt/key-source.ts';
+import { callerRights, jobRights } from './move-refusals.ts';
 import { OpenOperations } from './open-operations.ts';
 import type { CatchUp } from './open-operations.ts';
 import type { OperatorToken } from './authentication/operator-token.ts';
@@ -124,8 +125,6 @@ export interface ProjectionGuard {
 /** How long a call waits until this member has read the users, or has learned the newest ones. */
 const CATCH_UP_MILLIS = 5_000;
 const UNUSED_USERS = 'users and roles have no effect without --authentication: every client has full access';
-const MOVING =
-  'a move from another store is not complete, so only administrators may use this store; to complete the move, run "graveyar import --from" to its end, without --events-only';
 
 export class AccessControl {
   readonly required: boolean;
@@ -377,7 +376,8 @@ export class AccessControl {
 
   /** Server projections as the caller may use them. */
   projectionsFor(caller: Caller, call: CallInfo): ProjectionGuard {
-    const may: ProjectionGuard['may'] = (action, name) => mayUseProjection(this.#storeRights(caller), action, name);
+    const { rights } = this.#identify(caller, call);
+    const may: ProjectionGuard['may'] = (action, name) => mayUseProjection(rights(), action, name);
     const check: ProjectionGuard['check'] = (action, name) => {
       if (!may(action, name)) throw this.#refuse(caller, call, action, `server projection "${name}"`);
     };
@@ -399,11 +399,8 @@ export class AccessControl {
     const current = (): Rights => {
       this.#assertFollowing();
       const rights = rightsOfOwner(owner, this.#directory, this.#jwtRules);
-      if (typeof rights === 'string') throw noAccess(owner.user, rights);
-      const left = rightsWithMove(rights, this.#pipeline.move.state);
-      // A job waits for the end of a move, and must not skip what the move hides.
-      if (left === null || awaitsMove(left)) throw notServing(MOVING);
-      return left;
+      if (typeof rights !== 'string') return jobRights(rights, this.#pipeline.move.state);
+      throw new StoreError('PERMISSION_DENIED', rights, permissionDenied(owner.user, 'read', 'any stream').details);
     };
     const caller = { expiresAt: Infinity, rights: current, spend: () => undefined, refuse };
     const rights = async (): Promise<Rights> => {
@@ -431,12 +428,8 @@ export class AccessControl {
   #identify(caller: Caller, call: CallInfo): GuardedCaller {
     return {
       expiresAt: caller.expiresAt,
-      rights: () => this.#storeRights(caller),
-      spend: (append) => {
-        this.#audited(caller, () => {
-          this.#limits.append(caller.user, append);
-        });
-      },
+      rights: () => callerRights(this.rightsOf(caller), this.#pipeline.move.state),
+      spend: (append) => this.#audited(caller, () => this.#limits.append(caller.user, append)),
       refuse: (action, target) => this.#refuse(caller, call, action, target),
     };
   }
@@ -481,13 +474,6 @@ export class AccessControl {
     throw notServing('the credentials of the call are no longer valid; retry with new ones');
   }
 
-  /** Like {@link rightsOf}, for the content of the store. Throws while a move closes it. */
-  #storeRights(caller: Caller): Rights {
-    const rights = rightsWithMove(this.rightsOf(caller), this.#pipeline.move.state);
-    if (rights === null) throw noAccess(caller.user, MOVING);
-    return rights;
-  }
-
   #refuse(caller: Caller, call: CallInfo, action: Action, target: string): ReturnType<typeof permissionDenied> {
     const { method, forwarded, client } = call;
     call.isLogged = true;
@@ -502,10 +488,6 @@ export class AccessControl {
     if (whyNoRole !== null || this.#directory.roles.some(({ name }) => roles.includes(name))) return whyNoRole;
     return `--jwt-roles names "${roles.join('", "')}", which the store does not have`;
   }
-}
-
-function noAccess(user: string, reason: string): StoreError {
-  return new StoreError('PERMISSION_DENIED', reason, permissionDenied(user, 'read', 'any stream').details);
 }
 
 function hasAny(credentials: Credentials): boolean {

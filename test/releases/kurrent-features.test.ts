@@ -6,6 +6,7 @@ import {
   persistentSubscriptionToAllSettingsFromDefaults,
 } from '@kurrent/kurrentdb-client';
 import { expect, it, onTestFinished } from 'vitest';
+import { MoveRecord } from '../../src/cli/transfer/from-store/move-record.ts';
 import { nth } from '../support/nth.ts';
 import { startCluster } from '../support/processes/cluster-processes.ts';
 import { checkOutRelease } from '../support/releases/checkout.ts';
@@ -30,6 +31,7 @@ it('0.4.0 follows a deletion, blocks new features, and does not lead while a his
   const own = cluster.client({ discover: false }, [leader]);
   const oldMember = async () => (await own.cluster.status()).members.find(({ name }) => name === old.name);
   await expect.poll(async () => (await oldMember())?.cannotRun).toContain('the default ACL');
+  await expect((await MoveRecord.open(own)).begin()).rejects.toMatchObject({ code: 'MEMBER_OUTDATED' });
 
   const client = KurrentDBClient.connectionString(`kurrentdb://${leader.address}?tls=false`);
   onTestFinished(() => client.dispose());

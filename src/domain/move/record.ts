@@ -52,6 +52,11 @@ export function linksStreamOf(view: string): string | null {
   return isTooLong || /\p{Cc}/u.test(view) ? null : streamId;
 }
 
+/** Whether the take-over writes to the stream. Late events of the source may follow its events. */
+export function isTakenOver(streamId: string): boolean {
+  return streamId.startsWith('$projections-');
+}
+
 /** Returns the members of the JSON object in an event of the record, or none. */
 export function membersIn(event: RecordedEvent | null): Readonly<Record<string, unknown>> {
   return parseObject(new TextDecoder().decode(event?.data)) ?? {};

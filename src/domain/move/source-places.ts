@@ -49,14 +49,14 @@ export class SourcePlaces {
    */
   async after(position: SourcePosition, slack = 0): Promise<number | null> {
     const end = decodeState(await this.#reads.lastOf(MOVE_STREAM))?.importedEnd ?? Number.MAX_SAFE_INTEGER;
-    const last = await this.#lastImported(end - 1);
+    const last = await this.lastImported(end - 1);
     const seen = Math.max(last?.source.commit ?? 0, (await this.progress())?.end.commit ?? 0);
     if (position.commit > seen + slack) return null;
     // The result is right behind an earlier event. So it skips nothing that an ACL hides from us.
     let result = 0;
     for (let low = 0, high = last?.position ?? -1; low <= high;) {
       const middle = Math.floor((low + high) / 2);
-      const found = await this.#lastImported(middle);
+      const found = await this.lastImported(middle);
       if (found !== null && comparePositions(found.source, position) > 0) {
         high = found.position - 1;
       } else {
@@ -107,10 +107,11 @@ export class SourcePlaces {
     return (filter.scope === 'query' ? filter.test(event) : filter.test(event.streamId)) ? target : null;
   }
 
-  async #lastImported(upTo: number): Promise<{ position: number; source: SourcePosition } | null> {
+  /** Returns both positions of the last imported event up to our position. */
+  async lastImported(upTo = Number.MAX_SAFE_INTEGER): Promise<{ position: number; source: SourcePosition } | null> {
     const last = await this.lastEvent(upTo);
     if (last === null) return null;
-    // Only a client that has written during the move makes the long read necessary.
+    // The long read is needed only behind events that were written here during the move.
     const candidates = last.sourcePosition === undefined ? this.#reads.backwards(last.position) : [last];
     for await (const { position, sourcePosition: source } of candidates) {
       if (source !== undefined) return { position, source };

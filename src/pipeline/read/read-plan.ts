@@ -97,7 +97,7 @@ export async function planAllRead(
   // Excludes events that were applied during the lookup: if the requested time is in the future,
   // they may be older than it.
   if (from < 0 || from >= end) return null;
-  const { includeSystem = false, systemFrom = 0, visibility = null } = read;
+  const { includeSystem = false, importedEnd = 0, visibility = null } = read;
   return {
     ...wholeScan,
     ...openAll(store, filter, direction, read.includeRemovals, includeSystem, lookupsOf(read.filter)),
@@ -106,7 +106,7 @@ export async function planAllRead(
     limit,
     filter,
     includeSystem,
-    systemFrom,
+    importedEnd,
     visibility,
   };
 }

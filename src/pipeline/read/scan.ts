@@ -4,6 +4,7 @@
  * one chunk of the store and one batch at a time, and continues only when its caller asks. Ending
  * it early releases the store's iterator.
  */
+import { isTakenOver } from '../../domain/move/record.ts';
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import { limits } from '../../domain/limits.ts';
 import { defined } from '../../lib/assert.ts';
@@ -27,8 +28,8 @@ export interface ScanPlan {
   readonly store: Pick<StoreReads, 'removals' | 'appliedEnd' | 'isShortOfMemory'>;
   /** Whether to include events of system streams. */
   readonly includeSystem: boolean;
-  /** System events below this position are left out in any case. */
-  readonly systemFrom: number;
+  /** See `AllRead.importedEnd`. */
+  readonly importedEnd: number;
   /** Null: all streams are visible. */
   readonly visibility: Visibility | null;
   readonly direction: ReadDirection;
@@ -62,7 +63,7 @@ export const wholeScan = {
   from: 0,
   isIndexed: false,
   includeSystem: true,
-  systemFrom: 0,
+  importedEnd: 0,
   visibility: null,
   untilPosition: null,
   limit: null,
@@ -234,7 +235,8 @@ class ChunkScan {
   }
 
   #leavesOut(append: StoredAppend): boolean {
-    return append.isSystem && (!this.#plan.includeSystem || append.firstPosition < this.#plan.systemFrom);
+    if (append.firstPosition < this.#plan.importedEnd) return append.isSystem || isTakenOver(append.streamId);
+    return append.isSystem && !this.#plan.includeSystem;
   }
 
   *#take(append: StoredAppend): Generator<ScanStep | null, void, undefined> {

@@ -30,8 +30,8 @@ export const END_OF_IMPORT: Append = {
 };
 
 /**
- * Whether the append gets the time of the event before it. The record of a move always does, because
- * it lies between imported events.
+ * Whether the append gets the time of the event before it. The record of a move always does,
+ * because it lies between imported events.
  */
 export function keepsTime({ streams }: Append, awaitsImport: boolean): boolean {
   return streams.every((part) => (awaitsImport ? isSystemStream(subjectOfPart(part)) : isMoveStream(part.streamId)));

@@ -1,8 +1,9 @@
 /**
- * Follows the state of a move from another store on every member, and admits the importer's appends.
+ * Follows a move from another store on every member, and admits the importer's appends.
  *
  * Invariants: a move begins before applications write, because it changes the positions that
- * KurrentDB's clients see. Only a move in progress takes source positions. The bases never decrease.
+ * KurrentDB's clients see. Only a move in progress takes source positions. The bases never
+ * decrease.
  */
 import type { Append, AppendResult, StreamAppend } from '../../domain/append.ts';
 import { isStoreError } from '../../domain/errors.ts';
@@ -133,7 +134,7 @@ export class Move {
     const end = progress?.end.commit ?? 0;
     const positionBase = Math.max(state.positionBase, end + 1);
     const revisionBase = (progress?.revisionMax ?? end) < state.revisionBase ? state.revisionBase : positionBase;
-    const importedEnd = state.importedEnd ?? ((await places.lastEvent())?.position ?? -1) + 1;
+    const importedEnd = state.importedEnd ?? ((await places.lastImported())?.position ?? -1) + 1;
     return { ...state, positionBase, revisionBase, importedEnd };
   }
 }

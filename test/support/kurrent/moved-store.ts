@@ -29,7 +29,7 @@ export async function importEvent(
   client: GraveyarClient,
   { type, streamId, at }: { type: string; streamId: string; at: SourcePosition },
 ): Promise<void> {
-  const events = [{ id: idOf(type), type, sourcePosition: at }];
+  const events = [{ id: idOf(type), type, data: `${streamId} data`.repeat(500), sourcePosition: at }];
   await client.transaction([{ streamId, events, createdAt: SOURCE_TIME }], { sequence: true });
 }
 

@@ -162,7 +162,7 @@ async function inStore(
   pipeline: CallerPipeline,
   signal: AbortSignal,
 ): Promise<AllRead | null> {
-  const read = { ...whole, systemFrom: positions.importedEnd };
+  const read = whole.includeSystem === true ? { ...whole, importedEnd: positions.importedEnd } : whole;
   if (named === null) return read;
   const bound = read.direction === 'forwards' ? 'at' : 'backwards';
   const position = await namedStart({ pipeline, positions, filter: read.filter, signal }, named, bound);

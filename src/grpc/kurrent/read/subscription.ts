@@ -41,7 +41,7 @@ export async function* subscriptionAnswers(
   const pipeline = parts.pipelineOf(call);
   const positions = await positionsOf(parts, signal);
   const request = { ...asked, positions };
-  const events = new EventAnswers(pipeline, request, signal, asked.target.kind === 'all');
+  const events = new EventAnswers(pipeline, request, signal, asked.target.kind === 'all' && asked.derived === null);
   const answers = new SubscriptionAnswers(parts, request, events, signal);
   const start = await startOf(request, pipeline, signal);
   // Clients expect to receive their own appends before the caught-up message.

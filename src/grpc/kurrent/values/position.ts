@@ -10,6 +10,7 @@ import { status as Code } from '@grpc/grpc-js';
 import type { AppendResult } from '../../../domain/append.ts';
 import { notServing } from '../../../domain/errors.ts';
 import type { RecordedEvent, SourcePosition } from '../../../domain/event.ts';
+import { isTakenOver } from '../../../domain/move/record.ts';
 import type { MoveState } from '../../../domain/move/record.ts';
 import type { SourcePlaces } from '../../../domain/move/source-places.ts';
 import type { ForkPoint } from '../../../domain/store-identity.ts';
@@ -88,7 +89,8 @@ export class Positions {
   async upTo(position: number): Promise<ClientPosition> {
     if (position >= this.importedEnd) return twice(this.write(position));
     const last = await this.#search().lastEvent(position);
-    return last === null ? twice(0) : this.ofEvent(last);
+    if (last !== null && !this.hides(last)) return this.ofEvent(last);
+    return (await this.#search().lastImported(position))?.source ?? twice(0);
   }
 
   /** The client's commit position for the last event of an append, which may be a retry. */
@@ -98,7 +100,7 @@ export class Positions {
 
   /** Whether `$all` leaves the event out. */
   hides(event: RecordedEvent): boolean {
-    return event.position < this.importedEnd && isSystemEvent(event);
+    return event.position < this.importedEnd && (isSystemEvent(event) || isTakenOver(event.streamId));
   }
 
   /** Whether the place is a number of a move's source. See also {@link checkStart}. */

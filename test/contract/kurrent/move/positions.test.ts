@@ -12,6 +12,7 @@ import {
   moveInto,
   readerOf,
   SOURCE,
+  SOURCE_TIME,
   SUBSCRIBE,
 } from '../../../support/kurrent/moved-store.ts';
 import { allSettings, streamSettings } from '../../../support/kurrent/node-groups.ts';
@@ -33,6 +34,8 @@ async function scene(hasLinks = true) {
 it('shows the positions of the source, and rising ones after them, also after late writes', async () => {
   const { own, record, events, types } = await scene();
   await record.begin();
+  const result = { streamId: '$projections-p-result', events: [{ type: 'Result' }], createdAt: SOURCE_TIME };
+  await own.transaction([result], { sequence: true });
   await importEvent(own, { type: 'f', streamId: 'order-1', at: twice(1000) });
   await record.complete();
   await own.append('order-1', [{ type: 'n' }]);
@@ -42,7 +45,7 @@ it('shows the positions of the source, and rising ones after them, also after la
     expect(positions).toEqual(positions.toSorted(comparePositions));
     expect(await types(inAll(positions.at(-1)?.commit ?? 0), BACKWARDS)).toBe('fedcba');
   }
-  expect(await types(inAll(0), { countOption: { $case: 'count', count: 3n } })).toBe('abc');
+  expect(await types(inAll(0), { countOption: { $case: 'count', count: 6n } })).toBe('abcdef');
 });
 
 it('starts reads and subscriptions at any position of the source', async () => {

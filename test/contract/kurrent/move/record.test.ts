@@ -12,14 +12,14 @@ import { forkedService } from '../../../support/store/forked-service.ts';
 const NOTHING = { checkpoint: {}, end: twice(900), notes: [], links: [] };
 const CLOSED = 'a move from another store is not complete';
 const DENIED = { code: 'PERMISSION_DENIED' };
-const password = 'password 1';
+const PASSWORD = 'password 1';
 
 async function secured() {
   const service = await startSecured({ more: kurrentMethods }, {}, { awaitsImport: true });
   const admin = service.as();
   const user = async (username: string, role: string) => {
-    await admin.access.setUser(username, { password, roles: [role] });
-    return service.as({ username, password });
+    await admin.access.setUser(username, { password: PASSWORD, roles: [role] });
+    return service.as({ username, password: PASSWORD });
   };
   return { service, admin, user };
 }
@@ -101,7 +101,7 @@ it('closes the store until the move is complete, except for backups', async () =
   for (const outcome of await Promise.all(running)) expect(outcome).toContain(CLOSED);
   await expect(app.readStream('order-1').toArray()).rejects.toThrow(CLOSED);
   await expect(app.append('s', [{ type: 't' }])).rejects.toThrow(CLOSED);
-  const { types } = readerOf(service.address, login({ username: 'app', password }));
+  const { types } = readerOf(service.address, login({ username: 'app', password: PASSWORD }));
   await expect(types(inAll(5000))).rejects.toThrow(CLOSED);
   expect(await nightly.readAll().toArray()).toHaveLength(SOURCE.length);
   await expect(nightly.append('s', [{ type: 't' }])).rejects.toMatchObject(DENIED);

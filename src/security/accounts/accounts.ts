@@ -54,10 +54,10 @@ export interface UserChange {
   readonly check?: (known: User | null) => void;
 }
 
-/** A user of KurrentDB, with the salt and the hash of its password. */
+/** A user of KurrentDB, with the salt and the hash of its password in base64. */
 export interface ImportedUser extends Pick<User, 'name' | 'roles'> {
-  readonly salt: Uint8Array;
-  readonly hash: Uint8Array;
+  readonly salt: string;
+  readonly hash: string;
   readonly disabled: boolean;
 }
 

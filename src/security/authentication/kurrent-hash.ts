@@ -16,14 +16,16 @@ const ROUNDS = 1_000;
 const HASH_BYTES = 20;
 const SALT_BYTES_MAX = 64;
 
-/** Returns the stored form of a hash. Throws INVALID_ARGUMENT. */
-export function kurrentHash(salt: Uint8Array, hash: Uint8Array): KurrentHash {
+/** Returns the stored form of a salt and a hash in base64. Throws INVALID_ARGUMENT. */
+export function kurrentHash(saltText: string, hashText: string): KurrentHash {
+  const salt = Buffer.from(saltText, 'base64');
+  const hash = Buffer.from(hashText, 'base64');
   validateCount(salt.length, 1, SALT_BYTES_MAX, 'bytes', () => 'imported.salt');
   validateCount(hash.length, HASH_BYTES, HASH_BYTES, 'bytes', () => 'imported.hash');
   return {
     salt: createHash('sha256').update(salt).update(hash).digest('base64url'),
-    hash: Buffer.from(hash).toString('base64url'),
-    kurrentSalt: Buffer.from(salt).toString('base64url'),
+    hash: hash.toString('base64url'),
+    kurrentSalt: salt.toString('base64url'),
   };
 }
 

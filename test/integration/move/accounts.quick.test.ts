@@ -61,8 +61,7 @@ async function contextOf(
 }
 
 function user(groups: readonly string[], password = 'pw', disabled = false): Streams[string] {
-  const { salt, hash } = kurrentPassword(password);
-  return [[{ groups, disabled, salt: salt.toString('base64'), hash: hash.toString('base64') }]];
+  return [[{ ...kurrentPassword(password), groups, disabled }]];
 }
 
 describe('users', () => {

@@ -44,17 +44,17 @@ it('the first sign-in replaces the hash, and its caller and token stay valid', a
 
 it('an import replaces no user that was created or changed here, and checks the hash', async () => {
   const { access } = (await startSecured()).as();
-  const imported = { ...kurrentPassword('x'), salt: Buffer.alloc(64) };
+  const imported = { ...kurrentPassword('x'), salt: Buffer.alloc(64).toString('base64') };
   for (const name of ['ann', 'bob']) await access.importUser(name, [], imported);
   await access.disableUser('ann');
   await access.setUser('bob', { roles: [] });
   for (const name of ['admin', 'ann', 'bob'])
     await expect(access.importUser(name, ['admin'], imported)).rejects.toMatchObject(INVALID);
   for (const wrong of [
-    { salt: Buffer.alloc(0) },
-    { salt: Buffer.alloc(65) },
-    { hash: Buffer.alloc(19) },
-    { hash: Buffer.alloc(21) },
+    { salt: Buffer.alloc(0).toString('base64') },
+    { salt: Buffer.alloc(65).toString('base64') },
+    { hash: Buffer.alloc(19).toString('base64') },
+    { hash: Buffer.alloc(21).toString('base64') },
   ]) {
     await expect(access.importUser('cat', [], { ...imported, ...wrong })).rejects.toMatchObject(INVALID);
   }

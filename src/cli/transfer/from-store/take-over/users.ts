@@ -24,12 +24,11 @@ const OPS_ROLE = 'kurrentdb-ops';
 const RENAMED = 'imported-';
 const DEFAULT_PASSWORD = 'changeit';
 
-const BYTES = z.base64().transform((text) => Buffer.from(text, 'base64'));
 const USER = z.object({
   groups: z.array(z.string()).nullish(),
   disabled: z.boolean().default(false),
-  salt: BYTES,
-  hash: BYTES,
+  salt: z.base64(),
+  hash: z.base64(),
 });
 
 /** Returns what a name in one of the source's ACLs becomes here. */

@@ -117,10 +117,13 @@ export interface SetUserRequest {
 
 /** See imported. */
 export interface SetUserRequest_Imported {
-  /** The salt of the hash, of 1 to 64 bytes. */
-  salt: Buffer;
-  /** PBKDF2-HMAC-SHA1 of the password, with 1,000 rounds and 20 bytes. The first sign-in replaces it. */
-  hash: Buffer;
+  /** The salt of the hash: 1 to 64 bytes in base64. */
+  salt: string;
+  /**
+   * PBKDF2-HMAC-SHA1 of the password with 1,000 rounds: 20 bytes in base64. The first sign-in
+   * replaces it.
+   */
+  hash: string;
   /** Whether the user is disabled. */
   disabled: boolean;
 }
@@ -722,16 +725,16 @@ export const SetUserRequest: MessageFns<SetUserRequest> = {
 };
 
 function createBaseSetUserRequest_Imported(): SetUserRequest_Imported {
-  return { salt: Buffer.alloc(0), hash: Buffer.alloc(0), disabled: false };
+  return { salt: "", hash: "", disabled: false };
 }
 
 export const SetUserRequest_Imported: MessageFns<SetUserRequest_Imported> = {
   encode(message: SetUserRequest_Imported, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.salt.length !== 0) {
-      writer.uint32(10).bytes(message.salt);
+    if (message.salt !== "") {
+      writer.uint32(10).string(message.salt);
     }
-    if (message.hash.length !== 0) {
-      writer.uint32(18).bytes(message.hash);
+    if (message.hash !== "") {
+      writer.uint32(18).string(message.hash);
     }
     if (message.disabled !== false) {
       writer.uint32(24).bool(message.disabled);
@@ -757,7 +760,7 @@ export const SetUserRequest_Imported: MessageFns<SetUserRequest_Imported> = {
               break;
             }
 
-            message.salt = Buffer.from(reader.bytes());
+            message.salt = reader.string();
             continue;
           }
           case 2: {
@@ -765,7 +768,7 @@ export const SetUserRequest_Imported: MessageFns<SetUserRequest_Imported> = {
               break;
             }
 
-            message.hash = Buffer.from(reader.bytes());
+            message.hash = reader.string();
             continue;
           }
           case 3: {

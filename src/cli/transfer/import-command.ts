@@ -29,7 +29,7 @@ The file has one JSON object per line, or is a JSON array of them. It may be com
   {"stream":"orders-1","type":"order-placed","data":{"total":10},"id":"…","tags":["vip"],"metadata":{"user":"ann"}}
 "stream" and "type" are required. "data" is JSON and is stored exactly as written; use "dataText" for text or "dataBase64"
 for any other bytes. "metadata" has the same three forms. "contentType" defaults to the type of the form. "revision",
-"position" and "createdAt", which export writes, are ignored: the store assigns its own. A line with "streamMetadata" sets
+"position" and "createdAt", which export writes, are ignored unless a flag keeps them. A line with "streamMetadata" sets
 the retention, access control and custom metadata of its stream; with "tombstone":true, it closes the stream for good.
 An exported link gets the revision that its event has in this store.
 

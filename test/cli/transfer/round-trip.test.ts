@@ -93,8 +93,8 @@ async function answers(client: GraveyarClient, detail: Detail): Promise<unknown[
 }
 
 async function graveyar({ address }: GrpcService, ...args: string[]): Promise<string> {
-  const { code, stderr } = await runInProcess([...args, '--address', address]);
-  expect(code, stderr).toBe(0);
+  const { code, stdout, stderr } = await runInProcess([...args, '--address', address]);
+  expect(code, stdout + stderr).toBe(0);
   return stderr;
 }
 
@@ -180,6 +180,8 @@ it('copies a store by export and import, resumed at any point, or directly', { t
         });
       await copies('copied', whole, '--keep-times');
       await copies('copied', resumed);
+      await graveyar(source, 'export', `${whole}.kept`, '--keep-revisions');
+      await copies('exact', `${whole}.kept`, '--keep-revisions');
       await copies('foreign', '--from', `kurrentdb://${source.address}?tls=false`);
     }),
   );

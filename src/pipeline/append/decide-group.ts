@@ -12,6 +12,7 @@ import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { defined } from '../../lib/assert.ts';
+import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { formatEventTime } from '../../lib/text/event-time.ts';
 import type { Store } from '../../ports/store.ts';
@@ -39,6 +40,12 @@ const EARLIEST_MICROS = 1;
 
 /** A jump copies its stream's metadata, which the size of the request does not account for. */
 const COPIED_BYTES_MAX = 4 * MiB;
+
+/**
+ * A group reads so many positions of repeated events at a time. A thousand reads at once would delay
+ * all other reads, so that the leader would count as stalled, and the next one too at the retry.
+ */
+const LOOKUPS_MAX = 8;
 
 export interface DecidedGroup {
   /** In the order of the group, without appends that were answered before. */
@@ -75,6 +82,7 @@ export function decideGroup(
   const postponed: PendingAppend[] = [];
   let { awaitsImport } = time;
   const copies = { bytes: 0 };
+  const sources = { view, inFlight, store, lookups: new ConcurrencyLimit(LOOKUPS_MAX) };
 
   /** Returns null if the condition of the append needs a search. */
   const decideOne = (append: Append, pending: PendingAppend | null): Answer | null => {
@@ -86,7 +94,7 @@ export function decideGroup(
     const decision = decide(append, view, { nextPosition: inFlight.nextPosition, createdAt });
     if (decision.kind === 'condition-unknown') return null;
     if (decision.kind === 'rejected') return decision.error;
-    if (decision.kind === 'duplicate') return locateDuplicate(decision, { view, inFlight, store });
+    if (decision.kind === 'duplicate') return locateDuplicate(decision, sources);
     const refusal =
       (time.clock.isHeld ? refusalOfOldTime(append, view) : null) ??
       (pending?.append.isSequence === true ? refusalOfOtherTime(asked ?? createdAt, createdAt) : null) ??
@@ -198,6 +206,7 @@ interface PositionSources {
   readonly view: DecisionOverlay;
   readonly inFlight: InFlightState;
   readonly store: Store;
+  readonly lookups: ConcurrencyLimit;
 }
 
 /**
@@ -223,10 +232,9 @@ async function locateDuplicate(
 
 async function locatePart(part: DuplicatePart, sources: PositionSources): Promise<AppendResult> {
   const { streamId, firstRevision, lastRevision } = part;
-  const [firstPosition, lastPosition] = await Promise.all([
-    positionOf(streamId, firstRevision, sources),
-    positionOf(streamId, lastRevision, sources),
-  ]);
+  const first = positionOf(streamId, firstRevision, sources);
+  const last = lastRevision === firstRevision ? first : positionOf(streamId, lastRevision, sources);
+  const [firstPosition, lastPosition] = await Promise.all([first, last]);
   return { firstRevision, lastRevision, firstPosition, lastPosition, duplicate: true };
 }
 
@@ -268,12 +276,13 @@ async function locateDeletion(
 async function positionOf(
   streamId: string,
   revision: number,
-  { view, inFlight, store }: PositionSources,
+  { view, inFlight, store, lookups }: PositionSources,
 ): Promise<number> {
   const head = view.stream(streamId)?.head;
   if (revision === head?.lastRevision) return head.lastPosition;
   if (revision === 0 && head !== undefined) return head.streamNumber;
-  const position = inFlight.stream(streamId)?.positionOf(revision) ?? (await store.positionOf(streamId, revision));
+  const position =
+    inFlight.stream(streamId)?.positionOf(revision) ?? (await lookups.run(() => store.positionOf(streamId, revision)));
   if (position !== null) return position;
   const reason = `stream "${streamId}" was deleted while the append was decided`;
   throw new StoreError('OUTCOME_UNKNOWN', `${reason}; repeat the append`, { reason });

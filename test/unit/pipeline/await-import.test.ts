@@ -55,3 +55,22 @@ it('limits a sequence to 1,000 plain appends', () => {
   expect(() => validateTransaction(sequence(...parts))).toThrow('1,000');
   expect(() => validateTransaction(sequence({ ...part('$$s', [1]), change: 'delete' }))).toThrow('deletions');
 });
+
+it('finds the positions of a repeated sequence with one read for each event, and few at a time', async () => {
+  const store = await MemoryStore.open(new ManualClock());
+  const pipeline = createPipeline(store);
+  onTestFinished(() => pipeline.stop().then(() => store.close()));
+  const append = sequence(...Array.from({ length: 100 }, (_, n) => at(1, n)));
+  const first = await pipeline.append(append, signal);
+  await store.awaitLinearizable(signal);
+  const positionOf = store.positionOf.bind(store);
+  const running: number[] = [];
+  let ended = 0;
+  store.positionOf = (...place) => {
+    running.push(running.length + 1 - ended);
+    return positionOf(...place).finally(() => (ended += 1));
+  };
+  expect(await pipeline.append(append, signal)).toEqual(first.map((result) => ({ ...result, duplicate: true })));
+  // The head of the stream has the positions of its first and last event.
+  expect([running.length, Math.max(...running)]).toEqual([98, 8]);
+});

@@ -8,6 +8,8 @@ import { grouped } from './table.ts';
 export interface ProgressOptions extends StatusLineOptions {
   /** The unit of the count, for example `events`. */
   readonly unit: string;
+  /** Returns a few words that follow the counts. */
+  readonly remark?: () => string;
 }
 
 const BAR_WIDTH = 24;
@@ -24,13 +26,11 @@ export class Progress {
   #count = 0;
   #fraction: number | null = null;
   readonly #status: StatusLine;
-  /** A few words that follow the counts. */
-  remark = '';
 
   constructor(options: ProgressOptions) {
     this.#options = options;
     this.#startedAt = options.clock.monotonicMillis();
-    this.#status = new StatusLine(options, () => `${this.line()}  ${this.remark}`.trimEnd());
+    this.#status = new StatusLine(options, () => `${this.line()}  ${options.remark?.() ?? ''}`.trimEnd());
   }
 
   /**

@@ -1,5 +1,5 @@
 // A move into three members, while a writer and two subscribers use the source. The target's leader
-// and the import are killed on the way, and the source is down for a while.
+// and the import are killed on the way, and each store is down for a while.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { credentials } from '@grpc/grpc-js';
@@ -91,16 +91,22 @@ it('subscribers go on exactly where they were', async () => {
 
   const args = ['import', '--from', member.url, '--address', cluster.nodes.map(({ address }) => address).join()];
   let status = '';
-  const follow = (): (() => Promise<unknown>) => {
-    const child = spawn(process.execPath, graveyarArguments(...args, '--follow'), { env: cleanEnvironment() });
+  const follow = (...flags: string[]): (() => Promise<unknown>) => {
+    const child = spawn(process.execPath, graveyarArguments(...args, '--follow', ...flags), {
+      env: cleanEnvironment(),
+    });
     const exited = once(child, 'exit');
     child.stderr.on('data', (text) => (status += String(text)));
     onTestFinished(() => void child.kill('SIGKILL'));
     return () => (child.kill('SIGKILL'), exited);
   };
   const keepsUp = async (): Promise<void> => {
-    const goal = written.length + 20;
-    await expect.poll(async () => (await client.readAll().toArray()).length >= goal || status, WAIT).toBe(true);
+    const goal = (source.all.at(-1)?.commit ?? 0) + 1000;
+    const reached = async (): Promise<boolean> => {
+      const [last] = await client.readAll({ direction: 'backwards', limit: 1 }).toArray();
+      return (last?.sourcePosition?.commit ?? 0) >= goal;
+    };
+    await expect.poll(async () => (await reached()) || status, WAIT).toBe(true);
   };
   const killLeader = async (): Promise<void> => {
     const leader = await cluster.leader();
@@ -114,7 +120,11 @@ it('subscribers go on exactly where they were', async () => {
   await keepsUp();
   await expect.poll(() => status, WAIT).toMatch(/lag [\d.]+ s/);
   await kill();
-  kill = follow();
+  kill = follow('--timeout', '5s');
+  await keepsUp();
+  await Promise.all(cluster.nodes.map((node) => node.kill()));
+  await expect.poll(() => status, WAIT).toContain('cannot write to this store');
+  await Promise.all(cluster.nodes.map((node) => node.start()));
   await keepsUp();
   member.stop();
   await expect.poll(() => status, WAIT).toContain('cannot read from');

@@ -87,18 +87,16 @@ export async function importStore(
 
 /** Ends only with an error or an interruption. */
 async function follow(move: Move, follower: SourceFollower, sink: EventSink): Promise<never> {
-  const { clock, interrupted, onStatus } = move;
+  const { clock, interrupted, onCaughtUp } = move;
   for (let savedAt = -Infinity; ;) {
     const askedAt = clock.monotonicMillis();
-    const changed = await follower.catchUp();
+    await follower.catchUp();
     await sink.flush();
+    onCaughtUp(askedAt);
     if (askedAt - savedAt >= CHECKPOINT_MILLIS) {
       await follower.save();
       savedAt = askedAt;
     }
-    // This store now has all that the source had when it was asked.
-    const lag = (clock.monotonicMillis() - askedAt) / 1000;
-    onStatus(changed === null ? 'lag 0 s, caught up' : `lag ${lag.toFixed(1)} s`);
     await delay(clock, POLL_MILLIS, interrupted);
   }
 }

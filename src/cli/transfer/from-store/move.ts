@@ -26,6 +26,8 @@ export interface StoreImportOptions {
    * read, and by how many microseconds the last event is older than the source's newest one.
    */
   readonly onProgress: (events: number, fraction: number, lagMicros: number) => void;
+  /** The target has all events that the source had at this monotonic time, in milliseconds. */
+  readonly onCaughtUp: (at: number) => void;
   /** Gets a few words on what the import does now. */
   readonly onStatus: (status: string) => void;
 }

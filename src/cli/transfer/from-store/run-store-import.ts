@@ -3,16 +3,20 @@
  */
 import { readFileSync } from 'node:fs';
 import { openTls } from '../../../client/connection/open-tls.ts';
+import { GraveyarError } from '../../../client/index.ts';
+import type { GraveyarClient } from '../../../client/index.ts';
 import { EXIT } from '../../../exit/exit-code.ts';
 import { CommandFailure, stopIfInterrupted } from '../../../exit/failure.ts';
 import { parseConnectionString, PASSWORD_VARIABLE } from '../../../grpc/kurrent/source/connection-string.ts';
 import { SourceCalls, SourceError } from '../../../grpc/kurrent/source/source-calls.ts';
 import { SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
+import { delay } from '../../../lib/clock.ts';
 import { Progress } from '../../progress.ts';
 import { withClient } from '../../server-address.ts';
 import type { ServerFlags } from '../../server-address.ts';
 import { warningsTo } from '../../terminal.ts';
 import type { Terminal } from '../../terminal.ts';
+import { newestTime } from '../probes.ts';
 import { importStore } from './import-store.ts';
 import type { StoreImportResult } from './import-store.ts';
 import type { StoreImportOptions } from './move.ts';
@@ -27,6 +31,8 @@ export interface StoreImportFlags extends ServerFlags {
   readonly dryRun?: boolean;
 }
 
+const RETRY_MILLIS = 1000;
+
 /** Imports the store with the connection string `from`. */
 export async function runStoreImport(
   from: string,
@@ -37,8 +43,15 @@ export async function runStoreImport(
   const { follow = false, eventsOnly = follow, takeOver = false, originalTimes = false, dryRun = false } = flags;
   const calls = openSource(from, terminal);
   const source = new SourceStore(calls);
-  const progress = new Progress({ clock, stream: terminal.stderr, unit: 'events' });
-  let copied = 0;
+  let [copied, status, backlogMicros] = [0, '', 0];
+  let caughtUpAt: number | null = null;
+  // The lag is computed when it is shown, so it also grows while a call hangs.
+  const lag = (): string =>
+    caughtUpAt === null
+      ? `catching up, lag at least ${Math.max(0, Math.round(backlogMicros / 1e6))} s`
+      : `lag ${((clock.monotonicMillis() - caughtUpAt) / 1000).toFixed(1)} s`;
+  const remark = (): string => (follow ? `${lag()}  ${status}` : status);
+  const progress = new Progress({ clock, stream: terminal.stderr, unit: 'events', remark });
   const options: StoreImportOptions = {
     exclude: new Set(flags.exclude),
     eventsOnly,
@@ -50,18 +63,23 @@ export async function runStoreImport(
     interrupted,
     onProgress: (events, fraction, lagMicros) => {
       copied = events;
-      progress.update(events, fraction);
-      if (follow) progress.remark = `lag ${Math.max(0, Math.round(lagMicros / 1e6))} s`;
+      backlogMicros = lagMicros;
+      status = '';
+      progress.update(events, caughtUpAt === null ? fraction : null);
     },
-    onStatus: (status) => {
+    onCaughtUp: (at) => {
+      caughtUpAt = at;
+      options.onStatus('');
+    },
+    onStatus: (text) => {
+      status = text;
       progress.update(copied, null);
-      progress.remark = status;
     },
   };
   try {
     await source.checkAdministrator();
     if (follow) calls.outlastOutages(options.onStatus);
-    const result = await withClient(flags, terminal, (client) => importStore(source, client, options));
+    const result = await withClient(flags, terminal, (client) => outlastTarget(source, client, options));
     options.onStatus('');
     return { ...result, seconds: progress.seconds };
   } catch (error) {
@@ -70,6 +88,26 @@ export async function runStoreImport(
   } finally {
     calls.close();
     progress.finish();
+  }
+}
+
+/** An import that follows goes on from its checkpoint when the target is available again. */
+async function outlastTarget(
+  source: SourceStore,
+  client: GraveyarClient,
+  options: StoreImportOptions,
+): Promise<StoreImportResult> {
+  // A wrong address fails here, before any waiting.
+  if (options.follow) await newestTime(client);
+  for (;;) {
+    try {
+      return await importStore(source, client, options);
+    } catch (error) {
+      if (!options.follow || !(error instanceof GraveyarError)) throw error;
+      if (!error.retryable && error.code !== 'DEADLINE_EXCEEDED') throw error;
+      options.onStatus(`cannot write to this store: ${error.message}`);
+      await delay(options.clock, RETRY_MILLIS, options.interrupted);
+    }
   }
 }
 

@@ -60,6 +60,8 @@ const WALL_CLOCK_READERS = new Set([
   'src/security/accounts/admin-reset.ts',
   'src/cli/access/reset-admin.ts',
   'src/cli/events/follow-until.ts',
+  'src/cli/transfer/from-store/settle-streams.ts',
+  'src/cli/transfer/from-store/stream-plan.ts',
   'src/security/authentication/authenticator.ts',
   'src/jobs/projections/status/status.ts',
   'src/security/open-operations.ts',

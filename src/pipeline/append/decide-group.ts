@@ -42,8 +42,8 @@ const EARLIEST_MICROS = 1;
 const COPIED_BYTES_MAX = 4 * MiB;
 
 /**
- * A group reads so many positions of repeated events at a time. A thousand reads at once would delay
- * all other reads, so that the leader would count as stalled, and the next one too at the retry.
+ * A group looks up this many positions of repeated events at a time. A thousand lookups at once
+ * delay all other reads, so the leader would count as stalled, and at each retry its successor too.
  */
 const LOOKUPS_MAX = 8;
 

@@ -22,7 +22,7 @@ describe('an import from KurrentDB', () => {
     const { source, client, move, revisions } = await moving();
     const streams = ['cut', 'patchy', 'empty', 'lowered', 'again', 'gone', 'closed'];
     for (const stream of streams) source.fill(stream, 4);
-    source.setMetadata('cut', '{"$tb":2,"ticks":638712864000000001}', 2);
+    source.setMetadata('cut', '{"$tb":2,"ticks":638712864000000001,"huge":1e999}', 2);
     source.scavenge('cut', 0);
     source.setMetadata('patchy', '{"$maxCount":1}', 3);
     source.scavenge('patchy', 1);
@@ -38,7 +38,9 @@ describe('an import from KurrentDB', () => {
     expect(await move()).toMatchObject({ events: 24, duplicates: 23, renumbered: [], findings: [], isComplete: true });
     const expected = [[2, 3], [3], [], [1, 2, 3], [4], 'STREAM_NOT_FOUND', 'STREAM_TOMBSTONED'];
     expect(await Promise.all(streams.map(revisions))).toEqual(expected);
-    expect((await client.readStream('$$cut').toArray()).at(-1)?.text()).toBe('{"$tb":2,"ticks":638712864000000001}');
+    expect((await client.readStream('$$cut').toArray()).at(-1)?.text()).toBe(
+      '{"$tb":2,"ticks":638712864000000001,"huge":1e999}',
+    );
     expect(await client.append('empty', [{ type: 't' }], { expectedVersion: 3 })).toMatchObject({ lastRevision: 4 });
     expect(await client.append('gone', [{ type: 't' }])).toMatchObject({ lastRevision: 4 });
     expect(await move()).toMatchObject({ events: 24, duplicates: 24 });

@@ -139,7 +139,7 @@ export class EventCopy implements EventSink {
     throw new CommandFailure(`another client has written to the stream "${streamId}" of this store; ${ANEW}`);
   }
 
-  /** Mostly, these events lie before a gap that a scavenge has left, and are removed in both stores. */
+  /** Most missing events lie before a gap from a scavenge, and are removed in both stores. */
   #noteMissing(missing: readonly Sent[]): Promise<void> {
     const { client, ledger } = this.#move;
     const byStream = Map.groupBy(missing, ({ sourceName }) => sourceName);

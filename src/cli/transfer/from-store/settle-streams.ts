@@ -8,6 +8,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { WrongExpectedVersionError } from '../../../client/index.ts';
 import type { GraveyarClient, StreamMetadata } from '../../../client/index.ts';
 import { stopIfInterrupted } from '../../../exit/failure.ts';
+import { stringifyWithDigits } from '../../../lib/text/exact-json.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { firstDifference, forEachStream, isCopy, readEdge } from './compare-stream.ts';
 import type { Edge } from './compare-stream.ts';
@@ -122,6 +123,9 @@ function span(first: Edge['event'], last: Edge['event']): string {
 
 /** Ignores the truncation, because the store shows that only as far as it took effect. */
 function isSame(stored: StreamMetadata, wanted: StreamMetadata): boolean {
-  const plain = (metadata: StreamMetadata): unknown => JSON.parse(JSON.stringify({ ...metadata, truncateBefore: 0 }));
+  const plain = ({ custom = {}, ...rules }: StreamMetadata): unknown => [
+    { ...rules, truncateBefore: 0 },
+    stringifyWithDigits(custom),
+  ];
   return isDeepStrictEqual(plain(stored), plain(wanted));
 }

@@ -68,7 +68,7 @@ function isAcl(json: string): boolean {
   return acl !== null && Object.entries(acl).every(([name, names]) => ACL_NAMES.includes(name) && isList(names));
 }
 
-/** Matches a string in either kind of quotes, a word with the colon after it, or a trailing comma. */
+/** Matches a quoted string, a word with the colon after it, or a trailing comma. */
 const LENIENT = /(["'])((?:(?!\1)[^\\]|\\.)*)\1?|([\w$]+)(\s*:)?|,(?=\s*[}\]])/gsu;
 
 /** Rewrites single quotes, names without quotes and trailing commas. Numbers keep their digits. */

@@ -56,7 +56,7 @@ const TEMPORARY = new Set([
   Code.RESOURCE_EXHAUSTED,
 ]);
 
-/** grpc-js reports all failures of a connection as UNAVAILABLE, so only the text tells them apart. */
+/** grpc-js reports every failed connection as UNAVAILABLE, so only the text has the cause. */
 const CONNECTION_ADVICE = [
   [/altnames|does not match/iu, "connect by a host name that the source's certificate lists"],
   [/certificate (has expired|is not yet valid)/iu, "renew the source's certificate, or correct this machine's clock"],

@@ -51,7 +51,7 @@ export class SourceStore {
     this.#calls = calls;
   }
 
-  /** Rejects unless the user is an administrator. From others, a store may silently hide streams. */
+  /** Rejects unless the user is an administrator. A store may hide streams from other users. */
   async checkAdministrator(): Promise<void> {
     // Unlike `$settings`, this name is a system stream both in KurrentDB and in graveyar_db.
     await this.last('$graveyar-import');

@@ -42,6 +42,8 @@ export interface StreamMetadata {
   readonly maxAgeSeconds?: number;
   /** Removes the existing events below this revision. */
   readonly truncateBefore?: number;
+  /** Keeps no ids of removed appends. That saves space, but a retry of one counts as new. */
+  readonly forgetRemovedIds?: boolean;
   readonly acl?: StreamAcl;
   /**
    * Further members, stored as a JSON object. A number with more digits than `number` holds is read
@@ -133,8 +135,8 @@ export function deletionMessage(
 
 /** Converts metadata to its message. Throws InvalidArgumentError. */
 export function metadataMessage(metadata: StreamMetadata): MetadataMessage {
-  checkKeys(metadata, ['maxCount', 'maxAgeSeconds', 'truncateBefore', 'acl', 'custom'], 'metadata');
-  const { maxCount, maxAgeSeconds, truncateBefore, acl, custom } = metadata;
+  checkKeys(metadata, ['maxCount', 'maxAgeSeconds', 'truncateBefore', 'forgetRemovedIds', 'acl', 'custom'], 'metadata');
+  const { maxCount, maxAgeSeconds, truncateBefore, forgetRemovedIds, acl, custom } = metadata;
   if (acl !== undefined) checkKeys(acl, ACL_LISTS, 'metadata.acl');
   const roles = (list: keyof StreamAcl): Roles | undefined =>
     acl?.[list] === undefined ? undefined : { names: checkList(acl[list], `metadata.acl.${list}`, checkText) };
@@ -142,6 +144,8 @@ export function metadataMessage(metadata: StreamMetadata): MetadataMessage {
     maxCount: checkOptionalWhole(maxCount, 'metadata.maxCount'),
     maxAgeSeconds: checkOptionalWhole(maxAgeSeconds, 'metadata.maxAgeSeconds'),
     truncateBefore: checkOptionalWhole(truncateBefore, 'metadata.truncateBefore'),
+    forgetRemovedIds:
+      forgetRemovedIds === undefined ? undefined : checkBoolean(forgetRemovedIds, 'metadata.forgetRemovedIds'),
     acl: acl && {
       read: roles('read'),
       write: roles('write'),
@@ -167,7 +171,8 @@ function customText(custom: StreamMetadata['custom']): string {
   }
 }
 
-function fromMessage({ maxCount, maxAgeSeconds, truncateBefore, acl, custom }: MetadataMessage): StreamMetadata {
+function fromMessage(message: MetadataMessage): StreamMetadata {
+  const { maxCount, maxAgeSeconds, truncateBefore, forgetRemovedIds, acl, custom } = message;
   const lists = ACL_LISTS.flatMap((list) => {
     const names = acl?.[list]?.names;
     return names === undefined ? [] : [[list, names] as const];
@@ -176,6 +181,7 @@ function fromMessage({ maxCount, maxAgeSeconds, truncateBefore, acl, custom }: M
     ...(maxCount === undefined ? {} : { maxCount }),
     ...(maxAgeSeconds === undefined ? {} : { maxAgeSeconds }),
     ...(truncateBefore === undefined ? {} : { truncateBefore }),
+    ...(forgetRemovedIds === undefined ? {} : { forgetRemovedIds }),
     ...(acl === undefined ? {} : { acl: Object.fromEntries(lists) }),
     ...(custom === '' ? {} : { custom: parseWithDigits(custom) }),
   };

@@ -1,6 +1,7 @@
 /**
  * Constructs the parts of one member, each from earlier ones. Must not start anything.
  */
+import { LEVEL_0_5 } from '../domain/feature-level.ts';
 import { reclaimableBelow } from '../domain/removal/archive-checkpoint.ts';
 import { BUILD_VERSION } from '../lib/build-info.ts';
 import type { MemberInfo } from '../ports/cluster-admin.ts';
@@ -13,6 +14,7 @@ import { Handover } from './leadership/handover.ts';
 import { addressesOf } from './member-options.ts';
 import type { Beginning, MemberAddresses } from './member-options.ts';
 import { MemberContacts } from './attestation/member-contacts.ts';
+import { refusalAtLevel } from './membership/feature-support.ts';
 import { MemberReports } from './membership/member-report.ts';
 import { ToldVoters } from './attestation/told-voters.ts';
 import { VotePermission } from './attestation/vote-permission.ts';
@@ -216,7 +218,7 @@ function assembleDriver(memberParts: MemberParts) {
   const indexBuilder = assembleIndexBuilder(parts);
   const reclaimer = new Reclaimer({
     indexes: indexBuilder,
-    state: state.reclaimable,
+    state: { ...state.reclaimable, hasOlderMembers: () => refusalAtLevel({ ...parts, driver }, LEVEL_0_5) !== null },
     clock,
     report: (message, fields) => {
       logger.info(message, fields);

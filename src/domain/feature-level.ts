@@ -11,9 +11,9 @@
  * - 5: likewise the definitions that release 0.4.0 adds.
  * - 6: likewise those of release 0.5.0.
  */
-import type { Append } from './append.ts';
+import type { Append, StreamAppend } from './append.ts';
 import { StoreError } from './errors.ts';
-import { isMoveStream, isSystemStream, SYSTEM_PREFIX } from './removal/stream-metadata.ts';
+import { isMoveStream, isSystemStream, readMetadataRules, SYSTEM_PREFIX } from './removal/stream-metadata.ts';
 
 /** The level of members that do not report one. */
 export const FIRST_LEVEL = 1;
@@ -45,6 +45,7 @@ const FEATURES = [
   [LEVEL_0_5, 'the history of sources that were added to projections'],
   [LEVEL_0_5, 'the default ACL'],
   [LEVEL_0_5, 'imports that keep revisions and positions'],
+  [LEVEL_0_5, 'forgetRemovedIds'],
 ] as const;
 
 export type Feature = (typeof FEATURES)[number][1];
@@ -57,9 +58,13 @@ export function featuresAbove(level: number): Feature[] {
 /** The level that a member needs to apply the append. */
 export function levelOf({ streams, level }: Append): number {
   if (level !== undefined) return level;
-  if (streams.some(({ streamId }) => isMoveStream(streamId))) return LEVEL_0_5;
+  if (streams.some((part) => isMoveStream(part.streamId) || asksToForget(part))) return LEVEL_0_5;
   if (streams.some(({ streamId }) => streamId.startsWith(SYSTEM_PREFIX) && !isSystemStream(streamId))) return 3;
   return streams.some(({ change, erasure }) => change !== undefined || erasure !== undefined) ? 2 : FIRST_LEVEL;
+}
+
+function asksToForget({ change, events }: StreamAppend): boolean {
+  return change === 'set' && events.some(({ data }) => readMetadataRules(data).forgetRemovedIds);
 }
 
 /** The error for a change that this member cannot apply. */

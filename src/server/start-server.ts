@@ -58,6 +58,7 @@ import { openOperatorToken } from './access/operator-token-file.ts';
 import { untilCompacted } from './resources/compaction-wait.ts';
 import { MemberAudit } from './access/member-audit.ts';
 import { openAccess } from './access/open-access.ts';
+import { keepTruncatingAudit } from './access/truncate-audit.ts';
 import { openWebhooks } from './access/open-webhooks.ts';
 import { openBackups } from './open-backups.ts';
 import type { ServedBackups } from './open-backups.ts';
@@ -129,13 +130,9 @@ export async function startServer(settings: Settings, context: ServerContext): P
     started.pipeline = pipeline;
     started.stopNoting = await keepIdleTime(settings, { node, eventClock: pipeline.appends.eventClock, clock, logger });
     reportMemory(registry, memory, accounts, { pipeline, store: node.store });
-    started.stopMarking = appendTimeEvents({
-      pipeline,
-      store: node.store,
-      clock,
-      logger,
-      leads: () => node.admin.leader().self,
-    });
+    const upkeep = { pipeline, store: node.store, clock, logger, leads: () => node.admin.leader().self };
+    started.stopMarking = appendTimeEvents(upkeep);
+    started.stopTruncatingAudit = keepTruncatingAudit(upkeep, settings.auditRetention);
 
     const access = openAccess(settings, { ...context, pipeline, node, audit, adminPassword, operatorToken, registry });
     started.access = access;

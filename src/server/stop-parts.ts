@@ -20,6 +20,7 @@ export interface StartedParts {
   stopCollecting?: () => void;
   stopWatching?: () => void;
   stopMarking?: () => void;
+  stopTruncatingAudit?: () => void;
   stopComparing?: () => void;
   stopNoting?: () => Promise<void>;
   tls?: ServerTls;
@@ -56,6 +57,7 @@ export async function stopParts(
   parts.stopCollecting?.();
   parts.stopWatching?.();
   parts.stopMarking?.();
+  parts.stopTruncatingAudit?.();
   parts.stopComparing?.();
   const steps: readonly (() => unknown)[] = [
     () => Promise.all([groups?.stop(), backups?.stop(), parts.projections?.close()]),

@@ -100,6 +100,17 @@ describe('graveyar stream', () => {
     expect((await graveyar('stream', 'show', 'copy')).stdout).toContain('max count  2\n');
   });
 
+  it('sets, exports and removes forgetRemovedIds', async () => {
+    const isShown = async (name: string): Promise<boolean> =>
+      (await graveyar('stream', 'show', name)).stdout.includes('forgets    the ids of removed events\n');
+    await graveyar('stream', 'set', 'meter', '--forget-removed-ids');
+    await graveyar('stream', 'set', 'meter', '--max-count', '3', '--yes');
+    const lines = (await graveyar('export', '-')).stdout.split('\n').filter((line) => line.includes('"meter"'));
+    await run(['import', '-'], lines.join('\n').replaceAll('"meter"', '"meter-copy"'));
+    await graveyar('stream', 'set', 'meter', '--no-forget-removed-ids');
+    expect([await isShown('meter'), await isShown('meter-copy')]).toEqual([false, true]);
+  });
+
   it('removes nothing without confirmation', async () => {
     await fill('kept', 3);
     const asked = await graveyar('stream', 'delete', 'kept');

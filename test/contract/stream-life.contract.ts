@@ -4,7 +4,7 @@
  * against the interface of the pipeline. Nothing else may write while it runs.
  */
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished } from 'vitest';
 import { isStoreError } from '../../src/domain/errors.ts';
 import { metadataStreamOf } from '../../src/domain/removal/stream-metadata.ts';
 import type { EventPipeline } from '../../src/pipeline/event-pipeline.ts';
@@ -99,6 +99,34 @@ export function streamLifeContract(title: string, open: () => Promise<LifeSubjec
 /** Defines a suite about the ids of removed events. */
 export function forgottenIdsContract(title: string, open: () => Promise<LifeSubject>): void {
   describe(`event ids of removed events on ${title}`, () => {
+    it.each(['"$maxCount":2', '"$maxAge":3'])('are forgotten by whole appends on request, with %s', async (limit) => {
+      const { client, clock, reclaim, close } = await open();
+      onTestFinished(close);
+      const isRetry = async (...ids: number[]): Promise<boolean | undefined> => {
+        const part = { streamId: 'a', events: ids.map((id) => proposed(id)), expectedVersion: ANY };
+        const [result] = await client.append({ streams: [part], condition: null }, SIGNAL);
+        return result?.duplicate;
+      };
+      const set = async (id: number, data: string): Promise<void> => {
+        const events = [proposed(id, { type: '$metadata', data: new TextEncoder().encode(data) })];
+        const part = { streamId: metadataStreamOf('a'), events, expectedVersion: ANY, change: 'set' } as const;
+        await client.append({ streams: [part], condition: null }, SIGNAL);
+      };
+      await set(20, `{${limit},"$forgetRemovedIds":true}`);
+      for (const ids of [[1], [2], [3], [4, 5, 6], [7]]) {
+        clock?.jump(2000);
+        await isRetry(...ids);
+      }
+      await reclaim?.();
+      const read = { streamId: 'a', direction: 'forwards', fromRevision: null, limit: null } as const;
+      const events = await collectEvents(client.readStream({ ...read, consistency: LINEARIZABLE }, SIGNAL));
+      expect(events.map(({ revision }) => revision)).toEqual(limit.includes('Age') ? [3, 4, 5, 6] : [5, 6]);
+      expect([await isRetry(4, 5, 6), await isRetry(3), await isRetry(3)]).toEqual([true, false, true]);
+      await set(21, '{"$maxCount":1}');
+      await reclaim?.();
+      expect([await isRetry(1), await isRetry(7)]).toEqual([false, true]);
+    });
+
     it('are known until the stream is deleted, and may then be used again', async () => {
       const { client, reclaim, close } = await open();
       const ids = [1, 2, 3];

@@ -2,16 +2,25 @@
  * Scenarios for what erasures cost, and for what removed events leave behind. Each throws a
  * Violation if its promise is broken.
  */
+import { isDeepStrictEqual } from 'node:util';
 import { yieldToEventLoop } from '../../src/lib/clock.ts';
 import { KiB, MiB } from '../../src/lib/sizes.ts';
+import { RecordStub, RemovedRange } from '../../src/record/removed-records.ts';
+import type { PageItem } from '../../src/record/removed-records.ts';
+import { checkState } from '../../src/storage/check/check-state.ts';
 import { SegmentLog } from '../../src/storage/log/segment-log/segment-log.ts';
 import { compactRanges, PIECE_BYTES_MAX } from '../../src/storage/reclaim/compact-ranges.ts';
+import { PagePass } from '../../src/storage/reclaim/page-pass.ts';
+import { writeRewrite } from '../../src/storage/reclaim/rewrite-pages.ts';
 import { localIndexStore } from '../../src/storage/state/indexes/local-index-store.ts';
 import { indexBlockKey, pageKey, positionOfKey } from '../../src/storage/state/keys.ts';
 import type { KeyRange } from '../../src/storage/state/keys.ts';
+import { proveSameHistory } from '../../src/transfer/backup/same-history.ts';
+import { pruneArchive } from '../../src/transfer/backup/upkeep/prune-archive.ts';
 import { ensure } from '../simulation/virtual/violation.ts';
+import { archived, History, storedIn } from '../support/backup/histories.ts';
 import { MemoryFileSystem } from '../support/disk/memory-file-system.ts';
-import { Twins } from '../support/store/state-twins.ts';
+import { answersOf, Twins } from '../support/store/state-twins.ts';
 
 const SIGNAL = new AbortController().signal;
 const DELETION = '{"$tb":9223372036854775807}';
@@ -117,4 +126,82 @@ export async function closeRangesAreJoined(): Promise<void> {
   await compactRanges(keys, pageKey, ranges, { spend: () => Promise.resolve() }, SIGNAL);
   const done = keys.compacted.map(({ gte, lt }) => `${positionOfKey(gte)}-${positionOfKey(lt)}`).join();
   ensure(done === '0-65,129-130', 'ranges with less than a file between them are joined', () => done);
+}
+
+/** Streams with their metadata, and the stubs that stay of 40 appends, one for each second. */
+const FORGETTING = [
+  ['$graveyar-job', '{"$maxCount":1}', '0,38'],
+  ['a', '{"$maxCount":3,"$forgetRemovedIds":true}', '36'],
+  ['a', '{"$maxAge":5,"$forgetRemovedIds":true}', '33'],
+] as const;
+
+function stubsIn(items: readonly PageItem[]): number[] {
+  return items.flatMap((item) => (item instanceof RecordStub ? item.firstRevision : []));
+}
+
+async function itemsIn({ reclaimed }: Twins): Promise<PageItem[]> {
+  return (await Array.fromAsync(reclaimed.records(0, 'forwards'))).flat();
+}
+
+async function twinsWith(name: string, document: string): Promise<Twins> {
+  const twins = await Twins.open();
+  await twins.play({ kind: 'change', name, document });
+  for (let i = 0; i < 40; i += 1) await twins.play({ kind: 'append', parts: [[name, 1, 3000]] });
+  return twins;
+}
+
+/** The stubs stay beside an older member, and go afterwards without changing any answer. */
+export async function forgottenEventsLeaveTheStore(): Promise<void> {
+  for (const [name, document, expected] of FORGETTING) {
+    const twins = await twinsWith(name, document);
+    const { reclaimable, appliedEnd: end } = twins.reclaimed;
+    const besideOlder = { ...reclaimable, hasOlderMembers: () => true };
+    const pass = new PagePass(besideOlder, { next: 0, end, since: end }, { clock: twins.clock, signal: SIGNAL });
+    while (!pass.done) await pass.step();
+    ensure(stubsIn(await itemsIn(twins)).length > 30, 'older members get no gap', () => document);
+    await twins.play({ kind: 'reclaim' });
+    const left = stubsIn(await itemsIn(twins)).join();
+    ensure(left === expected, 'the stubs do not grow with the appends', () => `${document}: ${left}`);
+    await twins.play({ kind: 'change', name, document: '{}' });
+    const answers = await Promise.all(
+      [twins.plain, twins.reclaimed].map((state) => answersOf(state, twins.decider.log)),
+    );
+    ensure(isDeepStrictEqual(answers[0], answers[1]), 'reclaiming changes no answer', () => document);
+    const { problems } = await checkState(twins.reclaimedKeys);
+    ensure(problems.length === 0, 'forgotten events are no damage', () => JSON.stringify(problems));
+  }
+}
+
+/** The oldest event that is not removed disappears as a forgotten one would. */
+export async function lostEventIsDamage(): Promise<void> {
+  for (const [name, document, newestRemoved] of FORGETTING.slice(1)) {
+    const twins = await twinsWith(name, document);
+    await twins.play({ kind: 'reclaim' });
+    const position = Number(newestRemoved) + 2;
+    const before = (await itemsIn(twins)).filter(({ firstPosition }) => firstPosition === position);
+    const after = before.map(({ createdAt }) => RemovedRange.of(position, 1, createdAt));
+    await twins.reclaimedKeys.write((batch) =>
+      writeRewrite(batch, { position, before, after, endedStreams: [] }, false),
+    );
+    const kinds = (await checkState(twins.reclaimedKeys)).problems.map(({ kind }) => kind).join();
+    ensure(kinds === 'gap', 'the check finds the gap', () => `${document}: ${kinds}`);
+    const read = await Array.fromAsync(twins.reclaimed.reads.readStream(name, 0, 'forwards')).then(() => '', String);
+    ensure(read.includes('is missing'), 'a read finds the gap', () => `${document}: ${read}`);
+  }
+}
+
+/** A store continues an archive whose newest events it has forgotten, and a prune drops them. */
+export async function forgottenEventsLeaveTheArchive(): Promise<void> {
+  for (const [name, document, expected] of FORGETTING) {
+    const history = new History().setMetadata(name, document).append(name).append(name);
+    const early = await archived(new Map(), history);
+    while (history.end <= 40) history.append(name);
+    const archive = await archived(new Map(), history);
+    await pruneArchive(archive, { before: archive.lastTime, hasOlderMembers: true });
+    ensure(stubsIn(await storedIn(archive)).length > 30, 'older members get no gap', () => document);
+    await pruneArchive(archive, { before: archive.lastTime });
+    const left = stubsIn(await storedIn(archive)).join();
+    ensure(left === expected, 'the stubs do not grow with the appends', () => `${document}: ${left}`);
+    await proveSameHistory(early, history.forget(2).source());
+  }
 }

@@ -28,6 +28,7 @@ import type { KeptEvents } from './kept-events.ts';
 interface SetFlags extends ServerFlags, AclFlags {
   readonly maxCount?: number | 'none';
   readonly maxAge?: number | 'none';
+  readonly forgetRemovedIds?: boolean;
   readonly custom?: string;
   readonly yes?: boolean;
 }
@@ -85,6 +86,8 @@ export function addStreamCommand(program: Command, terminal: Terminal): void {
       'remove events older than this, in whole seconds; "none" removes the limit',
       orNone(durationArgument),
     )
+    .option('--forget-removed-ids', 'keep no ids of removed events; a retry of a removed append then counts as new')
+    .option('--no-forget-removed-ids', 'keep the ids of the events that are removed from now on')
     .option('--custom <json>', 'replace the custom metadata of the stream with this JSON object')
     .option('--yes', 'do not ask for confirmation')
     .action((name: string, flags: SetFlags) => set(name, flags, terminal));
@@ -135,6 +138,7 @@ async function show(name: string, flags: ServerFlags & { json?: boolean }, termi
         'max age',
         state.metadata.maxAgeSeconds === undefined ? 'none' : describeDuration(state.metadata.maxAgeSeconds * 1000),
       ],
+      ...(state.metadata.forgetRemovedIds === true ? [['forgets', 'the ids of removed events']] : []),
       ...aclLines(state.metadata.acl),
       ...(state.metadata.custom === undefined ? [] : [['custom', stringifyWithDigits(state.metadata.custom)]]),
     ];
@@ -143,9 +147,12 @@ async function show(name: string, flags: ServerFlags & { json?: boolean }, termi
 }
 
 async function set(name: string, flags: SetFlags, terminal: Terminal): Promise<void> {
-  const { maxCount, maxAge, custom } = flags;
-  if (maxCount === undefined && maxAge === undefined && custom === undefined && !changesAcl(flags)) {
-    throw new CommandFailure('nothing to set: give --max-count, --max-age, --custom or an --acl flag', EXIT.usage);
+  const { maxCount, maxAge, custom, forgetRemovedIds } = flags;
+  if ((maxCount ?? maxAge ?? custom ?? forgetRemovedIds) === undefined && !changesAcl(flags)) {
+    throw new CommandFailure(
+      'nothing to set: give --max-count, --max-age, --forget-removed-ids, --custom or an --acl flag',
+      EXIT.usage,
+    );
   }
   if (custom !== undefined) repeatedKeyWarnings('--custom', custom).forEach(warningsTo(terminal));
   if (typeof maxAge === 'number' && maxAge % 1000 !== 0) {
@@ -170,7 +177,7 @@ async function set(name: string, flags: SetFlags, terminal: Terminal): Promise<v
 }
 
 function withChanges(metadata: StreamMetadata, flags: SetFlags): StreamMetadata {
-  const { maxCount, maxAge, custom } = flags;
+  const { maxCount, maxAge, custom, forgetRemovedIds } = flags;
   const { maxCount: countBefore, maxAgeSeconds: ageBefore, custom: customBefore, acl: aclBefore, ...rest } = metadata;
   const acl = changedAcl(aclBefore, flags);
   const count = maxCount === undefined ? countBefore : maxCount === 'none' ? undefined : maxCount;
@@ -178,6 +185,7 @@ function withChanges(metadata: StreamMetadata, flags: SetFlags): StreamMetadata 
   const noted = custom === undefined ? customBefore : customMembers(custom);
   return {
     ...rest,
+    ...(forgetRemovedIds === undefined ? {} : { forgetRemovedIds }),
     ...(count === undefined ? {} : { maxCount: count }),
     ...(age === undefined ? {} : { maxAgeSeconds: age }),
     ...(acl === undefined ? {} : { acl }),

@@ -32,12 +32,13 @@ export interface MetadataLine {
 interface LineMetadata {
   readonly maxCount?: number;
   readonly maxAgeSeconds?: number;
+  readonly forgetRemovedIds?: boolean;
   readonly acl?: { readonly [List in keyof StreamAcl]?: readonly string[] };
   readonly custom?: Readonly<Record<string, unknown>>;
 }
 
 const KEYS = new Set(['stream', 'id', 'revision', 'position', 'createdAt', 'streamMetadata', 'tombstone']);
-const METADATA_KEYS = new Set(['maxCount', 'maxAgeSeconds', 'acl', 'custom']);
+const METADATA_KEYS = new Set(['maxCount', 'maxAgeSeconds', 'forgetRemovedIds', 'acl', 'custom']);
 
 /**
  * The line for an event of a metadata stream, without a newline. Null when there is nothing to
@@ -68,11 +69,12 @@ export function formatMetadataLine(event: RecordedEvent, { late = false } = {}):
 
 /** The members of a document that mean the same in another store: all but the truncation. */
 export function portableMetadata(document: Uint8Array): LineMetadata {
-  const { maxCount, maxAgeSeconds, acl, custom } = readDocument(document);
+  const { maxCount, maxAgeSeconds, forgetRemovedIds, acl, custom } = readDocument(document);
   const lists = ACL_LISTS.flatMap((key) => (acl?.[key] == null ? [] : [[key, acl[key]] as const]));
   return {
     ...(maxCount === null ? {} : { maxCount }),
     ...(maxAgeSeconds === null ? {} : { maxAgeSeconds }),
+    ...(forgetRemovedIds === true ? { forgetRemovedIds } : {}),
     ...(acl === null ? {} : { acl: Object.fromEntries(lists) }),
     ...(custom === '' ? {} : { custom: parseExactJson(custom) as Record<string, unknown> }),
   };
@@ -96,13 +98,13 @@ export function parseMetadataLine(line: string, idOfLine: IdOfLine): MetadataLin
   }
   refuseUnknown(streamMetadata, METADATA_KEYS);
   const metadata = streamMetadata as LineMetadata;
-  const { maxCount = null, maxAgeSeconds = null, acl = null, custom } = metadata;
+  const { maxCount = null, maxAgeSeconds = null, forgetRemovedIds, acl = null, custom } = metadata;
   try {
     validateUserStreamId(stream, () => '"stream"');
     metadataMessage(metadata);
     const lists = acl === null ? null : { ...NO_LISTS, ...acl };
     const text = custom === undefined ? '' : JSON.stringify(custom);
-    writeDocument({ maxCount, maxAgeSeconds, truncateBefore: null, acl: lists, custom: text });
+    writeDocument({ maxCount, maxAgeSeconds, truncateBefore: null, forgetRemovedIds, acl: lists, custom: text });
     const given =
       id === undefined ? idOfLine(stream, line) : validateEventId(typeof id === 'string' ? id : '', () => '"id"');
     return { stream, id: given, metadata, tombstone };

@@ -25,6 +25,7 @@ export interface StreamMetadata {
   readonly maxCount: number | null;
   readonly maxAgeSeconds: number | null;
   readonly truncateBefore: number | null;
+  readonly forgetRemovedIds?: boolean | undefined;
   readonly acl: StreamAcl | null;
   /** The text of a JSON object with all other members, unchanged; empty when there are none. */
   readonly custom: string;
@@ -39,6 +40,8 @@ export const ACL_MEMBERS = {
   metadataWrite: '$mw',
 } as const;
 const RESERVED = ['$maxCount', '$maxAge', '$tb', '$acl'] as const;
+/** This name is not reserved, because earlier releases accept it in custom metadata. */
+const FORGET_REMOVED_IDS = '$forgetRemovedIds';
 
 type AclList = keyof typeof ACL_MEMBERS;
 /** The lists of an ACL, in the order in which they are written. */
@@ -59,6 +62,7 @@ export function writeDocument(metadata: StreamMetadata): Uint8Array {
   put('$tb', truncateBefore);
   put('$acl', acl === null ? null : writeAcl(acl));
   for (const [name, value] of customMembers(custom)) members.set(name, value);
+  if (metadata.forgetRemovedIds === true) put(FORGET_REMOVED_IDS, true);
   const text = [...members].map(([name, value]) => `${JSON.stringify(name)}:${value}`).join(',');
   const document = new TextEncoder().encode(`{${text}}`);
   validateMetadataSize(document);
@@ -79,15 +83,17 @@ export function validateMetadataSize({ length }: Uint8Array): void {
 
 /** Decodes a document. Total: members of the wrong type count as not set. */
 export function readDocument(document: Uint8Array): StreamMetadata {
-  const { maxCount, maxAgeSeconds, truncateBefore, deletes } = readMetadataRules(document);
+  const { maxCount, maxAgeSeconds, truncateBefore, deletes, forgetRemovedIds } = readMetadataRules(document);
   const text = new TextDecoder().decode(document);
   const parsed = parseObject(text);
-  const others = parsed === null ? [] : [...rawMembers(text)].filter(([name]) => !isReserved(name));
+  const isRule = (name: string): boolean => isReserved(name) || (forgetRemovedIds && name === FORGET_REMOVED_IDS);
+  const others = parsed === null ? [] : [...rawMembers(text)].filter(([name]) => !isRule(name));
   const custom = others.map(([name, value]) => `${JSON.stringify(name)}:${value}`).join(',');
   return {
     maxCount,
     maxAgeSeconds,
     truncateBefore: deletes ? null : truncateBefore,
+    ...(forgetRemovedIds ? { forgetRemovedIds } : {}),
     acl: readAcl(parsed?.['$acl']),
     custom: custom === '' ? '' : `{${custom}}`,
   };

@@ -31,6 +31,11 @@ export interface Retention {
   readonly maxCount: number | null;
   /** Events older than this are removed, from now on. In microseconds. */
   readonly maxAge: number | null;
+  /** Whether the ids of removed appends are forgotten. See `kept-ids.ts`. */
+  readonly forgetsIds?: true | undefined;
+  /** What was removed when {@link forgetsIds} last applied. These ids stay forgotten. */
+  readonly idsRemovedBelow?: number | undefined;
+  readonly idsRemovedBefore?: number | undefined;
   /**
    * `deleted`: the stream does not exist until its next append. `tombstoned`: it never exists
    * again. `open`: neither.
@@ -100,6 +105,10 @@ export function changeRetention(
     maxCount: rules.maxCount,
     maxAge:
       rules.maxAgeSeconds === null ? null : Math.min(rules.maxAgeSeconds * MICROS_PER_SECOND, Number.MAX_SAFE_INTEGER),
+    // A deletion copies the document, which an older leader may have stored without this rule.
+    forgetsIds: rules.forgetRemovedIds ? (rules.deletes ? previous.forgetsIds : true) : undefined,
+    idsRemovedBelow: previous.forgetsIds ? before.revision : previous.idsRemovedBelow,
+    idsRemovedBefore: previous.forgetsIds ? before.createdAt : previous.idsRemovedBefore,
     state: rules.deletes || stillDeleted ? 'deleted' : 'open',
   };
 }
@@ -134,6 +143,9 @@ export function decodeRetention(bytes: Uint8Array): Retention {
     removedBefore: count(removedBefore) ?? 0,
     maxCount: count(maxCount),
     maxAge: count(maxAge),
+    forgetsIds: fields['forgetsIds'] === true || undefined,
+    idsRemovedBelow: count(fields['idsRemovedBelow']) ?? undefined,
+    idsRemovedBefore: count(fields['idsRemovedBefore']) ?? undefined,
     state: state === 'deleted' || state === 'tombstoned' ? state : 'open',
   };
 }

@@ -31,6 +31,8 @@ export interface MetadataRules {
   readonly maxCount: number | null;
   /** `$maxAge` in seconds: older events are removed. At least 1. */
   readonly maxAgeSeconds: number | null;
+  /** `$forgetRemovedIds` is true: the stream does not recognize the retry of a removed append. */
+  readonly forgetRemovedIds: boolean;
 }
 
 /**
@@ -67,6 +69,7 @@ export function readMetadataRules(document: Uint8Array): MetadataRules {
     deletes: truncateBefore !== null && truncateBefore >= DELETED_TRUNCATION,
     maxCount: wholeNumber(members['$maxCount'], 1),
     maxAgeSeconds: wholeNumber(members['$maxAge'], 1),
+    forgetRemovedIds: members['$forgetRemovedIds'] === true,
   };
 }
 

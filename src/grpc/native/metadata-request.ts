@@ -62,6 +62,7 @@ export function readSetMetadata(message: Uint8Array): Append {
     maxCount: metadata.maxCount ?? null,
     maxAgeSeconds: metadata.maxAgeSeconds ?? null,
     truncateBefore: metadata.truncateBefore ?? null,
+    forgetRemovedIds: metadata.forgetRemovedIds,
     acl: metadata.acl === undefined ? null : fromAcl(metadata.acl),
     custom: metadata.custom,
   });
@@ -141,13 +142,15 @@ export function toVersion(message: VersionMessage | undefined, field: string): E
   }
 }
 
-function toMessage({ maxCount, maxAgeSeconds, truncateBefore, acl, custom }: StreamMetadata): MetadataMessage {
+function toMessage(metadata: StreamMetadata): MetadataMessage {
+  const { maxCount, maxAgeSeconds, truncateBefore, forgetRemovedIds, acl, custom } = metadata;
   const roles = (names: readonly string[] | null): AclMessage['read'] =>
     names === null ? undefined : { names: [...names] };
   return {
     maxCount: maxCount ?? undefined,
     maxAgeSeconds: maxAgeSeconds ?? undefined,
     truncateBefore: truncateBefore ?? undefined,
+    forgetRemovedIds,
     acl:
       acl === null
         ? undefined

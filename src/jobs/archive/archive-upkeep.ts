@@ -1,8 +1,10 @@
 /**
  * The work on an open archive besides appending: erasing, merging and pruning, one at a time.
  */
+import { LEVEL_0_5 } from '../../domain/feature-level.ts';
 import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
 import type { Clock } from '../../lib/clock.ts';
+import type { Store } from '../../ports/store.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import { carryOutErasures } from '../../transfer/backup/upkeep/erase-content.ts';
@@ -19,6 +21,7 @@ const DAY_MILLIS = 86_400_000;
 const STREAM_BYTES = 1_200;
 
 export interface UpkeepParts {
+  readonly store: Pick<Store, 'refusalAtLevel'>;
   readonly clock: Clock;
   readonly logger: Logger;
   readonly fileBytes: number;
@@ -86,7 +89,9 @@ export class ArchiveUpkeep {
     // Event times do not follow a jump of the clock at once, so a wrong clock prunes nothing new.
     const before = Math.min(now, this.#archive.lastTime) - 1000 * keepMillis;
     const streamsMax = Math.ceil(memoryBytes / STREAM_BYTES);
-    const { position, freedBytes, warnings } = await pruneArchive(this.#archive, { before, streamsMax, fileBytes });
+    const hasOlderMembers = this.#parts.store.refusalAtLevel(LEVEL_0_5) !== null;
+    const options = { before, streamsMax, fileBytes, hasOlderMembers };
+    const { position, freedBytes, warnings } = await pruneArchive(this.#archive, options);
     this.prunedAt = now;
     // Pruning also carries out the erasures that are due.
     if (warnings.length > 0) await this.#erase();

@@ -28,7 +28,7 @@ import { ArchiveUpkeep } from './archive-upkeep.ts';
 import type { UpkeepParts } from './archive-upkeep.ts';
 import { Trouble } from './trouble.ts';
 
-export interface InstanceParts extends FeedParts, UpkeepParts {
+export interface InstanceParts extends FeedParts, Omit<UpkeepParts, 'store'> {
   readonly own: ArchiveSettings;
   /** A failed checkpoint ends the instance, so the next instance reports the recovery. */
   readonly recordFailures: FailureLog;

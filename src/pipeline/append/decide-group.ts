@@ -9,6 +9,7 @@ import type { Duplicate, DuplicatePart } from '../../domain/decide.ts';
 import { FIRST_LEVEL, levelOf } from '../../domain/feature-level.ts';
 import { isStoreError, notServing, StoreError } from '../../domain/errors.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
+import { mayForget } from '../../domain/removal/kept-ids.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { defined } from '../../lib/assert.ts';
@@ -251,7 +252,8 @@ async function locateDeletion(
 ): Promise<AppendResult | null> {
   const { view } = sources;
   const subject = subjectOfPart(part);
-  const { state, forgottenBelow, skippedBelow = 0 } = view.retention(subject);
+  const retention = view.retention(subject);
+  const { state, forgottenBelow, skippedBelow = 0 } = retention;
   const hasNewEvents = (view.stream(subject)?.head.lastRevision ?? -1) >= forgottenBelow;
   let high = view.stream(part.streamId)?.head.lastRevision;
   const end = await lastEvent;
@@ -261,7 +263,10 @@ async function locateDeletion(
   // A tombstone is final, and the store forgets the metadata events before it.
   if (part.change === 'tombstone') return state === 'tombstoned' ? locate(high) : null;
   if (forgottenBelow === 0) return null;
-  if (hasNewEvents && (await positionOf(subject, Math.max(forgottenBelow, skippedBelow), sources)) < end) return null;
+  // If the first event after the deletion is forgotten, no retry can prove the deletion.
+  const ifForgotten = mayForget(subject, retention) ? -1 : undefined;
+  if (hasNewEvents && (await positionOf(subject, Math.max(forgottenBelow, skippedBelow), sources, ifForgotten)) < end)
+    return null;
   // A binary search finds the first event of the metadata stream after `end`.
   let low = 0;
   while (low < high) {
@@ -277,6 +282,7 @@ async function positionOf(
   streamId: string,
   revision: number,
   { view, inFlight, store, lookups }: PositionSources,
+  ifForgotten?: number,
 ): Promise<number> {
   const head = view.stream(streamId)?.head;
   if (revision === head?.lastRevision) return head.lastPosition;
@@ -284,6 +290,7 @@ async function positionOf(
   const position =
     inFlight.stream(streamId)?.positionOf(revision) ?? (await lookups.run(() => store.positionOf(streamId, revision)));
   if (position !== null) return position;
-  const reason = `stream "${streamId}" was deleted while the append was decided`;
+  if (ifForgotten !== undefined) return ifForgotten;
+  const reason = `stream "${streamId}" was deleted, or forgot these events, while the append was decided`;
   throw new StoreError('OUTCOME_UNKNOWN', `${reason}; repeat the append`, { reason });
 }

@@ -15,6 +15,7 @@ import {
   metaKeys,
   readStreamIndexKey,
 } from '../state/keys.ts';
+import { mayLack } from '../state/forgotten-records.ts';
 import type { KeyKind, KeyRange } from '../state/keys.ts';
 import { itemWith } from '../state/state-view.ts';
 import type { StateView } from '../state/state-view.ts';
@@ -114,8 +115,7 @@ export async function checkStreamIndex(
 async function isForgotten(view: StateView, firstRevision: number, place: RecordPlace): Promise<boolean> {
   const item = await itemWith(view, place.firstPosition);
   if (item instanceof RemovedRange) return false;
-  const [gapsBelow = 0] = await view.gapsBelow([item.streamId]);
-  return firstRevision <= gapsBelow;
+  return mayLack(view, item.streamId, firstRevision - 1);
 }
 
 /**

@@ -16,6 +16,7 @@ import { runEvents } from '../state/event-id-index/index-shape.ts';
 import type { IndexProgress, IndexShape } from '../state/event-id-index/index-shape.ts';
 import { liveRuns } from '../state/event-id-index/live-runs.ts';
 import type { LiveRun } from '../state/event-id-index/live-runs.ts';
+import { isForgottenRecord } from '../state/forgotten-records.ts';
 import { itemWith } from '../state/state-view.ts';
 import type { StateView } from '../state/state-view.ts';
 import { readU32 } from '../../lib/big-endian.ts';
@@ -186,7 +187,7 @@ export class EventIdCheck {
       const [value = null] = await this.#view.keyValue.getMany([retentionKey(first.streamId)]);
       const { forgottenBelow } = value === null ? KEEP_ALL : decodeRetention(value);
       const revision = first.firstRevision + one.position - first.firstPosition;
-      if (revision < forgottenBelow) return;
+      if (revision < forgottenBelow || (await isForgottenRecord(this.#view, first))) return;
       const places = `at positions ${one.position} and ${other.position}`;
       this.#problems.add('index', `stream "${first.streamId}" has the event id ${id} twice, ${places}`);
     });

@@ -2,6 +2,8 @@
  * Verifies an event state offline: every record, every entry that points to a record, and that
  * there are no other entries. Changes nothing and needs bounded memory for a state of any size.
  */
+import { readIdsKeptFrom } from '../state/forgotten-records.ts';
+import { readHeads } from '../state/state-view.ts';
 import type { IndexReader } from '../state/indexes/index-store.ts';
 import { localIndexStore } from '../state/indexes/local-index-store.ts';
 import { readMeta } from '../state/state-meta.ts';
@@ -63,6 +65,16 @@ export async function checkState(keyValue: KeyValue, options: CheckStateOptions 
     visible: (appends) => Promise.resolve(appends),
     gapsBelow: async (streamIds) =>
       isConsistent ? ((await retentions?.gapsBelow(streamIds)) ?? []) : streamIds.map(() => Infinity),
+    idsKeptFrom: async (streamId) => {
+      if (!isConsistent) return { revision: Infinity, createdAt: Infinity };
+      if (!retentions || !meta) return null;
+      return readIdsKeptFrom(
+        retentions,
+        streamId,
+        meta.applied.lastCreatedAt,
+        async () => (await readHeads(keyValue, [streamId]))[0],
+      );
+    },
   };
   const eventIds = meta && new EventIdCheck(view, problems, meta.eventIds.shape, meta.eventIds.progress);
   const erased = meta && (await problems.guard(() => keyValue.getMany([metaKeys.erased])))?.[0];

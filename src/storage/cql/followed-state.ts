@@ -196,6 +196,7 @@ export class FollowedState {
       tagKeys: { haveText: false },
       visible: (appends, head) => this.reads.visible(appends, erasures, head),
       gapsBelow: (streamIds) => this.#retentions.gapsBelow(streamIds),
+      idsKeptFrom: (streamId) => this.reads.idsKeptFrom(streamId),
       refresh: async (position) => {
         await this.#parts.pages.settle(position);
         await this.#untilVisible((await this.#parts.logEnd(Math.max(0, this.end - 1))) - 1);

@@ -3,6 +3,7 @@
  * different times, but what they answer never depends on it.
  */
 import type { StreamHead } from '../../domain/append.ts';
+import { idsKeptFrom, isBookkeeping, liesBefore } from '../../domain/removal/kept-ids.ts';
 import { visibleFrom } from '../../domain/removal/retention.ts';
 import type { Retention } from '../../domain/removal/retention.ts';
 import { isInherited } from '../state/inherited.ts';
@@ -16,12 +17,16 @@ export interface StreamState {
   readonly retention: Retention;
   /** See `Retentions.forgottenBelow`. */
   readonly forgottenBelow: number;
+  /** The first revision of a record that is forgotten for its age. A newer one frees more. */
+  readonly expiredRevision?: number | undefined;
+  /** See `ReclaimableState.hasOlderMembers`. */
+  readonly hasOlderMembers?: boolean | undefined;
 }
 
 /**
  * `everything`: not all events of the record are removed. `ids`: its place and the ids of its
  * events, which the stream must still recognize. `place`: only its place, because the next revision
- * of the stream follows from it. `nothing`: only its positions.
+ * of the stream follows from it, or because it explains a gap. `nothing`: only its positions.
  */
 export type Remains = 'everything' | 'ids' | 'place' | 'nothing';
 
@@ -36,6 +41,20 @@ export function remainsOf(record: StoredRecord | RecordStub, stream: StreamState
   const from = visibleFrom(retention, head.lastRevision, now);
   const isVisible = lastRevision >= from.revision && record.createdAt >= from.createdAt;
   if (record instanceof StoredRecord && (isVisible || isInherited(record))) return 'everything';
-  if (lastRevision >= forgottenBelow) return 'ids';
-  return lastRevision < head.lastRevision ? 'nothing' : 'place';
+  if (lastRevision < forgottenBelow) return lastRevision < head.lastRevision ? 'nothing' : 'place';
+  const kept = idsKeptFrom(record.streamId, retention, head.lastRevision, now);
+  if (stream.hasOlderMembers === true || !liesBefore(record, kept)) return 'ids';
+  // A member that goes back to release 0.4.0 looks for revision 0 when it erases a state.
+  if (record.firstRevision === 0 && isBookkeeping(record.streamId)) return 'place';
+  // The newest removed event keeps its place: see `../state/forgotten-records.ts`.
+  return lastRevision < Math.max(kept.revision - 1, stream.expiredRevision ?? 0) ? 'nothing' : 'place';
+}
+
+/** Returns whether the record is forgotten for its age. See {@link StreamState.expiredRevision}. */
+export function isExpired(
+  { streamId, createdAt }: StoredRecord | RecordStub,
+  retention: Retention,
+  now: number,
+): boolean {
+  return createdAt < idsKeptFrom(streamId, retention, 0, now).createdAt;
 }

@@ -5,7 +5,9 @@
 import { keepsAll } from '../../domain/removal/retention.ts';
 import { defined } from '../../lib/assert.ts';
 import { writeU32 } from '../../lib/big-endian.ts';
+import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { withoutErased } from '../../record/erase-events.ts';
+import { recordAfter } from '../state/forgotten-records.ts';
 import { currentItems, readHeads } from '../state/state-view.ts';
 import type { FetchedPage, StateView } from '../state/state-view.ts';
 import type { ReclaimableState } from '../state/reclaimable-state.ts';
@@ -27,10 +29,12 @@ import { INLINE_PAGE_BYTES } from '../../record/page.ts';
 import { StoredRecord } from '../../record/record.ts';
 import { RemovedRange, stubOf } from '../../record/removed-records.ts';
 import type { PageItem, RecordStub } from '../../record/removed-records.ts';
-import { remainsOf } from './remains.ts';
+import { isExpired, remainsOf } from './remains.ts';
 import type { StreamState } from './remains.ts';
 
 const NOTHING = new Uint8Array(0);
+/** Few lookups run at once, because each may fetch a large record. */
+const LOOKUPS_AT_ONCE = 2;
 
 /** A page before and after. */
 export interface PageRewrite {
@@ -62,6 +66,7 @@ export async function planRemoval(
     state,
     view,
     found.flatMap(({ before }) => before),
+    now,
   );
   const plans: PageRewrite[] = [];
   const dropped = new Set<string>();
@@ -136,11 +141,16 @@ async function itemsOf(view: StateView, pages: readonly FetchedPage[]): Promise<
 
 /** The states of the streams from which something may be removed. */
 async function streamStates(
-  { retentions, untilVisible }: ReclaimableState,
+  { retentions, untilVisible, hasOlderMembers }: ReclaimableState,
   view: StateView,
   items: readonly PageItem[],
+  now: number,
 ): Promise<ReadonlyMap<string, StreamState>> {
-  const streamIds = [...new Set(items.flatMap((item) => (item instanceof RemovedRange ? [] : [item.streamId])))];
+  const byStream = Map.groupBy(
+    items.flatMap((item) => (item instanceof RemovedRange ? [] : item)),
+    ({ streamId }) => streamId,
+  );
+  const streamIds = [...byStream.keys()];
   if (!retentions.any) return new Map();
   const found = await retentions.of(streamIds);
   const affected = streamIds.filter((_, i) => !keepsAll(defined(found[i], 'one each')));
@@ -150,13 +160,17 @@ async function streamStates(
   // current one keeps.
   const current = await retentions.of(affected);
   const forgotten = await retentions.forgottenBelow(affected);
-  return new Map(
-    affected.map((streamId, i) => {
-      const retention = defined(current[i], 'one each');
-      const forgottenBelow = defined(forgotten[i], 'one each');
-      return [streamId, { head: heads[i] ?? null, retention, forgottenBelow }];
-    }),
-  );
+  const lookups = new ConcurrencyLimit(LOOKUPS_AT_ONCE);
+  const shared = { hasOlderMembers: hasOlderMembers?.() };
+  const states = affected.map(async (streamId, i): Promise<[string, StreamState]> => {
+    const retention = defined(current[i], 'one each');
+    const forgottenBelow = defined(forgotten[i], 'one each');
+    const expired = byStream.get(streamId)?.findLast((item) => isExpired(item, retention, now));
+    const next = expired && (await lookups.run(() => recordAfter(view, streamId, expired.firstRevision)));
+    const expiredRevision = (next && isExpired(next, retention, now) ? next : expired)?.firstRevision;
+    return [streamId, { ...shared, head: heads[i] ?? null, retention, forgottenBelow, expiredRevision }];
+  });
+  return new Map(await Promise.all(states));
 }
 
 /** Whether the item has content that is about to be erased. */

@@ -12,6 +12,7 @@ import { defined } from '../../lib/assert.ts';
 import type { EventIdIndex, WantedId } from './event-id-index/event-id-index.ts';
 import { RecordStub, RemovedRange } from '../../record/removed-records.ts';
 import type { PageItem } from '../../record/removed-records.ts';
+import { isForgottenRecord } from './forgotten-records.ts';
 import { newestMetadata } from './read/newest-metadata.ts';
 import type { RecentHeads } from './recent-heads.ts';
 import type { Retentions } from './retentions.ts';
@@ -165,14 +166,24 @@ async function verify(
   revisions: Map<string, Map<EventId, number>>,
 ): Promise<void> {
   let item: PageItem | null = null;
+  let hasIds = false;
   for (const { position, wanted } of candidates) {
     const { streamId, streamNumber, event } = wanted;
-    if (item === null || position >= item.firstPosition + item.count) item = await itemWith(view, position);
-    if (item instanceof RemovedRange || (item instanceof RecordStub && !item.hasIds)) continue;
+    if (item === null || position >= item.firstPosition + item.count) {
+      item = await itemWith(view, position);
+      hasIds = await isRecognized(view, item);
+    }
+    if (item instanceof RemovedRange || !hasIds) continue;
     const ordinal = position - item.firstPosition;
     if (item.streamNumber !== streamNumber || item.eventId(ordinal) !== event.id) continue;
     const ofStream = revisions.get(streamId) ?? new Map<EventId, number>();
     ofStream.set(event.id, Math.max(ofStream.get(event.id) ?? 0, item.firstRevision + ordinal));
     revisions.set(streamId, ofStream);
   }
+}
+
+/** The ids of a forgotten record must not count, because other members may have reclaimed them. */
+async function isRecognized(view: StateView, item: PageItem): Promise<boolean> {
+  if (item instanceof RemovedRange || (item instanceof RecordStub && !item.hasIds)) return false;
+  return !(await isForgottenRecord(view, item));
 }

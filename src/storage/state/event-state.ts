@@ -443,6 +443,7 @@ export class EventState {
       tagKeys: this.#tagKeys,
       visible: (appends, head) => this.reads.visible(appends, erasures, head),
       gapsBelow: (streamIds) => this.#retentions.gapsBelow(streamIds),
+      idsKeptFrom: (streamId) => this.reads.idsKeptFrom(streamId),
       refresh: this.#refresh,
     };
   }

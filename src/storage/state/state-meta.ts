@@ -83,14 +83,17 @@ export async function readFormat(reader: KeyValueReader): Promise<number> {
 
 /** Returns the format that a write needs, or 0 if every format can hold it. */
 export function formatFor(records: readonly StoredRecord[], hasEmptyRuns: boolean): number {
-  if (records.some(hasImportedPlaces)) return STATE_FORMAT;
+  if (records.some(needsFormat5)) return STATE_FORMAT;
   return hasEmptyRuns ? FORMAT_WITHOUT_STREAM_RUNS : 0;
 }
 
-/** Whether the record has source positions, or tells of skipped revisions. */
-export function hasImportedPlaces(record: StoredRecord): boolean {
+/** Whether the record has source positions, or tells of skipped revisions or forgotten ids. */
+export function needsFormat5(record: StoredRecord): boolean {
   if (!record.isSystem) return record.hasSourcePositions;
-  return [...retentionsIn([record]).values()].some((value) => decodeRetention(value).skippedBelow !== undefined);
+  return [...retentionsIn([record]).values()].some((value) => {
+    const { skippedBelow, forgetsIds, idsRemovedBelow } = decodeRetention(value);
+    return (skippedBelow ?? forgetsIds ?? idsRemovedBelow) !== undefined;
+  });
 }
 
 /** Turns an empty store into an empty event state, whose event id index has the given shape. */

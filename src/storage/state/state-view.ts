@@ -8,6 +8,7 @@
  * finds a removed range there.
  */
 import type { StreamHead } from '../../domain/append.ts';
+import type { VisibleFrom } from '../../domain/removal/retention.ts';
 import { corruption, isDamage } from '../../record/corruption.ts';
 import type { KeyValueReader } from '../key-value/key-value.ts';
 import { largeRecordKey, pageKey, positionOfKey, streamHeadKey } from './keys.ts';
@@ -45,6 +46,8 @@ export interface StateView {
   ) => Promise<readonly StoredAppend[]>;
   /** See `Retentions.gapsBelow`. */
   readonly gapsBelow: (streamIds: readonly string[]) => Promise<readonly number[]>;
+  /** Returns `idsKeptFrom` in the current state, or null if only deletions forget anything. */
+  readonly idsKeptFrom: (streamId: string) => Promise<VisibleFrom | null>;
   /**
    * This method exists only for a state that is not reclaimed in atomic writes of this process. It
    * brings the view up to date with all that was reclaimed up to this position, and with the events

@@ -4,8 +4,9 @@
  *
  * Histories that have parted never have an equal record again. So one equal record proves all
  * before it. If the store has forgotten the archived records after that one, it must show the
- * deletions that made it forget them.
+ * deletions or the retentions that made it forget them.
  */
+import { isBookkeeping, mayForget } from '../../domain/removal/kept-ids.ts';
 import { decodeRetention } from '../../domain/removal/retention.ts';
 import { subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { endOf } from '../../ports/record-source.ts';
@@ -44,17 +45,32 @@ export async function proveSameHistory(archive: Archive, source: ReclaimingSourc
   const forgotten = await archive.retrying(() => compareFromEnd(archive, source));
   if (forgotten.size === 0) return;
   const from = [...forgotten.values()].reduce((least, { position }) => Math.min(least, position), Infinity);
-  // The deletion may be newer than the end of the source.
-  for await (const items of ((await source.renewed?.()) ?? source).records(from)) {
-    archive.target.signal.throwIfAborted();
-    for (const [streamId, encoded] of retentionsIn(recordsIn(items))) {
-      const { state, forgottenBelow } = decodeRetention(encoded);
-      const revision = forgotten.get(streamId)?.revision ?? Infinity;
-      if (state === 'tombstoned' || revision < forgottenBelow) forgotten.delete(streamId);
+  // The deletion may be newer than the end of the source, and a retention older than the records.
+  for (const start of new Set([from, 0])) {
+    for await (const items of ((await source.renewed?.()) ?? source).records(start)) {
+      archive.target.signal.throwIfAborted();
+      dropExplained(forgotten, items);
+      if (forgotten.size === 0) return;
     }
-    if (forgotten.size === 0) return;
   }
   throw differentAt(archive, [...forgotten.values()][0]?.position ?? from);
+}
+
+/** Removes the streams for which these items of the store show why it has forgotten events. */
+function dropExplained(forgotten: Forgotten, items: readonly PageItem[]): void {
+  const revisionOf = (streamId: string): number => forgotten.get(streamId)?.revision ?? Infinity;
+  for (const item of items) {
+    if (item instanceof RemovedRange || item.firstRevision <= revisionOf(item.streamId)) continue;
+    const isForgottenToo = !(item instanceof StoredRecord || item.hasIds);
+    if (isForgottenToo || isBookkeeping(item.streamId)) forgotten.delete(item.streamId);
+  }
+  for (const [streamId, encoded] of retentionsIn(recordsIn(items))) {
+    const retention = decodeRetention(encoded);
+    const revision = revisionOf(streamId);
+    const isOptedIn = revision < Infinity && !isBookkeeping(streamId) && mayForget(streamId, retention);
+    if (retention.state === 'tombstoned' || revision < retention.forgottenBelow || isOptedIn)
+      forgotten.delete(streamId);
+  }
 }
 
 /** Compares ever older records, until one is equal. */
@@ -66,8 +82,8 @@ async function compareFromEnd(archive: Archive, source: RecordSource): Promise<F
     for (const some of [placed.slice(-1), placed.slice(0, -1)]) {
       const lastEqual = await compare(archive, some, source);
       for (const { streamId, firstPosition, firstRevision, count } of some.slice(lastEqual + 1).reverse()) {
-        // A store forgets the metadata of a stream only with a tombstone.
-        const subject = subjectOf(streamId);
+        // A store forgets the metadata of an application's stream only with a tombstone.
+        const subject = isBookkeeping(streamId) ? null : subjectOf(streamId);
         const revision = subject === null ? firstRevision + count - 1 : Infinity;
         if (!forgotten.has(subject ?? streamId))
           forgotten.set(subject ?? streamId, { position: firstPosition, revision });

@@ -21,6 +21,7 @@ export function storedView(keyValue: KeyValueReader, end: number): StateView {
     tagKeys: { haveText: false },
     visible: (appends) => Promise.resolve(appends),
     gapsBelow: (streamIds) => Promise.resolve(streamIds.map(() => 0)),
+    idsKeptFrom: () => Promise.resolve(null),
   };
 }
 

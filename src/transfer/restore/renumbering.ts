@@ -176,6 +176,7 @@ export class Renumbering {
       this.#noteRemoved(subject, retention.removedBelow);
       const removedBelow = this.#revisionOf(subject, retention.removedBelow);
       const forgottenBelow = this.#revisionOf(subject, retention.forgottenBelow);
+      const idsRemovedBelow = retention.idsRemovedBelow && this.#revisionOf(subject, retention.idsRemovedBelow);
       const mayHaveGaps = retention.skippedBelow !== undefined || this.#finallyRemoved?.has(subject) === true;
       const skippedBelow = mayHaveGaps ? removedBelow : undefined;
       // The next change of the metadata applies its `$tb` again.
@@ -187,7 +188,7 @@ export class Renumbering {
       return {
         ...event,
         data,
-        metadata: encodeRetention({ ...retention, removedBelow, forgottenBelow, skippedBelow }),
+        metadata: encodeRetention({ ...retention, removedBelow, forgottenBelow, skippedBelow, idsRemovedBelow }),
       };
     }
     const erasure = event.streamId === ERASURES_STREAM ? decodeErasure(event.data) : null;

@@ -222,6 +222,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "StreamMetadata.truncateBefore": "Removes events below this revision. A revision beyond the end removes only the existing events, and is read back as that end. 2^53 - 1 or more deletes the stream.",
   "StreamMetadata.acl": "Access control of the stream.",
   "StreamMetadata.custom": "Any other metadata, as the text of a JSON object. The names \"$maxCount\", \"$maxAge\", \"$tb\" and \"$acl\" are reserved for the fields above. Empty: none.",
+  "StreamMetadata.forgetRemovedIds": "Forgets the event ids of an append once all its events are removed, so that they take no space. A retry of that append then counts as a new append. Needs release 0.5.0 on all members.",
   "StreamAcl.read": "May read events.",
   "StreamAcl.write": "May append events.",
   "StreamAcl.delete": "May delete the stream.",

@@ -16,15 +16,15 @@ export const LIFE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'gap-taken-for-damage',
     mistake: 'a stream may lack only its oldest events, so a member that was behind is quarantined',
-    find: 'if (revision >= gapsBelow) throw hole(stream, revision);',
-    replace: 'if (revision >= gapsBelow || revision > 0) throw hole(stream, revision);',
+    find: 'if (!(await mayLack(view, stream.streamId, revision))) throw hole(stream, revision);',
+    replace: 'if (!(await mayLack(view, stream.streamId, revision)) || revision > 0) throw hole(stream, revision);',
     caughtBy: whole(100),
   },
   {
     name: 'truncated-events-forgotten',
     mistake: 'reclaiming leaves no trace of truncated events, although the stream still exists',
-    find: "if (lastRevision >= forgottenBelow) return 'ids';",
-    replace: "if (lastRevision >= Math.max(forgottenBelow, retention.removedBelow)) return 'ids';",
+    find: 'if (lastRevision < forgottenBelow) return',
+    replace: 'if (lastRevision < Math.max(forgottenBelow, retention.removedBelow)) return',
     caughtBy: whole(100),
   },
   {

@@ -60,6 +60,21 @@ async function live(tables: CqlTables): Promise<void> {
   await store.close();
 }
 
+it('accepts the gaps and the reused ids of a stream that forgets removed ids', async () => {
+  const tables = memoryTables();
+  const store = await open(tables);
+  const pipeline = createPipeline(store);
+  const data = Buffer.from('{"$maxCount":1,"$forgetRemovedIds":true}');
+  const events = [proposed(9, { type: '$metadata', data })];
+  const change = { streamId: '$$s', events, expectedVersion: { kind: 'any' }, change: 'set' } as const;
+  await pipeline.append({ streams: [change], condition: null }, signal);
+  for (const id of [1, 2, 1, 2, 1]) await pipeline.append(appendOfStep(append('s', 1), [id]), signal);
+  await untilRemoved(store);
+  await pipeline.stop();
+  await store.close();
+  expect(await check(tables)).toMatchObject({ problems: [], events: 6, records: 3 });
+});
+
 it.each([2, 3] as const)('accepts schema %i after a crash before any write, or within it', async (schema) => {
   const tables = memoryTables(schema);
   const crashed = { ...tables, control: Object.create(null) as CqlTables['control'] };

@@ -23,6 +23,11 @@ export const SHOP: ArchiveIdentity = { clusterId: 'shop', lineage: 'first', ance
 export const KEY = Buffer.alloc(32, 7);
 export const SECOND = 1_000_000;
 
+/** An event of another type in a system stream would count as inherited. */
+function typeIn(streamId: string): { readonly type?: string } {
+  return streamId.startsWith('$graveyar-') ? { type: '$noted' } : {};
+}
+
 /** Records as a leader writes them. The nth transaction has the time n seconds. */
 export class History {
   readonly items: PageItem[] = [];
@@ -37,7 +42,10 @@ export class History {
   append(...streamIds: readonly string[]): this {
     const data = (streamId: string, i: number): Buffer => Buffer.from(`${streamId}:${this.end + i}`);
     return this.#add(
-      streamIds.map((streamId, i) => ({ streamId, events: [proposed(0, { data: data(streamId, i) })] })),
+      streamIds.map((streamId, i) => ({
+        streamId,
+        events: [proposed(0, { ...typeIn(streamId), data: data(streamId, i) })],
+      })),
     );
   }
 

@@ -7,7 +7,7 @@ import { encodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../src
 import type { RecordedEvent } from '../../../src/domain/event.ts';
 import { changeRetention, encodeRetention, KEEP_ALL, tombstone } from '../../../src/domain/removal/retention.ts';
 import type { Retention } from '../../../src/domain/removal/retention.ts';
-import { subjectOf } from '../../../src/domain/removal/stream-metadata.ts';
+import { isSystemStream, subjectOf } from '../../../src/domain/removal/stream-metadata.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
 import { encodeGroup } from '../../../src/record/group.ts';
 import type { KeyRange } from '../../../src/storage/state/keys.ts';
@@ -37,11 +37,15 @@ const bytes = fc.oneof(
   { weight: 9, arbitrary: fc.constant(10) },
   { weight: 1, arbitrary: fc.constantFrom(3000, 33_000) },
 );
-const document = fc.oneof(
+const limit = fc.oneof(
   fc.nat({ max: 12 }).map((before) => `{"$tb":${before}}`),
   fc.integer({ min: 1, max: 4 }).map((count) => `{"$maxCount":${count}}`),
   fc.integer({ min: 1, max: 5 }).map((age) => `{"$maxAge":${age}}`),
   fc.constant('{"$tb":9223372036854775807}'),
+);
+const document = fc.oneof(
+  limit,
+  limit.map((text) => text.replace('}', ',"$forgetRemovedIds":true}')),
 );
 /** Any step of a history. */
 export const anyTwinStep: fc.Arbitrary<TwinStep> = fc.oneof(
@@ -178,7 +182,11 @@ export class Twins {
               streamId,
               createdAt,
               events: Array.from({ length: count }, () =>
-                proposed(0, { data: Buffer.alloc(size, 7), tags: [streamId, `${streamId}${count}`] }),
+                proposed(0, {
+                  ...(isSystemStream(streamId) ? { type: '$noted' } : {}),
+                  data: Buffer.alloc(size, 7),
+                  tags: [streamId, `${streamId}${count}`],
+                }),
               ),
             })),
         );
@@ -293,7 +301,7 @@ export async function answersOf(state: AnsweringState, ids: readonly RecordedEve
     if (life === 'tombstoned' || isTombstoned) continue;
     const known = [...found].filter(([, revision]) => revision >= forgottenBelow);
     if (known.length > 0) answers.push([streamId, known.sort()]);
-    for (const [, revision] of known) answers.push(await reads.positionOf(streamId, revision));
   }
+  for (const { streamId, revision } of ids) answers.push(await reads.positionOf(streamId, revision));
   return answers;
 }

@@ -11,6 +11,7 @@ import type { EntriesCheck } from '../../check/check-entries.ts';
 import type { ProblemList } from '../../check/problem-list.ts';
 import type { KeyValueEntry } from '../../key-value/key-value.ts';
 import { RemovedRange } from '../../../record/removed-records.ts';
+import { mayLack } from '../../state/forgotten-records.ts';
 import { kindRange, readStreamHeadKey, streamIndexKey } from '../../state/keys.ts';
 import { itemWith } from '../../state/state-view.ts';
 import type { StateView } from '../../state/state-view.ts';
@@ -48,9 +49,11 @@ export const checkStreams: EntriesCheck = async (view, problems, expected) => {
 async function countRecords(
   view: StateView,
   problems: ProblemList,
-  { value }: KeyValueEntry,
+  { key, value }: KeyValueEntry,
   gapsBelow: number,
 ): Promise<number> {
+  const streamId = readStreamHeadKey(key);
+  const forgets = (await view.idsKeptFrom(streamId)) !== null;
   const { streamNumber, lastRevision } = decodeHead(value);
   // A damaged revision must not make the scan endless.
   const range = {
@@ -61,7 +64,8 @@ async function countRecords(
     ),
   };
   const { records } = await checkStreamIndex(view, problems, range, async (firstRevision, { firstPosition }) => {
-    return firstRevision < gapsBelow && (await itemWith(view, firstPosition)) instanceof RemovedRange;
+    if (firstRevision >= gapsBelow && !forgets) return false;
+    return (await itemWith(view, firstPosition)) instanceof RemovedRange && mayLack(view, streamId, firstRevision);
   });
   return records;
 }

@@ -6,6 +6,7 @@
  * one afterwards. It rewrites only pages below the mark, because the next leader replays the
  * others. It also waits until the live servers show them, so that they need not refuse reads.
  */
+import { LEVEL_0_5 } from '../../../domain/feature-level.ts';
 import { reclaimableBelow } from '../../../domain/removal/archive-checkpoint.ts';
 import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
@@ -105,7 +106,8 @@ export class Remover {
     const mayJoin = async (a: number, b: number): Promise<boolean> =>
       (await pages.bucketWith(a)) === (await pages.bucketWith(b));
     const partitioning = { pagesMax: PAGES_MAX, mayJoin };
-    this.#state = { ...own, keyValue, partitioning, view: () => ({ ...own.view(), keyValue }) };
+    const hasOlderMembers = (): boolean => election.nodes.some(({ level }) => (level ?? 0) < LEVEL_0_5);
+    this.#state = { ...own, keyValue, partitioning, hasOlderMembers, view: () => ({ ...own.view(), keyValue }) };
     this.#indexBuilder = new IndexBuilder({
       indexes: term.state.reads.indexes,
       store: cqlIndexStore(withNodes),

@@ -30,12 +30,13 @@ import type {
 } from '../../../ports/store-reads.ts';
 import type { Page } from '../../../record/page.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
-import { recordsIn } from '../../../record/removed-records.ts';
+import { recordsIn, RemovedRange } from '../../../record/removed-records.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import { EventCache } from '../cache/event-cache.ts';
 import { Marks } from '../cache/tables.ts';
 import type { ErasedForRead, Erasures } from '../erasures.ts';
+import { isForgottenRecord, readIdsKeptFrom } from '../forgotten-records.ts';
 import type { IndexReader } from '../indexes/index-store.ts';
 import { Indexes } from '../indexes/indexes.ts';
 import { loadIndexed, readIndexed } from '../indexes/read-indexed.ts';
@@ -56,7 +57,7 @@ import { queryDensity, readQuery } from './read-query.ts';
 import { readRecords } from './read-records.ts';
 import { placeOf, readRevisions } from './read-stream.ts';
 import type { Retentions } from '../retentions.ts';
-import { readHeads } from '../state-view.ts';
+import { itemWith, readHeads } from '../state-view.ts';
 import type { StateView } from '../state-view.ts';
 import { visibleAppends, visibleBounds } from './visible-appends.ts';
 import type { RemovalView } from './visible-appends.ts';
@@ -155,8 +156,18 @@ export class EventReads {
     // Members forget events at different times, but must give the same answer.
     const [forgottenBelow = 0] = await this.#retentions.forgottenBelow([streamId]);
     if (head === null || revision < forgottenBelow) return null;
-    const found = await placeOf(this.#applied.view(), { streamId, head }, revision);
-    return found === null ? null : found.place.firstPosition + revision - found.firstRevision;
+    const view = this.#applied.view();
+    const found = await placeOf(view, { streamId, head }, revision);
+    if (found === null) return null;
+    const position = found.place.firstPosition + revision - found.firstRevision;
+    if ((await this.idsKeptFrom(streamId)) === null) return position;
+    const item = await itemWith(view, position);
+    return item instanceof RemovedRange || (await isForgottenRecord(view, item)) ? null : position;
+  }
+
+  /** See `StateView.idsKeptFrom`. */
+  idsKeptFrom(streamId: string): Promise<VisibleFrom | null> {
+    return readIdsKeptFrom(this.#retentions, streamId, this.#applied.lastCreatedAt(), () => this.#head(streamId));
   }
 
   async *readAll(

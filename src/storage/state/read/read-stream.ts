@@ -9,6 +9,7 @@ import type { StreamHead } from '../../../domain/append.ts';
 import { limits } from '../../../domain/limits.ts';
 import { corruption } from '../../../record/corruption.ts';
 import type { KeyValueEntry } from '../../key-value/key-value.ts';
+import { mayLack } from '../forgotten-records.ts';
 import { keyAfter, pageKey, readStreamIndexKey, streamIndexKey } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
 import { StoredRecord } from '../../../record/record.ts';
@@ -224,8 +225,7 @@ async function* itemsOf(
 function assertDropped(view: StateView, stream: FoundStream, key: Uint8Array, place: RecordPlace): Promise<void> {
   const { firstPosition, count } = place;
   return rechecked(view, firstPosition, async () => {
-    const [gapsBelow = 0] = await view.gapsBelow([stream.streamId]);
-    if (readStreamIndexKey(key).firstRevision + count <= gapsBelow) return;
+    if (await mayLack(view, stream.streamId, readStreamIndexKey(key).firstRevision + count - 1)) return;
     const [entry = null] = await view.keyValue.getMany([key]);
     if (entry === null) return;
     throw corruption(`record at position ${firstPosition}`, 'the stream index points to it, but it is not there');
@@ -235,8 +235,7 @@ function assertDropped(view: StateView, stream: FoundStream, key: Uint8Array, pl
 /** Throws STORAGE_CORRUPT unless all revisions up to this one may be forgotten or skipped. */
 function assertForgotten(view: StateView, stream: FoundStream, revision: number): Promise<void> {
   return rechecked(view, stream.head.lastPosition, async () => {
-    const [gapsBelow = 0] = await view.gapsBelow([stream.streamId]);
-    if (revision >= gapsBelow) throw hole(stream, revision);
+    if (!(await mayLack(view, stream.streamId, revision))) throw hole(stream, revision);
   });
 }
 

@@ -10,7 +10,7 @@ import { RECORD_HEADER_BYTES, StoredRecord } from '../../../record/record.ts';
 import { RemovedRange } from '../../../record/removed-records.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
 import { erasuresIn } from '../../../storage/state/erasures.ts';
-import { hasImportedPlaces } from '../../../storage/state/state-meta.ts';
+import { needsFormat5 } from '../../../storage/state/state-meta.ts';
 import type { Gap } from './gaps.ts';
 import { ARCHIVE_FORMAT, IMPORTS_FORMAT } from './manifest.ts';
 import type { FileFacts } from './names.ts';
@@ -96,7 +96,7 @@ export class FileDraft {
     if (!(item instanceof StoredRecord)) this.#gap ??= this.#opening ?? startOf(item);
     else if (item.isSystem)
       this.#erasuresEnd = Math.max(this.#erasuresEnd, (erasuresIn([item]).at(-1)?.position ?? -1) + 1);
-    if (item instanceof StoredRecord && hasImportedPlaces(item)) this.format = IMPORTS_FORMAT;
+    if (item instanceof StoredRecord && needsFormat5(item)) this.format = IMPORTS_FORMAT;
     this.#opening = endsTransaction(item) ? null : (this.#opening ?? startOf(item));
     if (item instanceof RemovedRange) return;
     this.#distinct = null;

@@ -25,6 +25,8 @@ export interface PruneOptions {
   /** Moments from this time on stay restorable. The time is in microseconds. */
   readonly before: number;
   readonly streamsMax?: number;
+  /** See `ReclaimableState.hasOlderMembers`. */
+  readonly hasOlderMembers?: boolean;
   /** The size that merged files should reach. */
   readonly fileBytes?: number;
 }
@@ -52,7 +54,7 @@ export async function pruneArchive(archive: Archive, options: PruneOptions): Pro
   await archive.retrying(() => assertOneHistory(archive));
   const position = await archive.retrying(() => lastRestorableAt(archive, before));
   let rewritten = 0;
-  for await (const rules of removalRules(archive, position, streamsMax)) {
+  for await (const rules of removalRules(archive, position, streamsMax, options.hasOlderMembers)) {
     const mayHave = archive.io.hasAnyOf(rules.streamIds);
     for (let next = 0; next < position;) {
       next = await archive.retrying(async () => {

@@ -3,10 +3,13 @@
  * from the archive, and given to the reclaimer's own rule.
  */
 import type { StreamHead } from '../../../domain/append.ts';
+import { mayForget } from '../../../domain/removal/kept-ids.ts';
+import { decodeRetention, KEEP_ALL } from '../../../domain/removal/retention.ts';
+import type { Retention } from '../../../domain/removal/retention.ts';
 import { metadataStreamOf } from '../../../domain/removal/stream-metadata.ts';
 import { defined } from '../../../lib/assert.ts';
 import { endOf } from '../../../ports/record-source.ts';
-import { remainsOf } from '../../../storage/reclaim/remains.ts';
+import { isExpired, remainsOf } from '../../../storage/reclaim/remains.ts';
 import type { StreamState } from '../../../storage/reclaim/remains.ts';
 import { recordsIn, RemovedRange, stubOf } from '../../../record/removed-records.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
@@ -32,7 +35,12 @@ export interface RemovalRules {
  * Yields the rules at a restorable position, for at most `streamsMax` streams at a time. Each part
  * reads the archive again.
  */
-export async function* removalRules(archive: Archive, end: number, streamsMax: number): AsyncGenerator<RemovalRules> {
+export async function* removalRules(
+  archive: Archive,
+  end: number,
+  streamsMax: number,
+  hasOlderMembers = false,
+): AsyncGenerator<RemovalRules> {
   /** Files that another process has pruned further. Rules from them would remove too much. */
   const overtaken = new Set<string>();
   const read: Read = (isWanted) =>
@@ -44,12 +52,12 @@ export async function* removalRules(archive: Archive, end: number, streamsMax: n
     const { retentions, last, now } = await retentionsAfter(read, after, streamsMax);
     after = last;
     if (retentions.size === 0) return;
-    const streams = await streamStates(archive, read, retentions);
+    const streams = await streamStates(archive, read, retentions, now);
     if (overtaken.size > 0) return;
     const leftOf = (item: PageItem): PageItem => {
       const stream = item instanceof RemovedRange ? undefined : streams.get(item.streamId);
       if (item instanceof RemovedRange || stream === undefined) return item;
-      const remains = remainsOf(item, stream, now);
+      const remains = remainsOf(item, { ...stream, hasOlderMembers }, now);
       if (remains === 'nothing') return RemovedRange.of(item.firstPosition, item.count, item.createdAt);
       return remains === 'everything' ? item : stubOf(item, remains === 'ids');
     };
@@ -70,14 +78,22 @@ async function streamStates(
   archive: Archive,
   read: Read,
   encoded: ReadonlyMap<string, Uint8Array>,
+  now: number,
 ): Promise<ReadonlyMap<string, StreamState>> {
   const wanted = new Set([...encoded.keys()].flatMap((streamId) => [streamId, metadataStreamOf(streamId)]));
   const heads = new Map<string, StreamHead>();
+  const forgetting = new Map<string, Retention>();
+  for (const [streamId, value] of encoded) {
+    const retention = decodeRetention(value);
+    if (mayForget(streamId, retention)) forgetting.set(streamId, retention);
+  }
+  const expired = new Map<string, number>();
   for await (const items of read(archive.io.hasAnyOf(wanted))) {
     for (const item of items) {
       if (item instanceof RemovedRange || !wanted.has(item.streamId)) continue;
       const { streamId, streamNumber, firstRevision, count } = item;
       heads.set(streamId, { streamNumber, lastRevision: firstRevision + count - 1, lastPosition: endOf(item) - 1 });
+      if (isExpired(item, forgetting.get(streamId) ?? KEEP_ALL, now)) expired.set(streamId, firstRevision);
     }
   }
   const values = new Map([...encoded].map(([streamId, value]) => [keyText(retentionKey(streamId)), value]));
@@ -92,7 +108,12 @@ async function streamStates(
   return new Map(
     [...heads].map(([streamId, head], i) => [
       streamId,
-      { head, retention: defined(found[i], 'one each'), forgottenBelow: defined(forgotten[i], 'one each') },
+      {
+        head,
+        retention: defined(found[i], 'one each'),
+        forgottenBelow: defined(forgotten[i], 'one each'),
+        expiredRevision: expired.get(streamId),
+      },
     ]),
   );
 }

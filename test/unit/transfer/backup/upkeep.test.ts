@@ -248,7 +248,8 @@ describe('an erasure in one of several lineages', () => {
     const open = (): Promise<Archive> => archived(files, thrice().erase('a'), fork('second', 3));
     const outdated = await open();
     await carryOutErasures(await open());
-    const parts = { clock: new ManualClock(), logger: silentLogger, fileBytes: 1, memoryBytes: 1 };
+    const store = { refusalAtLevel: () => null };
+    const parts = { store, clock: new ManualClock(), logger: silentLogger, fileBytes: 1, memoryBytes: 1 };
     for (const archive of [outdated, await open()]) {
       const upkeep = new ArchiveUpkeep(archive, parts, null);
       await upkeep.step({ keepMillis: null, prunedAt: 0 });

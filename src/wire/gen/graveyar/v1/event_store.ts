@@ -904,6 +904,11 @@ export interface StreamMetadata {
    * "$acl" are reserved for the fields above. Empty: none.
    */
   custom: string;
+  /**
+   * Forgets the event ids of an append once all its events are removed, so that they take no space.
+   * A retry of that append then counts as a new append. Needs release 0.5.0 on all members.
+   */
+  forgetRemovedIds?: boolean | undefined;
 }
 
 /**
@@ -4704,7 +4709,14 @@ export const StreamInfo: MessageFns<StreamInfo> = {
 };
 
 function createBaseStreamMetadata(): StreamMetadata {
-  return { maxCount: undefined, maxAgeSeconds: undefined, truncateBefore: undefined, acl: undefined, custom: "" };
+  return {
+    maxCount: undefined,
+    maxAgeSeconds: undefined,
+    truncateBefore: undefined,
+    acl: undefined,
+    custom: "",
+    forgetRemovedIds: undefined,
+  };
 }
 
 export const StreamMetadata: MessageFns<StreamMetadata> = {
@@ -4723,6 +4735,9 @@ export const StreamMetadata: MessageFns<StreamMetadata> = {
     }
     if (message.custom !== "") {
       writer.uint32(42).string(message.custom);
+    }
+    if (message.forgetRemovedIds !== undefined) {
+      writer.uint32(48).bool(message.forgetRemovedIds);
     }
     return writer;
   },
@@ -4778,6 +4793,14 @@ export const StreamMetadata: MessageFns<StreamMetadata> = {
             }
 
             message.custom = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.forgetRemovedIds = reader.bool();
             continue;
           }
         }

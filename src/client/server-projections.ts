@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { PROJECTION_STATUSES } from '../domain/server-projection.ts';
-import type { ServerProjection } from '../domain/server-projection.ts';
+import type { ServerProjection, ServerProjectionImport } from '../domain/server-projection.ts';
 import * as wire from '../wire/gen/graveyar/v1/projections.ts';
 import { checkBoolean, checkText, checkWhole, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
@@ -31,6 +31,8 @@ export interface ServerProjectionChange {
   readonly kurrentRules?: boolean | undefined;
   /** Events before this position emit nothing, because an import has brought their output. */
   readonly emitFrom?: number | undefined;
+  /** What it had in another store. Rejects with PROJECTION_EXISTS if it was started here. */
+  readonly imported?: ServerProjectionImport | undefined;
   /** Also resets the projection, so that the new script never sees an old state. */
   readonly reset?: boolean | undefined;
 }
@@ -95,7 +97,8 @@ export class ServerProjectionsClient {
       change.kurrentRules === undefined ? undefined : checkBoolean(change.kurrentRules, 'kurrentRules');
     const emitFrom = change.emitFrom === undefined ? undefined : checkWhole(change.emitFrom, 'emitFrom');
     const reset = checkBoolean(change.reset ?? false, 'reset');
-    await this.#change(SERVICE.updateProjection, { name, script, emit, emitFrom, kurrentRules, reset }, options);
+    const request = { name, script, emit, emitFrom, kurrentRules, reset, imported: change.imported };
+    await this.#change(SERVICE.updateProjection, request, options);
   }
 
   /** Starts a stopped projection. A faulted projection tries its event again. */
@@ -170,12 +173,15 @@ export class ServerProjectionsClient {
   }
 
   async #change<Request extends ServerProjectionChange & { readonly name: string }>(
-    method: UnaryMethod<Request, { readonly knowsRules?: boolean }>,
+    method: UnaryMethod<Request, { readonly knowsRules?: boolean; readonly knowsImport?: boolean }>,
     request: Request,
     options: CallOptions,
   ): Promise<void> {
     checkText(request.name, 'name');
-    const { knowsRules } = await this.#call(method, request, options, 'append');
+    const { knowsRules, knowsImport } = await this.#call(method, request, options, 'append');
+    if (request.imported !== undefined && knowsImport !== true) {
+      throw new GraveyarError('UNIMPLEMENTED', 'imported states need 0.5.0 or later on all members', false);
+    }
     const needed = [
       ...(request.kurrentRules === true ? ["KurrentDB's rules"] : []),
       ...((request.emitFrom ?? 0) > 0 ? ['emitFrom'] : []),

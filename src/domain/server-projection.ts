@@ -2,6 +2,7 @@
  * Server projections: scripts that the leader runs over the events. This file has their names and
  * their status, which the server, the SDK and the web page share. Pure.
  */
+import { MiB } from '../lib/sizes.ts';
 import { StoreError } from './errors.ts';
 import { limits } from './limits.ts';
 import { invalidArgument, validateText } from './validate/validate-text.ts';
@@ -36,6 +37,8 @@ export interface ServerProjection {
   readonly emitFrom: number;
   /** Whether the script runs under KurrentDB's rules. */
   readonly kurrentRules: boolean;
+  /** Whether its states and position were taken over from another store. A reset drops them. */
+  readonly imported: boolean;
   /** The user with whose rights it runs. The name is empty without authentication. */
   readonly owner: string;
   /** The number of updates. */
@@ -57,6 +60,21 @@ export interface ServerProjection {
   /** Why its states or output may not be what its author expects. They do not stop it. */
   readonly warnings: readonly string[];
 }
+
+/** One step of a take-over. Its lists must together stay within {@link IMPORT_STEP}. */
+export interface ServerProjectionImport {
+  /** JSON, or empty for none. A shared state has the empty partition. */
+  readonly states: { partition: string; state: string; result: string }[];
+  /** The newest event of each partition's result stream, which then goes on at that revision. */
+  readonly results: { partition: string; revision: number; type: string; text: string }[];
+  /** The position at which the projection goes on. After a step without it, it cannot start. */
+  readonly resumeAt?: number | undefined;
+  /** Brings nothing, but lets `emitFrom` also hold back the output of all deletions so far. */
+  readonly rebuilds?: boolean | undefined;
+}
+
+/** A step is one transaction, for which other appends wait. */
+export const IMPORT_STEP = { itemsMax: 1000, bytesMax: 4 * MiB } as const;
 
 export const CHECKPOINT_TYPE = '$projection-checkpoint';
 

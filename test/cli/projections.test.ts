@@ -25,6 +25,19 @@ it('operates server projections, which go back with a restore', async () => {
   expect(await run('projections show all --script')).toBe(script);
   expect(await run('projections state all', false)).toContain('has no state');
 
+  await run(`projections create half ${path}/all.js --stopped`);
+  const body = JSON.stringify({ imported: { states: [{ state: '{"all":[]}' }] } });
+  await fetch(new URL('/api/v1/projections/half', server.metricsUrl), {
+    method: 'PATCH',
+    body,
+    headers: { 'content-type': 'application/json' },
+  });
+  await run('projections stop each');
+  expect(await run('projections start', false)).toContain('either a name or --all');
+  expect(await run('projections start --all', false)).toContain('"half" was not taken over completely');
+  expect(await run('projections reset half', false)).toContain('drops the imported states');
+  await run('projections delete half --yes');
+
   await append(1);
   const bad = await append(-1);
   expect(await run('projections state all --wait', false)).toContain('is faulted');

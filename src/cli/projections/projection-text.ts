@@ -36,6 +36,7 @@ export function projectionText(projection: ServerProjection): string {
     ['emit', projection.emit ? 'on' : 'off'],
     ['rules', projection.kurrentRules ? "KurrentDB's" : null],
     ['emit from', projection.emitFrom === 0 ? null : `position ${projection.emitFrom}`],
+    ['states', projection.imported ? 'imported; a reset drops them' : null],
     ['owner', projection.owner || null],
     ['version', String(projection.version)],
     ...projection.logs.map((message) => ['log', message] as const),

@@ -3,6 +3,7 @@
  */
 import { Option } from 'commander';
 import type { Command } from 'commander';
+import { GraveyarError } from '../../client/index.ts';
 import type { CallOptions, ServerProjectionsClient } from '../../client/index.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
@@ -12,7 +13,7 @@ import { addServerFlags, countArgument, withClient } from '../server-address.ts'
 import type { ServerFlags } from '../server-address.ts';
 import { StatusLine } from '../status-line.ts';
 import { confirm } from '../stream/confirm.ts';
-import { write, writeJson } from '../terminal.ts';
+import { warningsTo, write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { projectionsTable, projectionText } from './projection-text.ts';
 import { readScript, RULES_FLAG } from './script-file.ts';
@@ -23,6 +24,7 @@ interface Flags extends ServerFlags {
   readonly kurrentRules?: boolean;
   readonly emitFrom?: number;
   readonly stopped?: boolean;
+  readonly all?: boolean;
   readonly reset?: boolean;
   readonly eraseOutput?: boolean;
   readonly yes?: boolean;
@@ -98,11 +100,9 @@ export function addProjectionsCommand(program: Command, terminal: Terminal): voi
     .option('--reset', 'also reset it; otherwise it keeps its states and its position')
     .option('--yes', YES);
   add('stop <name>', 'stop a server projection', (one) => one.projections.stop(one.name, one.call), 'stopped');
-  add(
-    'start <name>',
-    'start a server projection, or retry its failed event',
-    (one) => one.projections.start(one.name, one.call),
-    'started',
+  add('start [name]', 'start a server projection, or retry its failed event', start).option(
+    '--all',
+    'start all that are stopped',
   );
   add('skip <name>', 'go on after the event that a server projection cannot handle', skip, 'skipped').argument(
     '<position>',
@@ -158,6 +158,24 @@ async function update(invocation: Invocation): Promise<void> {
   return flags.reset === true ? erasing(invocation, 'Reset', EVERYTHING, run) : run();
 }
 
+async function start({ projections, name, flags, terminal, call }: Invocation): Promise<void> {
+  const { all = false } = flags;
+  if (all === (name !== '')) throw new CommandFailure('give either a name or --all', EXIT.usage);
+  const chosen = all ? (await projections.list(call)).filter(({ status }) => status === 'stopped') : [{ name }];
+  const refusals: string[] = [];
+  for (const one of chosen) {
+    try {
+      await projections.start(one.name, call);
+      await write(terminal.stdout, `started: ${one.name}\n`);
+    } catch (error) {
+      // One projection must not keep the others stopped.
+      if (!all || !(error instanceof GraveyarError) || error.retryable) throw error;
+      refusals.push(error.message);
+    }
+  }
+  if (refusals.length > 0) throw new CommandFailure(refusals.join('\n'));
+}
+
 function skip({ projections, name, argument = '', call }: Invocation): Promise<void> {
   return projections.skip(name, countArgument(argument), call);
 }
@@ -177,7 +195,11 @@ function remove(invocation: Invocation): Promise<void> {
 /** Asks for confirmation, begins a reset or deletion, and waits for its end. */
 async function erasing(invocation: Invocation, verb: string, what: string, begin: () => Promise<void>): Promise<void> {
   const { projections, name, flags, terminal, call } = invocation;
-  await projections.get(name, call);
+  if ((await projections.get(name, call)).imported) {
+    warningsTo(terminal)(
+      `this drops the imported states of "${name}"; the events of this store may lead to other states`,
+    );
+  }
   await confirm(`${verb} server projection "${name}", and erase its ${what} for good?`, flags, terminal);
   let line = `erasing the ${what}`;
   const status = new StatusLine({ clock: terminal.clock, stream: terminal.stderr }, () => line);

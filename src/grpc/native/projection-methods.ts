@@ -43,7 +43,9 @@ export function projectionMethods(job: Projections, forwarder: Forwarder | null)
       job.create(one, call).then(() => wire.CreateProjectionResponse.encode({ knowsRules: true }).finish()),
     ),
     updateProjection: method('updateProjection', wire.UpdateProjectionRequest, ({ name, ...change }, call) =>
-      job.update(name, change, call).then(() => wire.UpdateProjectionResponse.encode({ knowsRules: true }).finish()),
+      job
+        .update(name, change, call)
+        .then(() => wire.UpdateProjectionResponse.encode({ knowsRules: true, knowsImport: true }).finish()),
     ),
     startProjection: method('startProjection', wire.StartProjectionRequest, ({ name }, call) => job.start(name, call)),
     stopProjection: method('stopProjection', wire.StopProjectionRequest, ({ name }, call) => job.stop(name, call)),

@@ -5,7 +5,7 @@
 import { randomUUID } from 'node:crypto';
 import { beyondEnd } from '../../domain/beyond-end.ts';
 import { projectionError, validateProjectionName } from '../../domain/server-projection.ts';
-import type { ServerProjection } from '../../domain/server-projection.ts';
+import type { ServerProjection, ServerProjectionImport } from '../../domain/server-projection.ts';
 import { invalidArgument, validateEventId } from '../../domain/validate/validate-text.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
@@ -24,6 +24,7 @@ import type { Leadership } from '../leader-job.ts';
 import { Directory } from './directory.ts';
 import type { ErasureReach } from './directory.ts';
 import { Sweeps } from './erasing/sweeps.ts';
+import { checkImportable, starting, validateImport } from './imported-states.ts';
 import { RecentAppends } from './recent-appends.ts';
 import { completeEnd, skipping } from './records.ts';
 import type { Checkpoint, Definition, Extent } from './records.ts';
@@ -69,6 +70,7 @@ export interface ProjectionUpdate {
   readonly kurrentRules?: boolean | undefined;
   readonly emitFrom?: number | undefined;
   readonly reset?: boolean;
+  readonly imported?: ServerProjectionImport | undefined;
 }
 
 /** A partition's state and result as JSON. They include at least the events up to `position`. */
@@ -122,7 +124,7 @@ export class Projections {
 
   /** The caller becomes the owner, so nobody can run a script with the rights of someone else. */
   async update(name: string, update: ProjectionUpdate, call: ProjectionCall): Promise<void> {
-    const { script, emit, emitFrom, kurrentRules, reset = false } = update;
+    const { script, emit, emitFrom, kurrentRules, imported, reset = false } = update;
     const directory = await this.#directoryFor('projection-admin', name, call);
     const runner = directory.runner(name);
     const owner = call.guard?.owner() ?? NO_OWNER;
@@ -133,13 +135,20 @@ export class Projections {
     const { appliedEnd } = this.#options.store;
     if ((emitFrom ?? 0) > appliedEnd)
       throw invalidArgument('emit_from', 'is beyond the end of the store', `at most ${appliedEnd}`);
+    if (imported !== undefined) {
+      if (reset) throw invalidArgument('imported', 'cannot be combined with a reset');
+      validateImport(imported, appliedEnd);
+      checkImportable(runner);
+    }
     await directory.update(runner, revise, { ...(reset && RESET), ...(emitFrom !== undefined && { emitFrom }) });
+    if (imported !== undefined) await runner.import(imported);
     if (reset) await this.#untilCleared(directory, runner, call);
   }
 
   /** A faulted projection tries its event again. */
-  start(name: string, call: ProjectionCall): Promise<void> {
-    return this.#change(name, { isStarted: true }, call);
+  async start(name: string, call: ProjectionCall): Promise<void> {
+    const runner = (await this.#directoryFor('projection-admin', name, call)).runner(name);
+    await runner.change(() => ({ checkpoint: starting(runner) }));
   }
 
   stop(name: string, call: ProjectionCall): Promise<void> {

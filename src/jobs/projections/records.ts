@@ -71,6 +71,10 @@ export interface Checkpoint {
   readonly handledEvents: number;
   /** The output of the events before this position was imported. A reset keeps it. */
   readonly emitFrom?: number;
+  /** How far the take-over of its states from another store has got; see `imported-states.ts`. */
+  readonly imported: 'incomplete' | 'complete' | 'started' | null;
+  /** Deletions up to this time, in microseconds, repeat those of that store. A reset keeps it. */
+  readonly importedAt?: number;
   /** The position of the fault that was skipped last. */
   readonly skipped: number | null;
   /** The positions of the last {@link SKIPPED_MAX} skipped events, which a rebuild leaves out. */
@@ -137,6 +141,7 @@ export function firstCheckpoint(known: Pick<Checkpoint, 'isStarted' | 'emptyAt' 
     ...known,
     end: 0,
     backlog: null,
+    imported: null,
     handledEvents: 0,
     skipped: null,
     skippedEvents: [],

@@ -37,7 +37,7 @@ export type Fault = ServerProjectionFault & ScriptFault & { readonly isDeletion:
 
 export interface RoundParts {
   readonly definition: Definition;
-  readonly checkpoint: Pick<Checkpoint, 'skippedDeletion' | 'skippedEvents' | 'emptyAt' | 'emitFrom' | 'backlog'>;
+  readonly checkpoint: Omit<Checkpoint, 'end'>;
   /** See {@link Feed.from}. */
   readonly liveFrom: number;
   readonly feed: Feed;
@@ -110,7 +110,9 @@ export class Round implements Reading {
       const isDone =
         deletion === undefined
           ? await this.#fold(events.filter(isDue), isLate)
-          : !isDue(deletion.input) || (await this.#delete(deletion));
+          : !isDue(deletion.input) ||
+            (checkpoint.imported !== null && this.#isImportedDeletion(deletion.input)) ||
+            (await this.#delete(deletion));
       if (!isDone) return;
       this.end = end;
       if (this.transaction.isFull || (end > from && isLate())) return;
@@ -300,10 +302,17 @@ export class Round implements Reading {
     },
   };
 
-  /** Returns false for output that an import has brought. It leaves out the streams with `$`. */
-  #isNew({ streamId, listedIn = streamId }: Output, { position }: ScriptInput): boolean {
+  /** Returns false for imported output. Only a take-over brings streams that begin with `$`. */
+  #isNew({ streamId, listedIn = streamId }: Output, input: ScriptInput): boolean {
     const { emitFrom = 0 } = this.#parts.checkpoint.backlog ?? this.#parts.checkpoint;
-    return position >= emitFrom || (streamId.startsWith(SYSTEM_PREFIX) && listedIn.startsWith(SYSTEM_PREFIX));
+    const isLeftOut = streamId.startsWith(SYSTEM_PREFIX) && listedIn.startsWith(SYSTEM_PREFIX);
+    if (emitFrom === 0 || (isLeftOut && this.#parts.checkpoint.imported === null)) return true;
+    return input.position >= emitFrom && !this.#isImportedDeletion(input);
+  }
+
+  /** An import deletes after all events, and each change of metadata moves a deletion further. */
+  #isImportedDeletion({ isDeletion, createdAt }: ScriptInput): boolean {
+    return isDeletion === true && createdAt <= (this.#parts.checkpoint.importedAt ?? -1);
   }
 
   #outputOf({ emitted, partition, result }: Step, before: PartitionState, input: ScriptInput): Output[] {

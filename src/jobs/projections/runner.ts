@@ -6,9 +6,9 @@
  */
 import { isStoreError } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
-import { LEVEL_0_4 } from '../../domain/feature-level.ts';
+import { LEVEL_0_4, LEVEL_0_5 } from '../../domain/feature-level.ts';
 import { projectionError } from '../../domain/server-projection.ts';
-import type { ServerProjectionStatus } from '../../domain/server-projection.ts';
+import type { ServerProjectionImport, ServerProjectionStatus } from '../../domain/server-projection.ts';
 import { defined } from '../../lib/assert.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -26,6 +26,7 @@ import type { FollowerParts } from './erasing/erasure-follower.ts';
 import type { Sweeps } from './erasing/sweeps.ts';
 import { Feed } from './feed.ts';
 import type { FeedParts } from './feed.ts';
+import { appendResults, checkImportable, importProgress, stateParts } from './imported-states.ts';
 import { findMissed } from './missed-events.ts';
 import { markedId } from './output.ts';
 import { OwnerRights } from './owner-rights.ts';
@@ -215,6 +216,22 @@ export class Runner {
     });
   }
 
+  /** Stores one step of a take-over, which the caller has validated. */
+  import(step: ServerProjectionImport): Promise<void> {
+    return this.#alone.run(async () => {
+      const { store, access } = this.#parts;
+      const { definition, states } = this;
+      checkImportable(this);
+      this.#checkRoom();
+      const script = (await this.#loadFeed()).script.definition;
+      const rights = new OwnerRights(definition.name, access.actingFor(definition.owner));
+      const target = { ...this.#parts, definition, script, states, rights };
+      await appendResults(step, target);
+      const parts = await stateParts(step, target);
+      await this.#progress.commit(await importProgress(step, store), parts, undefined, LEVEL_0_5);
+    });
+  }
+
   /** Whether an erasure waits, or a partition waits for its rebuild. */
   get hasErasureWork(): boolean {
     const { erasuresEnd, deferredFrom } = this.checkpoint;
@@ -367,7 +384,10 @@ export class Runner {
       await this.#progress.remove();
       this.isGone = true;
     } else {
-      const { isStarted } = this.checkpoint;
+      const { isStarted, imported } = this.checkpoint;
+      const fields = { projection: this.definition.name };
+      if (imported !== null)
+        this.#parts.logger.warn('a reset has dropped the imported states of a server projection', fields);
       await this.#progress.commit(
         firstCheckpoint({ isStarted, emptyAt: store.appliedEnd, erasuresEnd: erasuresEnd() }),
       );

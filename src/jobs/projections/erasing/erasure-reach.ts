@@ -61,7 +61,9 @@ function isPending({ checkpoint, problem }: Subject, { position, revision }: Pla
 }
 
 function hasReadErased({ checkpoint, feed }: Subject, { position, revision, streamId }: PlacedErasure): boolean {
-  const { emptyAt, erasuresEnd, handledEvents, hasEmitted, isMixed } = checkpoint;
+  const { emptyAt, erasuresEnd, handledEvents, hasEmitted, isMixed, imported } = checkpoint;
+  // Nothing tells which scripts and links have fed the states in the other store.
+  if (imported !== null) return true;
   if (emptyAt > position || handledEvents === 0) return false;
   if (isMixed || feed === null) return true;
   return feed.mayRead(streamId) && (!feed.isPerStream || erasuresEnd <= revision || hasEmitted);

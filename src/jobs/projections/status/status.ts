@@ -28,6 +28,7 @@ export async function describe(runner: Runner, parts: StatusParts): Promise<Serv
     script,
     emit,
     emitFrom: checkpoint.emitFrom ?? 0,
+    imported: checkpoint.imported !== null,
     owner: owner.user,
     version,
     status,

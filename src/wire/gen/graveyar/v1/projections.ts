@@ -108,13 +108,61 @@ export interface UpdateProjectionRequest {
    * Events before this position cause no output, except in streams that begin with "$", which an
    * import leaves out. It outlasts a reset. MEMBER_OUTDATED when a member is older than 0.4.0.
    */
-  emitFrom?: number | undefined;
+  emitFrom?:
+    | number
+    | undefined;
+  /**
+   * What the projection had in another store. PROJECTION_EXISTS when it was started here, and
+   * MEMBER_OUTDATED when a member is older than 0.5.0.
+   */
+  imported: ProjectionImport | undefined;
+}
+
+/** One step of a take-over. Its lists have at most 1,000 items and 4 MiB together. */
+export interface ProjectionImport {
+  /** They replace the states of their partitions. */
+  states: ImportedState[];
+  /** Each is left out if its stream has reached its revision. */
+  results: ImportedResult[];
+  /** The position at which the projection goes on. After a step without it, it cannot be started. */
+  resumeAt?:
+    | number
+    | undefined;
+  /**
+   * Instead of the other fields: the projection builds its own states. The deletions so far were
+   * imported, so they cause no output once emit_from is set.
+   */
+  rebuilds?: boolean | undefined;
+}
+
+/** The state of a partition in another store. */
+export interface ImportedState {
+  /** Empty without partitions, and for a shared state. */
+  partition: string;
+  /** JSON text. Empty when the partition has no state. */
+  state: string;
+  /** JSON text. Empty when the partition has no result. */
+  result: string;
+}
+
+/** The newest event of a result stream in another store. */
+export interface ImportedResult {
+  /** Empty for the stream that has all results, or links to them. */
+  partition: string;
+  /** The event's revision, after which the stream goes on. */
+  revision: number;
+  /** Result, ResultRemoved or $>. */
+  type: string;
+  /** The event's data. */
+  text: string;
 }
 
 /** The projection is changed. */
 export interface UpdateProjectionResponse {
   /** Whether the leader has read kurrent_rules and emit_from. Release 0.3.0 ignores those fields. */
   knowsRules: boolean;
+  /** Whether the leader has read imported. Releases before 0.5.0 ignore that field. */
+  knowsImport: boolean;
 }
 
 /** The projection to start. */
@@ -260,6 +308,8 @@ export interface ServerProjection {
   kurrentRules: boolean;
   /** See UpdateProjectionRequest. */
   emitFrom: number;
+  /** Whether its states and position were taken over from another store. A reset drops them. */
+  imported: boolean;
 }
 
 /** The event that a projection cannot handle. */
@@ -433,7 +483,15 @@ export const CreateProjectionResponse: MessageFns<CreateProjectionResponse> = {
 };
 
 function createBaseUpdateProjectionRequest(): UpdateProjectionRequest {
-  return { name: "", script: undefined, emit: undefined, reset: false, kurrentRules: undefined, emitFrom: undefined };
+  return {
+    name: "",
+    script: undefined,
+    emit: undefined,
+    reset: false,
+    kurrentRules: undefined,
+    emitFrom: undefined,
+    imported: undefined,
+  };
 }
 
 export const UpdateProjectionRequest: MessageFns<UpdateProjectionRequest> = {
@@ -455,6 +513,9 @@ export const UpdateProjectionRequest: MessageFns<UpdateProjectionRequest> = {
     }
     if (message.emitFrom !== undefined) {
       writer.uint32(48).uint64(message.emitFrom);
+    }
+    if (message.imported !== undefined) {
+      ProjectionImport.encode(message.imported, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -520,6 +581,240 @@ export const UpdateProjectionRequest: MessageFns<UpdateProjectionRequest> = {
             message.emitFrom = longToNumber(reader.uint64());
             continue;
           }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.imported = ProjectionImport.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseProjectionImport(): ProjectionImport {
+  return { states: [], results: [], resumeAt: undefined, rebuilds: undefined };
+}
+
+export const ProjectionImport: MessageFns<ProjectionImport> = {
+  encode(message: ProjectionImport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.states) {
+      ImportedState.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.results) {
+      ImportedResult.encode(v!, writer.uint32(18).fork()).join();
+    }
+    if (message.resumeAt !== undefined) {
+      writer.uint32(24).uint64(message.resumeAt);
+    }
+    if (message.rebuilds !== undefined) {
+      writer.uint32(32).bool(message.rebuilds);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ProjectionImport {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProjectionImport();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.states.push(ImportedState.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.results.push(ImportedResult.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.resumeAt = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.rebuilds = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseImportedState(): ImportedState {
+  return { partition: "", state: "", result: "" };
+}
+
+export const ImportedState: MessageFns<ImportedState> = {
+  encode(message: ImportedState, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.partition !== "") {
+      writer.uint32(10).string(message.partition);
+    }
+    if (message.state !== "") {
+      writer.uint32(18).string(message.state);
+    }
+    if (message.result !== "") {
+      writer.uint32(26).string(message.result);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ImportedState {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseImportedState();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.partition = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.result = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseImportedResult(): ImportedResult {
+  return { partition: "", revision: 0, type: "", text: "" };
+}
+
+export const ImportedResult: MessageFns<ImportedResult> = {
+  encode(message: ImportedResult, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.partition !== "") {
+      writer.uint32(10).string(message.partition);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(16).uint64(message.revision);
+    }
+    if (message.type !== "") {
+      writer.uint32(26).string(message.type);
+    }
+    if (message.text !== "") {
+      writer.uint32(34).string(message.text);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ImportedResult {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseImportedResult();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.partition = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.type = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.text = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -534,13 +829,16 @@ export const UpdateProjectionRequest: MessageFns<UpdateProjectionRequest> = {
 };
 
 function createBaseUpdateProjectionResponse(): UpdateProjectionResponse {
-  return { knowsRules: false };
+  return { knowsRules: false, knowsImport: false };
 }
 
 export const UpdateProjectionResponse: MessageFns<UpdateProjectionResponse> = {
   encode(message: UpdateProjectionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.knowsRules !== false) {
       writer.uint32(8).bool(message.knowsRules);
+    }
+    if (message.knowsImport !== false) {
+      writer.uint32(16).bool(message.knowsImport);
     }
     return writer;
   },
@@ -564,6 +862,14 @@ export const UpdateProjectionResponse: MessageFns<UpdateProjectionResponse> = {
             }
 
             message.knowsRules = reader.bool();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.knowsImport = reader.bool();
             continue;
           }
         }
@@ -1344,6 +1650,7 @@ function createBaseServerProjection(): ServerProjection {
     warnings: [],
     kurrentRules: false,
     emitFrom: 0,
+    imported: false,
   };
 }
 
@@ -1396,6 +1703,9 @@ export const ServerProjection: MessageFns<ServerProjection> = {
     }
     if (message.emitFrom !== 0) {
       writer.uint32(128).uint64(message.emitFrom);
+    }
+    if (message.imported !== false) {
+      writer.uint32(136).bool(message.imported);
     }
     return writer;
   },
@@ -1539,6 +1849,14 @@ export const ServerProjection: MessageFns<ServerProjection> = {
             }
 
             message.emitFrom = longToNumber(reader.uint64());
+            continue;
+          }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.imported = reader.bool();
             continue;
           }
         }

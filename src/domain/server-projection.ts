@@ -61,6 +61,12 @@ export interface ServerProjection {
   readonly warnings: readonly string[];
 }
 
+/** What the metrics show of a server projection. */
+export type ProjectionGauges = Pick<
+  ServerProjection,
+  'name' | 'status' | 'error' | 'handledEvents' | 'lagPositions' | 'lagMillis'
+>;
+
 /** One step of a take-over. Its lists must together stay within {@link IMPORT_STEP}. */
 export interface ServerProjectionImport {
   /** JSON, or empty for none. A shared state has the empty partition. */

@@ -11,6 +11,7 @@ import type { Settings } from '../config/settings.ts';
 import type { StoreError } from '../domain/errors.ts';
 import { ConsumerGroups } from '../jobs/consumer-groups/consumer-groups.ts';
 import { Projections } from '../jobs/projections/projections.ts';
+import type { ProjectionsOptions } from '../jobs/projections/projections.ts';
 import { reportMissingHooks } from '../grpc/grpc-js/missing-hooks.ts';
 import { createGrpcServer } from '../grpc/grpc-server.ts';
 import type { GrpcServer } from '../grpc/grpc-server.ts';
@@ -48,7 +49,7 @@ import { openFilesMax, planDescriptors } from './resources/descriptor-plan.ts';
 import type { DescriptorPlan } from './resources/descriptor-plan.ts';
 import { collectBuffers } from './resources/collect-buffers.ts';
 import { watchStalls } from '../telemetry/stall-watch.ts';
-import { openMemoryAccounts, reportMemory } from './resources/memory-accounts.ts';
+import { memoryForScripts, openMemoryAccounts, reportMemory } from './resources/memory-accounts.ts';
 import type { MemoryAccounts } from './resources/memory-accounts.ts';
 import { availableMemory, isMemoryLimited, MEMORY_LIMIT_MIN, planMemory } from './resources/memory-plan.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
@@ -142,7 +143,11 @@ export async function startServer(settings: Settings, context: ServerContext): P
     const backups = openBackups(settings, { ...context, node, pipeline, contact, memory, accounts, registry });
     started.backups = backups;
     const job = { pipeline, store: node.store, leadership: node.admin, access, clock, logger };
-    const projections = new Projections({ ...job, memory: memory.projections, budget: accounts.projections });
+    const projections = new Projections({
+      ...job,
+      ...memoryOfProjections(settings, memory),
+      budget: accounts.projections,
+    });
     started.projections = projections;
     createProjectionMetrics(registry, () => projections.measure());
 
@@ -334,10 +339,10 @@ function grpcServer(
 }
 
 /** Plans the memory. Throws when it is too small for the workers or for the cache. */
-function shareMemory({ memoryLimit, eventCacheSize, workers, archiveTo }: Settings): MemoryPlan {
+function shareMemory(settings: Settings): MemoryPlan {
+  const { memoryLimit, eventCacheSize } = settings;
   const total = memoryLimit ?? availableMemory();
-  const target = archiveTo?.toLowerCase().startsWith('s3:') === true ? 's3' : 'directory';
-  const others = [countWorkers(workers, total), archiveTo === null ? null : target] as const;
+  const others = fixedParts(settings, total);
   // A limit above the container's or the machine's memory must not let the cache outgrow that.
   const real = Math.min(total, Math.max(availableMemory(), MEMORY_LIMIT_MIN));
   const usual = planMemory(real, ...others, memoryLimit !== null || isMemoryLimited(null) ? 'rest' : 'modest');
@@ -346,6 +351,18 @@ function shareMemory({ memoryLimit, eventCacheSize, workers, archiveTo }: Settin
   const largest = formatSize(Math.floor(plan.eventCache / MiB) * MiB);
   const problem = `${formatSize(eventCacheSize)} leaves too little memory to the rest of the server`;
   throw new CommandFailure(`--event-cache-size: ${problem}; use at most ${largest}, or more memory`, EXIT.usage);
+}
+
+/** The advice keeps the workers and the cache that the settings ask for, and the archive. */
+function memoryOfProjections(settings: Settings, plan: MemoryPlan): Pick<ProjectionsOptions, 'memory' | 'memoryFor'> {
+  const planFor = (total: number): MemoryPlan =>
+    planMemory(total, ...fixedParts(settings, total), settings.eventCacheSize ?? 'modest');
+  return { memory: plan.projections, memoryFor: (bytes) => memoryForScripts(bytes, plan.total, planFor) };
+}
+
+function fixedParts({ workers, archiveTo }: Settings, total: number): [number, 's3' | 'directory' | null] {
+  const target = archiveTo?.toLowerCase().startsWith('s3:') === true ? 's3' : 'directory';
+  return [countWorkers(workers, total), archiveTo === null ? null : target];
 }
 
 /** Plans the file descriptors. Throws when the limit on open files is too low to serve. */

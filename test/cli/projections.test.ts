@@ -110,3 +110,14 @@ it('publishes a result again that a restore has lost to a later erasure, and sho
   await client.serverProjections.reset('reset');
   expect(await collected(client, 'reset', 'in')).toEqual([1]);
 });
+
+it('advises the memory that a projection needs', async () => {
+  const { path, remove } = await temporaryDirectory();
+  const server = await startServerProcess({ dataDirectory: path, flags: ['--memory-limit=736MiB', '--workers=0'] });
+  onTestFinished(() => server.stop().then(remove));
+  await writeFile(`${path}/p.js`, 'fromAll()');
+  const { stderr } = await runInProcess(['projections', 'create', 'p', `${path}/p.js`], [], {
+    GRAVEYAR_ADDRESS: server.address,
+  });
+  expect(stderr).toMatch(/a server with 768 ?MiB of memory/);
+});

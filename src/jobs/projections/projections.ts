@@ -4,13 +4,14 @@
  */
 import { randomUUID } from 'node:crypto';
 import { beyondEnd } from '../../domain/beyond-end.ts';
+import { LEVEL_0_5 } from '../../domain/feature-level.ts';
 import { projectionError, validateProjectionName } from '../../domain/server-projection.ts';
-import type { ServerProjection, ServerProjectionImport } from '../../domain/server-projection.ts';
+import type { ProjectionGauges, ServerProjection, ServerProjectionImport } from '../../domain/server-projection.ts';
 import { invalidArgument, validateEventId } from '../../domain/validate/validate-text.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
-import { unlessAborted, withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
+import { unlessAborted, withAnySignal } from '../../lib/flow/deadline.ts';
 import { MiB } from '../../lib/sizes.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
 import type { Store } from '../../ports/store.ts';
@@ -18,7 +19,6 @@ import type { AccessControl, ProjectionGuard } from '../../security/access-contr
 import { NO_OWNER } from '../../security/owner.ts';
 import type { ProjectionAction } from '../../security/role.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import { FailureLog } from '../../telemetry/keep-trying.ts';
 import { LeaderJob } from '../leader-job.ts';
 import type { Leadership } from '../leader-job.ts';
 import { Directory } from './directory.ts';
@@ -31,10 +31,12 @@ import type { Checkpoint, Definition, Extent } from './records.ts';
 import type { Runner } from './runner.ts';
 import { stateJson } from './sandbox/script.ts';
 import { Sandbox } from './sandbox/sandbox.ts';
+import type { SandboxOptions } from './sandbox/sandbox.ts';
 import { ErasedState, StateCache } from './states.ts';
+import { LagMeter } from './status/lag-meter.ts';
 import { describe } from './status/status.ts';
 
-export interface ProjectionsOptions {
+export interface ProjectionsOptions extends Pick<SandboxOptions, 'memoryFor'> {
   readonly pipeline: Pick<EventPipeline, 'append'>;
   readonly store: Store;
   readonly leadership: Leadership;
@@ -88,13 +90,12 @@ const CLEARING_MILLIS = 3000;
 const STEP_BYTES = 8 * MiB;
 /** A reset takes only this part of the memory for erasures, so that users can still erase. */
 const CLEARING_SHARE = 3 / 4;
-const MEASURE_MILLIS = 5000;
 const STATE_READS_MAX = 16;
 
 export class Projections {
   readonly #options: ProjectionsOptions;
   readonly #sandbox: Sandbox;
-  readonly #measureFailures: FailureLog;
+  readonly #meter: LagMeter;
   readonly #job: LeaderJob<Directory>;
   readonly #stateReads = new ConcurrencyLimit(STATE_READS_MAX);
   /** The newest instance that has started. */
@@ -103,8 +104,8 @@ export class Projections {
   constructor(options: ProjectionsOptions) {
     const { leadership, clock, logger } = options;
     this.#options = options;
-    this.#sandbox = new Sandbox({ budget: options.budget, callerBytes: options.memory });
-    this.#measureFailures = new FailureLog('measure the server projections', options);
+    this.#sandbox = new Sandbox({ budget: options.budget, callerBytes: options.memory, memoryFor: options.memoryFor });
+    this.#meter = new LagMeter(options);
     const start = (signal: AbortSignal): Promise<Directory> => this.#open(signal);
     this.#job = new LeaderJob({ name: 'the server projections', leadership, clock, logger, starts: 'at-once', start });
   }
@@ -194,20 +195,9 @@ export class Projections {
   }
 
   /** Like {@link list}, for metrics: it waits for no other member. Only the leader has any. */
-  async measure(): Promise<ServerProjection[]> {
-    const { clock } = this.#options;
+  async measure(): Promise<ProjectionGauges[]> {
     if (this.#started?.parts.signal.aborted !== false) return [];
-    const { runners, parts } = this.#started;
-    const late = (): Error => new Error('the storage is too slow');
-    try {
-      const measured = await withDeadline(clock, MEASURE_MILLIS, parts.signal, late, () => this.#summaries(runners));
-      this.#measureFailures.succeeded();
-      return measured;
-    } catch (error) {
-      // The other metrics are needed most when the storage fails.
-      if (!parts.signal.aborted) this.#measureFailures.failed(error);
-      return [];
-    }
+    return this.#meter.read(this.#started.runners, this.#started.parts.signal);
   }
 
   /**
@@ -271,6 +261,7 @@ export class Projections {
       recent: new RecentAppends(memory / 8),
       turns: new ConcurrencyLimit(Math.max(2, Math.floor(memory / 2 / STEP_BYTES))),
       refuseEvents: () => store.refuseAppend(0, 'events'),
+      mayTruncate: () => store.refusalAtLevel(LEVEL_0_5) === null,
       refuseClearing: () => store.refuseErasure(CLEARING_SHARE),
     });
     if (!signal.aborted) this.#started = directory;

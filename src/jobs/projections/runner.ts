@@ -56,6 +56,8 @@ export interface RunnerParts extends WriteParts, FeedParts {
   readonly refuseEvents: () => StoreError | null;
   /** Returns why a reset or deletion must wait for its earlier erasures, or null. */
   readonly refuseClearing: () => StoreError | null;
+  /** Returns whether every member would follow an erasure into a truncated stream of states. */
+  readonly mayTruncate: () => boolean;
   /** Returns the next revision of `$erasures`. */
   readonly erasuresEnd: () => number;
 }
@@ -339,6 +341,12 @@ export class Runner {
     await this.#progress.commit({ ...change, isMixed, upstream }, parts, () => {
       for (const [partition, state] of transaction.states) this.states.remember(partition, state);
     });
+    // A truncation reaches only events that are stored, so it needs a transaction of its own.
+    const removals = [...transaction.states].flatMap(([key, { state }]) =>
+      state === null ? this.states.truncation(key) : [],
+    );
+    if (removals.length > 0 && this.#parts.mayTruncate())
+      await this.#progress.commit({}, removals, undefined, LEVEL_0_5);
   }
 
   #followErasures(feed: Feed, end: number): Promise<void> {

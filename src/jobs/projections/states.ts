@@ -7,8 +7,9 @@
  */
 import { hash, randomUUID } from 'node:crypto';
 import type { StreamAppend } from '../../domain/append.ts';
+import { METADATA_EVENT_TYPE } from '../../domain/removal/stream-metadata.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
-import { keepNewest } from '../job-events.ts';
+import { jsonEvent, keepNewest } from '../job-events.ts';
 import { ANY } from './records.ts';
 import { newestEvent } from './store-events.ts';
 
@@ -23,6 +24,9 @@ export interface PartitionState {
 
 /** Stands for a partition that has no stream yet. */
 export const NEVER_STORED: PartitionState = { state: null, result: null, from: 0 };
+
+/** Stands for a partition whose stream has no states left. */
+const REMOVED: PartitionState = { ...NEVER_STORED };
 
 /** A state was erased, and not rebuilt yet. */
 export class ErasedState extends Error {
@@ -128,23 +132,33 @@ export class States {
 
   /** Reads a state from the store. Rejects with {@link ErasedState}. */
   async read(partition: string): Promise<PartitionState> {
-    const event = await newestEvent(this.#store, this.streamOf(partition));
-    if (event === null) return NEVER_STORED;
+    const streamId = this.streamOf(partition);
+    const event = await newestEvent(this.#store, streamId);
+    if (event === null) return (await this.#store.stream(streamId)) === null ? NEVER_STORED : REMOVED;
     if (event.erased === true) throw new ErasedState();
     const [, from, state = '', result = ''] = new TextDecoder().decode(event.data).split('\n');
     return { state: state || null, result: (result === SAME ? state : result) || null, from: Number(from) };
   }
 
-  /** Says whether a stream of states exists, and whether its newest state is erased. */
-  async conditionOf(streamId: string): Promise<'absent' | 'erased' | 'stored'> {
+  /** Says whether a stream of states exists, and whether its newest state is erased or removed. */
+  async conditionOf(streamId: string): Promise<'absent' | 'removed' | 'erased' | 'stored'> {
     const event = await newestEvent(this.#store, streamId);
-    if (event === null) return 'absent';
+    if (event === null) return (await this.#store.stream(streamId)) === null ? 'absent' : 'removed';
     return event.erased === true ? 'erased' : 'stored';
   }
 
   /** Drops a state from the cache. Only the projection's runner may call it. */
   forget(partition: string): void {
     this.#cache.delete(this.#id, partition);
+  }
+
+  /**
+   * Returns the part that leaves only the metadata of a removed partition. It does not delete the
+   * stream, because resets and erasures must still find the old states, which backups may have.
+   */
+  truncation(partition: string): StreamAppend {
+    const events = [jsonEvent(METADATA_EVENT_TYPE, { $maxCount: 1, $tb: Number.MAX_SAFE_INTEGER - 1 })];
+    return { ...keepNewest(this.streamOf(partition)), events };
   }
 
   /** Returns the parts that store a state. JSON from a script never contains a line break. */

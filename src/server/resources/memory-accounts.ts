@@ -4,6 +4,8 @@
  */
 import { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { GiB, MiB } from '../../lib/sizes.ts';
+import { formatSize } from '../../config/size.ts';
 import type { ComposedPipeline } from '../../pipeline/create-pipeline.ts';
 import type { Store } from '../../ports/store.ts';
 import type { Logger } from '../../telemetry/logger.ts';
@@ -60,6 +62,19 @@ export function reportMemory(
 const LOG_PAUSE_MILLIS = 60_000;
 /** Requests and responses keep the rest of their memory, however many projections there are. */
 const PROJECTIONS_PART = 3 / 4;
+
+const ADVICE_STEP = 32 * MiB;
+/** With this much more memory, the shares from which projections borrow are at their maximum. */
+const ADVICE_RANGE = 16 * GiB;
+
+/** Returns the next memory limit above `total` that leaves `bytes` for scripts, or null. */
+export function memoryForScripts(bytes: number, total: number, planFor: (total: number) => MemoryPlan): string | null {
+  for (let size = Math.ceil(total / ADVICE_STEP) * ADVICE_STEP; size < total + ADVICE_RANGE; size += ADVICE_STEP) {
+    const { requests, responses, projections } = planFor(size);
+    if ((requests + responses) * PROJECTIONS_PART - projections >= bytes) return formatSize(size);
+  }
+  return null;
+}
 
 /** Creates the accounts. */
 export function openMemoryAccounts(

@@ -2,11 +2,11 @@
  * Metrics of server projections. Only the leader has them.
  */
 import { Gauge } from 'prom-client';
-import type { ServerProjection } from '../../domain/server-projection.ts';
+import type { ProjectionGauges } from '../../domain/server-projection.ts';
 import { METRIC_PREFIX } from './metrics-registry.ts';
 import type { MetricsRegistry } from './metrics-registry.ts';
 
-const GAUGES: Readonly<Record<string, readonly [help: string, value: (one: ServerProjection) => number]>> = {
+const GAUGES: Readonly<Record<string, readonly [help: string, value: (one: ProjectionGauges) => number]>> = {
   lag_seconds: ['Age of the oldest event that waits for the server projection.', ({ lagMillis }) => lagMillis / 1000],
   lag_positions: ['Positions from that event to the end of the store.', ({ lagPositions }) => lagPositions],
   handled_events: ['Events that it has handled since its creation or last reset.', (one) => one.handledEvents],
@@ -17,9 +17,9 @@ const GAUGES: Readonly<Record<string, readonly [help: string, value: (one: Serve
 /** Registers the metrics. The gauges of a scrape share one call of `read`. */
 export function createProjectionMetrics(
   { registry }: MetricsRegistry,
-  read: () => Promise<readonly ServerProjection[]>,
+  read: () => Promise<readonly ProjectionGauges[]>,
 ): void {
-  let reading: Promise<readonly ServerProjection[]> | null = null;
+  let reading: Promise<readonly ProjectionGauges[]> | null = null;
   for (const [name, [help, value]] of Object.entries(GAUGES)) {
     new Gauge({
       name: `${METRIC_PREFIX}projection_${name}`,

@@ -237,3 +237,26 @@ it('does not get the events of a hidden stream that is tombstoned at once', asyn
   expect(await collected(admin, 'p')).toEqual([1, 2]);
   expect((await admin.serverProjections.get('p')).warnings).toEqual([]);
 });
+
+it.each(['erasure', 'reset'])(
+  'leaves one event of a deleted partition, whose old states the %s finds',
+  async (kind) => {
+    await using scene = await Scene.open();
+    const { client } = await scene.lead();
+    await client.serverProjections.create('p', RESULTS);
+    const remains = async (): Promise<string[]> => {
+      const events = await client.readAll({ includeSystem: true }).toArray();
+      return events.filter(({ streamId }) => streamId.includes('$graveyar-state:')).map(({ type }) => type);
+    };
+    for (const value of ['first', 'second']) {
+      await add(client, 's-1', value);
+      expect(await collected(client, 'p', 's-1')).toEqual([value]);
+      expect(await remains()).toHaveLength(2);
+      await client.deleteStream('s-1');
+      await expect.poll(remains, { timeout: 30_000 }).toEqual(['$metadata']);
+    }
+    await (kind === 'reset' ? client.serverProjections.reset('p') : client.eraseStream('s-1', { reason: 'asked' }));
+    expect(await collected(client, 'p', 's-1')).toBeUndefined();
+    expect(await scene.holds('{"all":["second"]}')).toBe(false);
+  },
+);

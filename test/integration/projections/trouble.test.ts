@@ -65,6 +65,13 @@ it('waits for old members and for room on the disk, and shows its lag while it i
   leader.intercept = (store) => held.promise.then(store);
   await add(client, 'in', 2);
   await expect.poll(async () => (await leader.job.measure())[0]?.lagMillis).toBeGreaterThan(50);
+  const readAll = scene.store.readAll.bind(scene.store);
+  vi.spyOn(scene.store, 'readAll').mockImplementation(async function* (...range) {
+    await held.promise;
+    yield* readAll(...range);
+  });
+  // The store does not answer, so the lag grows by the time for which the scrape has waited.
+  expect((await leader.job.measure())[0]?.lagMillis).toBeGreaterThan(2000);
   held.resolve(null);
   expect(await collected(client, 'p')).toEqual([1, 2]);
   expect(await leader.job.measure()).toMatchObject([{ lagMillis: 0, lagPositions: 0 }]);

@@ -76,7 +76,7 @@ export async function rebuildErased(
   for await (const [event, streamId] of erasuresIn(store, deferredFrom, feed.isPerStream && !isLost ? end : 0)) {
     const { partition, via = [] } = originOf(event) ?? {};
     const isOwn = partition !== undefined && streamId === states.streamOf(partition);
-    if (isOwn && (await states.conditionOf(streamId)) === 'erased') {
+    if (isOwn && ['erased', 'removed'].includes(await states.conditionOf(streamId))) {
       await rebuild(partition, { id: event.id, ancestors: via });
     }
     await progress.advance({ deferredFrom: event.revision + 1 });
@@ -94,7 +94,7 @@ async function erasePartition(
   revision: number,
 ): Promise<void> {
   const streamId = states.streamOf(partition);
-  if ((await states.conditionOf(streamId)) !== 'stored') return;
+  if (['absent', 'erased'].includes(await states.conditionOf(streamId))) return;
   const origin = { projection: definition.name, via };
   for await (const parts of eraseResults(store, definition, feed.script.definition, partition, origin)) {
     await progress.commit({}, parts);

@@ -25,6 +25,8 @@ export interface SandboxOptions {
   readonly budget?: ByteBudget | undefined;
   /** What the caller needs while any script is loaded. It is paid together with the thread. */
   readonly callerBytes?: number | undefined;
+  /** Returns the memory limit, as text, that leaves so many bytes for scripts; null if none does. */
+  readonly memoryFor?: ((bytes: number) => string | null) | undefined;
 }
 
 /** The scripts of one server or command. */
@@ -34,9 +36,11 @@ export class Sandbox {
   readonly #budget: ByteBudget;
   readonly #fixedBytes: number;
   readonly #scriptsMax: number;
+  readonly #memoryFor: SandboxOptions['memoryFor'];
   #nextId = 0;
 
-  constructor({ seconds = scriptLimits.seconds, budget, callerBytes = 0 }: SandboxOptions = {}) {
+  constructor({ seconds = scriptLimits.seconds, budget, callerBytes = 0, memoryFor }: SandboxOptions = {}) {
+    this.#memoryFor = memoryFor;
     this.#fixedBytes = THREAD_BYTES + callerBytes;
     this.#budget = budget ?? new ByteBudget('scripts', this.#fixedBytes + DEFAULT_SCRIPTS * SCRIPT_BYTES);
     this.#scriptsMax = Math.max(0, Math.floor((this.#budget.limit - this.#fixedBytes) / SCRIPT_BYTES));
@@ -105,8 +109,11 @@ export class Sandbox {
     const most = Math.max(0, this.#scriptsMax - spare);
     if (count < most) return;
     const problem = `cannot run, because the server's memory has no room for ${most === 0 ? 'scripts' : `more scripts than ${most}`}`;
-    const remedy = most === 0 ? 'such as 2 GiB' : 'or fewer server projections';
-    throw invalidArgument('script', problem, `a server with more memory (--memory-limit), ${remedy}`);
+    const size = this.#memoryFor?.(THREAD_BYTES + (count + 1 + spare) * SCRIPT_BYTES);
+    const remedies =
+      size === null ? [] : [`a server with ${size === undefined ? 'more' : `${size} of`} memory (--memory-limit)`];
+    if (most > 0) remedies.push('fewer server projections');
+    throw invalidArgument('script', problem, remedies.join(', or '));
   }
 
   get #nextScriptBytes(): number {

@@ -10,6 +10,7 @@ import type { Runner, RunnerParts } from '../runner.ts';
 import { faultText } from '../sandbox/script.ts';
 import { scriptWarnings } from './script-warnings.ts';
 
+type Lag = Pick<ServerProjection, 'lagPositions' | 'lagMillis'>;
 type StatusParts = Pick<RunnerParts, 'store' | 'clock'>;
 
 /** A search for a waiting event ends after this time, and the next search continues it. */
@@ -19,7 +20,15 @@ const searched = new WeakMap<Feed, { readonly from: number; readonly end: number
 
 /** Returns the projection with its script and logs. */
 export async function describe(runner: Runner, parts: StatusParts): Promise<ServerProjection> {
-  const { definition, checkpoint, status, fault, problem, logs, feed } = runner;
+  const facts = factsOf(runner);
+  const missed = missedWarnings(runner.checkpoint);
+  const lag = await lagOf(runner, parts);
+  return { ...facts, ...lag, warnings: [...missed, ...(await scriptWarnings(runner, parts.store))] };
+}
+
+/** Returns what needs no read of the store. */
+export function factsOf(runner: Runner): Omit<ServerProjection, keyof Lag | 'warnings'> {
+  const { definition, checkpoint, status, fault, problem, logs } = runner;
   const { name, script, emit, version, owner } = definition;
   const [end, handledEvents] =
     checkpoint.clearing === null ? [completeEnd(checkpoint), checkpoint.handledEvents] : [0, 0];
@@ -36,11 +45,15 @@ export async function describe(runner: Runner, parts: StatusParts): Promise<Serv
     fault: fault && { position: fault.position, streamId: fault.streamId, revision: fault.revision, line: fault.line },
     position: end === 0 ? null : end - 1,
     handledEvents,
-    ...(await lagFrom(feed === null ? end : await firstWaiting(feed, end, runner.liveFrom, parts), parts)),
     logs,
     kurrentRules: definition.kurrentRules ?? false,
-    warnings: [...missedWarnings(checkpoint), ...(await scriptWarnings(runner, parts.store))],
   };
+}
+
+/** Measures the lag in the store. */
+export async function lagOf({ checkpoint, feed, liveFrom }: Runner, parts: StatusParts): Promise<Lag> {
+  const end = checkpoint.clearing === null ? completeEnd(checkpoint) : 0;
+  return lagFrom(feed === null ? end : await firstWaiting(feed, end, liveFrom, parts), parts);
 }
 
 /** Returns a position below which nothing waits, or null if nothing waits at all. */
@@ -62,10 +75,7 @@ async function firstWaiting(
   return null;
 }
 
-async function lagFrom(
-  position: number | null,
-  { store, clock }: StatusParts,
-): Promise<Pick<ServerProjection, 'lagPositions' | 'lagMillis'>> {
+async function lagFrom(position: number | null, { store, clock }: StatusParts): Promise<Lag> {
   if (position !== null) {
     for await (const [first] of store.readAll(position, 'forwards')) {
       if (first === undefined) continue;

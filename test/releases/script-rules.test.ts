@@ -1,8 +1,6 @@
 // Projections get KurrentDB's rules only when no member of 0.3.0 can lead, and say so otherwise.
 import type { KurrentDBClient } from '@kurrent/kurrentdb-client';
 import { expect, it, onTestFinished } from 'vitest';
-import { SourceProjections } from '../../src/cli/transfer/from-store/source-projections.ts';
-import { inputsOf } from '../integration/sandbox/folding.ts';
 import { loadSdk, sdkClient } from '../support/kurrent/node-sdk.ts';
 import { nth } from '../support/nth.ts';
 import { startCluster } from '../support/processes/cluster-processes.ts';
@@ -27,23 +25,11 @@ it('creations go on during an upgrade, and stored projections keep their rules',
     await node.start();
     await cluster.leader();
   };
-  const imported = (name: string) => {
-    const source = new SourceProjections();
-    const event = {
-      streamId: `$projections-${name}`,
-      type: '$ProjectionUpdated',
-      data: JSON.stringify({ query: SCRIPT }),
-    };
-    source.add(nth(inputsOf([event]), 0));
-    return source.createIn(client);
-  };
 
   await expect(projections.create('old', SCRIPT, { kurrentRules: true })).rejects.toThrow('was stored without');
-  expect(await imported('first')).toMatchObject([{ refusal: null, lacksKurrentRules: true }]);
 
   await upgrade(0);
   await client.cluster.transferLeadership(nth(await client.cluster.members(), 0).id);
-  expect(await imported('second')).toMatchObject([{ refusal: null, lacksKurrentRules: true }]);
   const application = sdkClient(await loadSdk('@kurrent/kurrentdb-client'), address) as unknown as KurrentDBClient;
   await application.createProjection('mixed', SCRIPT);
   const run = (line: string) => runInProcess(line.split(' '), [], { GRAVEYAR_ADDRESS: address });

@@ -3,6 +3,7 @@
  * checks the caller's rights. On a member that does not lead, it rejects with NOT_LEADER.
  */
 import { randomUUID } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
 import { beyondEnd } from '../../domain/beyond-end.ts';
 import { LEVEL_0_5 } from '../../domain/feature-level.ts';
 import { projectionError, validateProjectionName } from '../../domain/server-projection.ts';
@@ -141,8 +142,11 @@ export class Projections {
       validateImport(imported, appliedEnd);
       checkImportable(runner);
     }
-    await directory.update(runner, revise, { ...(reset && RESET), ...(emitFrom !== undefined && { emitFrom }) });
-    if (imported !== undefined) await runner.import(imported);
+    const change = { ...(reset && RESET), ...(emitFrom !== undefined && { emitFrom }) };
+    // Loading the script again would take most of the time of a take-over.
+    const onlyImports = imported !== undefined && isDeepStrictEqual(revise(runner.definition), runner.definition);
+    if (!onlyImports) await directory.update(runner, revise, change);
+    if (imported !== undefined) await runner.import(imported, change);
     if (reset) await this.#untilCleared(directory, runner, call);
   }
 

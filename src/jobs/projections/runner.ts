@@ -219,7 +219,7 @@ export class Runner {
   }
 
   /** Stores one step of a take-over, which the caller has validated. */
-  import(step: ServerProjectionImport): Promise<void> {
+  import(step: ServerProjectionImport, change: Partial<Checkpoint>): Promise<void> {
     return this.#alone.run(async () => {
       const { store, access } = this.#parts;
       const { definition, states } = this;
@@ -230,7 +230,7 @@ export class Runner {
       const target = { ...this.#parts, definition, script, states, rights };
       await appendResults(step, target);
       const parts = await stateParts(step, target);
-      await this.#progress.commit(await importProgress(step, store), parts, undefined, LEVEL_0_5);
+      await this.#progress.commit({ ...change, ...(await importProgress(step, store)) }, parts, undefined, LEVEL_0_5);
     });
   }
 

@@ -53,6 +53,7 @@ async function contextOf(
     isInUse: false,
     streams: (prefix) => Object.keys(streams).filter((name) => name.startsWith(prefix)),
     streamName: (name) => name,
+    copyMetadata: () => Promise.resolve(),
     report: (_, message, needsPerson) => {
       if (needsPerson) warnings.push(message);
     },

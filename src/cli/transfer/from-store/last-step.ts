@@ -9,6 +9,7 @@ import { fitName } from './fit-event.ts';
 import type { Move } from './move.ts';
 import { settleStreams } from './settle-streams.ts';
 import type { SettledStreams } from './settle-streams.ts';
+import { planStream } from './stream-plan.ts';
 import type { TakeOverContext } from './take-over/context.ts';
 import { takeOverProjections } from './take-over/projections.ts';
 import type { ImportedProjection } from './take-over/projections.ts';
@@ -53,6 +54,10 @@ export async function lastStep(
     report: findings.report,
     streams: (prefix) => ledger.entries('system', prefix),
     streamName: (name) => (exclude.has(name) ? null : fitName(name)),
+    copyMetadata: async (stream) => {
+      const { metadata } = await planStream({ ...move, aclNames, report: findings.report }, stream);
+      if (metadata !== null && !dryRun) await client.setStreamMetadata(stream, metadata);
+    },
     progress: () => {
       stopIfInterrupted(move.interrupted);
       move.onStatus(`users, subscriptions and projections: ${counted(++items, 'item')}`);

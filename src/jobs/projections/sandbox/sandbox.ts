@@ -25,7 +25,7 @@ export interface SandboxOptions {
   readonly budget?: ByteBudget | undefined;
   /** What the caller needs while any script is loaded. It is paid together with the thread. */
   readonly callerBytes?: number | undefined;
-  /** Returns the memory limit, as text, that leaves so many bytes for scripts; null if none does. */
+  /** Returns the memory limit, as text, that leaves so many bytes for scripts, or null. */
   readonly memoryFor?: ((bytes: number) => string | null) | undefined;
 }
 

@@ -24,6 +24,8 @@ export interface TakeOverContext {
   readonly streams: (prefix: string) => Iterable<string>;
   /** Returns the name that a stream of the source has here, or null if it is excluded. */
   readonly streamName: (name: string) => string | null;
+  /** Gives a stream whose events the import does not copy the metadata and ACL of the source. */
+  readonly copyMetadata: (stream: string) => Promise<void>;
   /** Adds a full sentence that names its object to the report. */
   readonly report: (kind: string, message: string, needsPerson: boolean) => void;
   /** Counts one item of work. Throws if the user has interrupted the command. */

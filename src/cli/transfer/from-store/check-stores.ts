@@ -4,6 +4,7 @@
  */
 import type { GraveyarClient } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
+import { isTakenOver } from '../../../domain/move/record.ts';
 import { isSystemStream, metadataStreamOf, subjectOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
 import { CommandFailure } from '../../../exit/failure.ts';
 import { isAfter } from '../../../grpc/kurrent/source/source-store.ts';
@@ -70,8 +71,7 @@ async function checkIsNew(client: GraveyarClient): Promise<void> {
 /** Returns the newest event of an application. It has a `sourcePosition` if it was imported. */
 export async function newestEvent(client: GraveyarClient): Promise<RecordedEvent | null> {
   for await (const event of client.readAll({ direction: 'backwards' })) {
-    // A take-over writes the results of projections, whose streams begin with `$`.
-    if (!event.streamId.startsWith(SYSTEM_PREFIX)) return event;
+    if (!isTakenOver(event.streamId)) return event;
   }
   return null;
 }

@@ -7,6 +7,7 @@
  */
 import { GraveyarError } from '../../../client/index.ts';
 import type { RecordedEvent, SourcePosition } from '../../../domain/event.ts';
+import { isTakenOver } from '../../../domain/move/record.ts';
 import { CommandFailure, describeFailure } from '../../../exit/failure.ts';
 import { SourceError } from '../../../grpc/kurrent/source/source-calls.ts';
 import { isAfter } from '../../../grpc/kurrent/source/source-store.ts';
@@ -134,8 +135,7 @@ export class EventCopy implements EventSink {
   }
 
   #sourcePositionOf({ sourcePosition, streamId }: RecordedEvent): SourcePosition | null {
-    // A take-over writes the results of projections, whose streams begin with `$`.
-    if (sourcePosition !== undefined || streamId.startsWith('$')) return sourcePosition ?? null;
+    if (sourcePosition !== undefined || isTakenOver(streamId)) return sourcePosition ?? null;
     throw new CommandFailure(`another client has written to the stream "${streamId}" of this store; ${ANEW}`);
   }
 

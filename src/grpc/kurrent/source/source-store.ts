@@ -3,6 +3,7 @@
  * not validated, and links are not resolved. All methods reject with `SourceError`.
  */
 import type { RecordedEvent, SourcePosition } from '../../../domain/event.ts';
+import { comparePositions } from '../../../domain/move/source-places.ts';
 import { PersistentSubscriptionsService } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import type { SubscriptionInfo } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import {
@@ -41,7 +42,7 @@ const END = { $case: 'end', end: {} } as const;
 
 /** Whether the first position comes later in `$all`. Null is before all positions. */
 export function isAfter(one: SourcePosition, other: SourcePosition | null): boolean {
-  return other === null || (one.commit === other.commit ? one.prepare > other.prepare : one.commit > other.commit);
+  return other === null || comparePositions(one, other) > 0;
 }
 
 export class SourceStore {

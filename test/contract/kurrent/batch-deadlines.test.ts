@@ -9,6 +9,7 @@ import type {
   BatchAppendReq_Options,
   BatchAppendResp,
 } from '../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
+import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { eventually } from '../../support/eventually.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
 import { loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';
@@ -58,4 +59,14 @@ it('nothing is appended after the deadline, and distant deadlines do not overflo
   const { answers } = await batchAppend(client, [at(1n), within(-1n), ...distant].map(request));
   expect(answers.map(codeOf)).toEqual([Code.DEADLINE_EXCEEDED, Code.DEADLINE_EXCEEDED, Code.OK, Code.OK, Code.OK]);
   expect(answers.at(-1)).toMatchObject({ result: { success: { currentRevisionOption: { currentRevision: 2n } } } });
+});
+
+it('the log points to the clocks when an append arrives after its absolute deadline', async () => {
+  const warnings: string[] = [];
+  const service = await compatibleService({ logger: { ...silentLogger, warn: (text) => void warnings.push(text) } });
+  const client = streamsClient(service.address);
+  await batchAppend(client, [within(-1n), at(2n ** 40n)].map(request));
+  expect(warnings).toEqual([]);
+  await batchAppend(client, [request(at(1n))]);
+  expect(warnings).toEqual([expect.stringContaining('compare the clocks')]);
 });

@@ -50,6 +50,7 @@ const BREAKING: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'NOT_SERVING',
   'UNAUTHENTICATED',
 ]);
+const LATE_ARRIVAL = 'an append arrived after its deadline; compare the clocks of its client and this server';
 const IN_FLIGHT_MAX = 1024;
 const ANSWERS_BYTES = 2048;
 /** Estimated memory of a message and of an event besides their bytes. */
@@ -181,7 +182,14 @@ class BatchAppendCall extends ServerCall {
   /** An async function turns what it throws into a rejection. */
   async #decide(append: OpenAppend): Promise<AppendOutcome> {
     const { options, events, invalid } = append;
-    if (this.#deadlines.isLate(append)) throw deadlinePassed();
+    if (this.#deadlines.isLate(append)) {
+      // The SDKs show this timeout without a text, so only the log can name the likely cause.
+      if (!options.isRelative) {
+        const lateMillis = Math.round(this.context.clock.monotonicMillis() - append.dueAt);
+        this.#parts.warn(LATE_ARRIVAL, { client: this.peer, lateMillis });
+      }
+      throw deadlinePassed();
+    }
     if (invalid !== undefined) throw invalid;
     checkLeader(this.#parts, this);
     const streamId = readStreamName(options.streamIdentifier);

@@ -63,12 +63,15 @@ function streamDeleted(streamId: string): KnownError {
   return new CompatibleError(Code.FAILED_PRECONDITION, message, 'stream-deleted', { 'stream-name': streamId });
 }
 
-/** Clients read the numbers from the message, or from the trailers. */
+/**
+ * The conflict of a Delete or Tombstone, which KurrentDB words alike. An append has its conflict in
+ * its response instead. Clients read the numbers from the message, or from the trailers.
+ */
 function wrongExpectedVersion({ details }: StoreError<'WRONG_EXPECTED_VERSION'>): KnownError {
   const expected = versionNumber(details.expected);
   const actual = details.actualRevision ?? -1;
   const numbers = `Expected version: ${expected}, Actual version: ${actual}`;
-  const message = `Append failed due to WrongExpectedVersion. Stream: ${details.streamId}, ${numbers}`;
+  const message = `Delete failed due to WrongExpectedVersion. Stream: ${details.streamId}, ${numbers}`;
   return new CompatibleError(Code.FAILED_PRECONDITION, message, 'wrong-expected-version', {
     'stream-name': details.streamId,
     'expected-version': String(expected),

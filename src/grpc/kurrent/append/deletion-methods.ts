@@ -5,7 +5,6 @@
  */
 import type { Append } from '../../../domain/append.ts';
 import { isStoreError, StoreError, streamTombstoned } from '../../../domain/errors.ts';
-import { describeVersion } from '../../../domain/expected-version.ts';
 import { decodeRetention } from '../../../domain/removal/retention.ts';
 import { metadataStreamOf } from '../../../domain/removal/stream-metadata.ts';
 import { lastEvent } from '../../../jobs/consumer-groups/state/stream-reads.ts';
@@ -17,13 +16,18 @@ import type { CallFactory } from '../../calls/unary-call.ts';
 import { defined } from '../../../lib/assert.ts';
 import { DeleteReq, DeleteResp, TombstoneReq } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { decodeRequest, withLargeNumbers } from '../../../wire/request-reader.ts';
-import { readExpectedVersion } from '../values/expected-version.ts';
+import { describeOption, readExpectedVersion } from '../values/expected-version.ts';
 import type { StoreParts } from '../parts.ts';
 import { checkLeader, positionsOf } from '../parts.ts';
 import { twice, wirePosition } from '../values/position.ts';
 import { readStreamName } from '../values/stream-name.ts';
 import { refuseDeleted } from './run-append.ts';
 import { refuseSystemName } from './stream-part.ts';
+
+interface DeletionRequest extends Deletion {
+  /** The expected version as a conflict repeats it. */
+  readonly expected: string;
+}
 
 /** Creates the calls of Delete, or of Tombstone. */
 export function deletionMethod(parts: StoreParts, tombstone: boolean): CallFactory {
@@ -41,13 +45,14 @@ export function deletionMethod(parts: StoreParts, tombstone: boolean): CallFacto
 }
 
 /** The requests of both methods have the same fields. */
-function readDeletion(message: Uint8Array, tombstone: boolean): Deletion {
+function readDeletion(message: Uint8Array, tombstone: boolean): DeletionRequest {
   const { options } = decodeRequest(withLargeNumbers(tombstone ? TombstoneReq : DeleteReq), message);
   const streamId = readStreamName(options?.streamIdentifier);
   refuseSystemName(streamId, 'stream_id');
   return {
     streamId,
     expectedVersion: readExpectedVersion(options?.expectedStreamRevision),
+    expected: describeOption(options?.expectedStreamRevision),
     tombstone,
     id: '',
   };
@@ -56,12 +61,12 @@ function readDeletion(message: Uint8Array, tombstone: boolean): Deletion {
 /** Resolves to the position of the deletion. */
 async function runDeletion(
   parts: StoreParts,
-  deletion: Deletion,
+  deletion: DeletionRequest,
   signal: AbortSignal,
   call: ServedCall,
 ): Promise<number> {
   checkLeader(parts, call);
-  const { streamId, expectedVersion, tombstone } = deletion;
+  const { streamId, expectedVersion, expected, tombstone } = deletion;
   const append: Append = { streams: [{ ...deletionOf(deletion, ''), clearsMetadata: !tombstone }], condition: null };
   try {
     const results = await parts.pipelineOf(call).append(append, signal);
@@ -71,24 +76,23 @@ async function runDeletion(
   } catch (error) {
     if (!isStoreError(error)) throw error;
     if (error.is('STREAM_NOT_FOUND')) {
-      const expected = describeVersion(expectedVersion);
       throw new StoreError('WRONG_EXPECTED_VERSION', error.message, { streamId, expected, actualRevision: null });
     }
     if (!error.is('WRONG_EXPECTED_VERSION')) throw error;
     await refuseDeleted(parts, deletion, signal);
-    throw expectedVersion.kind === 'revision' ? await withLastRevision(parts, error, signal) : error;
+    if (expectedVersion.kind !== 'revision') throw error;
+    const actualRevision = error.details.actualRevision ?? (await lastDeletedRevision(parts, streamId, signal));
+    throw new StoreError(error.code, error.message, { ...error.details, expected, actualRevision });
   }
 }
 
 /** Clients tell a deleted stream from one that never existed by its last revision. */
-async function withLastRevision(
+async function lastDeletedRevision(
   { pipeline }: StoreParts,
-  error: StoreError<'WRONG_EXPECTED_VERSION'>,
+  streamId: string,
   signal: AbortSignal,
-): Promise<StoreError> {
-  const { code, message, details } = error;
-  const change =
-    details.actualRevision === null ? await lastEvent(pipeline, metadataStreamOf(details.streamId), signal) : null;
+): Promise<number | null> {
+  const change = await lastEvent(pipeline, metadataStreamOf(streamId), signal);
   const deleted = change === null ? 0 : decodeRetention(change.metadata).forgottenBelow;
-  return deleted === 0 ? error : new StoreError(code, message, { ...details, actualRevision: deleted - 1 });
+  return deleted === 0 ? null : deleted - 1;
 }

@@ -126,7 +126,7 @@ function detailedError(error: StoreError): DetailedError | null {
   return error.is('NOT_LEADER') ? notLeader(error) : null;
 }
 
-const ANY = -2;
+const ANY = -2n;
 const STATES = { missing: -1n, deleted: -5n, tombstoned: -6n };
 /** Clients refuse trailers of more than 8 KiB. Message and details may take this much. */
 const TRAILER_BYTES_MAX = 7250;
@@ -142,7 +142,7 @@ function consistencyViolation({ failed, message }: ChecksFailed): DetailedError 
     bytes += Buffer.byteLength(details.streamId) + VIOLATION_OVERHEAD;
     const streamState = {
       stream: details.streamId,
-      expectedState: BigInt(versionNumber(details.expected)),
+      expectedState: versionNumber(details.expected),
       actualState: typeof actual === 'number' ? BigInt(actual) : STATES[actual],
     };
     return bytes > Math.min(left, VIOLATION_BYTES_MAX)
@@ -153,8 +153,8 @@ function consistencyViolation({ failed, message }: ChecksFailed): DetailedError 
   return new DetailedError(Code.FAILED_PRECONDITION, message, 'streams', 'AppendConsistencyViolation', value);
 }
 
-function revisionConflict(message: string, stream: string, expected: number, actual: number): DetailedError {
-  const revisions = { expectedRevision: BigInt(expected), actualRevision: BigInt(actual) };
+function revisionConflict(message: string, stream: string, expected: bigint, actual: number): DetailedError {
+  const revisions = { expectedRevision: expected, actualRevision: BigInt(actual) };
   const value = StreamRevisionConflictErrorDetails.encode({ stream, ...revisions }).finish();
   return new DetailedError(Code.FAILED_PRECONDITION, message, 'streams', 'StreamRevisionConflict', value);
 }

@@ -14,6 +14,7 @@ export type VersionOption =
 
 /** The revision -1 as a uint64. It means "no stream", and .NET calls it `StreamRevision.None`. */
 export const NO_STREAM_REVISION = 2n ** 64n - 1n;
+const INT64_MAX = 2n ** 63n - 1n;
 
 /** For KurrentDB, a stream exists as soon as it has metadata. */
 export const STREAM_EXISTS: ExpectedVersion = { kind: 'stream-exists', orMetadata: true };
@@ -42,14 +43,21 @@ function atRevision(revision: bigint): ExpectedVersion {
   return { kind: 'revision', revision: Math.min(Number(revision), Number.MAX_SAFE_INTEGER) };
 }
 
+/** Like `describeVersion`, but exact up to the largest revision that clients can parse in errors. */
+export function describeOption(option: VersionOption | undefined): string {
+  const version = readExpectedVersion(option);
+  if (version.kind !== 'revision' || option?.$case !== 'revision') return describeVersion(version);
+  return String(option.revision < INT64_MAX ? option.revision : INT64_MAX);
+}
+
 /** The numbers in trailers, by the description of the version. All others are revisions. */
 const NUMBERS = new Map([
-  [describeVersion({ kind: 'no-stream' }), -1],
-  [describeVersion({ kind: 'any' }), -2],
-  [describeVersion({ kind: 'stream-exists' }), -4],
+  [describeVersion({ kind: 'no-stream' }), -1n],
+  [describeVersion({ kind: 'any' }), -2n],
+  [describeVersion({ kind: 'stream-exists' }), -4n],
 ]);
 
 /** The number for an expected version, as `describeVersion` prints it. */
-export function versionNumber(described: string): number {
-  return NUMBERS.get(described) ?? Number(described);
+export function versionNumber(described: string): bigint {
+  return NUMBERS.get(described) ?? BigInt(described);
 }

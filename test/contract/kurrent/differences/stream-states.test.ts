@@ -39,7 +39,9 @@ async function store() {
   const remove = (method: 'delete' | 'tombstone', stream: string, expected: Expected = ANY) =>
     new Promise((resolve) => {
       const options = { streamIdentifier: name(stream), expectedStreamRevision: expected };
-      client[method]({ options }, (error) => resolve(error === null ? 'done' : error.metadata.getMap()));
+      client[method]({ options }, (error) =>
+        resolve(error === null ? 'done' : { ...error.metadata.getMap(), message: error.details }),
+      );
     });
   const setMetadata = (stream: string, document: object, expected: Expected = ANY) => {
     const metadata = { type: '$metadata', 'content-type': 'application/json' };
@@ -66,6 +68,24 @@ async function store() {
   };
   return { write, batch, remove, setMetadata, messages };
 }
+
+it.each(['delete', 'tombstone'] as const)(
+  'a conflict of %s names the deletion, and what it expected',
+  async (method) => {
+    const { write, remove } = await store();
+    await write('a', ANY);
+    for (const revision of [1n, 2n ** 53n - 1n, 2n ** 53n + 1n, 2n ** 63n - 1n]) {
+      for (const [stream, actual] of Object.entries({ a: 0, missing: -1 })) {
+        expect(await remove(method, stream, at(revision))).toMatchObject({
+          'expected-version': String(revision),
+          message: `Delete failed due to WrongExpectedVersion. Stream: ${stream}, Expected version: ${revision}, Actual version: ${actual}`,
+        });
+      }
+    }
+    // SDKs parse the trailer as a signed number of 64 bits.
+    expect(await remove(method, 'a', at(2n ** 63n))).toMatchObject({ 'expected-version': String(2n ** 63n - 1n) });
+  },
+);
 
 describe('the revision 2^64 - 1', () => {
   it('means "no stream" in every write', async () => {

@@ -73,10 +73,12 @@ async function initialise(flags: CqlFlags, terminal: Terminal): Promise<void> {
     });
   }
   const { forgetConsistency } = await import('../storage/cql/driver/agreed-consistency.ts');
+  const { disableDictionaries } = await import('../storage/cql/driver/compression.ts');
   const { limitReplicaWait } = await import('../storage/cql/driver/replica-wait.ts');
   await useDatabase(settings, undefined, async (session) => {
     await createTables(session);
     await limitReplicaWait(session, warningsTo(terminal));
+    await disableDictionaries(session, warningsTo(terminal));
     if (flags.resetConsistency === true) await forgetConsistency(session);
   });
   await write(terminal.stdout, `the keyspace ${cqlKeyspace ?? ''} has the tables of a store\n`);

@@ -26,6 +26,7 @@ class Scylla {
   /** The answer to a change of a table. */
   altering: Answer = [];
   readonly waits = new Map<string, string>();
+  readonly compressions = new Map<string, Record<string, string>>();
   hasLwtOnTablets = false;
   hasTablets = true;
   readonly tables: string[] = [];
@@ -42,6 +43,7 @@ class Scylla {
     if (statement.includes('system.versions')) return this.versions;
     if (statement.startsWith('CREATE TABLE')) this.tables.push(statement);
     else if (statement.includes('speculative_retry')) return this.#answerOnWaits(statement);
+    else if (statement.includes('compression')) return this.#answerOnCompression(statement);
     if (statement.endsWith("AND tablets = {'enabled': false}")) {
       this.hasTablets = 'code' in this.optOut;
       return this.optOut;
@@ -57,6 +59,15 @@ class Scylla {
     if (table === undefined)
       return Array.from(this.waits, ([table_name, speculative_retry]) => ({ table_name, speculative_retry }));
     if (!('code' in this.altering)) this.waits.set(table, wait);
+    return this.altering;
+  }
+
+  #answerOnCompression(statement: string): Answer {
+    const [, table, map = ''] = /^ALTER TABLE (\w+) WITH compression = ([^"]*)$/.exec(statement) ?? [];
+    if (table === undefined)
+      return Array.from(this.compressions, ([table_name, compression]) => ({ table_name, compression }));
+    const options = JSON.parse(map.replaceAll("'", '"')) as Record<string, string>;
+    if (!('code' in this.altering)) this.compressions.set(table, options);
     return this.altering;
   }
 
@@ -76,6 +87,9 @@ it('init makes a keyspace without tablets, in which only expired nodes skip the 
   expect({ code, last: stdout.split('\n').at(-2) }).toEqual({ code: 0, last: 'servers can use the keyspace shop' });
   expect(scylla.hasTablets).toBe(false);
   for (const table of scylla.tables) expect(table).toContain("speculative_retry = '50ms'");
+  for (const name of ['log', 'chunks', 'state']) {
+    expect(scylla.tables.find((table) => table.includes(`EXISTS ${name} `))).toContain("'LZ4Compressor'");
+  }
   expect(scylla.tables.filter((table) => table.includes('gc'))).toEqual([
     expect.stringMatching(
       / nodes .* WITH gc_grace_seconds = 60 AND speculative_retry = '50ms' AND tombstone_gc = {'mode': 'timeout'}$/,
@@ -93,6 +107,27 @@ it('init replaces the default wait for a replica in older tables, and warns if i
   scylla.altering = [];
   expect(await scylla.run(...INIT)).toMatchObject({ code: 0, stderr: '' });
   expect([...scylla.waits.values()]).toEqual(['50ms', '50ms', 'ALWAYS', '99p']);
+});
+
+it('init turns off the dictionaries of older tables, and warns of what they keep', async () => {
+  const scylla = new Scylla();
+  scylla.compressions
+    .set('log', { sstable_compression: 'LZ4WithDictsCompressor' })
+    .set('chunks', { sstable_compression: 'ZstdWithDictsCompressor', compression_level: '5' })
+    .set('state', {})
+    .set('foreign', { sstable_compression: 'LZ4WithDictsCompressor' });
+  scylla.altering = { code: CODES.unauthorized, message: 'no ALTER permission' };
+  const { code, stderr } = await scylla.run(...INIT);
+  expect(code).toBe(0);
+  expect(stderr).toMatch(/no ALTER permission.*compression dictionaries \(log, chunks\)/s);
+  scylla.altering = [];
+  expect((await scylla.run(...INIT)).stderr).toMatch(/^(.*copy the store to a new keyspace.*\n){2}$/);
+  expect([...scylla.compressions.values()]).toEqual([
+    { sstable_compression: 'LZ4Compressor' },
+    { sstable_compression: 'ZstdCompressor', compression_level: '5' },
+    {},
+    { sstable_compression: 'LZ4WithDictsCompressor' },
+  ]);
 });
 
 it('init takes enforced tablets, and fails if they have no conditional writes', async () => {

@@ -6,7 +6,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 
-type Value = string | number | boolean;
+type Value = string | number | boolean | Readonly<Record<string, string>>;
 
 /** Rows, which all have the same columns, or an error of the protocol. */
 export type Answer = readonly Readonly<Record<string, Value>>[] | { readonly code: number; readonly message: string };
@@ -21,7 +21,7 @@ export interface ScriptedEndpoint extends Disposable {
 const HEADER_BYTES = 9;
 const OPCODES = { error: 0, ready: 2, options: 5, supported: 6, query: 7, result: 8, prepare: 9, execute: 10 };
 const RESULTS = { rows: 2, keyspace: 3, prepared: 4 };
-const TYPES = { boolean: 0x04, number: 0x09, string: 0x0d };
+const TYPES = { boolean: 0x04, number: 0x09, string: 0x0d, map: 0x21 };
 
 const short = (value: number): Buffer => Buffer.of(value >> 8, value);
 const int = (value: number): Buffer => Buffer.concat([short(value >> 16), short(value)]);
@@ -109,11 +109,18 @@ function encode(answer: Answer): Reply {
 }
 
 function columnsOf(columns: readonly (readonly [string, Value])[]): Buffer[] {
-  const typeOf = (value: Value): number => TYPES[typeof value as keyof typeof TYPES];
-  return [text('keyspace'), text('table'), ...columns.flatMap(([name, value]) => [text(name), short(typeOf(value))])];
+  const typeOf = (value: Value): Buffer[] =>
+    typeof value === 'object'
+      ? [TYPES.map, TYPES.string, TYPES.string].map(short)
+      : [short(TYPES[typeof value as keyof typeof TYPES])];
+  return [text('keyspace'), text('table'), ...columns.flatMap(([name, value]) => [text(name), ...typeOf(value)])];
 }
 
 function bytesOf(value: Value): Buffer {
   if (typeof value === 'string') return Buffer.from(value);
+  if (typeof value === 'object') {
+    const cells = Object.entries(value).flat().map(bytesOf);
+    return Buffer.concat([int(cells.length / 2), ...cells.flatMap((cell) => [int(cell.length), cell])]);
+  }
   return typeof value === 'number' ? int(value) : Buffer.of(Number(value));
 }

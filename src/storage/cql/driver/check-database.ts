@@ -5,6 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { isStoreError } from '../../../domain/errors.ts';
 import type { Layout } from '../state-table.ts';
 import type { CqlConnection } from './cql-connection.ts';
+import { dictionaryWarnings } from './compression.ts';
 import { replicaWaitWarnings } from './replica-wait.ts';
 import { isScylla, layoutSchema, schemaVersion } from './schema.ts';
 import { textIn } from './columns.ts';
@@ -64,8 +65,8 @@ export async function checkDatabase(session: CheckedSession, acceptsUnsynced: bo
   if (!scylla) await checkCassandraVersions(session);
   if (!acceptsUnsynced) await checkCommitLogs(session, scylla);
   await needing(grants, Promise.all(PROBES.map((one) => probe(session, one))));
-  const ofVersion = scylla ? await scyllaWarnings(session) : [];
-  return { ...found, warnings: [...ofVersion, ...(await replicaWaitWarnings(session))] };
+  const ofScylla = scylla ? [...(await scyllaWarnings(session)), ...(await dictionaryWarnings(session))] : [];
+  return { ...found, warnings: [...ofScylla, ...(await replicaWaitWarnings(session))] };
 }
 
 /** The part of {@link checkDatabase} that a reader needs. Writes nothing. */

@@ -6,6 +6,7 @@ import { isStoreError, StoreError } from '../../../domain/errors.ts';
 import type { Layout } from '../state-table.ts';
 import type { CqlConnection } from './cql-connection.ts';
 import { numberIn } from './columns.ts';
+import { NO_DICTIONARY } from './compression.ts';
 import { REPLICA_WAIT } from './replica-wait.ts';
 import { UnfitDatabase } from './unfit-database.ts';
 
@@ -85,8 +86,10 @@ export async function createKeyspace(
  */
 export async function createTables(session: CqlConnection): Promise<void> {
   if ((await schemaVersion(session)) !== null) return;
-  for (const query of TABLES) await session.define(`${query} WITH ${REPLICA_WAIT}`);
-  await session.define(`${NODES} AND ${REPLICA_WAIT}${(await isScylla(session)) ? BY_GRACE_PERIOD : ''}`);
+  const scylla = await isScylla(session);
+  const options = scylla ? `${REPLICA_WAIT} AND ${NO_DICTIONARY}` : REPLICA_WAIT;
+  for (const query of TABLES) await session.define(`${query} WITH ${options}`);
+  await session.define(`${NODES} AND ${REPLICA_WAIT}${scylla ? BY_GRACE_PERIOD : ''}`);
   // Row 0 is written last, because it says that the rest of the schema exists.
   for (const id of [1, 0]) {
     await session.write([{ query: 'INSERT INTO format (id, version) VALUES (?, ?)', params: [id, SCHEMA_VERSION] }]);

@@ -84,7 +84,8 @@ async function read(path: string, length?: number): Promise<Buffer> {
 
 async function prepare(directory: string): Promise<void> {
   const first = (await fs.mkdir(directory, { recursive: true, mode: 0o750 })) ?? directory;
-  for (let made = directory; made.length >= first.length; made = dirname(made)) {
+  // The root of a drive or a share is its own parent.
+  for (let made = directory; made.length >= first.length && made !== dirname(made); made = dirname(made)) {
     await syncDirectory(dirname(made));
   }
 }

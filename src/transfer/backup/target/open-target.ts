@@ -1,6 +1,7 @@
 /**
  * Opens the target that a path or a URL names.
  */
+import { win32 } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { BackupError } from '../backup-error.ts';
 import { directoryTarget } from './directory-target.ts';
@@ -21,7 +22,8 @@ export async function openTarget(url: string, options: TargetOptions): Promise<B
  * Parses a path or URL, without I/O. Throws INVALID_ARGUMENT. The error does not quote the text,
  * which may contain a password.
  */
-export function parseTarget(url: string): TargetPlace {
+export function parseTarget(url: string, platform: NodeJS.Platform = process.platform): TargetPlace {
+  if (platform === 'win32' && win32.parse(url).root !== '') return { kind: 'directory', path: url };
   if (/^s3:\/\//i.test(url)) return s3Place(url.slice('s3://'.length));
   if (/^file:\/\/\//i.test(url) && !/[?#]|%(?![\da-f]{2})|%2f/i.test(url)) {
     return { kind: 'directory', path: fileURLToPath(url) };

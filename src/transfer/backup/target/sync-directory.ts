@@ -7,7 +7,9 @@ import fs from 'node:fs/promises';
 const UNSUPPORTED = new Set<unknown>(['EINVAL', 'ENOTSUP', 'ENOTTY', 'ENOSYS']);
 
 /** Does nothing on a file system that cannot sync directories. Rejects with any other error. */
-export async function syncDirectory(path: string): Promise<void> {
+export async function syncDirectory(path: string, platform: NodeJS.Platform = process.platform): Promise<void> {
+  // Windows refuses to flush a handle that was opened for reading, with EPERM.
+  if (platform === 'win32') return;
   const directory = await fs.open(path);
   try {
     await directory.sync();

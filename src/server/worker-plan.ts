@@ -7,7 +7,7 @@ import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
 import { canMoveSockets } from '../grpc/workers/worker-pool.ts';
 import type { WorkerPlan } from '../grpc/workers/worker-pool.ts';
-import { availableCores } from './resources/available-cores.ts';
+import { availableCores } from './resources/available.ts';
 import { MEMORY_LIMIT_MIN, WORKER_BYTES, WORKER_YOUNG_BYTES } from './resources/memory-plan.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
 

@@ -6,6 +6,7 @@ import { totalmem } from 'node:os';
 import { limits } from '../../domain/limits.ts';
 import { assert } from '../../lib/assert.ts';
 import { MiB } from '../../lib/sizes.ts';
+import { memoryLimit } from './available.ts';
 
 /** The minimum memory of a server, in bytes. */
 export const MEMORY_LIMIT_MIN = 256 * MiB;
@@ -114,9 +115,7 @@ const WITHOUT_CACHE = 512 * MiB;
  * machine's memory.
  */
 export function availableMemory(): number {
-  const limit = process.constrainedMemory();
-  // 0, and values above the machine's memory, mean that there is no limit.
-  return limit > 0 ? Math.min(limit, totalmem()) : totalmem();
+  return Math.min(memoryLimit(), totalmem());
 }
 
 /** Whether this process may use less than the machine's memory. `setting` is `--memory-limit`. */

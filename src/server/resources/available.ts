@@ -1,6 +1,6 @@
 /**
- * How many cores this process can keep busy. Node misses the CPU quota of some layouts of cgroup
- * v1, so this file reads the quota too.
+ * How many cores and how much memory this process can use. Node misses the limits of parent cgroups
+ * and of some layouts of cgroup v1, so this file reads the limits too.
  */
 import { readFileSync } from 'node:fs';
 import { availableParallelism } from 'node:os';
@@ -30,6 +30,28 @@ export function availableCores(read: Read = readText, cores = availableParalleli
     return quota === undefined ? Infinity : Number(quota) / Number(period);
   });
   return Math.max(1, Math.floor(Math.min(cores, ...quotas)));
+}
+
+/**
+ * The lowest memory limit of the process and its cgroups in bytes, or Infinity. `reported` is the
+ * limit that Node has found, or 0.
+ */
+export function memoryLimit(read: Read = readText, reported = process.constrainedMemory()): number {
+  const groups = read('/proc/self/cgroup');
+  const v1 = directories(`${ROOT}/memory`, /^\d+:(?:\w+,)*memory(?:,\w+)*:(.*)$/m.exec(groups)?.[1]);
+  const v2 = directories(ROOT, /^0::(.*)$/m.exec(groups)?.[1]);
+  const texts = (paths: string[], file: string): string[] => paths.map((path) => read(`${path}/memory.${file}`));
+  // Node takes the soft limit of cgroup v1 for a limit, but it is only a reservation.
+  const isReservation = texts(v1, 'soft_limit_in_bytes').map(Number).includes(reported);
+  const limits = [
+    isReservation ? 0 : reported,
+    ...texts(v1, 'limit_in_bytes'),
+    // This figure includes the parents that a container cannot see.
+    ...texts(v1, 'stat').map((text) => /^hierarchical_memory_limit (\d+)$/m.exec(text)?.[1]),
+    ...texts(v2, 'max'),
+    ...texts(v2, 'high'),
+  ];
+  return Math.min(...limits.map(Number).filter((bytes) => bytes > 0));
 }
 
 /** A group and its ancestors. In a container, the mount itself is often the group. */

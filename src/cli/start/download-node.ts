@@ -6,22 +6,24 @@
  *
  * Invariant: a binary appears under its final name whole, so concurrent downloads are harmless.
  */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { closeSync, existsSync, fsyncSync, mkdirSync, mkdtempSync, openSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
 const DOWNLOAD_MILLIS = 10 * 60_000;
+const TRIAL_MILLIS = 60_000;
 
 /**
  * Returns the path of a Node in `directory` whose version is in `range`. If it is not there yet,
- * calls `onDownload` with that path and downloads it. Throws if that fails.
+ * calls `onDownload` with that path and downloads it. Throws if that fails, or if the Node does not
+ * run on this system.
  */
 export function downloadNode(range: string, directory: string, onDownload?: (path: string) => void): string {
   const platform = `${process.platform}-${process.arch}`;
   if (process.platform === 'win32') throw new Error(`there is none for ${platform}`);
   const name = platform === 'darwin-arm64' ? `node-bin-${platform}` : `node-${platform}`;
   const path = join(directory, `${name}-${range.replace('^', 'from-')}`, 'node');
-  if (existsSync(path)) return path;
+  if (existsSync(path)) return tried(path);
   onDownload?.(path);
   mkdirSync(join(path, '..'), { recursive: true });
   const scratch = mkdtempSync(`${path}-`);
@@ -40,5 +42,16 @@ export function downloadNode(range: string, directory: string, onDownload?: (pat
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
-  return path;
+  return tried(path);
+}
+
+/**
+ * A failed `process.execve` aborts the process without advice, so the binary is tried first. A
+ * binary that fails is kept, or each command would download it again.
+ */
+function tried(path: string): string {
+  const { status, signal, error, stderr } = spawnSync(path, ['--version'], { encoding: 'utf8', timeout: TRIAL_MILLIS });
+  if (status === 0) return path;
+  const cause = error?.message ?? signal ?? stderr.trim();
+  throw new Error(`${path} does not run here (${cause}); on Linux it needs glibc, which Alpine lacks`);
 }

@@ -5,20 +5,20 @@ import type { BackoffRange } from '../lib/flow/backoff.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { Traces } from './traces/traces.ts';
 
-/** Certificates in PEM. */
+/** Certificates in PEM, as text or bytes. A file for the same part takes precedence. */
 export interface ClientTls {
   /**
    * Authorities that the server's certificate is checked against. Default: those the system trusts.
    */
-  readonly ca?: Uint8Array;
+  readonly ca?: string | Uint8Array | undefined;
   /** The client's own certificate and key, if the server requires one. Both or neither. */
-  readonly cert?: Uint8Array;
-  readonly key?: Uint8Array;
+  readonly cert?: string | Uint8Array | undefined;
+  readonly key?: string | Uint8Array | undefined;
   /**
    * The name that the server's certificate must be valid for, if it differs from the host in the
    * address.
    */
-  readonly serverName?: string;
+  readonly serverName?: string | undefined;
 }
 
 /**
@@ -26,12 +26,12 @@ export interface ClientTls {
  * while it is open: renewed certificates and new authorities need no restart.
  */
 export interface ClientTlsFiles {
-  readonly caFile?: string;
+  readonly caFile?: string | undefined;
   /** Both or neither. */
-  readonly certFile?: string;
-  readonly keyFile?: string;
+  readonly certFile?: string | undefined;
+  readonly keyFile?: string | undefined;
   /** See {@link ClientTls.serverName}. */
-  readonly serverName?: string;
+  readonly serverName?: string | undefined;
 }
 
 /** Who the client is: a user with a password, or a token. */

@@ -40,7 +40,7 @@ export type { RecordedEvent } from './read/recorded-event.ts';
 export type { EventStream } from './read/event-stream.ts';
 export type { ReadLimits } from './read/read-limits.ts';
 export type { Consistency, ReadAllOptions, ReadFilter, ReadOptions, ReadStreamOptions } from './read/read-requests.ts';
-export type { ReadTime } from './read/request-fields.ts';
+export type { FilterInput, QueryInput, ReadTime } from './read/request-fields.ts';
 export type { MetadataMatch, Search, SearchProgress } from './read/search.ts';
 export type { AppendSession, SessionAppendOptions, SessionOptions } from './append/append-session.ts';
 export type { SubscribeOptions, Subscription } from './read/subscription.ts';

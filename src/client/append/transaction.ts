@@ -1,7 +1,6 @@
 /**
  * Transactions: appends to several streams that take effect together, and their messages.
  */
-import type { Query } from '../../domain/query/query.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import type {
   AppendCondition,
@@ -14,6 +13,7 @@ import { appendMessage } from '../new-event.ts';
 import type { Expected, NewEvent } from '../new-event.ts';
 import { checkStore } from '../read/read-requests.ts';
 import { queryMessage } from '../read/request-fields.ts';
+import type { QueryInput } from '../read/request-fields.ts';
 import { deletionMessage } from '../stream-metadata.ts';
 import type { StreamDeletion } from '../stream-metadata.ts';
 
@@ -40,7 +40,7 @@ export interface TransactionOptions extends CallOptions {
    * `afterPosition`, or with null, any event counts. With `all` instead of a query, every event
    * outside of system streams matches; a leader before 0.4.0 refuses that.
    */
-  readonly condition?: ({ readonly query: Query } | { readonly all: true; readonly query?: never }) & {
+  readonly condition?: ({ readonly query: QueryInput } | { readonly all: true; readonly query?: never }) & {
     readonly afterPosition?: number | null | undefined;
   };
   /** Streams to delete in the same transaction, other than those of the parts. */

@@ -9,6 +9,7 @@ import { defined } from '../../lib/assert.ts';
 import { checkKeys, checkText } from '../arguments.ts';
 import { StoreChangedError } from '../errors.ts';
 import { queryMessage } from '../read/request-fields.ts';
+import type { QueryInput } from '../read/request-fields.ts';
 import type { DomainEvent } from '../typed/typed-event.ts';
 import type { UntypedClient } from '../typed/untyped-client.ts';
 import type { Boundary, Folded, NextCall } from './boundary.ts';
@@ -18,9 +19,7 @@ import type { TurnKeys } from './turns.ts';
 /** Decides on the events of all streams that match `query`, and appends to `streamId`. */
 export interface QueryTarget {
   readonly streamId: string;
-  readonly query: {
-    readonly items: readonly { readonly types?: readonly string[]; readonly tags?: readonly string[] }[];
-  };
+  readonly query: QueryInput;
 }
 
 /** Throws InvalidArgumentError. */

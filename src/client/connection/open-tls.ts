@@ -28,15 +28,26 @@ export function openTls(
     checkPair('cert', cert, 'key', key);
     return { ...named, current: contentsOf(tls), close: () => undefined };
   }
+  const given = contentsOf(partsWithoutFile(tls));
   const files = openFiles(tls, clock, warn);
   return {
     ...named,
     get current() {
-      return { ca: files.forMembers.current.ca, cert: files.shown?.cert ?? null, key: files.shown?.key ?? null };
+      const { cert, key } = files.shown ?? given;
+      return { ca: given.ca ?? files.forMembers.current.ca, cert, key };
     },
     close: () => {
       files.close();
     },
+  };
+}
+
+/** Settings often come from variables, so PEM that is empty counts as not set. */
+function partsWithoutFile({ ca, cert, key, caFile, certFile }: ClientTls & ClientTlsFiles): ClientTls {
+  const isSet = (value: ClientTls['ca']): boolean => (value?.length ?? 0) > 0;
+  return {
+    ...(isSet(ca) && !isSet(caFile) && { ca }),
+    ...(isSet(cert) && isSet(key) && !isSet(certFile) && { cert, key }),
   };
 }
 

@@ -18,22 +18,24 @@ import { PARKED_POLICIES, STRATEGIES, wordOf, wordsOf } from '../../wire/consume
 import { checkKeys, checkOptionalWhole, checkText, checkWord, invalid } from '../arguments.ts';
 import { checkStore, filterMessage } from '../read/read-requests.ts';
 import { timeMessage } from '../read/request-fields.ts';
-import type { ReadTime } from '../read/request-fields.ts';
+import type { FilterInput, ReadTime } from '../read/request-fields.ts';
 import { checkSource } from '../read/subscription-requests.ts';
 import { webhookMessage } from './webhook-messages.ts';
 import type { Webhook, WebhookSettings } from './webhook-messages.ts';
 
 /** What a consumer group delivers: one stream, or the whole store with an optional filter. */
-export type GroupSource =
+export type GroupSource = SourceWith<Filter>;
+
+type SourceWith<F> =
   | { readonly stream: string }
   | {
-      readonly filter?: Filter;
+      readonly filter?: F;
       /** Also delivers the events of system streams. Default: false. */
       readonly includeSystem?: boolean;
     };
 
 /** What a consumer group delivers, and where it begins. */
-export type NewGroup = GroupSource & {
+export type NewGroup = SourceWith<FilterInput> & {
   /**
    * Begins after this position (of a stream: revision); `end`: with new events only; a time: with
    * the first event created then or later. Default: the first event.
@@ -97,7 +99,7 @@ export function settingsMessage(settings: Partial<GroupSettings>): SettingsMessa
 }
 
 /** Whether both are the same stream or the same filter, in whatever order a query lists things. */
-export function isSameSource(one: GroupSource, other: GroupSource): boolean {
+export function isSameSource(one: SourceWith<FilterInput>, other: SourceWith<FilterInput>): boolean {
   const textOf = (value: unknown): string =>
     JSON.stringify(value, (_, member: unknown) => (Array.isArray(member) ? member.map(textOf).sort() : member));
   return textOf(sourceMessage(one)) === textOf(sourceMessage(other));
@@ -128,7 +130,7 @@ function checkNumber(value: unknown, name: keyof GroupNumbers): number | undefin
   throw invalid(`settings.${name}`, `is ${number}`, `${GROUP_RANGES[name].min} to ${GROUP_RANGES[name].max}`);
 }
 
-function sourceMessage(group: GroupSource): CreateGroupRequest['source'] {
+function sourceMessage(group: SourceWith<FilterInput>): CreateGroupRequest['source'] {
   if ('stream' in group) return { kind: { $case: 'streamId', streamId: checkText(group.stream, 'stream') } };
   const { filter, includeSystem = false } = group;
   return { kind: { $case: 'all', all: { filter: filterMessage(filter), includeSystem } } };

@@ -2,12 +2,12 @@
  * The options of a read model, and their checked form. Makes no calls.
  */
 import { createHash } from 'node:crypto';
-import type { Filter } from '../../domain/query/filter.ts';
 import { canonicalQuery } from '../../domain/query/query.ts';
 import { isNotice } from '../../domain/removal/removal-notice.ts';
 import type { NoticeData } from '../../domain/removal/removal-notice.ts';
 import { checkFunction, checkKeys, checkObject, checkText, checkWhole, invalid } from '../arguments.ts';
 import { filterMessage } from '../read/read-requests.ts';
+import type { FilterInput } from '../read/request-fields.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { DomainEvent, TypedEvent } from '../typed/typed-event.ts';
 import type { ReadModelDatabase } from './database.ts';
@@ -34,7 +34,7 @@ export interface ReadModelOptions<E extends DomainEvent, Tx> {
   /**
    * Selects the events. By default, the read model gets all events except those of system streams.
    */
-  readonly filter?: Filter;
+  readonly filter?: FilterInput;
   /** Makes the read model empty, or creates it. Runs before the first event, and for a rebuild. */
   readonly reset: (tx: NoInfer<Tx>) => unknown;
   /** Applies an event. Only what it writes with `tx` takes effect exactly once. */
@@ -85,7 +85,7 @@ export interface Definition {
   readonly version: number;
   readonly fingerprint: Fingerprint;
   /** What the read model reads from the store. */
-  readonly source: { readonly filter?: Filter; readonly includeRemovals: boolean };
+  readonly source: { readonly filter?: FilterInput; readonly includeRemovals: boolean };
   readonly database: ReadModelDatabase<unknown>;
   readonly reset: (tx: unknown) => unknown;
   /** Decodes an event or notice, and returns what applies it. Throws UnreadableEventError. */
@@ -173,7 +173,7 @@ function checkExpiry<E extends DomainEvent, Tx>(options: ReadModelOptions<E, Tx>
 }
 
 /** Checkpoints keep the hash of this text, so it must be the same in every release. */
-function filterText(filter: Filter | undefined): string {
+function filterText(filter: FilterInput | undefined): string {
   const kind = filterMessage(filter)?.kind;
   return kind?.$case === 'query' ? canonicalQuery(kind.query) : JSON.stringify(kind ?? null);
 }

@@ -1,7 +1,6 @@
 /**
  * The options of reads, and their request messages. A request can continue an interrupted read.
  */
-import type { Filter } from '../../domain/query/filter.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { LIST } from '../../wire/lists/requests.ts';
 import {
@@ -28,12 +27,12 @@ import {
 import type { ReadMethod, ReadProgress, ReadRequest } from './event-stream.ts';
 import type { ReadLimits } from './read-limits.ts';
 import { checkTime, queryMessage, timeMessage } from './request-fields.ts';
-import type { ReadTime } from './request-fields.ts';
+import type { FilterInput, ReadTime } from './request-fields.ts';
 import { conditionMessages } from './search.ts';
 import type { Search, SearchProgress } from './search.ts';
 
 /** What a read or subscription can select. Consumer groups and read models take only a `Filter`. */
-export type ReadFilter = Filter | Search;
+export type ReadFilter = FilterInput | Search;
 
 /**
  * How fresh a read must be. `linearizable` (default): it sees everything that was acknowledged
@@ -220,7 +219,7 @@ const FILTER_KINDS = ['stream-prefix', 'type-prefix', 'type-regex', 'stream-rege
  * Converts a filter to its message. Throws InvalidArgumentError: an unknown filter must not match
  * everything.
  */
-export function filterMessage(filter: Filter | null | undefined): FilterMessage | undefined {
+export function filterMessage(filter: FilterInput | null | undefined): FilterMessage | undefined {
   if (filter === undefined || filter === null) return undefined;
   checkObject(filter, 'filter');
   switch (checkWord(filter.kind, FILTER_KINDS, 'filter.kind')) {

@@ -2,10 +2,20 @@
  * Converts times and queries, which many requests contain, to their messages.
  */
 import { isDate } from 'node:util/types';
+import type { Filter } from '../../domain/query/filter.ts';
+import type { QueryItem } from '../../domain/query/query.ts';
 import { asArray, checkList, checkObject, checkSpelling, checkText, checkWhole, invalid } from '../arguments.ts';
 
 /** A point in time. `createdAt` has the precision of events: microseconds since the epoch. */
 export type ReadTime = Date | { readonly createdAt: number };
+
+/** A query as applications write it: an item may leave out its types or its tags. */
+export interface QueryInput {
+  readonly items: readonly Partial<QueryItem>[];
+}
+
+/** A filter whose query may be a {@link QueryInput}. */
+export type FilterInput = Filter | { readonly kind: 'query'; readonly query: QueryInput };
 
 /** Validates a time. Throws InvalidArgumentError. */
 export function checkTime(time: ReadTime, field: string): void {

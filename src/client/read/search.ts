@@ -3,13 +3,12 @@
  *
  * Invariant: a misspelt key or an empty list is refused. Ignoring it would widen the search.
  */
-import type { Query } from '../../domain/query/query.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import type { MetadataValue, SearchCondition } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { asArray, checkKeys, checkList, checkText, invalid } from '../arguments.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { queryMessage, timeMessage } from './request-fields.ts';
-import type { ReadTime } from './request-fields.ts';
+import type { QueryInput, ReadTime } from './request-fields.ts';
 
 /** A value in the JSON data or metadata of an event. */
 export interface MetadataMatch {
@@ -33,7 +32,7 @@ export interface Search {
   /** The event has all of these tags. */
   readonly tags?: readonly string[] | undefined;
   /** Alternatives of types and tags, instead of `types` and `tags`. */
-  readonly query?: Query | undefined;
+  readonly query?: QueryInput | undefined;
   /** The event was created at or after this time. */
   readonly since?: ReadTime | undefined;
   /** The event was created before this time. */
@@ -117,7 +116,7 @@ export function explainOldServer(error: unknown): unknown {
   return invalid('filter', 'is a search, which this server does not know', 'a server from 0.3.0 on', error);
 }
 
-function queryOf({ query, types, tags }: Search): Query | undefined {
+function queryOf({ query, types, tags }: Search): QueryInput | undefined {
   if (types === undefined && tags === undefined) return query;
   if (query !== undefined) throw invalid('filter.query', 'is set together with types or tags', 'one of them');
   const listOf = (value: unknown, field: string): string[] =>

@@ -57,6 +57,9 @@ it.each(savedForms(PEM))('certificates and keys may have %s, as files and as byt
   for (const given of [
     { caFile: file, certFile: file, keyFile: file },
     { ca: bytes, cert: bytes, key: bytes },
+    { ca: PEM, cert: PEM, key: PEM, caFile: undefined, certFile: undefined },
+    { ca: bytes, certFile: file, keyFile: file },
+    { caFile: file, ca: 'the file wins', cert: bytes, key: bytes },
   ]) {
     const tls = openTls(given, { clock, warn: () => undefined });
     tls.close();

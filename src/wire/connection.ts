@@ -23,6 +23,7 @@ import { resolveHost } from '../net/resolve-host.ts';
 import { secureChannel } from './channel-tls.ts';
 import type { ChannelTls } from './channel-tls.ts';
 import { reachedTarget } from './reached-resolver.ts';
+import { SocketSignals } from './socket-signals.ts';
 
 export interface ConnectionOptions {
   /** Null: connections are not encrypted. */
@@ -62,8 +63,11 @@ export class Connection {
   readonly address: string;
   readonly #place: HostPort;
   readonly #options: ConnectionOptions;
-  /** Closes every socket that was opened for this address. */
-  #sockets = new AbortController();
+  readonly #closing = new AbortController();
+  readonly #sockets = new SocketSignals();
+  /** When the connection was opened or last answered, on the monotonic clock. */
+  #heardAt = -Infinity;
+  #patience = 1;
   #client: Client | null = null;
   #opening: Promise<Client> | null = null;
   #resolving = false;
@@ -106,28 +110,53 @@ export class Connection {
 
   /** Makes the next call open a new connection; open calls may finish. */
   renew(): void {
-    this.#client?.close();
+    const client = this.#client;
+    // The field is cleared first, so that the end of this channel does not count as a break.
     this.#client = null;
+    client?.close();
+  }
+
+  /** Records that the server has answered a call. */
+  answered(): void {
+    this.#heardAt = this.#options.clock.monotonicMillis();
+  }
+
+  /**
+   * Renews the connection if it was silent while another one broke. Connections often die together,
+   * as when a NAT forgets them, and a new connection takes less time than a ping that fails.
+   */
+  renewIfSuspect(): void {
+    const brokeAt = this.#options.lastBreak?.at ?? -Infinity;
+    if (brokeAt - this.#heardAt < this.#pingMillis) return;
+    // A connection on a slow link would lose its longer time limit for pings.
+    if (this.#patience === 1 && this.#opening === null && this.ready !== null) this.renew();
   }
 
   /** Closes the connection and fails its calls. */
   close(): void {
     this.release();
-    this.#sockets.abort(new NotConnected(CLOSED));
+    const reason = new NotConnected(CLOSED);
+    this.#closing.abort(reason);
+    this.#sockets.abort(reason);
+  }
+
+  get #pingMillis(): number {
+    return this.#patience * (this.#options.channel['grpc.keepalive_timeout_ms'] ?? PING_MILLIS);
   }
 
   async #open(patience: number): Promise<Client> {
-    const pingMillis = patience * (this.#options.channel['grpc.keepalive_timeout_ms'] ?? PING_MILLIS);
+    this.#patience = patience;
+    const pingMillis = this.#pingMillis;
     const address = await this.#reach();
     // A disconnected client would wait before it reconnects.
-    this.#client?.close();
-    this.#client = null;
+    this.renew();
     if (this.#closed) throw new NotConnected(CLOSED);
     const client = this.#createClient(address, pingMillis);
     this.#client = client;
-    if (!(await this.#settled(client))) throw new NotConnected(this.#sockets.signal.aborted ? CLOSED : SILENCE);
+    if (!(await this.#settled(client))) throw new NotConnected(this.#closing.signal.aborted ? CLOSED : SILENCE);
     const { clock, lastBreak = { at: -Infinity } } = this.#options;
     const openedAt = clock.monotonicMillis();
+    this.#heardAt = openedAt;
     this.ready?.getChannel().watchConnectivityState(connectivityState.READY, Infinity, () => {
       if (client !== this.#client) return;
       const now = clock.monotonicMillis();
@@ -148,7 +177,7 @@ export class Connection {
   /** Finds an address of the host, or of its proxy, that accepts connections. */
   async #reach(): Promise<HostPort> {
     const { clock, proxy } = this.#options;
-    const { signal } = this.#sockets;
+    const { signal } = this.#closing;
     const { host, port } = proxy ?? this.#place;
     try {
       this.#resolving = true;
@@ -168,7 +197,7 @@ export class Connection {
   #createClient(address: HostPort, pingMillis: number): Client {
     const { tls, channel, proxy } = this.#options;
     const { credentials, options: names } = secureChannel(tls, this.#place.host);
-    const { target, options } = reachedTarget(this.address, { ...address, signal: this.#sockets.signal });
+    const { target, options } = reachedTarget(this.address, { ...address, signal: this.#sockets.create() });
     return new Client(target, credentials, {
       ...channel,
       'grpc.keepalive_timeout_ms': pingMillis,
@@ -192,7 +221,6 @@ export class Connection {
       client.close();
       // The host does not answer, so close the sockets of earlier connections too.
       this.#sockets.abort(new NotConnected(SILENCE));
-      this.#sockets = new AbortController();
     });
     const { READY, TRANSIENT_FAILURE, SHUTDOWN } = connectivityState;
     for (;;) {

@@ -26,6 +26,7 @@ import {
 import { chunksAreWholeTransactions, configurationIsKept, timeNeverGoesBack } from './state-scenarios.ts';
 import * as archive from './archive-scenarios.ts';
 import * as backup from './backup-scenarios.ts';
+import { failedConnectionsAreFreed } from './client-scenarios.ts';
 import * as cql from './cql-scenarios.ts';
 import * as growth from './growth-scenarios.ts';
 import { groupsKeepPromises } from './group-scenarios.ts';
@@ -279,6 +280,7 @@ async function seeded(run: (seed: number) => Promise<unknown>, last = 30): Promi
 export const SCENARIOS = {
   'a session keeps its order over broken calls': () => seeded(runOrderedSession),
   'appends that share a call are independent': () => seeded(runSharedAppends),
+  'failed connections are freed': failedConnectionsAreFreed,
   'loads equal the model': () => seeded((seed) => runLoads(reclaimingNode, seed), 5),
   'loads on a follower equal the model': () => runLoads(cqlNodes, 1),
   'indexed reads equal a scan': () => seeded((seed) => runIndexedReads(steppingNode, seed), 6),

@@ -1,6 +1,6 @@
 /**
  * Faults in how the SDK matches answers with appends, caught by random runs against a model of the
- * server.
+ * server, and in its connections.
  */
 import type { PlantedFault } from '../fault.ts';
 
@@ -29,5 +29,12 @@ export const CLIENT_FAULTS: readonly PlantedFault[] = [
       request.reject(error);
       this.#ended(error);`,
     caughtBy: { scenario: 'appends that share a call are independent' },
+  },
+  {
+    name: 'sockets-share-a-signal',
+    mistake: 'all sockets of a connection get the same signal, whose listeners keep them in memory',
+    find: 'signal: this.#sockets.create()',
+    replace: 'signal: this.#closing.signal',
+    caughtBy: { scenario: 'failed connections are freed' },
   },
 ];

@@ -3,6 +3,7 @@
  * of the wire format.
  */
 import type { StoreIdentity } from '../domain/store-identity.ts';
+import { brandClasses } from './brand-classes.ts';
 import { decodeEvents } from './read/recorded-event.ts';
 import type { RecordedEvent } from './read/recorded-event.ts';
 
@@ -304,13 +305,14 @@ export class PermissionDeniedError extends GraveyarError {
 /**
  * The server is unreachable, starting or stopping, or failed during the call, which may or may not
  * have taken effect. Retrying with the same event ids is safe. `code` is UNAVAILABLE, NOT_SERVING
- * or OUTCOME_UNKNOWN.
+ * or OUTCOME_UNKNOWN. It is CLOSED if the client was closed during a write, which only a new client
+ * can repeat.
  */
 export class UnavailableError extends GraveyarError {
   override readonly name: string = 'UnavailableError';
 
   constructor(code: string, message: string, options?: ErrorOptions) {
-    super(code, message, true, options);
+    super(code, message, code !== 'CLOSED', options);
   }
 }
 
@@ -341,3 +343,25 @@ export class DeadlineExceededError extends GraveyarError {
     super('DEADLINE_EXCEEDED', message, retryable, options);
   }
 }
+
+brandClasses({
+  GraveyarError,
+  InvalidArgumentError,
+  WrongExpectedVersionError,
+  EventIdConflictError,
+  AppendConditionFailedError,
+  StreamNotFoundError,
+  BeyondEndError,
+  StoreChangedError,
+  StreamTombstonedError,
+  OverloadedError,
+  GroupNotFoundError,
+  GroupExistsError,
+  DiskFullError,
+  MemberOutdatedError,
+  UnauthenticatedError,
+  PermissionDeniedError,
+  UnavailableError,
+  NotLeaderError,
+  DeadlineExceededError,
+});

@@ -14,6 +14,8 @@ import { readDestination } from './connection/connection-string.ts';
 import { asNumber, checkBoolean, checkKeys, checkObject, checkMillis, checkText, checkWhole } from './arguments.ts';
 import { Authorization } from './connection/authorization.ts';
 import { Caller } from './connection/caller.ts';
+import type { UnaryMethod } from './connection/caller.ts';
+import { Removals } from './commands/removals.ts';
 import { ClusterClient } from './cluster-client.ts';
 import type { ErasureProgress } from './cluster-client.ts';
 import type { CallOptions, ClientOptions, ConnectionDirectory } from './client-options.ts';
@@ -96,6 +98,7 @@ export class GraveyarClient {
   readonly access: AccessClient;
   readonly #endpoints: Endpoints;
   readonly #caller: Caller;
+  readonly #removals = new Removals();
   readonly #warn: (message: string) => void;
 
   /**
@@ -141,7 +144,7 @@ export class GraveyarClient {
   ): TypedClient<E> {
     const { clock, deadlineMillis, traces } = this.#caller.settings;
     return new TypedClient(
-      { client: this, clock, deadlineMillis, traces, warn: this.#warn },
+      { client: this, clock, deadlineMillis, traces, warn: this.#warn, removals: this.#removals },
       new EventCodec<E>(options),
     );
   }
@@ -284,7 +287,7 @@ export class GraveyarClient {
     options: SetMetadataOptions = {},
   ): Promise<number> {
     const request = () => setMetadataRequest(streamId, metadata, options);
-    return (await this.#caller.call(EventStoreService.setStreamMetadata, request, options, 'append')).revision;
+    return (await this.#remove(EventStoreService.setStreamMetadata, request, options, streamId)).revision;
   }
 
   /**
@@ -305,13 +308,13 @@ export class GraveyarClient {
    */
   async eraseEvents(streamId: string, revisions: readonly Revisions[] | 'all', options: EraseOptions): Promise<number> {
     const request = () => eraseEventsRequest(streamId, revisions, options);
-    return (await this.#caller.call(EventStoreService.eraseEvents, request, options, 'append')).position;
+    return (await this.#remove(EventStoreService.eraseEvents, request, options, streamId)).position;
   }
 
   /** Deletes a stream and erases all its events, atomically. Otherwise like {@link eraseEvents}. */
   async eraseStream(streamId: string, options: EraseStreamOptions): Promise<number> {
     const request = () => eraseStreamRequest(streamId, options);
-    return (await this.#caller.call(EventStoreService.eraseStream, request, options, 'append')).position;
+    return (await this.#remove(EventStoreService.eraseStream, request, options, streamId)).position;
   }
 
   /**
@@ -331,13 +334,25 @@ export class GraveyarClient {
     return progress as Result;
   }
 
-  /** Closes the connections. Open calls fail. */
+  /** Closes the connections. Open calls fail, and writes in doubt with an UnavailableError. */
   close(): void {
     this.#endpoints.close();
   }
 
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  /** Makes a call that can remove events without changing the version that an append expects. */
+  async #remove<Request extends object, Response>(
+    method: UnaryMethod<Request, Response>,
+    request: () => NoInfer<Request>,
+    options: CallOptions,
+    streamId: string,
+  ): Promise<Response> {
+    checkText(streamId, 'streamId');
+    // A call that failed may have taken effect too.
+    return this.#caller.call(method, request, options, 'append').finally(() => this.#removals.record(streamId));
   }
 
   readonly #revisionAt = async (

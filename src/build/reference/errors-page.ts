@@ -27,7 +27,8 @@ const OTHER_ADVICE = {
     'No member was reached, or the connection broke. The SDK retries. An append may have taken effect, so repeat it with the same event ids.',
   UNIMPLEMENTED:
     'A member is too old for the call, or for one of its options. [Upgrade](../operating/upgrading.md) all members.',
-  CLOSED: 'The client or the session was closed. Create a new one.',
+  CLOSED:
+    'The client or the session was closed. Create a new one. If the error is an `UnavailableError`, the write may have taken effect.',
   UNREADABLE_EVENT:
     'The named event has invalid JSON, fails its [schema or upcast](../applications/sdk.md#validate-and-upcast), or is [erased](../applications/commands.md#removed-events). Let your code accept it.',
   PROJECTION_FAILED:

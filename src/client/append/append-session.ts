@@ -23,9 +23,10 @@ import { DeadlineExceededError, GraveyarError, OverloadedError, UnavailableError
 import { encodeAppend } from './encode-append.ts';
 import { appendMessage } from '../new-event.ts';
 import type { Expected, NewEvent } from '../new-event.ts';
+import { connectFailure } from '../connection/connect-failure.ts';
 import { pause } from '../connection/pause.ts';
 import { RequestWindow } from '../connection/request-window.ts';
-import { isRedirect } from '../connection/retries.ts';
+import { afterDoubt, isRedirect, leavesDoubt } from '../connection/retries.ts';
 import { checkStore } from '../read/read-requests.ts';
 import type { AppendOptions } from './append-options.ts';
 
@@ -62,6 +63,8 @@ interface PendingAppend extends ListedRequest {
   readonly reject: (error: Error) => void;
   /** Whether the append was rejected because its deadline has passed. */
   expired: boolean;
+  /** The failure of an attempt that may have taken effect. */
+  doubt?: Error;
 }
 
 /** A session. Create it with {@link GraveyarClient.session}. */
@@ -246,7 +249,7 @@ export class AppendSession {
         this.#lost(failed(error));
         return;
       }
-      pending.reject(error);
+      pending.reject(afterDoubt(error, pending.doubt ?? null));
     }
     this.#queue.remove(pending);
   }
@@ -255,6 +258,7 @@ export class AppendSession {
   #lost(error: Error): void {
     this.#call = null;
     this.#lastFailure = error;
+    if (leavesDoubt(error) && connectFailure(error) === null) this.#doubtSent(error);
     if (!this.#caller.mayTryAgain(error)) {
       this.#break(error);
       return;
@@ -275,6 +279,12 @@ export class AppendSession {
     });
   }
 
+  #doubtSent(failure: Error): void {
+    for (const pending of this.#queue.all()) {
+      if (this.#queue.sent(pending.correlationId) !== undefined) pending.doubt = failure;
+    }
+  }
+
   /** The server violated the protocol. */
   #giveUp(call: DuplexCall, message: string, options?: ErrorOptions): void {
     call.cancel();
@@ -286,7 +296,7 @@ export class AppendSession {
     this.#call = null;
     for (const pending of this.#queue.all()) {
       this.#queue.remove(pending);
-      pending.reject(error);
+      pending.reject(afterDoubt(error, pending.doubt ?? null));
     }
     this.#wakeWaiters();
   }
@@ -336,6 +346,7 @@ export class AppendSession {
     const call = this.#call;
     this.#call = null;
     call.cancel();
+    this.#doubtSent(new DeadlineExceededError('no answer within the deadline'));
     this.#rewind();
     this.#send();
   }

@@ -7,7 +7,8 @@
 import { Backoff } from '../../lib/flow/backoff.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { pause } from '../connection/pause.ts';
-import { AppendConditionFailedError, StoreChangedError, WrongExpectedVersionError } from '../errors.ts';
+import { afterDoubt } from '../connection/retries.ts';
+import { AppendConditionFailedError, GraveyarError, StoreChangedError, WrongExpectedVersionError } from '../errors.ts';
 import type { Expected } from '../new-event.ts';
 import type { DomainEvent } from '../typed/typed-event.ts';
 import type { Boundary, Folded, NextCall } from './boundary.ts';
@@ -176,7 +177,10 @@ async function appliedAt<State, Command, E extends DomainEvent>(
   { rules, boundary, trace, hasId }: CommandExecution<State, Command, E>,
   revision: number,
 ): Promise<CommandResult<State, E>> {
-  const [stored, folded] = await Promise.all([trace.events(revision), boundary.load()]);
+  const [stored, folded] = await Promise.all([trace.events(revision), boundary.load()]).catch((error: unknown) => {
+    const isClosed = error instanceof GraveyarError && error.code === 'CLOSED';
+    throw isClosed ? afterDoubt(error, error) : error;
+  });
   const events = stored.filter(({ erased }) => !erased).map((event) => rules.contentOf(event));
   const position = stored.at(-1)?.position ?? folded.last?.position ?? null;
   return { ...loadedOf(rules, boundary, folded), events, position, duplicate: hasId };

@@ -76,7 +76,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
   constructor(parts: ClientParts, rules: Rules<State, Command, E>, options: CommandHandlerOptions) {
     checkKeys(options, ['attemptsMax', 'cache', 'snapshots'], 'options');
     this.#attemptsMax = checkWhole(options.attemptsMax ?? 20, 'options.attemptsMax', 1);
-    const cache = options.cache === undefined ? null : new StateCache<State>(options.cache, parts.clock, parts.warn);
+    const cache = options.cache === undefined ? null : new StateCache<State>(options.cache, parts);
     const snapshots = options.snapshots === undefined ? null : new Snapshots<State>(options.snapshots, parts, rules);
     this.#parts = parts;
     this.#rules = rules;

@@ -3,11 +3,13 @@
  *
  * Invariant: a state is dropped `ageMillisMax` after the load from which it descends began, however
  * often it was updated since. An append notices neither an erasure nor a truncation, so only that
- * limits how long removed events stay in a state.
+ * limits how long a state keeps the events that another client has removed.
  */
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { checkKeys, checkWhole } from '../arguments.ts';
+import type { ClientParts } from '../typed/untyped-client.ts';
 import type { Folded } from './boundary.ts';
+import type { Removals } from './removals.ts';
 
 /** Keeps folded states in memory. A command on a cached stream takes one round trip. */
 export interface CacheOptions {
@@ -26,7 +28,8 @@ export interface Origin {
    * machine is suspended.
    */
   readonly expiresAtMicros: number;
-  readonly generation: number;
+  /** Whether this client has removed events of the stream since the load began. */
+  readonly isOutdated: () => boolean;
 }
 
 interface Entry<State> {
@@ -43,15 +46,16 @@ export class StateCache<State> {
   #warn: ((message: string) => void) | null;
   /** The entries are in the order of their last use. */
   readonly #entries = new Map<string, Entry<State>>();
-  #generation = 0;
+  readonly #removals: Removals;
 
   /** Throws InvalidArgumentError. */
-  constructor(options: CacheOptions, clock: Clock, warn: (message: string) => void) {
+  constructor(options: CacheOptions, { clock, warn, removals }: ClientParts) {
     checkKeys(options, ['streamsMax', 'ageMillisMax'], 'options.cache');
     this.#streamsMax = checkWhole(options.streamsMax, 'options.cache.streamsMax', 1);
     this.#ageMillisMax = checkWhole(options.ageMillisMax ?? 60_000, 'options.cache.ageMillisMax', 1);
     this.#clock = clock;
     this.#warn = warn;
+    this.#removals = removals;
   }
 
   /** Drops a state before its stream is loaded anew. Pass the result to {@link set}. */
@@ -60,7 +64,7 @@ export class StateCache<State> {
     return {
       expires: this.#clock.monotonicMillis() + this.#ageMillisMax,
       expiresAtMicros: this.#clock.nowMicros() + this.#ageMillisMax * 1000,
-      generation: this.#generation,
+      isOutdated: this.#removals.watch(streamId),
     };
   }
 
@@ -70,8 +74,8 @@ export class StateCache<State> {
   }
 
   /** Timers only free the memory: after a pause of the process, a command may come before them. */
-  isExpired({ expires, expiresAtMicros }: Origin): boolean {
-    return this.#clock.monotonicMillis() >= expires || this.#clock.nowMicros() >= expiresAtMicros;
+  isExpired({ expires, expiresAtMicros, isOutdated }: Origin): boolean {
+    return isOutdated() || this.#clock.monotonicMillis() >= expires || this.#clock.nowMicros() >= expiresAtMicros;
   }
 
   set(streamId: string, folded: Folded<State>, origin: Origin): void {
@@ -84,7 +88,7 @@ export class StateCache<State> {
       return;
     }
     const left = origin.expires - this.#clock.monotonicMillis();
-    if (left <= 0 || origin.generation !== this.#generation || folded.last === null) return;
+    if (left <= 0 || origin.isOutdated() || folded.last === null) return;
     this.#entries.set(streamId, { folded, origin, cancel: this.#clock.setTimer(left, () => this.#drop(streamId)) });
     if (this.#entries.size <= this.#streamsMax) return;
     const [oldest = ''] = this.#entries.keys();
@@ -93,7 +97,7 @@ export class StateCache<State> {
 
   /** Drops a state, and keeps commands that are under way from bringing it back. */
   forget(streamId: string): void {
-    this.#generation += 1;
+    this.#removals.record(streamId);
     this.#drop(streamId);
   }
 

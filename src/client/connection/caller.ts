@@ -24,7 +24,7 @@ import {
   UnavailableError,
 } from '../errors.ts';
 import { waitFor } from './pause.ts';
-import { isRedirect, Retries } from './retries.ts';
+import { afterDoubt, isRedirect, Retries } from './retries.ts';
 import { deadlineForGrpc } from '../../wire/call-deadline.ts';
 import { NotConnected } from '../../wire/connection.ts';
 import type { Connection } from '../../wire/connection.ts';
@@ -128,7 +128,7 @@ export class Caller {
     let route = purpose;
     for (;;) {
       signal?.throwIfAborted();
-      const connection = this.#endpoints.next(route);
+      const connection = this.#next(route, retries);
       const given = this.#authorizationFor(connection, deadline, signal);
       const authorization = given instanceof Promise ? await given : given;
       try {
@@ -146,6 +146,14 @@ export class Caller {
         if (purpose === 'append' && connectFailure(error) === null) retries.reached(failure);
         await retries.after(failure, this.mayTryAgain(failure), signal);
       }
+    }
+  }
+
+  #next(purpose: Purpose, retries: Retries | null): Connection {
+    try {
+      return this.#endpoints.next(purpose);
+    } catch (error) {
+      throw afterDoubt(error as Error, retries?.doubt ?? null);
     }
   }
 
@@ -250,6 +258,7 @@ export class Caller {
   }
 
   #answered(connection: Connection): void {
+    connection.answered();
     if (connection.address === this.#check.namedLeader) this.#check.namedLeader = null;
     this.#endpoints.answered(connection);
     this.#discovery?.answered(connection);

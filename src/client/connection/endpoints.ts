@@ -114,7 +114,9 @@ export class Endpoints {
   next(purpose: Purpose, chosen?: Connection): Connection {
     if (this.#closed) throw new GraveyarError('CLOSED', 'the client is closed', false);
     // A read that was handed back keeps its member, or members would not take turns evenly.
-    return this.#connection(chosen?.address ?? (purpose === 'append' ? this.#current : this.#reader()));
+    const connection = this.#connection(chosen?.address ?? (purpose === 'append' ? this.#current : this.#reader()));
+    connection.renewIfSuspect();
+    return connection;
   }
 
   /**

@@ -21,6 +21,11 @@ export function isRedirect(error: unknown): boolean {
   return error instanceof NotLeaderError && error.endpoint !== null;
 }
 
+/** Whether an attempt that reached a server, and failed with this error, may have taken effect. */
+export function leavesDoubt(error: Error): boolean {
+  return error instanceof GraveyarError && (error.code === 'UNAVAILABLE' || error.code === 'OUTCOME_UNKNOWN');
+}
+
 /** How long the server has asked the client to wait after this error, in milliseconds, or 0. */
 export function requestedPause(error: unknown): number {
   return error instanceof OverloadedError ? (error.retryAfterMillis ?? 0) : 0;
@@ -34,7 +39,7 @@ export class Retries {
   #redirected = false;
   #refusal: Error | null = null;
   /** The failure of an attempt that may have taken effect. */
-  #doubt: Error | null = null;
+  doubt: Error | null = null;
 
   /** `deadline`: on the monotonic clock. */
   constructor(settings: ClientSettings, deadline: number) {
@@ -45,8 +50,7 @@ export class Retries {
 
   /** Records the failure of an attempt that reached a server and may have changed something. */
   reached(failure: Error): void {
-    if (!(failure instanceof GraveyarError)) return;
-    if (failure.code === 'UNAVAILABLE' || failure.code === 'OUTCOME_UNKNOWN') this.#doubt = failure;
+    if (leavesDoubt(failure)) this.doubt = failure;
   }
 
   /**
@@ -54,7 +58,7 @@ export class Retries {
    * with the signal's reason.
    */
   async after(failure: Error, mayTryAgain: boolean, signal: AbortSignal | undefined): Promise<void> {
-    if (!mayTryAgain) throw afterDoubt(afterRefusal(failure, this.#refusal), this.#doubt);
+    if (!mayTryAgain) throw afterDoubt(afterRefusal(failure, this.#refusal), this.doubt);
     // An unreachable member gave no reason.
     if (!(failure instanceof GraveyarError && failure.code === 'UNAVAILABLE')) this.#refusal = failure;
     const { clock } = this.#settings;
@@ -66,7 +70,7 @@ export class Retries {
     }
     this.#redirected = false;
     const millis = Math.max(requestedPause(failure), this.#backoff.next());
-    if (clock.monotonicMillis() + millis >= this.#deadline) throw afterDoubt(failure, this.#doubt);
+    if (clock.monotonicMillis() + millis >= this.#deadline) throw afterDoubt(failure, this.doubt);
     await pause(clock, millis, signal);
   }
 }
@@ -85,8 +89,13 @@ function afterRefusal(failure: Error, refusal: Error | null): Error {
  * A refusal means that the last attempt did nothing. The caller must not conclude that of the call
  * when an earlier attempt may have taken effect.
  */
-function afterDoubt(failure: Error, doubt: Error | null): Error {
-  if (doubt === null || !(failure instanceof GraveyarError) || !REFUSALS.has(failure.code)) return failure;
+export function afterDoubt(failure: Error, doubt: Error | null): Error {
+  if (doubt === null || !(failure instanceof GraveyarError)) return failure;
+  if (failure.code === 'CLOSED') {
+    const message = 'the client was closed during a write, which may have taken effect: repeat it with the same ids';
+    return new UnavailableError('CLOSED', message, { cause: doubt });
+  }
+  if (!REFUSALS.has(failure.code)) return failure;
   const message = `an earlier attempt may have taken effect (${doubt.message}); the last one failed: ${failure.message}`;
   return new UnavailableError('OUTCOME_UNKNOWN', message, { cause: failure });
 }

@@ -1,6 +1,7 @@
 /**
  * The error for a stored event that the application cannot use. The server never sends it.
  */
+import { brandClasses } from '../brand-classes.ts';
 import { GraveyarError } from '../errors.ts';
 
 /**
@@ -20,3 +21,5 @@ export class UnreadableEventError extends GraveyarError {
     this.revision = revision;
   }
 }
+
+brandClasses({ UnreadableEventError });

@@ -10,6 +10,7 @@ import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';
+import { Cutter } from '../../support/net/connection-cutter.ts';
 import { holdingPipeline, resultAt, scriptedPipeline } from '../../support/pipeline/scripted-pipeline.ts';
 
 const nobody = { leaderId: null, endpoint: null };
@@ -228,15 +229,34 @@ describe('a session', () => {
     await service.stop();
   });
 
-  it('fails all pending appends when its client is closed', async () => {
+  it('reports no refusal of an append whose earlier attempt may have taken effect', async () => {
+    const { pipeline, held } = holdingPipeline();
+    const service = await startService({ pipeline });
+    const { cutter, address } = await Cutter.before(service.port);
+    using client = new GraveyarClient(address, { ...quick, discover: false });
+    const appended = client.session().append('a', [{ type: 't' }]);
+    await eventually('it to arrive', () => held.length === 1);
+    cutter.cut();
+    await eventually('its retry', () => held.length === 2);
+    for (const attempt of held) attempt.fail(overloaded({}));
+    await expect(appended).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
+    cutter.stop();
+    await service.stop();
+  });
+
+  it('fails all pending appends when its client is closed, and tells which were sent', async () => {
     const { pipeline, held } = holdingPipeline();
     const service = await startService({ pipeline });
     const client = new GraveyarClient(service.address, quick);
-    const session = client.session();
-    const appended = session.append('a', [{ type: 't' }]);
-    await eventually('it to arrive', () => held.length === 1);
+    const session = client.session({ window: 1 });
+    const outcomes = Promise.allSettled(['a', 'b'].map((stream) => session.append(stream, [{ type: 't' }])));
+    await eventually('the first to arrive', () => held.length === 1);
     client.close();
-    await Promise.all([service.server.stop(0), expect(appended).rejects.toMatchObject({ code: 'CLOSED' })]);
+    await service.server.stop(0);
+    expect(await outcomes).toMatchObject([
+      { reason: { name: 'UnavailableError', code: 'CLOSED' } },
+      { reason: { name: 'GraveyarError', code: 'CLOSED' } },
+    ]);
     await session.close();
     await service.stop();
   });

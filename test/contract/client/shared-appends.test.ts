@@ -121,7 +121,9 @@ describe('appends that are made together', () => {
     const outcomes = Promise.allSettled(streams(3).map((stream) => sdk.append(stream, [event])));
     await eventually('all to arrive', () => held.length === 3);
     sdk.close();
-    for (const outcome of await outcomes) expect(outcome).toMatchObject({ reason: { code: 'CLOSED' } });
+    const reason = { name: 'UnavailableError', code: 'CLOSED', retryable: false };
+    for (const outcome of await outcomes) expect(outcome).toMatchObject({ reason });
+    await expect(sdk.append('late', [event])).rejects.toMatchObject({ ...reason, name: 'GraveyarError' });
     await eventually('the calls to end', () => running.liveCalls === 0);
   });
 

@@ -4,14 +4,17 @@ import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 import { pipeline } from 'node:stream';
+import { queryObjects } from 'node:v8';
 import { Channel } from '@grpc/grpc-js';
 import type { ClientOptions } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
+import { Endpoints } from '../../../src/client/connection/endpoints.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { Connection, NotConnected } from '../../../src/wire/connection.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
+import { Cutter } from '../../support/net/connection-cutter.ts';
 import { openSockets } from '../../support/net/open-sockets.ts';
 import { silentAddress } from '../../support/net/silent-address.ts';
 
@@ -108,6 +111,37 @@ describe('a connection', () => {
     expect(await breakSecond()).toBe(expected);
   });
 
+  it('is not used again if it was silent for the time limit of a ping when another one broke', async () => {
+    const service = await startService();
+    onTestFinished(() => service.stop());
+    const links = await Promise.all([0, 1, 2].map(() => Cutter.before(service.port)));
+    const clock = new ManualClock();
+    const options = { tls: null, clock, connectMillis: Infinity, discover: false, useProxy: false };
+    const endpoints = new Endpoints(
+      links.map(({ address }) => address),
+      options,
+    );
+    onTestFinished(() => {
+      endpoints.close();
+      for (const { cutter } of links) cutter.stop();
+    });
+    const [broken, silent, heard] = [endpoints.next('read'), endpoints.next('read'), endpoints.next('read')];
+    for (const connection of [broken, silent, heard]) await connection.open();
+    clock.advance(60_000);
+    silent.answered();
+    clock.advance(1);
+    heard.answered();
+    clock.advance(1_499);
+    expect(endpoints.next('read', silent).ready).not.toBeNull();
+    links[0]?.cutter.cut();
+    await eventually('the end to be noticed', () => broken.ready === null);
+    clock.advance(60_000);
+    expect(endpoints.next('read', silent).ready).toBeNull();
+    expect(await silent.open()).toBe(endpoints.next('read', silent).ready);
+    // The renewal is no break itself.
+    expect(endpoints.next('read', heard).ready).not.toBeNull();
+  });
+
   it('gives up on a host that stops answering after the first connection, and leaves no socket open', async () => {
     const silent = await silentAddress('127.0.0.2', { taken: 1 });
     onTestFinished(silent.stop);
@@ -133,7 +167,7 @@ describe('a connection', () => {
     },
   );
 
-  it('ends its calls when it is closed', async () => {
+  it.each([false, true])('ends its calls when it is closed (renewed before: %s)', async (isRenewed) => {
     const service = await startService();
     onTestFinished(() => service.stop());
     const before = openSockets();
@@ -143,6 +177,12 @@ describe('a connection', () => {
     const call = client.makeBidiStreamRequest('/graveyar.v1.EventStore/AppendSession', same, same);
     const ended = new Promise((resolve) => call.once('error', resolve).resume());
     await eventually('the call to arrive', () => service.server.liveCalls === 1);
+    if (isRenewed) {
+      connection.renew();
+      await connection.open();
+      // This collects the garbage, which must not take the signal of the earlier socket.
+      queryObjects(AbortController);
+    }
     connection.close();
     expect(await ended).toBeInstanceOf(Error);
     await eventually('its socket to be closed', () => openSockets() <= before && service.server.liveCalls === 0);

@@ -45,7 +45,7 @@ function start(seed: number, isOrdered: boolean): Run {
   const client = clientOf(model);
   const nothing = (): void => undefined;
   const endpoints = {
-    next: () => ({ ready: client, address: 'model' }),
+    next: () => ({ ready: client, address: 'model', answered: nothing }),
     answered: nothing,
     failed: nothing,
     discovers: false,

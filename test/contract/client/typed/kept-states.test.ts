@@ -31,6 +31,14 @@ afterEach(async () => {
 const handler = (options: CommandHandlerOptions): CommandHandler<number[], Amounts, Moved> =>
   client.typed<Moved>().commandHandler({ ...account, evolveErased: (state) => [...state, 0] }, options);
 
+it('a stored command is in doubt if its client is closed before the state is loaded again', async () => {
+  client.nextAppends.push(async (send) => {
+    await send();
+    return send().finally(() => client.close());
+  });
+  await expect(handler({}).handle('a', [1])).rejects.toMatchObject({ name: 'UnavailableError', code: 'CLOSED' });
+});
+
 describe('the cache', () => {
   it('needs one call for a command, and no read for a few missed events', async () => {
     const accounts = handler({ cache: { streamsMax: 1 }, attemptsMax: 1 });
@@ -51,7 +59,29 @@ describe('the cache', () => {
     expect(await client.callsOf(() => accounts.handle('b', [1]))).toEqual(['read b -', 'append b']);
   });
 
-  it('keeps erased content until its age is reached, however often it is used, or until forget', async () => {
+  it.each([
+    ['erased', () => client.eraseEvents('a', [0], { reason: 'r' }), [0, 1, 2]],
+    ['truncated', () => client.setStreamMetadata('a', { truncateBefore: 1 }), [1, 2]],
+  ])('drops a stream that its own client has %s, and no other', async (_, remove, state) => {
+    const accounts = handler({ cache: { streamsMax: 2 } });
+    for (const streamId of ['a', 'b']) await accounts.handle(streamId, [7, 1]);
+    await remove();
+    expect((await accounts.handle('a', [2])).state).toEqual(state);
+    await accounts.handle('b', [1]);
+    expect(await client.callsOf(() => accounts.handle('b', [1]))).toEqual(['append b']);
+  });
+
+  it('does not continue a state that its own client has erased during the command', async () => {
+    const accounts = handler({ cache: { streamsMax: 1 } });
+    await accounts.handle('a', [7, 1]);
+    client.beforeAppend(async () => {
+      await client.eraseEvents('a', [0], { reason: 'r' });
+      await other.append('a', [moved(2)]);
+    });
+    expect((await accounts.handle('a', [3])).state).toEqual([0, 1, 2, 3]);
+  });
+
+  it('keeps what others have erased until its age is reached, however often it is used, or until forget', async () => {
     // Calls send their deadline as a time of day.
     const clock = Object.assign(new ManualClock(), { nowMicros: () => Date.now() * 1000 });
     client.close();

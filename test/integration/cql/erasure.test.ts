@@ -1,6 +1,7 @@
 // Erasures in a CQL database in memory: rows, the memory of servers, late writes, and old servers.
 import { randomUUID } from 'node:crypto';
 import { expect, it, vi } from 'vitest';
+import { featuresAbove } from '../../../src/domain/feature-level.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { keyKinds } from '../../../src/storage/state/keys.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
@@ -131,21 +132,7 @@ it('refuses feature level 4 only beside a server that does not report it', async
   await tables.control.beat({ id: 999_999, name: 'old', endpoint: '', beat: 1, shown: 0 });
   await eventually('the refusal', () => store.refusalAtLevel(4)?.code === 'MEMBER_OUTDATED');
   expect(store.refusalAtLevel(3)).toBeNull();
-  expect(leader.admin.status().members.map(({ cannotRun }) => cannotRun)).toEqual([
-    [],
-    [
-      'webhooks',
-      'server projections',
-      'the action match-hidden',
-      "KurrentDB's rules for scripts",
-      'long filters of consumer groups',
-      'projections with --emit-from',
-      'look-aheads in filters of persistent subscriptions',
-      'more than 100 server projections',
-      'the history of sources that were added to projections',
-      'the default ACL',
-    ],
-  ]);
+  expect(leader.admin.status().members.map(({ cannotRun }) => cannotRun)).toEqual([[], featuresAbove(3)]);
 });
 
 it('lets a server take over from a living leader, as it must from an older one', async () => {

@@ -1,9 +1,10 @@
 // `graveyar import --from` goes on where it was, and only between the stores with which it began.
 import { ServerCredentials } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
+import { MoveRecord } from '../../../src/cli/transfer/from-store/move-record.ts';
 import { eventId } from '../../support/events.ts';
 import { moving } from '../../support/kurrent/moving.ts';
-import { SourceServer } from '../../support/kurrent/source-server.ts';
+import { DELETION, SourceServer } from '../../support/kurrent/source-server.ts';
 import { testTls } from '../../support/test-certificate.ts';
 
 it('reads only what is new, also if a scavenge has dropped its last event', async () => {
@@ -83,6 +84,77 @@ it.each([
   for (const commit of positions) other.append('s', { commit, prepare: commit, id: eventId(commit) });
   expect((await runFrom((await other.listen()).url)).stderr).toContain('another store than before');
   expect(await revisions('s')).toEqual([0, 1]);
+});
+
+it.each([0, 1])('refuses a source that was restored to %i events of a stream with metadata', async (kept) => {
+  const { source, move, run } = await moving();
+  source.setMetadata('s', '{"$maxCount":9}');
+  source.fill('s', 2);
+  await move('--events-only');
+  source.scavenge('s', kept, 1);
+  if (kept === 0) source.shown.set('s', 'deleted');
+  source.append('other');
+  expect((await run()).stderr).toContain('was restored: it lacks event 1 of stream "s"');
+});
+
+it('goes on after a scavenge of the deleted stream that it copied last', async () => {
+  const { source, move, revisions } = await moving();
+  source.append('s');
+  await move('--events-only');
+  source.append('s');
+  source.setMetadata('s', DELETION, 'deleted');
+  source.scavenge('s', 0);
+  await move();
+  expect(await revisions('s')).toBe('STREAM_NOT_FOUND');
+});
+
+it('refuses a source that has lost events which were copied after the last checkpoint', async () => {
+  const { source, member, run, runFrom, revisions } = await moving();
+  for (const stream of ['kept', 'lost']) source.append(stream);
+  // The verification reads the stream, after the append and before the checkpoint.
+  const stop = new AbortController();
+  source.calls.on('read', (name) => name === 'lost' && stop.abort());
+  expect((await runFrom(member.url, [], stop.signal)).stderr).toContain('interrupted');
+  expect(await revisions('lost')).toEqual([0]);
+  source.scavenge('lost', 0);
+  expect((await run()).stderr).toContain('was restored: it lacks event 0 of stream "lost"');
+  source.append('later');
+  expect((await run()).stderr).toContain('was restored: it lacks event 0 of stream "lost"');
+});
+
+it.each(['$all', 's'])('repeats a read of %s that fails once with an unknown error', async (failing) => {
+  const { source, move, revisions } = await moving();
+  source.fill('s', 2);
+  source.setMetadata('s', DELETION, 'deleted');
+  await move('--events-only');
+  const shown = source.shown.get(failing) ?? 0;
+  let reads = 0;
+  source.calls.on('read', (name) => name === failing && source.shown.set(failing, reads++ === 0 ? 'error' : shown));
+  expect((await move()).findings).toEqual([]);
+  expect(await revisions('s')).toBe('STREAM_NOT_FOUND');
+});
+
+it('names a stream that differs in every later run', async () => {
+  const { source, run, move } = await moving();
+  source.fill('s', 2);
+  source.setMetadata('s', '{"$maxCount":1}', 1);
+  await move();
+  source.setMetadata('s', '{}');
+  for (const { code, stdout } of [await run(), await run()]) {
+    expect([code, stdout.match(/stream "s" differs/g)?.length]).toEqual([1, 1]);
+  }
+});
+
+it('tells a forgotten --follow that the move is complete', async () => {
+  const { source, client, run, move } = await moving();
+  source.append('s');
+  const following = run('--follow');
+  await expect
+    .poll(async () => (await MoveRecord.open(client)).checkpoint, { timeout: 30_000 })
+    .toMatchObject({ events: 1 });
+  await move();
+  source.append('s');
+  expect((await following).stderr).toContain('another import has completed the move');
 });
 
 it('refuses flags that contradict the first run', async () => {

@@ -10,7 +10,7 @@ import { CommandFailure } from '../../../exit/failure.ts';
 import { isAfter } from '../../../grpc/kurrent/source/source-store.ts';
 import type { SourceEvent, SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
 import { readEdge } from './compare-stream.ts';
-import { fitName, placeOf } from './fit-event.ts';
+import { fitName, looksFitted, placeOf, substituteId } from './fit-event.ts';
 import { ANEW } from './move.ts';
 import type { Anchor, Move, MoveCheckpoint } from './move.ts';
 
@@ -87,14 +87,37 @@ export async function checkSource(
 ): Promise<void> {
   if (seen === null || found?.id === seen.id) return;
   if (found === null || !isAfter(found.sourcePosition, seen.sourcePosition)) throw otherSource(seen);
-  if (copied === null) return;
-  const event = await source.first(copied.streamId, copied.revision);
-  if (event?.revision === copied.revision) {
-    if (event.id !== copied.id) throw otherSource(copied);
-  } else if ((await source.endOf(copied.streamId)).state !== 'tombstoned') {
-    // Without a tombstone, only metadata can have removed the event.
-    if ((await source.last(metadataStreamOf(copied.streamId))) === null) throw otherSource(copied);
-  }
+  if (copied !== null && !(await hasOrRemoved(source, copied))) throw otherSource(copied);
+}
+
+/**
+ * Rejects unless the source knows `newest`, the newest event here. An interrupted run leaves events
+ * after its checkpoint, for which {@link checkSource} cannot vouch.
+ */
+export async function checkUnsaved(
+  source: SourceStore,
+  { seen }: MoveCheckpoint,
+  newest: RecordedEvent | null,
+): Promise<void> {
+  if (newest?.sourcePosition === undefined || !isAfter(newest.sourcePosition, seen?.sourcePosition ?? null)) return;
+  const anchor = { ...newest, sourcePosition: newest.sourcePosition };
+  const end = await source.newest();
+  if (end === null || isAfter(anchor.sourcePosition, end.sourcePosition)) throw otherSource(anchor);
+  // A changed name does not tell the stream's name in the source.
+  if (!looksFitted(anchor.streamId) && !(await hasOrRemoved(source, anchor))) throw otherSource(anchor);
+}
+
+/** Whether the source shows the event, or a removal explains that it does not. */
+async function hasOrRemoved(source: SourceStore, { streamId, revision, id }: Anchor): Promise<boolean> {
+  const { state, lastRevision } = await source.endOf(streamId);
+  if (state === 'tombstoned' || state === 'unreadable') return true;
+  // No removal lowers the revision of a stream.
+  if (lastRevision !== null && lastRevision < revision) return false;
+  const event = await source.first(streamId, revision);
+  if (event?.revision === revision) return event.id === id || substituteId(event) === id;
+  const metadata = await source.last(metadataStreamOf(streamId));
+  // A deletion writes `$tb`, and so does the re-creation of the stream.
+  return metadata !== null && (state === 'found' || Buffer.from(metadata.data).includes('$tb'));
 }
 
 function otherSource(anchor: Anchor): CommandFailure {

@@ -26,6 +26,11 @@ export function fitName(name: string): string {
   return fitText(name, name.replace(CONTROL, '_'), limits.streamIdBytes);
 }
 
+/** Whether {@link fitName} may have made this name from another one. */
+export function looksFitted(name: string): boolean {
+  return /~[\da-f]{16}$/u.test(name);
+}
+
 /** A text that must change ends with a hash of the original, so different texts stay different. */
 function fitText(original: string, allowed: string, bytesMax: number): string {
   const fits = original.length * BYTES_PER_UNIT_MAX <= bytesMax || Buffer.byteLength(original) <= bytesMax;

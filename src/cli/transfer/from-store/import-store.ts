@@ -9,7 +9,7 @@ import { CommandFailure } from '../../../exit/failure.ts';
 import type { SourceEvent, SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
 import { delay } from '../../../lib/clock.ts';
 import type { ImportResult } from '../import-events.ts';
-import { checkTarget, firstCheckpoint, newestEvent } from './check-stores.ts';
+import { checkTarget, checkUnsaved, firstCheckpoint, newestEvent } from './check-stores.ts';
 import { DryCopy } from './dry-copy.ts';
 import { EventCopy } from './event-copy.ts';
 import type { EventSink } from './event-copy.ts';
@@ -45,6 +45,7 @@ const QUIET_MILLIS = 250;
 const QUIET_AFTER_WRITES_MILLIS = 2000;
 /** The import gives up if the source has changed this often while it should be quiet. */
 const LATE_WRITES_MAX = 3;
+const EXAMPLES_MAX = 500;
 
 /** Imports what the source has. May be repeated after any interruption. */
 export async function importStore(
@@ -57,11 +58,12 @@ export async function importStore(
   const move: Move = { ...options, source, client, record, ledger };
   const saved = await checkTarget(move);
   const newest = await newestEvent(client);
+  await checkUnsaved(source, saved, newest);
   using dry = options.dryRun ? new DryCopy(move) : null;
   if (dry === null) await ledger.load(record.notes());
   const sink = dry ?? new EventCopy(move, newest?.sourcePosition ?? null);
   const follower = new SourceFollower(move, sink, dry === null ? saved : firstCheckpoint(move), newest);
-  if (options.follow) return await follow(move, follower, sink);
+  if (options.follow) return await follow(move, follower, sink).catch((error: unknown) => explain(move, error));
   await follower.catchUp();
   await follower.save();
   const { findings, ...step } = await finish(move, follower);
@@ -101,6 +103,18 @@ async function follow(move: Move, follower: SourceFollower, sink: EventSink): Pr
   }
 }
 
+/** Rejects with the error that ended `--follow`, or says that the target has left the move. */
+async function explain({ client, record, interrupted }: Move, cause: unknown): Promise<never> {
+  if (interrupted.aborted || record.state !== 'begun') throw cause;
+  const { state } = await MoveRecord.open(client);
+  if (state === 'begun') throw cause;
+  throw new CommandFailure(
+    state === 'complete'
+      ? 'another import has completed the move; to bring later events, import without --follow'
+      : 'this store was replaced or restored, and has lost the import; run the command again to start over',
+  );
+}
+
 async function finish(move: Move, follower: SourceFollower): Promise<LastStep> {
   const { record, takeOver, eventsOnly, dryRun } = move;
   if (eventsOnly && !dryRun) return skippedStep();
@@ -108,6 +122,7 @@ async function finish(move: Move, follower: SourceFollower): Promise<LastStep> {
   const isDone = record.state === 'complete' && (finished?.tookOver === true || !takeOver);
   if (follower.mayWrite && !isDone) return complete(move, follower);
   const step = await lastStep(move, { setsMetadata: false, isInUse: follower.isInUse });
+  for (const finding of finished?.examples ?? []) step.findings.add(finding);
   return { ...step, differences: finished?.differences ?? 0 };
 }
 
@@ -124,7 +139,8 @@ async function complete(move: Move, follower: SourceFollower): Promise<LastStep>
       const step = await lastStep(move, { setsMetadata: true, isInUse: follower.isInUse });
       changed = await follower.catchUp();
       if (changed === null) {
-        await follower.save({ finished: { tookOver: move.takeOver, differences: step.differences } });
+        const examples = step.findings.listed.filter(({ kind }) => kind === 'difference').slice(0, EXAMPLES_MAX);
+        await follower.save({ finished: { tookOver: move.takeOver, differences: step.differences, examples } });
         await record.complete();
         if (late !== null)
           step.findings.report('writer', `${wrote(late)}; it is here, but make sure that its writer has stopped`, true);

@@ -6,6 +6,7 @@ import type { GraveyarClient } from '../../../client/index.ts';
 import type { SourceEvent, SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { TimeChanges } from '../event-times.ts';
+import type { Finding } from './findings.ts';
 import type { Ledger } from './ledger.ts';
 import type { MoveRecord } from './move-record.ts';
 
@@ -60,7 +61,12 @@ export interface MoveCheckpoint {
   /** Metadata may have been written with the current time, so later events may lose their times. */
   readonly isFinishing: boolean;
   /** The outcome of the last step, once that has ended. */
-  readonly finished: { readonly tookOver: boolean; readonly differences: number } | null;
+  readonly finished: {
+    readonly tookOver: boolean;
+    readonly differences: number;
+    /** The first of the differences, which later runs report again. */
+    readonly examples: readonly Finding[];
+  } | null;
 }
 
 /** The advice for a target that cannot be used. */

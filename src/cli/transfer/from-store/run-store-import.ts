@@ -76,9 +76,10 @@ export async function runStoreImport(
       progress.update(copied, null);
     },
   };
+  calls.onOutage = options.onStatus;
   try {
     await source.checkAdministrator();
-    if (follow) calls.outlastOutages(options.onStatus);
+    if (follow) calls.outlastOutages();
     const result = await withClient(flags, terminal, (client) => outlastTarget(source, client, options));
     options.onStatus('');
     return { ...result, seconds: progress.seconds };

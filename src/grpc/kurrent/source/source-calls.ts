@@ -44,6 +44,11 @@ export interface ResumableRead<Request, Answer, Item> {
 
 /** A read fails after this many consecutive calls that bring nothing. */
 const ATTEMPTS_MAX = 10;
+/**
+ * UNKNOWN stands for any exception in the store, and for a proxy's HTTP 500. It may pass, but some
+ * streams always cause it.
+ */
+const UNKNOWN_ATTEMPTS_MAX = 4;
 const PAUSE_MILLIS = 200;
 /** A longer read continues with another call. */
 const CALL_MILLIS = 60_000;
@@ -85,7 +90,9 @@ export class SourceCalls {
   #host: HostPort;
   #hostsTried = 0;
   #client: Client | null = null;
-  #onOutage: ((problem: string) => void) | null = null;
+  #outlastsOutages = false;
+  /** Gets each failure after which a read tries another connection. */
+  onOutage: (problem: string) => void = () => undefined;
 
   /** `tls`: the content of the address's files. `signal` ends all reads. */
   constructor(address: SourceAddress, tls: ChannelTls | null, clock: Clock, signal: AbortSignal) {
@@ -97,9 +104,9 @@ export class SourceCalls {
     signal.addEventListener('abort', this.close);
   }
 
-  /** From now on, reads wait for an unavailable store, and tell `listener` about each failure. */
-  outlastOutages(listener: (problem: string) => void): void {
-    this.#onOutage = listener;
+  /** From now on, reads wait for an unavailable store. */
+  outlastOutages(): void {
+    this.#outlastsOutages = true;
   }
 
   readonly close = (): void => {
@@ -113,6 +120,7 @@ export class SourceCalls {
     { path, requestSerialize, responseDeserialize }: MethodDefinition<Request, Answer>,
     read: ResumableRead<Request, Answer, Item>,
   ): AsyncGenerator<Item, void, undefined> {
+    let unknownErrors = 0;
     for (let attempt = 1, request = read.request(); request !== null; attempt++, request = read.request()) {
       this.#signal.throwIfAborted();
       const client = (this.#client ??= this.#connect());
@@ -139,7 +147,9 @@ export class SourceCalls {
       } catch (error) {
         this.#signal.throwIfAborted();
         if (!(error instanceof Error && 'metadata' in error)) throw error;
-        this.#failOver(client, error as ServiceError, attempt);
+        const failure = error as ServiceError;
+        const mayPass = failure.code === Code.UNKNOWN && ++unknownErrors < UNKNOWN_ATTEMPTS_MAX;
+        if (!mayPass) this.#failOver(client, failure, attempt);
         await delay(this.#clock, Math.min(attempt - 1, ATTEMPTS_MAX) * PAUSE_MILLIS, this.#signal);
       } finally {
         this.#running.delete(call);
@@ -154,8 +164,8 @@ export class SourceCalls {
     const { hosts } = this.#address;
     const isTemporary = typeof host === 'string' || TEMPORARY.has(error.code);
     const attemptsMax = adviceFor(error) === null ? ATTEMPTS_MAX : hosts.length;
-    if (!isTemporary || (attempt >= attemptsMax && this.#onOutage === null)) throw new SourceError(this.#host, error);
-    this.#onOutage?.(`cannot read from ${printHostPort(this.#host)}: ${error.message}`);
+    if (!isTemporary || (attempt >= attemptsMax && !this.#outlastsOutages)) throw new SourceError(this.#host, error);
+    this.onOutage(`cannot read from ${printHostPort(this.#host)}: ${error.message}`);
     // Concurrent calls fail together, and only the first one moves on.
     if (failed !== this.#client) return;
     failed.close();

@@ -12,7 +12,8 @@ import { writeUuid } from './values/uuid.ts';
 
 /** Used when the client has left the port out, as HTTP allows. */
 const HTTPS_PORT = 443;
-const ID_DIGITS = 32;
+/** Fills a member's id up to a UUID. Older SDKs for Node crash unless it has a version and a variant. */
+const ID_PADDING = '00000000000040008000000000000000';
 
 /**
  * The ClusterInfo message. `called`: the address that the client has used. A server without other
@@ -37,7 +38,7 @@ export function clusterInfo(admin: ClusterAdmin | null, called: string, clock: C
  */
 function member(id: number, address: string, leads: boolean, clock: Clock): MemberInfo {
   const { host, port } = parseHostPort(address, HTTPS_PORT) ?? { host: address, port: HTTPS_PORT };
-  const hex = id.toString(16).padStart(ID_DIGITS, '0');
+  const hex = id.toString(16).padStart(ID_PADDING.length, ID_PADDING);
   return {
     instanceId: writeUuid(hex, true),
     timeStamp: BigInt(ticks(clock.nowMicros())),

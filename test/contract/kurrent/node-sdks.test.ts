@@ -29,6 +29,13 @@ describe.each(NODE_PACKAGES)('%s', (name) => {
     return error['actualState'] ?? error['actualVersion'];
   };
 
+  it('discovers the members when it has several addresses', async () => {
+    const { address } = await compatibleService();
+    const client = sdkClient(sdk, `${address},${address}`);
+    await client.appendToStream('s', event(1));
+    expect(await eventsOf(client.readStream('s'))).toMatchObject([{ data: { number: 1 } }]);
+  });
+
   it('appends events and reads them with all their parts', async () => {
     const client = await connect();
     const first = event(1);

@@ -20,6 +20,7 @@ import { lastEvent } from '../../../jobs/consumer-groups/state/stream-reads.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
+import type { ListedEvent } from '../read/links.ts';
 import { BINARY_TYPE, JSON_TYPE } from '../read/recorded-event.ts';
 import { ownNumber, printPlace } from './group-info.ts';
 import { givenSettings } from './group-settings.ts';
@@ -104,7 +105,7 @@ export class GroupView {
   }
 
   /** Yields the events for consecutive entries. Rejects if an ACL hides a parked event. */
-  async *events(entries: readonly RecordedEvent[]): AsyncGenerator<RecordedEvent, void, undefined> {
+  async *events(entries: readonly RecordedEvent[]): AsyncGenerator<ListedEvent, void, undefined> {
     await this.refresh();
     const definition = this.#definition;
     if (definition === null) return;
@@ -112,7 +113,7 @@ export class GroupView {
     yield* this.name.kind === 'parked' ? this.#links(definition, own) : this.#checkpoints(own);
   }
 
-  async *#links(definition: GroupDefinition, entries: readonly RecordedEvent[]): AsyncGenerator<RecordedEvent> {
+  async *#links(definition: GroupDefinition, entries: readonly RecordedEvent[]): AsyncGenerator<ListedEvent> {
     const { groups, call, signal } = this.#parts;
     const { stream, streamId } = this.name;
     const { resolveLinks } = givenSettings(definition);
@@ -122,12 +123,14 @@ export class GroupView {
       if (event !== null) await call.admitted?.groups.checkEvents(definition.name, () => [event.streamId]);
       const number = definition.source.kind === 'stream' ? parked.place : ownNumber(stream, parked.place, positions);
       // Of a removed event, only its place in the source is known.
-      const target = event === null ? `${number}@${stream}` : `${event.revision}@${event.streamId}`;
-      const data = resolveLinks && event?.type === LINK_TYPE ? event.data : Buffer.from(target);
+      const address = event === null ? `${number}@${stream}` : `${event.revision}@${event.streamId}`;
+      const pointsThrough = resolveLinks && event?.type === LINK_TYPE;
+      const data = pointsThrough ? event.data : Buffer.from(address);
+      const target = pointsThrough ? null : event;
       const added = new Date(parked.parkedAt / 1000).toISOString();
       const subscriptionEventNumber = stream === ALL ? (event?.revision ?? number) : number;
       const metadata = Buffer.from(JSON.stringify({ added, reason, subscriptionEventNumber }));
-      yield { ...record, streamId, type: LINK_TYPE, contentType: BINARY_TYPE, data, metadata };
+      yield { ...record, streamId, type: LINK_TYPE, contentType: BINARY_TYPE, data, metadata, target };
     }
   }
 

@@ -13,6 +13,7 @@ import { MessageBuffer } from '../message-buffer.ts';
 import { answer, CONVERTED_MAX } from '../read/event-answers.ts';
 import type { Answers } from '../read/event-answers.ts';
 import { resolvedEvent } from '../read/links.ts';
+import type { ListedEvent } from '../read/links.ts';
 import type { ReadRequest } from '../read/read-request.ts';
 import { writeStreamName } from '../values/stream-name.ts';
 import { timestampOf } from '../values/ticks.ts';
@@ -20,7 +21,7 @@ import { openView } from './group-view.ts';
 import type { GroupView, ViewParts } from './group-view.ts';
 
 /** Yields the messages of the events, in bounded chunks. */
-type Encode = (events: AsyncIterable<RecordedEvent>) => Answers;
+type Encode = (events: AsyncIterable<ListedEvent>) => Answers;
 
 /** Returns the messages for a request, or null if it names no view. */
 export async function viewAnswers(parts: ViewParts, request: ReadRequest): Promise<Answers | null> {
@@ -61,7 +62,7 @@ async function* read(
   }
   let left = asked.limit ?? Infinity;
   // Entries that the view leaves out do not count for the limit.
-  async function* withinLimit(batch: EventBatch): AsyncGenerator<RecordedEvent> {
+  async function* withinLimit(batch: EventBatch): AsyncGenerator<ListedEvent> {
     for await (const event of view.events(entriesOf(batch))) {
       yield event;
       if (--left === 0) return;

@@ -21,6 +21,12 @@ const UNREACHABLE = new Set([
 ]);
 const NO_BYTES = new Uint8Array(0);
 
+/** An event as a stream or a view lists it. */
+export interface ListedEvent extends RecordedEvent {
+  /** The event that this link points to, if it is already loaded and the caller may read it. */
+  readonly target?: RecordedEvent | null;
+}
+
 /** How a client wants events. */
 export interface EventForm {
   /** Ids as numbers instead of text. */
@@ -37,7 +43,7 @@ export interface EventForm {
  * caller may use it.
  */
 export async function resolvedEvent(
-  stored: RecordedEvent,
+  stored: ListedEvent,
   { structured, resolveLinks, derived, positions }: EventForm,
   pipeline: CallerPipeline,
   signal: AbortSignal,
@@ -47,7 +53,7 @@ export async function resolvedEvent(
     derived === null ? stored : linkTo(stored, derived, positions.numbering(derived).write(stored.position));
   const message = eventMessage(listed, structured, positions);
   if (!resolveLinks || !isLink(listed)) return { event: message, link: undefined, position };
-  const target = isLink(stored) ? await linkedEvent(pipeline, stored, signal) : stored;
+  const target = isLink(stored) ? (stored.target ?? (await linkedEvent(pipeline, stored, signal))) : stored;
   return { event: target === null ? undefined : eventMessage(target, structured, positions), link: message, position };
 }
 

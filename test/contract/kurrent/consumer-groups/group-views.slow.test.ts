@@ -98,14 +98,14 @@ describe('parked events', () => {
     await expect(read(follower, PARKED)).rejects.toMatchObject(NOT_FOUND);
   });
 
-  it('are read with a few reads of their source, in both directions', async () => {
+  it.each([false, true])('take few reads of their source in both directions (resolved: %s)', async (resolveLinkTos) => {
     const { client, pipeline } = await members();
     await client.appendToStream('s-1', placed(8));
     await park(client, 's-1', 8);
     const reads = vi.spyOn(pipeline, 'readStream');
     const expected = Array.from({ length: 8 }, (_, revision) => `${revision}@s-1`);
-    expect((await read(client, PARKED)).map(linkOf)).toEqual(expected);
-    const backwards = await read(client, PARKED, { direction: 'backwards', fromRevision: 'end' });
+    expect(await links(client, PARKED, { resolveLinkTos })).toEqual(expected);
+    const backwards = await read(client, PARKED, { direction: 'backwards', fromRevision: 'end', resolveLinkTos });
     expect(backwards.map(linkOf)).toEqual(expected.toReversed());
     expect(reads.mock.calls.filter(([{ streamId }]) => streamId === 's-1')).toHaveLength(2);
   });

@@ -42,7 +42,7 @@ export async function* readAnswers(
     const { index } = request;
     const all = await inStore(request.read, request, pipeline, signal);
     if (all === null) return;
-    const filter = index?.field === undefined ? all.filter : await fieldSearch(index.field, parts.indexes, signal);
+    const filter = index?.field === undefined ? all.filter : await fieldSearch(index.field, parts, signal);
     const batches =
       index === null
         ? pipeline.readAll(all, signal)

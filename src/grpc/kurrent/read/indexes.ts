@@ -16,9 +16,9 @@ import { yieldToEventLoop } from '../../../lib/clock.ts';
 import { onAbort } from '../../../lib/flow/abort.ts';
 import type { EventBatch, SubscriptionMessage } from '../../../pipeline/event-pipeline.ts';
 import { BatchFilter } from '../../../pipeline/search/batch-filter.ts';
-import type { IndexCatalog } from '../../../pipeline/system/index-catalog.ts';
 import type { ReadReq_Options_FilterOptions as FilterOptions } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { CompatibleError } from '../compatible-error.ts';
+import type { StoreParts } from '../parts.ts';
 
 const PATH = 'options.filter';
 const NO_DOLLAR = '^[^$]';
@@ -64,8 +64,8 @@ export function readIndex(option: FilterOptions['filter']): Index | null {
 }
 
 /** Returns the search that an index of a field stands for. Rejects if there is no such index. */
-export async function fieldSearch(field: Field, catalog: IndexCatalog | null, signal: AbortSignal): Promise<Search> {
-  const index = (await catalog?.list(signal))?.indexes.find(({ name }) => name === field.name);
+export async function fieldSearch(field: Field, { indexes, warn }: StoreParts, signal: AbortSignal): Promise<Search> {
+  const index = (await indexes?.list(signal))?.indexes.find(({ name }) => name === field.name);
   if (index === undefined || BUILT_IN_NAMES.includes(field.name)) throw fieldNotFound(field);
   const { paths: keys, types } = index;
   const source = index.source === 'data' ? 'data' : 'metadata';
@@ -73,7 +73,7 @@ export async function fieldSearch(field: Field, catalog: IndexCatalog | null, si
   const ofField: SearchCondition =
     field.value === undefined
       ? { kind: 'any-value', source, keys }
-      : { kind: source, keys, value: valueOf(field.value, index) };
+      : { kind: source, keys, value: valueOf(field.value, index, warn) };
   return { kind: 'search', conditions: [...ofTypes, ofField] };
 }
 
@@ -83,18 +83,18 @@ export async function fieldSearch(field: Field, catalog: IndexCatalog | null, si
  */
 export async function* followField(
   field: Field,
-  catalog: IndexCatalog | null,
+  parts: StoreParts,
   signal: AbortSignal,
   subscribe: (filter: Search, signal: AbortSignal) => AsyncIterable<SubscriptionMessage>,
 ): AsyncGenerator<SubscriptionMessage> {
   const ended = new AbortController();
-  const stopWatching = await catalog?.watch(signal, ({ fields }) => {
+  const stopWatching = await parts.indexes?.watch(signal, ({ fields }) => {
     // An index is changed by dropping it first, and each change is an event of its own.
     if (!fields.some(({ name }) => name === field.name)) ended.abort(fieldNotFound(field));
   });
   const stopForwarding = onAbort(signal, () => ended.abort(signal.reason));
   try {
-    for await (const message of subscribe(await fieldSearch(field, catalog, signal), ended.signal)) {
+    for await (const message of subscribe(await fieldSearch(field, parts, signal), ended.signal)) {
       ended.signal.throwIfAborted();
       yield message;
     }
@@ -106,19 +106,22 @@ export async function* followField(
 
 /**
  * Returns the value in `VALUE`, `field=VALUE` or `field="VALUE"`. Our fields have no names, so a
- * path or its last key stands for the name. As in KurrentDB, `other=VALUE` is itself a value.
+ * path or its last key stands for the name. Any other text is itself a value, because releases
+ * have accepted it as one.
  */
-function valueOf(text: string, { name, paths }: IndexDefinition): string {
+function valueOf(text: string, { name, paths }: IndexDefinition, warn: StoreParts['warn']): string {
   const [, given = '', rest = ''] = /^([^=";]+)=(.*)$/su.exec(text) ?? [];
   const isField = (path: string): boolean => `.${path}`.toLowerCase().endsWith(`.${given.toLowerCase()}`);
   const isKnown = given !== '' && paths.some(isField);
-  // With quotes, the client has surely meant a field, and an empty answer would mislead it.
+  // With quotes, the client has probably meant a field, which deserves a warning.
   if (!isKnown && !/^[\w.-]+="|;[\w.-]+="/u.test(text)) return text;
   const [, quoted, plain] = /^(?:"((?:[^"\\]|\\["\\])*)"|([^";]+));?$/u.exec(rest) ?? [];
   const value = plain ?? quoted?.replace(/\\(.)/gu, '$1');
   if (isKnown && value !== undefined) return value;
-  const problem = `does not give one value for the only field of the index "${name}"`;
-  throw invalidArgument(PATH, problem, `$idx-user-${name}:${paths[0] ?? ''}="VALUE"`);
+  warn('a filter seems to name a field of an index, but its whole text is searched as a value', {
+    expected: `$idx-user-${name}:${paths[0] ?? ''}="VALUE"`,
+  });
+  return text;
 }
 
 function fieldNotFound({ name, value }: Field): CompatibleError {

@@ -49,7 +49,7 @@ export async function* subscriptionAnswers(
   const messages =
     asked.index?.field === undefined || target.kind !== 'all'
       ? pipeline.subscribe(target, signal)
-      : followField(asked.index.field, parts.indexes, signal, (search, until) =>
+      : followField(asked.index.field, parts, signal, (search, until) =>
           pipeline.subscribe({ ...target, filter: search }, until),
         );
   const filter = asked.index === null ? null : indexFilter(asked.index);

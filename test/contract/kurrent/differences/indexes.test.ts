@@ -18,6 +18,7 @@ import { lookupsOf } from '../../../../src/domain/query/lookup.ts';
 import { kurrentMethods } from '../../../../src/grpc/kurrent/methods.ts';
 import { readIndex } from '../../../../src/grpc/kurrent/read/indexes.ts';
 import { defined } from '../../../../src/lib/assert.ts';
+import { silentLogger } from '../../../../src/telemetry/logger.ts';
 import { fixedTls } from '../../../support/net/fixed-tls.ts';
 import { clusterCertificates } from '../../../support/processes/cluster-certificates.ts';
 import { startSecured } from '../../../support/security/secured-service.ts';
@@ -27,10 +28,11 @@ const index = (...prefixes: string[]): Filter => streamNameFilter({ prefixes });
 const SETTINGS = persistentSubscriptionToAllSettingsFromDefaults({ startFrom: START });
 
 async function scene() {
-  const service = await compatibleService();
+  const warnings: string[] = [];
+  const service = await compatibleService({ logger: { ...silentLogger, warn: (text) => void warnings.push(text) } });
   const client = KurrentDBClient.connectionString(`kurrentdb://${service.address}?tls=false`);
   onTestFinished(() => client.dispose());
-  return { client, own: service.client() };
+  return { client, own: service.client(), warnings };
 }
 
 async function take(
@@ -145,8 +147,8 @@ it.each([eventTypeFilter({ prefixes: TYPES }), eventTypeFilter({ regex: `^${TYPE
   },
 );
 
-it('takes a value after the name of its field, and refuses what names another field', async () => {
-  const { client, own } = await scene();
+it('takes a value after the name of its field, and any other text as a value', async () => {
+  const { client, own, warnings } = await scene();
   await own.indexes.create('to', { data: 'to.id' });
   for (const [at, id] of ['a', 'b;"\\', 'key=a', 7].entries())
     await own.append(`s-${at}`, [{ type: 't', data: { to: { id } } }]);
@@ -154,9 +156,13 @@ it('takes a value after the name of its field, and refuses what names another fi
   const read = async (value: string) => (await take(client.readAll({ filter: filter(value) }))).join();
   const values = ['id="a"', 'to.id=a;', 'Id="a";', String.raw`id="b;\"\\"`, 'key=a', 'id=7'];
   expect(await Promise.all(values.map(read))).toEqual([0, 0, 0, 1, 2, 3].map((at) => `s-${at} t`));
+  expect(warnings).toEqual([]);
   for (const value of ['key="a"', 'id="a";n=1', 'n=1;id="a"', 'id="a', 'id=', String.raw`id="\n"`]) {
-    await expect(take(client.subscribeToAll({ filter: filter(value) }))).rejects.toThrow('$idx-user-to:to.id="VALUE"');
+    await own.append('literal', [{ type: 't', data: { to: { id: value } } }]);
+    expect(await read(value)).toBe('literal t');
+    expect(await take(client.subscribeToAll({ filter: filter(value) }), 1)).toEqual(['literal t']);
   }
+  expect(warnings[0]).toContain('a filter seems to name a field');
 });
 
 it('ends a subscription when its index is dropped, and no other', async () => {

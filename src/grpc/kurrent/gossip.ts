@@ -12,7 +12,7 @@ import { writeUuid } from './values/uuid.ts';
 
 /** Used when the client has left the port out, as HTTP allows. */
 const HTTPS_PORT = 443;
-/** Fills a member's id up to a UUID. Older SDKs for Node crash unless it has a version and a variant. */
+/** Pads a member's id to a UUID. Older SDKs for Node crash without its version and variant. */
 const ID_PADDING = '00000000000040008000000000000000';
 
 /**

@@ -43,7 +43,7 @@ function atRevision(revision: bigint): ExpectedVersion {
   return { kind: 'revision', revision: Math.min(Number(revision), Number.MAX_SAFE_INTEGER) };
 }
 
-/** Like `describeVersion`, but exact up to the largest revision that clients can parse in errors. */
+/** Like `describeVersion`, but exact up to the largest revision that clients can parse. */
 export function describeOption(option: VersionOption | undefined): string {
   const version = readExpectedVersion(option);
   if (version.kind !== 'revision' || option?.$case !== 'revision') return describeVersion(version);

@@ -22,7 +22,7 @@ import type { CallOptions, ClientOptions, ConnectionDirectory } from './client-o
 import { Endpoints } from './connection/endpoints.ts';
 import { eraseEventsRequest, eraseStreamRequest, leftBy, untilErased } from './erasure.ts';
 import type { EraseOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
-import { StreamNotFoundError } from './errors.ts';
+import { GraveyarError, StreamNotFoundError } from './errors.ts';
 import { openTls } from './connection/open-tls.ts';
 import { EventStream } from './read/event-stream.ts';
 import { Deliveries } from './consumer-groups/deliveries.ts';
@@ -287,7 +287,10 @@ export class GraveyarClient {
     options: SetMetadataOptions = {},
   ): Promise<number> {
     const request = () => setMetadataRequest(streamId, metadata, options);
-    return (await this.#remove(EventStoreService.setStreamMetadata, request, options, streamId)).revision;
+    const answer = await this.#remove(EventStoreService.setStreamMetadata, request, options, streamId);
+    if (metadata.forgetRemovedIds !== true || answer.knowsForgetting) return answer.revision;
+    const problem = `the metadata of stream "${streamId}" was stored without forgetRemovedIds, because the leader is older than 0.5.0`;
+    throw new GraveyarError('UNIMPLEMENTED', `${problem}; upgrade all members, and set it again`, false);
   }
 
   /**

@@ -62,6 +62,7 @@ export function writeDocument(metadata: StreamMetadata): Uint8Array {
   put('$tb', truncateBefore);
   put('$acl', acl === null ? null : writeAcl(acl));
   for (const [name, value] of customMembers(custom)) members.set(name, value);
+  if (metadata.forgetRemovedIds === false) members.delete(FORGET_REMOVED_IDS);
   if (metadata.forgetRemovedIds === true) put(FORGET_REMOVED_IDS, true);
   const text = [...members].map(([name, value]) => `${JSON.stringify(name)}:${value}`).join(',');
   const document = new TextEncoder().encode(`{${text}}`);

@@ -73,7 +73,8 @@ export function readSetMetadata(message: Uint8Array): Append {
 /** The SetStreamMetadataResponse message. */
 export function encodeSetMetadata(results: readonly AppendResult[]): Uint8Array {
   const { lastRevision, lastPosition } = defined(results[0], 'a result for the metadata');
-  return SetStreamMetadataResponse.encode({ revision: lastRevision, position: lastPosition }).finish();
+  const response = { revision: lastRevision, position: lastPosition, knowsForgetting: true };
+  return SetStreamMetadataResponse.encode(response).finish();
 }
 
 /** The append of a DeleteStreamRequest message. Throws INVALID_ARGUMENT. */

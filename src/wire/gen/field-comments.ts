@@ -241,6 +241,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "SetStreamMetadataRequest.store": "See AppendEventRequest. It also covers the revisions below truncate_before.",
   "SetStreamMetadataResponse.revision": "The expected_version for the next change.",
   "SetStreamMetadataResponse.position": "Position of the change. It applies to every read that has seen at least this position.",
+  "SetStreamMetadataResponse.knowsForgetting": "Whether the leader has read forget_removed_ids. Releases before 0.5.0 ignore that field.",
   "DeleteStreamRequest.streamId": "The stream.",
   "DeleteStreamRequest.expectedVersion": "The state that the stream must be in. Not set: any.",
   "DeleteStreamRequest.tombstone": "False: the stream does not exist until its next append, which continues its revisions. True: it can never be read or appended to again.",

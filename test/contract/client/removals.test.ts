@@ -39,6 +39,11 @@ it('does not repeat a truncation beyond the end when other metadata changes', as
   expect(await client.readStream('a').toArray()).toMatchObject([{ revision: 1 }]);
 });
 
+it('lets forgetRemovedIds overrule the custom property', async () => {
+  await client.setStreamMetadata('a', { forgetRemovedIds: false, custom: { $forgetRemovedIds: true } });
+  expect((await client.streamMetadata('a')).metadata).toEqual({});
+});
+
 it('does not take the text "false" for a tombstone', async () => {
   const options = { tombstone: 'false' as unknown as boolean, reason: 'r' };
   await expect(client.deleteStream('a', options)).rejects.toMatchObject({ field: 'tombstone' });

@@ -991,6 +991,8 @@ export interface SetStreamMetadataResponse {
   revision: number;
   /** Position of the change. It applies to every read that has seen at least this position. */
   position: number;
+  /** Whether the leader has read forget_removed_ids. Releases before 0.5.0 ignore that field. */
+  knowsForgetting: boolean;
 }
 
 /** Deletes a stream. Idempotent. */
@@ -5168,7 +5170,7 @@ export const SetStreamMetadataRequest: MessageFns<SetStreamMetadataRequest> = {
 };
 
 function createBaseSetStreamMetadataResponse(): SetStreamMetadataResponse {
-  return { revision: 0, position: 0 };
+  return { revision: 0, position: 0, knowsForgetting: false };
 }
 
 export const SetStreamMetadataResponse: MessageFns<SetStreamMetadataResponse> = {
@@ -5178,6 +5180,9 @@ export const SetStreamMetadataResponse: MessageFns<SetStreamMetadataResponse> = 
     }
     if (message.position !== 0) {
       writer.uint32(16).uint64(message.position);
+    }
+    if (message.knowsForgetting !== false) {
+      writer.uint32(24).bool(message.knowsForgetting);
     }
     return writer;
   },
@@ -5209,6 +5214,14 @@ export const SetStreamMetadataResponse: MessageFns<SetStreamMetadataResponse> = 
             }
 
             message.position = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.knowsForgetting = reader.bool();
             continue;
           }
         }

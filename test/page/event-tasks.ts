@@ -190,7 +190,7 @@ export const EVENT_TASKS: Tasks = {
   'sets retention and the ACL, and keeps the other metadata': async (visitor) => {
     const { client } = visitor.site;
     await client.append('sensor-1', events(5));
-    await client.setStreamMetadata('sensor-1', { custom: { unit: 'K' } });
+    await client.setStreamMetadata('sensor-1', { forgetRemovedIds: true, custom: { unit: 'K' } });
     await visitor.open('stream', { name: 'sensor-1' });
     await visitor.press('Retention');
     await visitor.fill({ 'Maximum count': '3', 'Maximum age': '6M' });
@@ -213,6 +213,7 @@ export const EVENT_TASKS: Tasks = {
       maxCount: 3,
       maxAgeSeconds: 30 * 86_400,
       acl: { read: ['ann', 'billing'], write: [] },
+      forgetRemovedIds: true,
       custom: { unit: 'K' },
     });
   },

@@ -69,7 +69,7 @@ export default defineConfig({
   test: {
     // Node loads the files itself, as in production. Vite's module runner takes seconds per file.
     experimental: { viteModuleRunner: false, nodeLoader: false },
-    execArgv: [DIRECT_IMPORTS],
+    execArgv: [DIRECT_IMPORTS, ...('PLANTED_FAULT' in process.env ? [`--import=${ROOT}test/faults/plant.ts`] : [])],
     maxWorkers: 2,
     testTimeout: 300_000,
     hookTimeout: 300_000,

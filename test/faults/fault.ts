@@ -16,6 +16,12 @@ export interface PlantedFault {
    */
   readonly find: string;
   readonly replace: string;
-  /** What must catch the fault: simulated runs with seeds 1 to `seeds`, or a scenario. */
-  readonly caughtBy: { readonly seeds: number; readonly nodes?: Nodes } | { readonly scenario: keyof typeof SCENARIOS };
+  /**
+   * What must catch the fault: simulated runs with seeds 1 to `seeds`, a scenario, or the tests of
+   * a `file` below `test` whose names contain `test`.
+   */
+  readonly caughtBy:
+    | { readonly seeds: number; readonly nodes?: Nodes }
+    | { readonly scenario: keyof typeof SCENARIOS }
+    | { readonly file: string; readonly test: string };
 }

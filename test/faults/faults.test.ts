@@ -10,11 +10,12 @@ import { FAULTS } from './table.ts';
 
 const SAMPLE_SIZE = 6;
 
-/** A fault that may take minutes to catch is left to the long tier. */
+/** A fault that may take minutes to catch, or needs its own Vitest, is left to the long tier. */
 const SEEDS_MAX = { core: 1000, whole: 60, liveness: 40 };
 
 const quickFaults = FAULTS.filter(
-  ({ caughtBy }) => 'scenario' in caughtBy || caughtBy.seeds <= SEEDS_MAX[caughtBy.nodes ?? 'core'],
+  ({ caughtBy }) =>
+    'scenario' in caughtBy || ('seeds' in caughtBy && caughtBy.seeds <= SEEDS_MAX[caughtBy.nodes ?? 'core']),
 );
 const rankOf = (name: string): string => hash('sha256', `${SAMPLE_SEED} ${name}`);
 const sample = quickFaults.toSorted((a, b) => rankOf(a.name).localeCompare(rankOf(b.name))).slice(0, SAMPLE_SIZE);

@@ -41,6 +41,7 @@ async function hunt(fault: PlantedFault): Promise<HuntResult> {
   const args = ['--import', './test/faults/plant.ts', 'test/faults/hunt.ts'];
   const env = { ...process.env, PLANTED_FAULT: fault.name };
   try {
+    if ('file' in fault.caughtBy) return await huntWithTest(fault.caughtBy, env);
     const { stdout } = await run(process.execPath, args, { cwd: ROOT, env, timeout: TIMEOUT_MILLIS });
     return JSON.parse(stdout.trim().split('\n').at(-1) ?? '') as HuntResult;
   } catch (error) {
@@ -49,12 +50,25 @@ async function hunt(fault: PlantedFault): Promise<HuntResult> {
   }
 }
 
+/** Only a failed test catches the fault. A file that cannot be loaded does not. */
+async function huntWithTest(
+  { file, test }: { file: string; test: string },
+  env: NodeJS.ProcessEnv,
+): Promise<HuntResult> {
+  const args = ['node_modules/vitest/vitest.mjs', 'run', '--config=test/vitest.config.ts', '--reporter=tap-flat'];
+  const options = { cwd: ROOT, env, timeout: TIMEOUT_MILLIS };
+  const { stdout } = await run(process.execPath, [...args, `test/${file}`, '-t', test], options).catch(
+    (error: unknown) => error as { stdout: string },
+  );
+  const [, message = ''] = /^not ok .*? > (.*?)( # time.*)?$/m.exec(stdout) ?? [];
+  return { caught: message.includes(test), seeds: 0, events: 0, message };
+}
+
 /** Formats a row as a Markdown table row. */
 export function printRow({ fault, result, millis }: HuntRow): string {
-  const by =
-    'scenario' in fault.caughtBy
-      ? `scenario ${fault.caughtBy.scenario}`
-      : `${result.seeds} seeds, ${result.events} events`;
+  let by = `${result.seeds} seeds, ${result.events} events`;
+  if ('scenario' in fault.caughtBy) by = `scenario ${fault.caughtBy.scenario}`;
+  if ('file' in fault.caughtBy) by = fault.caughtBy.file;
   const message = result.message.replaceAll(/\s+/g, ' ').replaceAll('|', '/').slice(0, 160);
   return `| ${fault.name} | ${fault.mistake} | ${result.caught ? 'yes' : 'NO'} | ${by} | ${Math.round(millis / 1000)} | ${message} |`;
 }

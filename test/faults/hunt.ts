@@ -30,6 +30,7 @@ async function hunt(name: string): Promise<HuntResult> {
       return { caught: true, seeds: 0, events: 0, message: error instanceof Error ? error.message : String(error) };
     }
   }
+  if ('file' in caughtBy) throw new Error(`only Vitest can run the test that catches ${name}`);
   const { nodes = 'core' } = caughtBy;
   const options = { nodes, from: 1, to: caughtBy.seeds, eventsMax: null, twice: 0, failures: 1 };
   const { seeds, events, failures } = await runCampaign(options);

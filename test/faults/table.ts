@@ -2,6 +2,7 @@
  * All planted faults. Each must be caught (`npm run test:faults`). Add a row for each new rule of
  * the core or the log.
  */
+import { ALARM_FAULTS } from './planted/alarm-faults.ts';
 import { ARCHIVE_FAULTS } from './planted/archive-faults.ts';
 import { CORE_FAULTS } from './planted/core-faults.ts';
 import { CLIENT_FAULTS } from './planted/client-faults.ts';
@@ -35,4 +36,5 @@ export const FAULTS: readonly PlantedFault[] = [
   ...CQL_FAULTS,
   ...RESTORE_FAULTS,
   ...ARCHIVE_FAULTS,
+  ...ALARM_FAULTS,
 ];

@@ -37,4 +37,32 @@ export const CLIENT_FAULTS: readonly PlantedFault[] = [
     replace: 'signal: this.#closing.signal',
     caughtBy: { scenario: 'failed connections are freed' },
   },
+  {
+    name: 'errors-of-another-copy',
+    mistake: 'an error of another copy of the SDK is no instance of its class',
+    find: 'Symbol.for(`graveyar.${key}`)',
+    replace: 'Symbol(key)',
+    caughtBy: { file: 'contract/client/second-copy.test.ts', test: 'in both copies' },
+  },
+  {
+    name: 'closed-write-counts-as-refused',
+    mistake: 'a write that was sent before close() is reported as not done',
+    find: "if (failure.code === 'CLOSED') {",
+    replace: 'if (false) {',
+    caughtBy: { file: 'contract/client/retries.test.ts', test: 'tells which were sent' },
+  },
+  {
+    name: 'dead-connection-used-again',
+    mistake: 'a connection that died with another one gets the next call',
+    find: 'if (brokeAt - this.#heardAt < this.#pingMillis) return;',
+    replace: 'return;',
+    caughtBy: { file: 'integration/wire/connection.quick.test.ts', test: 'when another one broke' },
+  },
+  {
+    name: 'erased-state-stays-cached',
+    mistake: 'a cached state outlives an erasure by its own client',
+    find: 'isOutdated: this.#removals.watch(streamId),',
+    replace: 'isOutdated: () => false,',
+    caughtBy: { file: 'contract/client/typed/kept-states.test.ts', test: 'erased during the command' },
+  },
 ];

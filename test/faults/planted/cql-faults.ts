@@ -147,4 +147,11 @@ export const CQL_FAULTS: readonly PlantedFault[] = [
     replace: 'return row.group === id;',
     caughtBy: { scenario: 'a rewritten commit is recognized' },
   },
+  {
+    name: 'dictionary-keeps-erased-content',
+    mistake: 'older tables go on using the compression dictionaries of ScyllaDB',
+    find: "options.replace(WITH_DICTIONARY, '')",
+    replace: 'options',
+    caughtBy: { file: 'cli/scylla.test.ts', test: 'turns off the dictionaries' },
+  },
 ];

@@ -53,4 +53,14 @@ export const GROUP_FAULTS: readonly PlantedFault[] = [
     replace: 'void runner.#feed.restore({ ...checkpoints.checkpoint, open: [] }, 0);',
     caughtBy: { seeds: 60, nodes: 'whole' },
   },
+  {
+    name: 'replay-ended-by-last-consumer',
+    mistake: 'a consumer group ends during a replay when its last consumer leaves',
+    find: '&& !this.#isUnparking',
+    replace: '',
+    caughtBy: {
+      file: 'contract/kurrent/consumer-groups/subscribers.test.ts',
+      test: 'the last consumer leaves meanwhile',
+    },
+  },
 ];

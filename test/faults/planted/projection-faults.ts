@@ -71,4 +71,11 @@ export const PROJECTION_FAULTS: readonly PlantedFault[] = [
     replace: 'states.cached(partition)',
     caughtBy: { scenario: 'server projections catch up' },
   },
+  {
+    name: 'deleted-partition-keeps-state',
+    mistake: 'a deleted partition leaves a state beside its marker',
+    find: 'removals.length > 0 && this.#parts.mayTruncate()',
+    replace: 'false',
+    caughtBy: { file: 'integration/projections/removals.test.ts', test: 'old states the reset finds' },
+  },
 ];

@@ -12,8 +12,8 @@ import { ROOT } from '../../tooling/source-tree.ts';
 import { WORKERS_ENVIRONMENT } from '../workers.ts';
 
 export const MAIN = join(ROOT, 'src', 'main.ts');
-/** Tests pass their faster imports on. Benchmarks start the program as users do. */
-const NODE_FLAGS = process.execArgv.filter((flag) => flag === DIRECT_IMPORTS);
+/** Tests pass on their faster imports and a planted fault. Benchmarks pass on nothing. */
+const NODE_FLAGS = process.execArgv.filter((flag) => flag === DIRECT_IMPORTS || flag.endsWith('/faults/plant.ts'));
 
 /** One line of the server's log. */
 export type LogLine = Readonly<Record<string, unknown>> & { readonly level: string; readonly message: string };

@@ -53,6 +53,7 @@ const PARTS: Readonly<Record<string, Part>> = {
       script('chaos', 'cql', '--minutes=4', `--seed=${seed}`, '--lasting=all'),
     ],
   },
+  soak: { needs: [], steps: [script('soak', '--minutes=60', `--seed=${seed}`)] },
   cql: { needs: [...FOR_DATABASE, 'history'], steps: [tests('test/cql/')] },
   kurrent: { needs: ['root', 'python', 'go', 'rust', 'java', 'maven'], steps: [tests('test/kurrent/')] },
   system: {

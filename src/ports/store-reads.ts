@@ -31,6 +31,8 @@ export interface StreamDocument {
   readonly deleted: boolean;
   /** The events below this revision were removed when the document was set. */
   readonly removedBelow: number;
+  /** Whether `$forgetRemovedIds` applies. It does not if an older leader has stored it. */
+  readonly forgetsIds?: true | undefined;
 }
 
 /** The most that one load returns: events of a stream, or appends of a query, and their bytes. */

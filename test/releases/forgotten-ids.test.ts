@@ -3,6 +3,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { nth } from '../support/nth.ts';
 import { startCluster } from '../support/processes/cluster-processes.ts';
 import { runInProcess } from '../support/processes/in-process.ts';
+import { MAIN } from '../support/processes/server-process.ts';
 import { checkOutRelease } from '../support/releases/checkout.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -21,4 +22,11 @@ it('the SDK and the CLI report that the leader has ignored forgetRemovedIds', as
   const ignored = await set('--forget-removed-ids');
   expect(ignored.stderr).toContain('was stored without forgetRemovedIds');
   expect([ignored.code, (await set('--no-forget-removed-ids')).code]).toEqual([1, 0]);
+
+  const custom = { $forgetRemovedIds: true };
+  await client.setStreamMetadata('s', { custom });
+  await node.stop();
+  node.main = MAIN;
+  await node.start();
+  expect((await client.streamMetadata('s')).metadata).toEqual({ custom });
 });

@@ -82,9 +82,13 @@ export function validateMetadataSize({ length }: Uint8Array): void {
   throw invalidArgument('metadata', `has ${length} bytes`, `at most ${limits.streamMetadataBytes} bytes as JSON`);
 }
 
-/** Decodes a document. Total: members of the wrong type count as not set. */
-export function readDocument(document: Uint8Array): StreamMetadata {
-  const { maxCount, maxAgeSeconds, truncateBefore, deletes, forgetRemovedIds } = readMetadataRules(document);
+/**
+ * Decodes a document. Total: members of the wrong type count as not set.
+ * @param mayForget False leaves `$forgetRemovedIds` among the custom members.
+ */
+export function readDocument(document: Uint8Array, mayForget: boolean = true): StreamMetadata {
+  const { maxCount, maxAgeSeconds, truncateBefore, deletes, forgetRemovedIds: isAsked } = readMetadataRules(document);
+  const forgetRemovedIds = isAsked && mayForget;
   const text = new TextDecoder().decode(document);
   const parsed = parseObject(text);
   const isRule = (name: string): boolean => isReserved(name) || (forgetRemovedIds && name === FORGET_REMOVED_IDS);

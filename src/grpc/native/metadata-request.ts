@@ -40,7 +40,7 @@ export function readGetMetadata(message: Uint8Array): { streamId: string; consis
 
 /** The GetStreamMetadataResponse message; `found` is null for a stream without metadata. */
 export function encodeGetMetadata(found: StreamDocument | null): Uint8Array {
-  const metadata = readDocument(found?.data ?? NO_BYTES);
+  const metadata = readDocument(found?.data ?? NO_BYTES, found?.forgetsIds === true);
   // Clients write back what they have read. A truncation beyond the end would then remove the
   // events that were appended since.
   const { truncateBefore: asked } = metadata;

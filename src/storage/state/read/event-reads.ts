@@ -301,9 +301,9 @@ export class EventReads {
     const retention = await this.#retentionOf(streamId);
     const deleted = subject !== null && !streamExists(retention, subject.lastRevision);
     const event = newest.event(newest.count - 1);
-    const { removedBelow } = decodeRetention(event.metadata);
+    const { removedBelow, forgetsIds } = decodeRetention(event.metadata);
     return event.type === METADATA_EVENT_TYPE
-      ? { data: event.data, revision: event.revision, deleted, removedBelow }
+      ? { data: event.data, revision: event.revision, deleted, removedBelow, forgetsIds }
       : null;
   }
 

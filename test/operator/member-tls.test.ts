@@ -104,7 +104,7 @@ describe('members that require a client certificate', () => {
 
 const fingerprint = (pem: string | Uint8Array): string => new X509Certificate(pem).fingerprint256;
 const trustedIn = (found: MemberTls | null): string[] =>
-  certificatesOf(found?.tls.ca ?? Buffer.alloc(0)).map((one) => one.fingerprint256);
+  certificatesOf(Buffer.from(found?.tls.ca ?? '')).map((one) => one.fingerprint256);
 
 describe('the certificates of a cluster', () => {
   it('are null if members do not use TLS', async () => {

@@ -100,7 +100,7 @@ it('asks for a reset after a salvage, instead of skipping renumbered events', as
   await old.client.serverProjections.create('p', collecting('fromAll()', 'emit("out", "T", e.data)'), { emit: true });
   await collected(old.client, 'p');
   await old.client.serverProjections.update('p', { emitFrom: 3 });
-  const renumbering = new Renumbering(0);
+  const renumbering = new Renumbering(0, null);
   const kept = (await Array.fromAsync(scene.store.records(3))).flat().filter(({ firstPosition }) => firstPosition >= 3);
   const state = await EventState.open(new MemoryKeyValue());
   const appends = recordsIn(kept.flatMap((item) => renumbering.take(item))).map((record) => {

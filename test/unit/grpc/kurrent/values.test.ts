@@ -66,9 +66,9 @@ describe('values of the compatible protocol', () => {
     const numbers = (['noStream', 'any', 'streamExists'] as const).map(($case) =>
       versionNumber(describeVersion(readExpectedVersion({ $case }))),
     );
-    expect(numbers).toEqual([-1, -2, -4]);
+    expect(numbers).toEqual([-1n, -2n, -4n]);
     const revision = readExpectedVersion({ $case: 'revision', revision: 7n });
-    expect(versionNumber(describeVersion(revision))).toBe(7);
+    expect(versionNumber(describeVersion(revision))).toBe(7n);
     expect(() => readExpectedVersion(undefined)).toThrow('no field set');
   });
 });

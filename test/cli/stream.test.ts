@@ -111,6 +111,15 @@ describe('graveyar stream', () => {
     expect([await isShown('meter'), await isShown('meter-copy')]).toEqual([false, true]);
   });
 
+  it('repeats no import whose ids the stream has forgotten', async () => {
+    const line = '{"stream":"dial","type":"t","data":1}';
+    await graveyar('stream', 'set', 'dial', '--forget-removed-ids', '--max-count', '1', '--yes');
+    await run(['import', '-'], line);
+    await fill('dial', 1);
+    expect((await run(['import', '-'], line)).stderr).toContain('has forgotten the ids');
+    expect(await revisions('dial')).toEqual([1]);
+  });
+
   it('removes nothing without confirmation', async () => {
     await fill('kept', 3);
     const asked = await graveyar('stream', 'delete', 'kept');

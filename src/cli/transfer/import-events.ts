@@ -18,6 +18,7 @@ import type { EmptyStream } from './empty-streams.ts';
 import { ErasedFlags } from './erased-flags.ts';
 import { describeChanges, EventTimes, NeedsNewStore, tooOld, withOriginalTime } from './event-times.ts';
 import type { TimeChanges } from './event-times.ts';
+import { ForgottenIds } from './forgotten-ids.ts';
 import { GarbledLineError } from './input/copy-text.ts';
 import type { LineParser, ParsedEvent } from './input/line-parser.ts';
 import type { LineBatch } from './input/line-source.ts';
@@ -71,6 +72,8 @@ const UNCHANGED = ", if the file's name and the imported lines stay exactly as t
 const TIMES_IGNORED =
   'the times in the file are ignored, and the events get the time of the import; see --keep-times and --original-times';
 const EMPTY_IGNORED = 'the empty streams in the file are ignored; see --keep-revisions';
+const FORGOTTEN =
+  'its stream has forgotten the ids of removed events, so the import could repeat them; if the events are new, run `graveyar stream set --no-forget-removed-ids` on the stream first';
 const UNFLAGGED =
   'erased events have no content here, but lack the flag "erased": this user may not read or erase them';
 
@@ -95,6 +98,7 @@ class Import {
   readonly #revisions: KeptRevisions | null;
   readonly #empty: { readonly number: number; readonly line: EmptyStream }[] = [];
   readonly #erased = new ErasedFlags();
+  readonly #forgotten: ForgottenIds;
   readonly #notes = new Set<string>();
   readonly #done = { events: 0, duplicates: 0, refused: 0, refusals: [] as string[] };
   /** By stream: its last metadata. Earlier limits must not remove the events of later lines. */
@@ -111,6 +115,7 @@ class Import {
 
   constructor(client: GraveyarClient, options: ImportOptions) {
     this.#client = client;
+    this.#forgotten = new ForgottenIds(client);
     this.#options = options;
     this.#times = new EventTimes(options.clock);
     this.#links = new FileLinks(client);
@@ -236,12 +241,19 @@ class Import {
     stopIfInterrupted(interrupted);
     const lines = keepTimes ? batch : await this.#withoutFormer(batch);
     if (keepTimes) await this.#checkTimes(lines);
+    else if (this.#revisions === null) await this.#checkForgotten(lines);
     if (!dryRun) return lines;
     for (const [at, { exists, refusal }] of (await probeEach(this.#client, lines)).entries()) {
       if (refusal === undefined) this.#count(exists);
       else this.#refuse(lines[at]?.number ?? 0, refusal);
     }
     return [];
+  }
+
+  async #checkForgotten(lines: readonly Line[]): Promise<void> {
+    const forgotten = await this.#forgotten.among(lines.map(({ stream }) => stream));
+    const line = lines.find(({ stream }) => forgotten.has(stream));
+    if (line !== undefined) this.#refuse(line.number, new EventLineError(FORGOTTEN));
   }
 
   /** The events that are older than the newest one of the store must be there already. */

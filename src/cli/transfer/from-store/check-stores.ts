@@ -9,7 +9,7 @@ import { isSystemStream, metadataStreamOf, subjectOf, SYSTEM_PREFIX } from '../.
 import { CommandFailure } from '../../../exit/failure.ts';
 import { isAfter } from '../../../grpc/kurrent/source/source-store.ts';
 import type { SourceEvent, SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
-import { readEdge } from './compare-stream.ts';
+import { readEdge } from '../read-streams.ts';
 import { fitName, looksFitted, placeOf, substituteId } from './fit-event.ts';
 import { ANEW } from './move.ts';
 import type { Anchor, Move, MoveCheckpoint } from './move.ts';

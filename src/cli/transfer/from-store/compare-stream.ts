@@ -4,10 +4,8 @@
  */
 import { crc32 } from 'node:zlib';
 import { StreamNotFoundError, StreamTombstonedError } from '../../../client/index.ts';
-import type { GraveyarClient } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
-import type { SourceEvent, StreamEnd } from '../../../grpc/kurrent/source/source-store.ts';
-import { allEnded } from '../../../lib/flow/all-ended.ts';
+import type { SourceEvent } from '../../../grpc/kurrent/source/source-store.ts';
 import { withOriginalTime } from '../event-times.ts';
 import { fitEvent, fitName, substituteId } from './fit-event.ts';
 import type { Move } from './move.ts';
@@ -16,14 +14,6 @@ import type { Move } from './move.ts';
 export interface Fingerprint extends Pick<RecordedEvent, 'streamId' | 'revision' | 'id' | 'type' | 'contentType'> {
   readonly checksum: number;
 }
-
-/** The first or last event that a read here returns. */
-export interface Edge {
-  readonly state: StreamEnd['state'];
-  readonly event: RecordedEvent | null;
-}
-
-const STREAMS_IN_FLIGHT = 64;
 
 /** Takes the fingerprint of an event. */
 export function fingerprint(event: RecordedEvent): Fingerprint {
@@ -49,22 +39,6 @@ export function isCopy(move: Move, stored: RecordedEvent | null, original: Sourc
   return matches(stored, fingerprint(move.originalTimes ? withOriginalTime(fitted, original.createdAt) : fitted));
 }
 
-/** Reads one end of a stream of this store. */
-export async function readEdge(
-  client: GraveyarClient,
-  stream: string,
-  direction: 'forwards' | 'backwards' = 'backwards',
-): Promise<Edge> {
-  try {
-    const [event = null] = await client.readStream(stream, { direction, limit: 1 }).toArray();
-    return { state: 'found', event };
-  } catch (error) {
-    if (error instanceof StreamNotFoundError) return { state: 'missing', event: null };
-    if (error instanceof StreamTombstonedError) return { state: 'tombstoned', event: null };
-    throw error;
-  }
-}
-
 /**
  * Reads up to `count` events from a revision on, in both stores. Returns the first revision at
  * which the reads differ, or null.
@@ -86,16 +60,4 @@ export async function firstDifference(
     if (!(error instanceof StreamNotFoundError || error instanceof StreamTombstonedError)) throw error;
   }
   return (await next())?.revision ?? null;
-}
-
-/** Works on several streams at a time. After a failure, no work on a further stream begins. */
-export function forEachStream<T>(streams: Iterable<T>, work: (stream: T) => Promise<void>): Promise<void> {
-  // A loop that fails closes this generator, which ends the other loops.
-  const shared = (function* (): Generator<T> {
-    yield* streams;
-  })();
-  const loops = Array.from({ length: STREAMS_IN_FLIGHT }, async () => {
-    for (const stream of shared) await work(stream);
-  });
-  return allEnded(loops);
 }

@@ -7,7 +7,7 @@ import type { ServerProjectionImport } from '../../../../domain/server-projectio
 import { importedBytes } from '../../../../jobs/projections/imported-states.ts';
 import { scriptLimits } from '../../../../jobs/projections/sandbox/script.ts';
 import { allEnded } from '../../../../lib/flow/all-ended.ts';
-import { forEachStream } from '../compare-stream.ts';
+import { forEachStream } from '../../read-streams.ts';
 import type { TakeOverContext } from './context.ts';
 import { noteOutput } from './projection-places.ts';
 import type { SourceProgress } from './projection-places.ts';

@@ -45,12 +45,15 @@ async function contextOf(
         yield* (backwards ? events.slice(0, from + 1).reverse() : events).slice(0, count);
       },
       last: (stream) => Promise.resolve(eventsOf(stream).at(-1) ?? null),
+      endOf: () => Promise.resolve({ state: 'found', last: null, lastRevision: 4 }),
+      projectionStatus: () => Promise.resolve(null),
       subscription: () => Promise.resolve({ ...SubscriptionInfo.decode(Buffer.alloc(0)), status: 'Live', ...info }),
     },
     places: await MoveRecord.open(client),
     takesOver: true,
     dryRun: false,
     isInUse: false,
+    tookOverAt: null,
     streams: (prefix) => Object.keys(streams).filter((name) => name.startsWith(prefix)),
     streamName: (name) => name,
     copyMetadata: () => Promise.resolve(),
@@ -198,6 +201,9 @@ describe('a persistent subscription', () => {
 
   it.each<[string, entry: object, checkpoints: string[], info: object, due: number, warnings: number]>([
     ['its checkpoint', {}, ['0', '2'], {}, 2, 0],
+    ['a checkpoint at the end of its stream', {}, ['4'], {}, 0, 0],
+    ['what waits, if its checkpoint is beyond the end', {}, ['5'], { readBufferCount: 1 }, 1, 0],
+    ['its start, if it is behind such a checkpoint', { stream: '$ce-s' }, ['5'], { status: 'Behind' }, 5, 1],
     ['its start', { startPosition: '1' }, [], {}, 4, 0],
     ['its start in $all', { ...FILTERED, startPosition: 'C:300/P:300' }, [], {}, 3, 0],
     ['a link of a category', { stream: '$ce-s' }, ['3'], {}, 1, 0],

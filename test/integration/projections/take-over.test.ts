@@ -17,6 +17,7 @@ const at = (position: number): object => ({ $v: VERSION, $c: position, $p: posit
 
 /** Its positions equal those of the store, and its projection has the name `p`. */
 class Source {
+  status = 'Stopped';
   readonly #streams = new Map<string, SourceEvent[]>();
 
   constructor(query: string, settings = {}) {
@@ -52,6 +53,7 @@ class Source {
         read: (stream: string, range?: StreamRange) =>
           range?.backwards ? eventsOf(stream).toReversed() : eventsOf(stream),
         last: (stream: string) => Promise.resolve(eventsOf(stream).at(-1) ?? null),
+        projectionStatus: () => Promise.resolve(this.status),
       } as unknown as TakeOverContext['source'],
       places: {
         positionAfter: ({ commit }) => Promise.resolve(commit + 1),
@@ -60,6 +62,7 @@ class Source {
       takesOver: true,
       dryRun: false,
       isInUse: false,
+      tookOverAt: null,
       streams: (prefix) => [...this.#streams.keys()].filter((stream) => stream.startsWith(prefix)),
       streamName: (name) => name,
       copyMetadata: () => Promise.resolve(),
@@ -132,6 +135,14 @@ it('brings partitions in steps, and their results, which erasures and resets rea
   await projections.reset('p');
   expect(await collected(client, 'p', 'a-1000')).toBeUndefined();
   expect(await holding()).toEqual([]);
+});
+
+it('names an aborted and a one-time projection in a dry run', async () => {
+  const { client } = await begin();
+  const source = new Source(EACH).checkpoint([], at(0)).put('once', '$ProjectionUpdated', { mode: 'OneTime' });
+  expect(await source.moveTo(client, { dryRun: true })).toMatch(/"once" stays behind.*\n.*"p" keeps its states/);
+  source.status = 'Aborted/Stopped';
+  expect(await source.moveTo(client, { dryRun: true })).toContain('"p" is inexact');
 });
 
 it('brings a shared state', async () => {

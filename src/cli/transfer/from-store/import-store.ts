@@ -136,11 +136,12 @@ async function complete(move: Move, follower: SourceFollower): Promise<LastStep>
     let changed = await follower.catchUp();
     if (changed === null) {
       await follower.save({ isFinishing: true });
+      const at = follower.checkpoint.seen?.sourcePosition ?? null;
       const step = await lastStep(move, { setsMetadata: true, isInUse: follower.isInUse });
       changed = await follower.catchUp();
       if (changed === null) {
         const examples = step.findings.listed.filter(({ kind }) => kind === 'difference').slice(0, EXAMPLES_MAX);
-        await follower.save({ finished: { tookOver: move.takeOver, differences: step.differences, examples } });
+        await follower.save({ finished: { tookOver: move.takeOver, at, differences: step.differences, examples } });
         await record.complete();
         if (late !== null)
           step.findings.report('writer', `${wrote(late)}; it is here, but make sure that its writer has stopped`, true);

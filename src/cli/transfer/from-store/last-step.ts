@@ -1,13 +1,15 @@
 /**
  * The work of an import that falls into the downtime: metadata, deletions and the take-over.
  */
+import { ERASURES_STREAM } from '../../../domain/removal/erasure.ts';
 import { stopIfInterrupted } from '../../../exit/failure.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
+import { readEdge } from './compare-stream.ts';
 import { Findings } from './findings.ts';
 import { fitName } from './fit-event.ts';
-import type { Move } from './move.ts';
-import { settleStreams } from './settle-streams.ts';
+import type { Move, MoveCheckpoint } from './move.ts';
+import { settleStreams, unlessHidden } from './settle-streams.ts';
 import type { SettledStreams } from './settle-streams.ts';
 import { planStream } from './stream-plan.ts';
 import type { TakeOverContext } from './take-over/context.ts';
@@ -43,12 +45,14 @@ export async function lastStep(
   const { client, source, record, ledger, exclude, takeOver, dryRun, clock } = move;
   const startedAt = clock.monotonicMillis();
   const findings = new Findings();
+  const finished = (record.checkpoint as MoveCheckpoint | null)?.finished;
   let items = 0;
   const context: TakeOverContext = {
     client,
     source,
     dryRun,
     isInUse,
+    tookOverAt: finished?.tookOver === true ? finished.at : null,
     places: record,
     takesOver: takeOver,
     report: findings.report,
@@ -68,9 +72,18 @@ export async function lastStep(
   const users = await takeOverUsers(context);
   const subscriptions = await takeOverSubscriptions(context);
   const projections = await takeOverProjections(context);
+  if (takeOver && projections.length > 0) await checkErasures(context);
   await checkCategories(context);
   const lastStepSeconds = ((clock.monotonicMillis() - startedAt) / 1000) * (dryRun ? REAL_TO_DRY : 1);
   return { ...settled, users, subscriptions, projections, lastStepSeconds, findings };
+}
+
+/** An erasure does not reach states that arrive after it. Only administrators see erasures. */
+async function checkErasures({ client, report }: TakeOverContext): Promise<void> {
+  const erasures = await unlessHidden(readEdge(client, ERASURES_STREAM), () => null);
+  if (erasures?.state !== 'found') return;
+  const risk = 'the states that projections get from the source may hold their content';
+  report('erasure', `events were erased in this store, and ${risk}; reset such projections, and erase again`, true);
 }
 
 /** The source can end a category at another character, or at the last one. */

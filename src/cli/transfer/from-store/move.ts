@@ -3,6 +3,7 @@
  * checkpoint from which a later run goes on.
  */
 import type { GraveyarClient } from '../../../client/index.ts';
+import type { SourcePosition } from '../../../domain/event.ts';
 import type { SourceEvent, SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { TimeChanges } from '../event-times.ts';
@@ -63,6 +64,8 @@ export interface MoveCheckpoint {
   /** The outcome of the last step, once that has ended. */
   readonly finished: {
     readonly tookOver: boolean;
+    /** The last position of the source before the step began. */
+    readonly at: SourcePosition | null;
     readonly differences: number;
     /** The first of the differences, which later runs report again. */
     readonly examples: readonly Finding[];

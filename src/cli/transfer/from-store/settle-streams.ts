@@ -5,7 +5,7 @@
  * Invariant: a repetition writes only what differs, and removes no event that was appended here.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { WrongExpectedVersionError } from '../../../client/index.ts';
+import { PermissionDeniedError, WrongExpectedVersionError } from '../../../client/index.ts';
 import type { GraveyarClient, StreamMetadata } from '../../../client/index.ts';
 import { stopIfInterrupted } from '../../../exit/failure.ts';
 import { stringifyWithDigits } from '../../../lib/text/exact-json.ts';
@@ -45,8 +45,14 @@ export async function settleStreams(move: Move & PlanContext, writes: boolean): 
       const effect = 'it begins again at revision 0, and old links would lead to its new events';
       report('revision', `the source does not tell the revision of the deleted stream "${stream}"; ${effect}`, true);
     }
+    const hidden = (): null => {
+      report('hidden', `stream "${stream}" has an ACL that hides it from you, so only its events were compared`, true);
+      return null;
+    };
     const difference =
-      outcome === 'in-use' ? 'an application has appended to it here' : await compare(move, stream, plan);
+      outcome === 'in-use'
+        ? 'an application has appended to it here'
+        : await unlessHidden(compare(move, stream, plan), hidden);
     if (difference === null) return;
     settled.differences += 1;
     report('difference', `stream "${stream}" differs from the source: ${difference}`, true);
@@ -56,6 +62,14 @@ export async function settleStreams(move: Move & PlanContext, writes: boolean): 
     if (!ledger.has('metadata', stream)) await settle(stream);
   });
   return settled;
+}
+
+/** Returns the result of the read, or that of `otherwise` if this user may not make the read. */
+export function unlessHidden<T>(read: Promise<T>, otherwise: () => null): Promise<T | null> {
+  return read.catch((error: unknown) => {
+    if (error instanceof PermissionDeniedError) return otherwise();
+    throw error;
+  });
 }
 
 async function apply({ client }: Move, name: string, plan: StreamPlan): Promise<'applied' | 'renumbered' | 'in-use'> {

@@ -6,6 +6,7 @@ import type { RecordedEvent, SourcePosition } from '../../../domain/event.ts';
 import { comparePositions } from '../../../domain/move/source-places.ts';
 import { PersistentSubscriptionsService } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import type { SubscriptionInfo } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
+import { ProjectionsService } from '../../../wire/gen/bigint/kurrent/v1/projectionmanagement.ts';
 import {
   ReadReq_Options_ReadDirection as Direction,
   StreamsService,
@@ -132,7 +133,7 @@ export class SourceStore {
   }
 
   /** Returns the live status of a persistent subscription, or null if the store cannot tell it. */
-  async subscription(stream: string, groupName: string): Promise<SubscriptionInfo | null> {
+  subscription(stream: string, groupName: string): Promise<SubscriptionInfo | null> {
     const streamOption =
       stream === '$all'
         ? ({ $case: 'all', all: {} } as const)
@@ -141,16 +142,29 @@ export class SourceStore {
       request: () => ({ options: { streamOption, groupName } }),
       take: ({ subscriptionInfo }) => subscriptionInfo ?? null,
     });
-    try {
-      return (await Array.fromAsync(answers))[0] ?? null;
-    } catch (error) {
-      if (error instanceof SourceError && error.reason === 'unreadable') return null;
-      throw error;
-    }
+    return firstIfReadable(answers);
+  }
+
+  /** Returns a status such as `Aborted/Stopped`, or null if the store cannot tell it. */
+  projectionStatus(name: string): Promise<string | null> {
+    const answers = this.#calls.run(ProjectionsService.statistics, {
+      request: () => ({ options: { mode: { $case: 'name', name } as const } }),
+      take: ({ details }) => details?.status ?? null,
+    });
+    return firstIfReadable(answers);
   }
 
   #answers(message: ReadReq): Promise<ReadResp[]> {
     return Array.fromAsync(this.#calls.run(StreamsService.read, { request: () => message, take: (answer) => answer }));
+  }
+}
+
+async function firstIfReadable<T>(answers: AsyncIterable<T>): Promise<T | null> {
+  try {
+    return (await Array.fromAsync(answers))[0] ?? null;
+  } catch (error) {
+    if (error instanceof SourceError && error.reason === 'unreadable') return null;
+    throw error;
   }
 }
 

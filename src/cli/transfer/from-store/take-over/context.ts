@@ -3,12 +3,13 @@
  * deletions are in this store. Each part is safe to repeat.
  */
 import type { GraveyarClient } from '../../../../client/index.ts';
+import type { SourcePosition } from '../../../../domain/event.ts';
 import type { SourceStore } from '../../../../grpc/kurrent/source/source-store.ts';
 import type { MoveRecord } from '../move-record.ts';
 
 export interface TakeOverContext {
   readonly client: GraveyarClient;
-  readonly source: Pick<SourceStore, 'read' | 'last' | 'subscription'>;
+  readonly source: Pick<SourceStore, 'read' | 'last' | 'endOf' | 'subscription' | 'projectionStatus'>;
   /** Translates the numbers of the source. A dry run must not use it. */
   readonly places: Pick<MoveRecord, 'positionAfter' | 'positionAfterLink'>;
   /** If false, users and subscriptions are only counted, and projections get no states. */
@@ -17,6 +18,8 @@ export interface TakeOverContext {
   readonly dryRun: boolean;
   /** Applications have appended to this store, so no existing object may change. */
   readonly isInUse: boolean;
+  /** The position of the source up to which an earlier take-over is complete, or null. */
+  readonly tookOverAt: SourcePosition | null;
   /**
    * Lists the source's streams with this prefix. It knows those that begin with `$user-` or
    * `$projections-`, and the metadata streams of `$all`, `$ce-` and `$et-`.

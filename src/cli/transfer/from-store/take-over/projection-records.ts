@@ -35,8 +35,13 @@ export function textOf(bytes: Uint8Array): string {
   return Buffer.from(bytes).toString();
 }
 
-/** Returns the continuous projections that are not deleted, including those of the system. */
-export async function readDefinitions({ source, streams, progress }: TakeOverContext): Promise<SourceProjection[]> {
+/** Returns the continuous projections, including those of the system, and reports the others. */
+export async function readDefinitions({
+  source,
+  streams,
+  progress,
+  report,
+}: TakeOverContext): Promise<SourceProjection[]> {
   const ids = new Map<string, number | null>();
   for (const stream of streams(PREFIX)) if (!NO_DEFINITION.test(stream)) ids.set(stream.slice(PREFIX.length), null);
   for await (const { type, data, revision } of source.read(`${PREFIX}$all`)) {
@@ -51,8 +56,10 @@ export async function readDefinitions({ source, streams, progress }: TakeOverCon
     if (event?.type !== '$ProjectionUpdated') continue;
     const settings = parseObject(textOf(event.data)) ?? {};
     const { deleted, deleting, mode } = settings;
-    if (deleted === true || deleting === true || mode === 'OneTime' || mode === 'Transient') continue;
-    found.push({ name, id, settings, changedAt: event.sourcePosition });
+    if (deleted === true || deleting === true) continue;
+    if (mode === 'OneTime' || mode === 'Transient') {
+      report('one-time', `the projection "${name}" stays behind with its result, because it is not continuous`, true);
+    } else found.push({ name, id, settings, changedAt: event.sourcePosition });
   }
   return found;
 }

@@ -176,7 +176,7 @@ async function place(context: TakeOverContext, one: Arrival, progress: SourcePro
   const imported = progress.isSecondEngine ? undefined : { states: [], results: [], resumeAt };
   if (!dryRun) await client.serverProjections.update(one.name, { emitFrom, imported });
   if (imported === undefined) throw new NotPortable("the states of KurrentDB's projection engine V2 cannot be read");
-  reportDifferences(context, one, progress);
+  await reportDifferences(context, one, progress);
 }
 
 function adviseEmitFrom(context: TakeOverContext, { name, outcome, declared }: Arrival, position: number): void {
@@ -186,15 +186,17 @@ function adviseEmitFrom(context: TakeOverContext, { name, outcome, declared }: A
   say(context, name, writes ? `is stopped; ${repeats}` : 'is stopped', writes);
 }
 
-function reportDifferences(
+async function reportDifferences(
   context: TakeOverContext,
   { name, settings, declared }: Arrival,
   { checkpoint, ahead }: SourceProgress,
-): void {
+): Promise<void> {
   const isEnabled = settings['enabled'] === true;
-  if (isEnabled || checkpoint === null || ahead !== null) {
+  // Aborting stores the same settings as disabling, but no checkpoint.
+  const isAborted = (await context.source.projectionStatus(name))?.startsWith('Abort') === true;
+  if (isEnabled || isAborted || checkpoint === null || ahead !== null) {
     const start = checkpoint === null ? 'the first event' : 'its last checkpoint';
-    const cause = isEnabled ? 'is enabled in the source' : 'has stopped without a checkpoint';
+    const cause = isEnabled ? 'is enabled in the source' : 'has stopped without a final checkpoint';
     const advice = `${isEnabled ? '' : 'enable it, '}let it catch up and disable it in the source before the last import`;
     say(
       context,

@@ -53,7 +53,7 @@ export async function planStart(
   const begin = readPlace(start);
   const beforeStart = { ...begin, prepare: begin.prepare - 1 };
   const isReliable = checkpoint === undefined ? begin.commit >= 0 : !isFiltered || waiting === 0;
-  if (isReliable) {
+  if (isReliable && !(await isBeyondEnd(context, stream, checkpoint))) {
     const place = checkpoint ?? beforeStart;
     if (!isExact(stream, place, info)) {
       say('goes on from its last checkpoint, and repeats any later events that were acknowledged or parked.', false);
@@ -69,11 +69,17 @@ export async function planStart(
   }
   say(`has no reliable checkpoint, and may repeat all its events. ${ADVICE}`, true);
   const findStart = await planAfter(context, subscription, beforeStart);
-  if (checkpoint === undefined) return findStart;
+  if (checkpoint === undefined || !isFiltered) return findStart;
   // A checkpoint at an event that the filter matches was written after that event was settled.
   const settled = new Set(checkpoints.map(({ prepare }) => prepare));
   return async () =>
     Math.max(await findStart(), await afterNewest(context, source, ({ prepare }) => settled.has(prepare)));
+}
+
+/** Old versions of the source could store a revision of the parked stream as the checkpoint. */
+async function isBeyondEnd({ source }: TakeOverContext, stream: string, checkpoint?: SourcePosition): Promise<boolean> {
+  if (stream === ALL || checkpoint === undefined) return false;
+  return checkpoint.prepare > ((await source.endOf(stream)).lastRevision ?? Infinity);
 }
 
 /** Yields the events of a read, which has none if its stream is missing or deleted. */

@@ -2,10 +2,12 @@
  * Takes over the users of KurrentDB. Their groups become roles without grants, which ACLs name.
  *
  * Invariants: no name of the source gets the rights of one of our roles, except `$admins`; a user
- * that was created or changed in this store stays as it is.
+ * that was created, changed or removed in this store stays as it is.
  */
 import { hash } from 'node:crypto';
 import { z } from 'zod';
+import { isAfter } from '../../../../grpc/kurrent/source/source-store.ts';
+import type { SourceEvent } from '../../../../grpc/kurrent/source/source-store.ts';
 import { parseObject } from '../../../../lib/text/raw-members.ts';
 import { checkUserChange, NAME } from '../../../../security/accounts/accounts.ts';
 import { kurrentHash, matchesKurrentHash } from '../../../../security/authentication/kurrent-hash.ts';
@@ -42,12 +44,12 @@ export async function aclNamesOf(context: TakeOverContext): Promise<(name: strin
 
 /** Takes over the users and the default ACL. Returns how many users the source has. */
 export async function takeOverUsers(context: TakeOverContext): Promise<number> {
-  const found = new Map<string, Uint8Array | null>();
+  const found = new Map<string, SourceEvent | null>();
   for (const stream of context.streams(USER_PREFIX)) {
     context.progress();
-    found.set(stream.slice(USER_PREFIX.length), (await context.source.last(stream))?.data ?? null);
+    found.set(stream.slice(USER_PREFIX.length), await context.source.last(stream));
   }
-  const count = [...found.values()].filter((data) => data !== null).length;
+  const count = [...found.values()].filter((record) => record !== null).length;
   if (!context.takesOver) return count;
   if (count > 0) await storeUsers(context, found);
   await takeOverDefaultAcl(context, await aclNamesOf(context), count > 0);
@@ -55,7 +57,7 @@ export async function takeOverUsers(context: TakeOverContext): Promise<number> {
 }
 
 /** `found` has the record of each user of the source, or null if the user was deleted. */
-async function storeUsers(context: TakeOverContext, found: ReadonlyMap<string, Uint8Array | null>): Promise<void> {
+async function storeUsers(context: TakeOverContext, found: ReadonlyMap<string, SourceEvent | null>): Promise<void> {
   const { client, report } = context;
   const { users, authenticationOff } = await client.access.listing();
   const existing = new Map(users.map((user) => [user.name, user]));
@@ -70,18 +72,21 @@ async function storeUsers(context: TakeOverContext, found: ReadonlyMap<string, U
     );
   }
   const rename = await renaming(context);
-  for (const [name, data] of found) {
+  for (const [name, record] of found) {
     const known = existing.get(name);
     await unlessRefused(context, 'user', `User "${name}"`, async () => {
       if (name === 'admin' || (known !== undefined && (known.imported !== true || context.isInUse))) {
-        if (data !== null)
+        if (record !== null)
           report(
             'user',
             `User "${name}" keeps the password and the roles that it has in this store.`,
             name !== 'admin' && !context.isInUse,
           );
-      } else if (data !== null) await storeUser(context, name, data, rename);
-      else if (known !== undefined && !context.dryRun) await client.access.removeUser(name);
+      } else if (record === null) {
+        if (known !== undefined && !context.dryRun) await client.access.removeUser(name);
+      } else if (known === undefined && !isAfter(record.sourcePosition, context.tookOverAt)) {
+        report('user', `User "${name}" was removed here or refused by the last take-over, and is left out.`, true);
+      } else await storeUser(context, name, record.data, rename);
     });
   }
 }

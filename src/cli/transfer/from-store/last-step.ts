@@ -5,7 +5,7 @@ import { ERASURES_STREAM } from '../../../domain/removal/erasure.ts';
 import { stopIfInterrupted } from '../../../exit/failure.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
-import { readEdge } from './compare-stream.ts';
+import { readEdge } from '../read-streams.ts';
 import { Findings } from './findings.ts';
 import { fitName } from './fit-event.ts';
 import type { Move, MoveCheckpoint } from './move.ts';

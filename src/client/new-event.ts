@@ -74,8 +74,8 @@ export interface NewEvent {
   readonly metadata?: Bytes | JsonInput;
   readonly tags?: readonly string[];
   /**
-   * For imports: the event's place in the store that it comes from. Only a transaction with
-   * `sequence` sends it. All events of a part must have one, or none of them.
+   * For imports: the event's place in the store that it comes from. Only a part with
+   * `firstRevision` sends it. All events of a part must have one, or none of them.
    */
   readonly sourcePosition?: SourcePosition | undefined;
 }

@@ -103,7 +103,7 @@ export function withImports(
     if (placed !== -1) throw invalid(`parts[${placed}].firstRevision`, 'is set', 'only with the option sequence');
     return message;
   }
-  if (placed === -1 && !parts.some(hasSourcePositions)) return message;
+  if (placed === -1) return message;
   const imports = parts.map((part, at): ImportedAppend => ({
     append: message.appends[at],
     firstRevision: checkOptionalWhole(part.firstRevision, `parts[${at}].firstRevision`),
@@ -115,8 +115,9 @@ export function withImports(
   return { ...message, appends: [], imports };
 }
 
-function hasSourcePositions({ events }: TransactionPart): boolean {
-  return events.some(({ sourcePosition }) => sourcePosition !== undefined);
+/** An application that appends an imported event again does not import it. */
+function hasSourcePositions({ events, firstRevision }: TransactionPart): boolean {
+  return firstRevision !== undefined && events.some(({ sourcePosition }) => sourcePosition !== undefined);
 }
 
 function matchFields({ query, all }: { readonly query?: unknown; readonly all?: unknown }): AppendCondition {

@@ -126,11 +126,14 @@ it.each([0, 100_000])('keeps source positions through an erasure, with %d bytes 
   ];
   const events = sources.map((sourcePosition) => ({ type: 't', data: Buffer.alloc(bytes), sourcePosition }));
   await (await MoveRecord.open(client)).begin();
-  await send({ streamId: 'a', events });
+  await send({ streamId: 'a', events, firstRevision: 0 });
   await client.eraseEvents('a', [1], { reason: 'a test' });
   // An application that appends an event which it has read does not import it.
   await client.append('a', events.slice(1));
+  await send({ streamId: 'a', events: events.slice(1) });
   const stored = await client.readStream('a').toArray();
-  expect(stored.map(({ sourcePosition }) => sourcePosition)).toEqual([...sources, undefined]);
-  await expect(send({ streamId: 'a', events: [...events, { type: 't' }] })).rejects.toThrow('events[2].sourcePosition');
+  expect(stored.map(({ sourcePosition }) => sourcePosition)).toEqual([...sources, undefined, undefined]);
+  await expect(send({ streamId: 'a', events: [...events, { type: 't' }], firstRevision: 4 })).rejects.toThrow(
+    'events[2].sourcePosition',
+  );
 });

@@ -30,7 +30,8 @@ export async function importEvent(
   { type, streamId, at }: { type: string; streamId: string; at: SourcePosition },
 ): Promise<void> {
   const events = [{ id: idOf(type), type, data: `${streamId} data`.repeat(500), sourcePosition: at }];
-  await client.transaction([{ streamId, events, createdAt: SOURCE_TIME }], { sequence: true });
+  const firstRevision = SOURCE.filter((event) => event.streamId === streamId && event.type < type).length;
+  await client.transaction([{ streamId, events, firstRevision, createdAt: SOURCE_TIME }], { sequence: true });
 }
 
 /** Saves after each event, so that system events lie in between. Does not complete the move. */

@@ -1,10 +1,12 @@
 // `graveyar import --from` goes on where it was, and only between the stores with which it began.
 import { ServerCredentials } from '@grpc/grpc-js';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { MoveRecord } from '../../../src/cli/transfer/from-store/move-record.ts';
 import { eventId } from '../../support/events.ts';
 import { moving } from '../../support/kurrent/moving.ts';
 import { DELETION, SourceServer } from '../../support/kurrent/source-server.ts';
+import { startCluster } from '../../support/processes/cluster-processes.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { testTls } from '../../support/test-certificate.ts';
 
 it('reads only what is new, also if a scavenge has dropped its last event', async () => {
@@ -188,4 +190,20 @@ it('names the remedy for a missing CA, and for a source without TLS', async () =
   const { port } = await source.listen(0, ServerCredentials.createSsl(null, [pair]));
   expect((await runFrom(`esdb://127.0.0.1:${port}`)).stderr).toContain('add tlsCaFile=');
   expect((await runFrom(`esdb://127.0.0.1:${member.port}`)).stderr).toContain('add tls=false');
+});
+
+it('brings nothing back that was deleted here, if a take-over is repeated in a store that is in use', async () => {
+  const directory = await temporaryDirectory();
+  const cluster = await startCluster(directory.path, 1);
+  onTestFinished(() => cluster.stop().then(directory.remove));
+  const { address } = await cluster.leader();
+  const { source, client, move } = await moving({ address, client: () => cluster.client() });
+  source.append('$projections-$all', { type: '$ProjectionCreated', data: 'p' });
+  source.append('$projections-p', { type: '$ProjectionUpdated', data: '{"query":"fromAll()","mode":"Continuous"}' });
+  await move('--take-over');
+  await client.append('own', [{ type: 't' }]);
+  await client.serverProjections.delete('p');
+  const { findings } = await move('--take-over');
+  expect(await client.serverProjections.list()).toEqual([]);
+  expect(findings).toContainEqual(expect.objectContaining({ kind: 'in-use', needsPerson: true }));
 });

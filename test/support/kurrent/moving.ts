@@ -3,15 +3,16 @@
  */
 import { expect } from 'vitest';
 import type { StoreImportResult } from '../../../src/cli/transfer/from-store/import-store.ts';
+import type { GraveyarClient } from '../../../src/client/index.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { runInProcess } from '../processes/in-process.ts';
 import { compatibleService } from './compatible-service.ts';
 import { SourceServer } from './source-server.ts';
 
-/** Starts both stores. `move` expects success, and returns the result. */
-export async function moving() {
+/** Starts both stores, unless a target is given. `move` expects success. */
+export async function moving(given?: { readonly address: string; client(): GraveyarClient }) {
   const source = new SourceServer();
-  const [member, target] = [await source.listen(), await compatibleService()];
+  const [member, target] = [await source.listen(), given ?? (await compatibleService())];
   const client = target.client();
   const runFrom = (url: string, flags: readonly string[] = [], signal?: AbortSignal) =>
     runInProcess(['import', '--from', url, '--address', target.address, ...flags], [], {}, systemClock, signal);

@@ -2,6 +2,7 @@
  * Checks that the two stores belong together, before an import writes. The target must be new, or
  * hold an earlier run with the same source and flags. Each check rejects with the reason.
  */
+import { InvalidArgumentError, PermissionDeniedError, WrongExpectedVersionError } from '../../../client/index.ts';
 import type { GraveyarClient } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { isTakenOver } from '../../../domain/move/record.ts';
@@ -20,6 +21,7 @@ export async function checkTarget(move: Move): Promise<MoveCheckpoint> {
   const saved = record.checkpoint as MoveCheckpoint | null;
   if (saved === null) {
     await checkIsNew(client);
+    await checkServer(client);
     return firstCheckpoint(move);
   }
   if (saved.originalTimes !== originalTimes) {
@@ -65,6 +67,18 @@ async function checkIsNew(client: GraveyarClient): Promise<void> {
       `this store is not new: it has the stream "${stream}"; ${ANEW}\n` +
         "an import that a release before 0.5.0 began cannot go on, because its events lack the source's revisions and positions",
     );
+  }
+}
+
+/** An append that expects an impossible version stores nothing, so a dry run can ask too. */
+async function checkServer(client: GraveyarClient): Promise<void> {
+  const part = { streamId: 'probe', events: [{ type: 'probe' }], firstRevision: 0 };
+  try {
+    await client.transaction([{ ...part, expectedVersion: Number.MAX_SAFE_INTEGER }], { sequence: true });
+  } catch (error) {
+    if (error instanceof WrongExpectedVersionError || error instanceof PermissionDeniedError) return;
+    if (!(error instanceof InvalidArgumentError)) throw error;
+    throw new CommandFailure('the server is too old to keep the positions of the source: upgrade it to 0.5.0');
   }
 }
 

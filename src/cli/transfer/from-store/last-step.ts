@@ -47,10 +47,14 @@ export async function lastStep(
   const findings = new Findings();
   const finished = (record.checkpoint as MoveCheckpoint | null)?.finished;
   let items = 0;
+  // A repetition must not bring back what the users of this store have deleted.
+  const isOver = isInUse && !setsMetadata && finished?.tookOver === true;
+  if (isOver)
+    findings.report('in-use', 'the take-over is complete and this store is in use, so this run changes nothing', true);
   const context: TakeOverContext = {
     client,
     source,
-    dryRun,
+    dryRun: dryRun || isOver,
     isInUse,
     tookOverAt: finished?.tookOver === true ? finished.at : null,
     places: record,

@@ -4,7 +4,7 @@
  *
  * Invariant: a checkpoint is stored after the links and notes that it covers.
  */
-import { InvalidArgumentError, StreamNotFoundError, WrongExpectedVersionError } from '../../../client/index.ts';
+import { StreamNotFoundError, WrongExpectedVersionError } from '../../../client/index.ts';
 import type { GraveyarClient, TransactionPart } from '../../../client/index.ts';
 import type { RecordedEvent, SourcePosition } from '../../../domain/event.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -67,10 +67,7 @@ export class MoveRecord {
   /** Closes the store to all but administrators and this user. Does nothing during a move. */
   async begin(): Promise<void> {
     if (this.#state === 'begun') return;
-    await this.#appendNext(MOVE_STREAM, record.MOVE_BEGUN, {}).catch((cause: unknown) => {
-      if (!(cause instanceof InvalidArgumentError) || cause.field !== 'appends[0].stream_id') throw cause;
-      throw new CommandFailure('the server is too old to keep the positions of the source: upgrade it to 0.5.0');
-    });
+    await this.#appendNext(MOVE_STREAM, record.MOVE_BEGUN, {});
     this.#state = 'begun';
   }
 

@@ -21,11 +21,14 @@ const FOLLOWED_ELSEWHERE = ['docs/applications/example.md', 'docs/applications/p
 /** This page needs a server with other flags. test/cli/webhooks.test.ts takes the same steps. */
 const WEBHOOKS = 'docs/applications/consumer-groups/webhooks.md';
 
+/** This page needs a KurrentDB. test/cluster/move.test.ts takes its steps with a stand-in. */
+const MOVE = 'docs/applications/kurrentdb/move.md';
+
 /** A program that a page links to. The other files of its folder have tests of their own. */
 const PROGRAM = 'docs/applications/examples/skip-bad-events.ts';
 
 const applicationPages = listFiles().filter(
-  (path) => /^docs\/applications\/.*\.md$/.test(path) && ![...FOLLOWED_ELSEWHERE, WEBHOOKS].includes(path),
+  (path) => /^docs\/applications\/.*\.md$/.test(path) && ![...FOLLOWED_ELSEWHERE, WEBHOOKS, MOVE].includes(path),
 );
 
 /** Times, ids and positions depend on the run, and on the pages that were followed before. */

@@ -72,10 +72,14 @@ async function untilLogged(node: ClusterNode, start: number, fields: Partial<Log
   return start + find();
 }
 
-/** Files and folders may vanish while they are counted. */
+/**
+ * Files and folders may vanish while they are counted. The reserve has a fixed size, which it
+ * reaches some time after the start. The trimmed part of RocksDB's log is a hole in its file.
+ */
 function bytesBelow(directory: string): number {
-  const sizes = globSync(`${directory}/**`).map((path) => statSync(path, { throwIfNoEntry: false }));
-  return sum(sizes.map((stats) => (stats?.isFile() === true ? stats.size : 0)));
+  const paths = globSync(`${directory}/**`).filter((path) => path !== `${directory}/reserve`);
+  const files = paths.map((path) => statSync(path, { throwIfNoEntry: false }));
+  return sum(files.map((stats) => (stats?.isFile() === true ? Math.min(stats.size, 512 * stats.blocks) : 0)));
 }
 
 function procFile(node: ClusterNode, name: string): string {

@@ -12,8 +12,11 @@ import type { Sizes } from './judge.ts';
 import { httpGet, processOf, requestReclaim, WAIT_MILLIS } from './soak-cluster.ts';
 import type { SoakCluster } from './soak-cluster.ts';
 
-/** The events of the load expire within this time, and so do its audit entries. */
-const EXPIRY_MILLIS = 3_000;
+/**
+ * The events of the load and its audit entries expire within 3 s. The leader then takes up to 10 s
+ * to truncate the audit, and only that frees the ids of the entries.
+ */
+const EXPIRY_MILLIS = 14_000;
 const POLL_MILLIS = 500;
 
 /** Takes a sample while the load pauses. `erasure` is the position of the newest erasure. */

@@ -28,8 +28,8 @@ export interface LastStep extends Readonly<SettledStreams> {
   readonly findings: Findings;
 }
 
-/** A dry run makes only the calls to the source. Each of them has about two calls to the target. */
-const REAL_TO_DRY = 3;
+/** A dry run makes only the calls to the source. The calls to the target take up to as long. */
+const REAL_TO_DRY = 2;
 
 /** The result of an import that leaves the last step to a later one. */
 export function skippedStep(): LastStep {

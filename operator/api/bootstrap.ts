@@ -60,11 +60,13 @@ function same(field: string): string {
   return `has(${wanted}) == has(${done}) && (!has(${wanted}) || ${wanted} == ${done})`;
 }
 
-const inStatus = (field: string): string => `(has(self.status) && has(self.status.${field}))`;
+/** Returns the CEL condition that the status has this field. */
+export const inStatus = (field: string): string => `(has(self.status) && has(self.status.${field}))`;
 const SAME_BACKUP = ['target', 'time', 'lineage', 'salvage'].map((field) => same(`fromBackup.${field}`)).join(' && ');
 /** Helm repeats the field in a rollback. */
 const IS_RECORDED = `${inStatus('bootstrap')} && ${same('fromVolumes')} && (!has(self.spec.bootstrap.fromBackup) || has(self.status.bootstrap.fromBackup) && ${SAME_BACKUP})`;
-const HAS_BEGUN = `(${inStatus('forkMember')} || ${inStatus('clusterId')})`;
+/** The CEL condition that the cluster exists, or that its first member is being made from a copy. */
+export const HAS_BEGUN = `(${inStatus('forkMember')} || ${inStatus('clusterId')})`;
 const IS_CORRECTION = `${inStatus('restoreFailed')} && has(self.spec.bootstrap.fromBackup)`;
 
 /** Rules for the whole object. */

@@ -27,6 +27,7 @@ import { env, envFrom, volumeMounts, volumes } from './pod-additions.ts';
 import { security, TLS_RULE } from './security.ts';
 import { access } from './users/grants.ts';
 import { config } from './server-config.ts';
+import { peerDomain, standby, STANDBY_SPEC_RULES, standbyHost } from './standby.ts';
 
 /** An even number of voters tolerates no more failures than the odd number below it. */
 export const CLUSTER_SIZES = [1, 3, 5] as const;
@@ -169,6 +170,13 @@ export const clusterSpec = z
     image: image.describe('Image of the members.'),
     storage: storage.describe('Volumes of the members, or a database.'),
     bootstrap: bootstrap.exactOptional(),
+    hibernate: z
+      .boolean()
+      .describe('Stops all members, and keeps the volumes, Secrets and Services. Clear it to start the members again.')
+      .exactOptional(),
+    standby: standby.exactOptional(),
+    standbyHost: standbyHost.exactOptional(),
+    peerDomain: peerDomain.exactOptional(),
     backup: backup.exactOptional(),
     serviceAccount: serviceAccount.exactOptional(),
     resources: resources.default({}).describe('Resources of each member.'),
@@ -192,6 +200,7 @@ export const clusterSpec = z
   .meta(
     rules(
       TLS_RULE,
+      ...STANDBY_SPEC_RULES,
       {
         rule: `has(self.storage.cql) || self.replicas in [${CLUSTER_SIZES.join(', ')}]`,
         fieldPath: '.replicas',

@@ -6,8 +6,9 @@
 import { z } from 'zod';
 import { bootstrapSource } from './bootstrap.ts';
 import { SECURITY_MODES, tlsStatus } from './security.ts';
+import { standbyStatus } from './standby.ts';
 
-/** The conditions of a cluster. It has Archiving only with `spec.backup`. */
+/** The conditions of a cluster. Archiving needs `spec.backup`, and Replicating a standby. */
 export const CONDITION_TYPES = [
   'Available',
   'Progressing',
@@ -16,6 +17,7 @@ export const CONDITION_TYPES = [
   'Reconciling',
   'Stalled',
   'Archiving',
+  'Replicating',
 ] as const;
 
 const memberId = z.string().regex(/^[0-9]{1,16}$/);
@@ -128,6 +130,11 @@ export const clusterStatus = z
       .boolean()
       .describe('Set while the restore fails. All of spec.bootstrap.fromBackup can then be corrected.')
       .exactOptional(),
+    standby: standbyStatus.exactOptional(),
+    peerDomains: z
+      .array(z.string().max(253))
+      .describe('The values of spec.peerDomain that members may still use. The certificates cover all of them.')
+      .exactOptional(),
     leader: z.string().max(63).describe('Name of the leader.').exactOptional(),
     replicas: z.int().nonnegative().meta({ format: 'int32' }).describe('Number of voting members.').exactOptional(),
     readyReplicas: z
@@ -181,7 +188,7 @@ export const clusterStatus = z
       .max(16)
       .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['type'] })
       .describe(
-        'Conditions Available, Progressing and Degraded, and their summary for Helm, Flux and Argo CD: Ready, Reconciling and Stalled. With spec.backup, there is also the condition Archiving.',
+        'Conditions Available, Progressing and Degraded, and their summary for Helm, Flux and Argo CD: Ready, Reconciling and Stalled. With spec.backup, there is also the condition Archiving. A standby and its primary have the condition Replicating.',
       )
       .exactOptional(),
   })

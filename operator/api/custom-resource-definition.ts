@@ -6,6 +6,7 @@ import { BOOTSTRAP_RULES } from './bootstrap.ts';
 import { clusterSpec } from './cluster-spec.ts';
 import { clusterStatus } from './cluster-status.ts';
 import { MODE_RULE } from './security.ts';
+import { STANDBY_RULES } from './standby.ts';
 import { KIND, PLURAL } from './graveyar-cluster.ts';
 import { resourceDefinition } from './resource-definition.ts';
 import type { Schema } from './resource-definition.ts';
@@ -39,6 +40,7 @@ const OBJECT_RULES = [
   },
   MODE_RULE,
   ...BOOTSTRAP_RULES,
+  ...STANDBY_RULES,
   ...['clusterId', 'bootstrapMember', 'formed'].map(immutableStatus),
   {
     rule: '!has(self.spec.storage.size) || !has(oldSelf.spec.storage.size) || self.spec.storage.size == oldSelf.spec.storage.size || !has(self.status) || !has(self.status.volumeSize) || !isQuantity(self.spec.storage.size) || !isQuantity(self.status.volumeSize) || quantity(self.spec.storage.size).compareTo(quantity(self.status.volumeSize)) >= 0',
@@ -86,6 +88,13 @@ const COLUMNS = [
     type: 'string',
     jsonPath: '.status.conditions[?(@.type=="Degraded")].reason',
     description: 'Most severe problem.',
+  },
+  {
+    name: 'Lag',
+    type: 'integer',
+    jsonPath: '.status.standby.lagSeconds',
+    description: 'Lag of a standby in seconds.',
+    priority: 1,
   },
   {
     name: 'Image',

@@ -78,3 +78,17 @@ export function volumeSizeOf({ spec }: GraveyarCluster): string {
 export function isPaused(cluster: Pick<GraveyarCluster, 'metadata'>): boolean {
   return cluster.metadata.annotations?.[PAUSED_ANNOTATION] === 'true';
 }
+
+/** Whether the cluster is a standby, or its promotion has not made a cluster yet. */
+export function isStandby({ spec, status }: GraveyarCluster): boolean {
+  return spec.standby !== undefined && status?.clusterId === undefined;
+}
+
+/**
+ * Returns why the operator must not write to the store of this cluster, or null if it may. A
+ * standby would forward the writes to its primary. Both states are wanted, so neither is a failure.
+ */
+export function writeBarrier(cluster: GraveyarCluster): { readonly reason: string; readonly message: string } | null {
+  if (cluster.spec.hibernate === true) return { reason: 'ClusterHibernated', message: 'the cluster hibernates' };
+  return isStandby(cluster) ? { reason: 'ClusterIsStandby', message: 'the cluster is a standby' } : null;
+}

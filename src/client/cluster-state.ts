@@ -138,6 +138,8 @@ export interface ClusterState extends Pick<ClusterMember, 'stuck' | 'snapshot'> 
   readonly risks: readonly string[];
   /** True if the members are servers over one CQL database. They do not vote. */
   readonly sharesDatabase?: boolean | undefined;
+  /** A learner has all events that were acknowledged this long ago. Not set on other members. */
+  readonly lagSeconds?: number | undefined;
   /** The lineage of the store: see `StoreIdentity`. Empty when the member has no cluster yet. */
   readonly lineage?: string;
   /** Null when the store is not archived and the answering member has no `--archive-to`. */

@@ -103,6 +103,8 @@ export interface ClusterStatus {
   readonly quarantine: QuarantineReason | null;
   /** Why this process is stuck; see `STUCK_CAUSES`. */
   readonly stuck?: string | null;
+  /** How far this process is behind the leader, rounded up. It is only set on a learner. */
+  readonly lagSeconds?: number;
   /** The snapshot that this process receives. */
   readonly snapshot?: SnapshotProgress | null;
   /** Sorted by name. */

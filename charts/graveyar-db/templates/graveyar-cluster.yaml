@@ -51,7 +51,7 @@ spec:
   tls:
     {{- toYaml . | nindent 4 }}
   {{- end }}
-  {{- range $part := list "bootstrap" "backup" "serviceAccount" "resources" "security" "access" "scheduling" "settings" "config" "env" "envFrom" "volumes" "volumeMounts" "service" "pod" "inheritedMetadata" }}
+  {{- range $part := list "bootstrap" "hibernate" "standby" "standbyHost" "peerDomain" "backup" "serviceAccount" "resources" "security" "access" "scheduling" "settings" "config" "env" "envFrom" "volumes" "volumeMounts" "service" "pod" "inheritedMetadata" }}
   {{- with get $values $part }}
   {{ $part }}:
     {{- toYaml . | nindent 4 }}

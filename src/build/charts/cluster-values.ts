@@ -77,6 +77,10 @@ export const clusterValues = z
       // `helm upgrade --reuse-values` of an earlier release lacks this value.
       .exactOptional(),
     bootstrap: spec.bootstrap,
+    hibernate: spec.hibernate,
+    standby: spec.standby,
+    standbyHost: spec.standbyHost,
+    peerDomain: spec.peerDomain,
     backup: spec.backup,
     serviceAccount: spec.serviceAccount,
     resources: resources.describe('Resources of each member.').exactOptional(),
@@ -154,6 +158,9 @@ export const clusterValues = z
         metrics: networkPolicyPeers.describe(
           'NetworkPolicy peers that may connect to the metrics port. That port serves them the web page and the HTTP API only with config.web=on and without config.webPort. Default: all.',
         ),
+        otherSite: networkPolicyPeers
+          .describe('NetworkPolicy peers for the members at the other site. Required with standby or standbyHost.')
+          .exactOptional(),
         egress: z
           .array(z.looseObject({}))
           .describe(

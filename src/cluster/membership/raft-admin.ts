@@ -52,7 +52,7 @@ export interface RaftAdminParts extends StatusParts {
   /** What this member can apply. */
   readonly featureLevel: number;
   readonly leadership: Leadership;
-  readonly progress: Pick<ProgressWatch, 'stuck'>;
+  readonly progress: Pick<ProgressWatch, 'stuck' | 'lagMillis'>;
   readonly handover: Pick<Handover, 'priority'>;
   readonly clock: Clock;
   readonly discovery: Discovery;
@@ -95,7 +95,9 @@ export class RaftAdmin implements ClusterAdmin {
   }
 
   status(): ClusterStatus {
-    return clusterStatus(this.#parts, this.#parts.removal.isRemoved);
+    const status = clusterStatus(this.#parts, this.#parts.removal.isRemoved);
+    if (status.role !== 'learner') return status;
+    return { ...status, lagSeconds: Math.ceil(this.#parts.progress.lagMillis / 1000) };
   }
 
   bootstrap(clusterId: string, memberId: number, signal: AbortSignal): Promise<void> {

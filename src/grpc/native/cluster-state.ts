@@ -111,6 +111,7 @@ export function stateMessage(
     quarantineKind: quarantine?.kind ?? '',
     risks: [...risks],
     sharesDatabase: status.sharesDatabase,
+    lagSeconds: status.lagSeconds,
     stuck: status.stuck ?? undefined,
     snapshot: status.snapshot ?? undefined,
     archive:

@@ -237,7 +237,14 @@ export interface ClusterState {
     | string
     | undefined;
   /** The snapshot that the answering member receives. Not set when there is none. */
-  snapshot: ReceivedSnapshot | undefined;
+  snapshot:
+    | ReceivedSnapshot
+    | undefined;
+  /**
+   * The answering learner has all events that were acknowledged this many seconds ago, rounded up.
+   * Not set on other members, and before 0.5.0.
+   */
+  lagSeconds?: number | undefined;
 }
 
 /** The continuous archive (--archive-to), as one member sees it. */
@@ -963,6 +970,7 @@ function createBaseClusterState(): ClusterState {
     sharesDatabase: undefined,
     stuck: undefined,
     snapshot: undefined,
+    lagSeconds: undefined,
   };
 }
 
@@ -1027,6 +1035,9 @@ export const ClusterState: MessageFns<ClusterState> = {
     }
     if (message.snapshot !== undefined) {
       ReceivedSnapshot.encode(message.snapshot, writer.uint32(162).fork()).join();
+    }
+    if (message.lagSeconds !== undefined) {
+      writer.uint32(176).uint32(message.lagSeconds);
     }
     return writer;
   },
@@ -1202,6 +1213,14 @@ export const ClusterState: MessageFns<ClusterState> = {
             }
 
             message.snapshot = ReceivedSnapshot.decode(reader, reader.uint32());
+            continue;
+          }
+          case 22: {
+            if (tag !== 176) {
+              break;
+            }
+
+            message.lagSeconds = reader.uint32();
             continue;
           }
         }

@@ -5,6 +5,7 @@
  * A *place* is a position when the consumer group reads the whole store, and a revision when it
  * reads one stream.
  */
+import { counted, describeDuration } from '../lib/text/quantities.ts';
 import type { Filter } from './query/filter.ts';
 import { limits } from './limits.ts';
 import { countText, invalidArgument, validateStreamId, validateText } from './validate/validate-text.ts';
@@ -62,6 +63,11 @@ export interface GroupSettings extends GroupNumbers {
    */
   readonly tagPrefix: string;
   readonly parkedPolicy: ParkedPolicy;
+  /**
+   * Each event is delivered when it is this old by the store's clock. An existing consumer group
+   * can change its delay, but cannot gain or lose one. In a request, 0 means no delay.
+   */
+  readonly delayMillis?: number;
 }
 
 /**
@@ -100,17 +106,21 @@ export interface GroupStats {
   readonly parked: number;
   /** Redeliveries since the consumer group last started to run. */
   readonly redeliveries: number;
-  /** Events that the consumer group still has to handle. */
+  /** Events that the consumer group still has to handle. With a delay, only due ones count. */
   readonly lagEvents: number;
   /**
    * Whether there was no time to count all events, so that the true lag may be less than
    * `lagEvents`.
    */
   readonly lagIsUpperBound: boolean;
-  /** Age of the oldest event that is not known to be settled. 0: there is none. */
+  /** Age of the oldest event that is not known to be settled, less the delay. 0: there is none. */
   readonly lagMillis: number;
   /** Null means that the consumer group can go on. */
   readonly stall: GroupStall | null;
+  /** With a delay: the events that were removed before the consumer group got to them. */
+  readonly removedEvents?: number | undefined;
+  /** With a delay: up to this many more were removed, of which too little is left to be sure. */
+  readonly possiblyRemovedEvents?: number | undefined;
 }
 
 /** The lowest and the highest value of a setting, and its default. */
@@ -134,6 +144,9 @@ export const GROUP_RANGES: { readonly [Name in keyof GroupNumbers]: SettingRange
   checkpointMillis: { min: 100, max: 60_000, standard: 1_000 },
   bufferEvents: { min: 1, max: 10_000, standard: 1_000 },
 };
+
+/** The longest delay of a consumer group. */
+export const DELAY_MILLIS_MAX = 3_650 * 24 * HOUR;
 
 /** Events that all consumers of one consumer group may hold together. */
 export const HELD_EVENTS_MAX = 100_000;
@@ -197,6 +210,14 @@ export function validateGroupSettings(settings: GroupSettings, field: string): v
     if (Number.isInteger(value) && value >= min && value <= max) continue;
     throw invalidArgument(`${field}.${snakeCase(name)}`, `is ${value}`, `${countText(min)} to ${countText(max)}`);
   }
+  const { delayMillis = 0 } = settings;
+  if (!Number.isInteger(delayMillis) || delayMillis < 0 || delayMillis > DELAY_MILLIS_MAX) {
+    throw invalidArgument(
+      `${field}.delay_millis`,
+      `is ${delayMillis}`,
+      `at most ${describeDuration(DELAY_MILLIS_MAX)}`,
+    );
+  }
   const { strategy, tagPrefix, consumersMax, inFlightMax, firstRetryMillis, longestRetryMillis } = settings;
   validateText(tagPrefix, strategy === 'by-tag' ? 1 : 0, limits.tagBytes, () => `${field}.tag_prefix`);
   if (settings.parkedPolicy === 'hold' && !isKeyed(settings)) {
@@ -223,6 +244,14 @@ function snakeCase(name: string): string {
 /** The delay in milliseconds after an event was refused for the nth time. */
 export function retryDelay({ firstRetryMillis, longestRetryMillis }: GroupNumbers, refusals: number): number {
   return Math.min(longestRetryMillis, firstRetryMillis * 2 ** Math.min(refusals - 1, 30));
+}
+
+/** Returns the warning about events that were removed during a delay, or null without any. */
+export function removalWarning(stats: Pick<GroupStats, 'removedEvents' | 'possiblyRemovedEvents'>): string | null {
+  const { removedEvents: certain = 0, possiblyRemovedEvents: possible = 0 } = stats;
+  if (certain + possible === 0) return null;
+  const events = `${possible === 0 ? '' : `${countText(certain)} to `}${counted(certain + possible, 'event')}`;
+  return `removed before delivery: ${events}; keep events longer than the delay`;
 }
 
 /** Whether events of the same stream (or tag) are delivered one at a time, in order. */

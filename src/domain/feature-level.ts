@@ -44,6 +44,7 @@ const FEATURES = [
   [LEVEL_0_5, 'more than 100 server projections'],
   [LEVEL_0_5, 'the history of sources that were added to projections'],
   [LEVEL_0_5, 'the default ACL'],
+  [LEVEL_0_5, 'consumer groups with a delay'],
   [LEVEL_0_5, 'imports that keep revisions and positions'],
   [LEVEL_0_5, 'forgetRemovedIds'],
 ] as const;

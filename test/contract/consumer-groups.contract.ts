@@ -83,6 +83,27 @@ export function consumerGroupsContract(title: string, open: () => Promise<Groups
       expect((await client.groups.get('mailer')).settledUntil).toBeNull();
     });
 
+    it('keeps its delay across a change of the leader, and counts what was removed meanwhile', async () => {
+      await client.groups.create('g', { settings: { delayMillis: 3_600_000 } });
+      const ages: number[] = [];
+      const fail = ({ createdAt }: RecordedEvent): never => {
+        ages.push(Date.now() - createdAt / 1000);
+        throw new Error('not yet');
+      };
+      workerOfTest(client.consume('g', fail, { onError: () => ({ action: 'park' }) }));
+      await appendNumbers(client, ['gone'], 1);
+      await client.deleteStream('gone');
+      await client.groups.update('g', { delayMillis: 300 });
+      await appendNumbers(client, ['a'], 1);
+      await subject.changeLeader();
+      await expect.poll(() => client.groups.get('g')).toMatchObject({ parked: 1, lagEvents: 0, removedEvents: 1 });
+      expect(Math.min(...ages.splice(0))).toBeGreaterThanOrEqual(300);
+      // A parked event was due, so its replay does not wait.
+      await client.groups.update('g', { delayMillis: 3_600_000 });
+      await client.groups.replay('g');
+      await eventually('the replayed event', () => ages.length > 0);
+    });
+
     it('names an invalid setting', async () => {
       const refused = client.groups.create('g', { settings: { inFlightMax: 1001 } });
       await expect(refused).rejects.toBeInstanceOf(InvalidArgumentError);

@@ -46,7 +46,11 @@ export class Followers {
     const { signal } = this.#stopped;
     await once(this.#receiver.listen(0, '127.0.0.1'), 'listening');
     const url = `http://127.0.0.1:${(this.#receiver.address() as AddressInfo).port}/`;
-    await client.groups.create('pushed', { filter, webhook: { url, secret: SECRET, batchMax: 20 } });
+    await client.groups.create('pushed', {
+      filter,
+      settings: { delayMillis: 200 },
+      webhook: { url, secret: SECRET, batchMax: 20 },
+    });
     await client.groups.create('pulled', { filter });
     for (const [name, script] of Object.entries(SCRIPTS))
       await client.serverProjections.create(name, script, { emit: true });

@@ -2,6 +2,7 @@
  * Formats consumer groups for people.
  */
 import type { ConsumerGroup } from '../../client/index.ts';
+import { removalWarning } from '../../domain/consumer-group.ts';
 import { grouped, oneLine, renderTable } from '../table.ts';
 import { settingsText } from './settings-flags.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
@@ -44,6 +45,7 @@ export function groupText(group: ConsumerGroup): string {
     ['strategy', settings.strategy === 'by-tag' ? `by-tag, ${settings.tagPrefix}…` : settings.strategy],
     ['settled', settledUntil === null ? 'nothing yet' : `until ${place} ${grouped(settledUntil)}`],
     ['lag', `${lagText(group)} ${group.lagEvents === 1 ? 'event' : 'events'}, ${age(group.lagMillis)}`],
+    ...delayLines(group),
     ['in flight', grouped(group.inFlight)],
     ['delayed', grouped(group.delayed)],
     ['redelivered', grouped(group.redeliveries)],
@@ -58,6 +60,15 @@ export function groupText(group: ConsumerGroup): string {
     grouped(inFlight),
   ]);
   return `${facts}\n\n${renderTable([{ title: 'consumer' }, { title: 'in flight', align: 'right' }], rows)}`;
+}
+
+function delayLines(group: ConsumerGroup): string[][] {
+  if (group.settings.delayMillis === undefined) return [];
+  const warning = removalWarning(group);
+  return [
+    ['next due', group.nextDueTime?.toISOString() ?? 'no event found'],
+    ...(warning === null ? [] : [['warning', warning]]),
+  ];
 }
 
 function webhookLines({ webhook }: ConsumerGroup): string[][] {

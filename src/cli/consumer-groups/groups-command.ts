@@ -42,6 +42,7 @@ const HELP = `
 Examples:
   graveyar groups create mailer --type-prefix order- --from-end
   graveyar groups create invoices --strategy by-tag --tag-prefix customer: --after-parked hold
+  graveyar groups create unpaid --type order-placed --delay 30m
   graveyar groups create crm --webhook https://crm.example.com/events
   graveyar groups webhook crm --rotate-secret
   graveyar groups list

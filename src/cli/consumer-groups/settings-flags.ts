@@ -25,6 +25,7 @@ export interface SettingsFlags {
   readonly checkpointEvents?: number;
   readonly checkpointInterval?: number;
   readonly buffer?: number;
+  readonly delay?: number;
 }
 
 /** Adds the flags. */
@@ -45,6 +46,11 @@ export function addSettingsFlags(command: Command): Command {
         'what happens to the later events of a stream after one is parked: continue delivers them, and hold parks them too (default: continue)',
         ['continue', 'hold'],
       ),
+    )
+    .option(
+      '--delay <duration>',
+      'deliver each event when it is this old; an existing consumer group cannot gain or lose a delay',
+      durationArgument,
     )
     .option('--consumers <count>', 'maximum number of connected consumers (default: 100)', countArgument)
     .option(
@@ -86,7 +92,7 @@ function wordFlag(flags: string, description: string, words: readonly string[]):
 }
 
 /** The flag of each setting. */
-const FLAGS: { readonly [Name in keyof GroupSettings]: keyof SettingsFlags } = {
+const FLAGS: { readonly [Name in keyof GroupSettings]-?: keyof SettingsFlags } = {
   strategy: 'strategy',
   tagPrefix: 'tagPrefix',
   parkedPolicy: 'afterParked',
@@ -99,6 +105,7 @@ const FLAGS: { readonly [Name in keyof GroupSettings]: keyof SettingsFlags } = {
   checkpointEvents: 'checkpointEvents',
   checkpointMillis: 'checkpointInterval',
   bufferEvents: 'buffer',
+  delayMillis: 'delay',
 };
 const NAMES = Object.keys(FLAGS) as readonly (keyof GroupSettings)[];
 
@@ -111,7 +118,7 @@ export function settingsOf(flags: SettingsFlags): Partial<GroupSettings> {
 
 /** All settings except the strategy and tag prefix, formatted as flags. */
 export function settingsText(settings: GroupSettings): string {
-  const names = NAMES.filter((name) => name !== 'strategy' && name !== 'tagPrefix');
+  const names = NAMES.filter((name) => name !== 'strategy' && name !== 'tagPrefix' && name in settings);
   const valueOf = (name: keyof GroupSettings): string =>
     name.endsWith('Millis') ? formatDuration(Number(settings[name])) : String(settings[name]);
   return names.map((name) => `${flagOf(name)} ${valueOf(name)}`).join(' ');

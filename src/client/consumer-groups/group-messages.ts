@@ -62,6 +62,8 @@ export interface ConsumerGroup extends GroupStats {
   readonly webhook?: Webhook;
   /** It is set if the consumer group begins at a time. Earlier events are not delivered. */
   readonly fromTime?: Date;
+  /** With a delay: when the next event becomes due, if there is one. */
+  readonly nextDueTime?: Date;
 }
 
 /**
@@ -71,20 +73,27 @@ export interface ConsumerGroup extends GroupStats {
 export function creationMessage(name: string, group: NewGroup): CreateWebhookRequest & { group: CreateGroupRequest } {
   checkSource(group, ['after', 'store', 'settings', 'webhook'], 'group');
   checkStore(group.store);
+  const source = sourceMessage(group);
+  const settings = settingsMessage(group.settings ?? {});
   const message = {
     name: checkText(name, 'name'),
-    source: sourceMessage(group),
+    ...(hasDelay(settings) ? { source: undefined, delayedSource: source } : { source }),
     start: startMessage(group.after ?? undefined),
     store: group.store ?? undefined,
-    settings: settingsMessage(group.settings ?? {}),
+    settings,
     id: randomUUID(),
   };
   return { group: message, webhook: group.webhook === undefined ? undefined : webhookMessage(group.webhook) };
 }
 
+/** Whether these settings ask for a delay. */
+export function hasDelay(settings: Pick<SettingsMessage, 'delayMillis'> | undefined): boolean {
+  return (settings?.delayMillis ?? 0) > 0;
+}
+
 /** The message of settings. Those that are missing are not set. Throws InvalidArgumentError. */
 export function settingsMessage(settings: Partial<GroupSettings>): SettingsMessage {
-  checkKeys(settings, ['strategy', 'parkedPolicy', 'tagPrefix', ...GROUP_NUMBERS], 'settings');
+  checkKeys(settings, ['strategy', 'parkedPolicy', 'tagPrefix', 'delayMillis', ...GROUP_NUMBERS], 'settings');
   const { strategy, parkedPolicy, tagPrefix } = settings;
   const numbers = GROUP_NUMBERS.map((name) => [name, checkNumber(settings[name], name)] as const);
   return {
@@ -95,6 +104,7 @@ export function settingsMessage(settings: Partial<GroupSettings>): SettingsMessa
         ? 0
         : PARKED_POLICIES[checkWord(parkedPolicy, wordsOf(PARKED_POLICIES), 'settings.parkedPolicy')],
     tagPrefix: tagPrefix === undefined ? undefined : checkText(tagPrefix, 'settings.tagPrefix'),
+    delayMillis: checkOptionalWhole(settings.delayMillis, 'settings.delayMillis'),
   };
 }
 
@@ -107,20 +117,25 @@ export function isSameSource(one: SourceWith<FilterInput>, other: SourceWith<Fil
 
 /** Decodes a consumer group. */
 export function groupOf(message: GroupMessage): ConsumerGroup {
-  const { source, settings, settledUntil, consumers, stall, webhook, fromTime, ...rest } = message;
+  const { source, settings, settledUntil, consumers, stall, webhook, fromTime, nextDueTime, ...rest } = message;
   const { kind } = source ?? {};
   const { filter, includeSystem = false } = kind?.$case === 'all' ? kind.all : {};
   const all = { includeSystem, ...(filter === undefined ? {} : { filter: knownFilter(filter) }) };
   return {
     ...rest,
     ...(webhook !== undefined && { webhook }),
-    ...(fromTime !== undefined && { fromTime: new Date(fromTime.seconds * 1000 + fromTime.nanos / 1e6) }),
+    ...(fromTime !== undefined && { fromTime: dateOf(fromTime) }),
+    ...(nextDueTime !== undefined && { nextDueTime: dateOf(nextDueTime) }),
     source: kind?.$case === 'streamId' ? { stream: kind.streamId } : all,
     settings: settingsOf(settings),
     settledUntil: settledUntil ?? null,
     consumers,
     stall: stall === undefined ? null : { reason: stall.reason as StallReason, message: stall.message },
   };
+}
+
+function dateOf({ seconds, nanos }: NonNullable<GroupMessage['fromTime']>): Date {
+  return new Date(seconds * 1000 + nanos / 1e6);
 }
 
 /** The server checks the range, but the message has only 32 bits for a number. */
@@ -144,12 +159,19 @@ function startMessage(after: Exclude<NewGroup['after'], null>): CreateGroupReque
 }
 
 function settingsOf(message: SettingsMessage | undefined): GroupSettings {
-  const { strategy, parkedPolicy, tagPrefix = '', ...numbers } = message ?? { strategy: 0, parkedPolicy: 0 };
+  const {
+    strategy,
+    parkedPolicy,
+    tagPrefix = '',
+    delayMillis,
+    ...numbers
+  } = message ?? { strategy: 0, parkedPolicy: 0 };
   return {
     ...(numbers as Omit<GroupSettings, 'strategy' | 'parkedPolicy' | 'tagPrefix'>),
     strategy: wordOf(STRATEGIES, strategy) ?? 'ordered',
     parkedPolicy: wordOf(PARKED_POLICIES, parkedPolicy) ?? 'continue',
     tagPrefix,
+    ...(delayMillis !== undefined && { delayMillis }),
   };
 }
 

@@ -5,12 +5,12 @@ import { DEFAULT_GROUP_SETTINGS, DEFAULT_WEBHOOK } from '../../domain/consumer-g
 import type { GroupSettings } from '../../domain/consumer-group.ts';
 import { ConsumerGroupsService as SERVICE } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type { ImportedGroup } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
-import { checkText } from '../arguments.ts';
+import { checkText, invalid } from '../arguments.ts';
 import type { Caller } from '../connection/caller.ts';
 import type { CallOptions } from '../client-options.ts';
-import { GraveyarError, GroupExistsError, GroupNotFoundError } from '../errors.ts';
+import { GraveyarError, GroupExistsError, GroupNotFoundError, InvalidArgumentError } from '../errors.ts';
 import { timeLeft } from '../connection/time-left.ts';
-import { creationMessage, groupOf, isSameSource, settingsMessage } from './group-messages.ts';
+import { creationMessage, groupOf, hasDelay, isSameSource, settingsMessage } from './group-messages.ts';
 import type { ConsumerGroup, NewGroup } from './group-messages.ts';
 import { parkedEventOf, selectionMessage } from './parked-events.ts';
 import type { ParkedEvent, ParkedSelection } from './parked-events.ts';
@@ -27,8 +27,16 @@ export class GroupsClient {
   /** Creates a consumer group. Rejects with GroupExistsError when its name is taken. */
   async create(name: string, group: NewGroup = {}, options: CallOptions = {}): Promise<void> {
     const request = creationMessage(name, group);
-    if (request.webhook === undefined) await this.#caller.call(SERVICE.createGroup, request.group, options, 'append');
-    else await this.#caller.call(SERVICE.createWebhook, request, options, 'append');
+    try {
+      if (request.webhook === undefined) await this.#caller.call(SERVICE.createGroup, request.group, options, 'append');
+      else await this.#caller.call(SERVICE.createWebhook, request, options, 'append');
+    } catch (error) {
+      // An older server does not know the field that has the source of a delayed consumer group.
+      const isOlder = error instanceof InvalidArgumentError && error.field === 'source' && hasDelay(group.settings);
+      if (!isOlder) throw error;
+      const message = `consumer group "${name}" was not created: a delay needs servers of version 0.5.0 or later`;
+      throw new GraveyarError('UNIMPLEMENTED', message, false, { cause: error });
+    }
   }
 
   /**
@@ -47,7 +55,7 @@ export class GroupsClient {
   /**
    * Creates a consumer group, or gives the existing one these settings, and the defaults for all
    * others. An existing group keeps its progress, so `after` counts only for a new one. Rejects
-   * with GroupExistsError if the existing group has another source, which cannot be changed.
+   * with GroupExistsError if the existing group has another source, or would gain or lose a delay.
    * Without `webhook`, an existing webhook stays.
    */
   async ensure(name: string, group: NewGroup = {}, options: CallOptions = {}): Promise<void> {
@@ -60,6 +68,10 @@ export class GroupsClient {
     if (!isSameSource(existing.source, group)) {
       const found = `consumer group "${name}" exists with the source ${JSON.stringify(existing.source)}`;
       throw new GroupExistsError(`${found}, which cannot be changed: use another name, or delete the group`, name);
+    }
+    if (hasDelay(existing.settings) !== hasDelay(group.settings)) {
+      const found = `consumer group "${name}" exists, and cannot ${hasDelay(group.settings) ? 'gain a' : 'lose its'} delay`;
+      throw new GroupExistsError(`${found}: use another name, or delete the group`, name);
     }
     const given = (settings: object): object =>
       Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
@@ -85,7 +97,12 @@ export class GroupsClient {
   /** Changes the given settings. If any of them changes, consumers connect again by themselves. */
   async update(name: string, settings: Partial<GroupSettings>, options: CallOptions = {}): Promise<void> {
     const request = { name: checkText(name, 'name'), settings: settingsMessage(settings) };
-    await this.#caller.call(SERVICE.updateGroup, request, options, 'append');
+    const left = timeLeft(this.#caller.settings.clock, options, 'the update of the consumer group');
+    // An older server would ignore the delay, and report success.
+    if (hasDelay(settings) && !hasDelay((await this.get(name, options)).settings)) {
+      throw invalid('settings.delayMillis', `cannot be added to consumer group "${name}"`, 'a new consumer group');
+    }
+    await this.#caller.call(SERVICE.updateGroup, request, { ...options, ...left() }, 'append');
   }
 
   /** Deletes a consumer group and its parked events. Succeeds when there is none. */

@@ -2,7 +2,7 @@
  * The consumer groups of the store, as the API layer uses them. The leader runs them all; other
  * members reject with NOT_LEADER, and the API layer forwards the call.
  */
-import type { Store } from '../../ports/store.ts';
+import type { StoreReads } from '../../ports/store-reads.ts';
 import type { GroupSettings, GroupSource } from '../../domain/consumer-group.ts';
 import { isStoreError, notServing } from '../../domain/errors.ts';
 import type { ErrorCode } from '../../domain/errors.ts';
@@ -20,6 +20,7 @@ import { randomFraction } from '../../lib/random.ts';
 import { FailureLog } from '../../telemetry/keep-trying.ts';
 import { silentLogger } from '../../telemetry/logger.ts';
 import type { Logger } from '../../telemetry/logger.ts';
+import { StoreClock } from './delay/store-clock.ts';
 import { fateIn, readTraced } from './event-fate.ts';
 import type { Fate } from './event-fate.ts';
 import type { SourcePipeline } from './feed/event-source.ts';
@@ -27,7 +28,7 @@ import type { GroupConsumer } from './group-consumer.ts';
 import { GroupDirectory, GROUPS_MAX } from './group-directory.ts';
 import type { DirectoryParts, Redefinition } from './group-directory.ts';
 import { groupStatuses } from './group-status.ts';
-import type { GroupStatus, StatusParts } from './group-status.ts';
+import type { GroupStatus } from './group-status.ts';
 import type { GroupImport } from './imported-parkings.ts';
 import { LAG_STEP_MILLIS, LagHistory } from './lag/lag-history.ts';
 import { parkedPage, stillParked } from './parked-page.ts';
@@ -65,7 +66,7 @@ export interface NewGroup extends Pick<GroupDefinition, 'webhook'> {
 /** The parts and settings of consumer groups. */
 export interface ConsumerGroupsOptions {
   readonly pipeline: SourcePipeline;
-  readonly store: Pick<Store, 'onApplied' | 'appliedEnd' | 'expiries'>;
+  readonly store: StoreReads;
   /** Default: this process always leads. */
   readonly leadership?: Leadership;
   readonly clock?: Clock;
@@ -129,7 +130,6 @@ export class ConsumerGroups {
   /** It is empty unless {@link sampleLag} was called. */
   readonly history: LagHistory;
   #cancelSample: CancelTimer | null = null;
-  readonly #options: ConsumerGroupsOptions;
   readonly #leadership: Leadership;
   readonly #parts: DirectoryParts;
   readonly #job: LeaderJob<GroupDirectory>;
@@ -144,13 +144,14 @@ export class ConsumerGroups {
     const { pipeline, store, clock = systemClock, leadership = alwaysLeading } = options;
     const { nextTurn = yieldToEventLoop, random = randomFraction, logger = silentLogger, webhooks = null } = options;
     const memory = options.memory ?? new ByteBudget('consumer groups', MEMORY_BYTES);
-    this.#options = options;
     this.#leadership = leadership;
     this.history = new LagHistory(memory);
     const parkedList = new ParkedList(pipeline, memory);
     const removals = new Removals(store);
     const openReason = webhooks?.openReason.bind(webhooks) ?? ((reason: string): string => reason);
-    this.#parts = { pipeline, clock, logger, memory, nextTurn, random, parkedList, removals, webhooks, openReason };
+    const storeClock = new StoreClock(store, pipeline.appends, clock);
+    const reads = { pipeline, store, storeClock, removals, webhooks };
+    this.#parts = { ...reads, clock, logger, memory, nextTurn, random, parkedList, openReason };
     const start = (signal: AbortSignal): Promise<GroupDirectory> =>
       GroupDirectory.open(this.#parts, options.groupsMax ?? GROUPS_MAX, signal);
     const starts = webhooks === null ? 'on-demand' : 'at-once';
@@ -201,7 +202,7 @@ export class ConsumerGroups {
   /** Rejects with GROUP_NOT_FOUND. */
   async status(name: string, signal: AbortSignal): Promise<GroupStatus> {
     const directory = await this.#job.current();
-    const [status] = await groupStatuses(this.#statusParts, [directory.get(name)], signal);
+    const [status] = await groupStatuses(this.#parts, [directory.get(name)], signal);
     return defined(status, 'a status for the consumer group');
   }
 
@@ -241,7 +242,7 @@ export class ConsumerGroups {
       if (found.length > limit) break;
       if ((after === null || name > after) && (await isVisible(source, name))) found.push(group);
     }
-    const groups = await groupStatuses(this.#statusParts, found.slice(0, limit), signal);
+    const groups = await groupStatuses(this.#parts, found.slice(0, limit), signal);
     return { groups, more: found.length > limit };
   }
 
@@ -390,10 +391,6 @@ export class ConsumerGroups {
     if (this.#awaitedSince === null) return this.#measured;
     const millis = Math.round(this.#parts.clock.monotonicMillis() - this.#awaitedSince);
     return this.#measured.map((one) => (one.lagEvents === 0 ? one : { ...one, lagMillis: one.lagMillis + millis }));
-  }
-
-  get #statusParts(): StatusParts {
-    return { ...this.#parts, end: () => this.#options.store.appliedEnd };
   }
 
   /** Discards the directory if the change fails, and what it knows may be outdated. */

@@ -92,7 +92,16 @@ export async function fateIn(
   // The parking could not be stored, so the event will be delivered again.
   if (state === 'parking') return waiting(group, 0);
   const postponedKeys = postponed.filter((one) => one.place <= place).map(({ key }) => key);
-  return inferredFate(parts, group, event, { isPassed, postponedKeys });
+  const fate = await inferredFate(parts, group, event, { isPassed, postponedKeys });
+  return withDueTime(parts, group, event, fate);
+}
+
+async function withDueTime(parts: GroupParts, group: ServedGroup, event: TracedEvent, fate: Fate): Promise<Fate> {
+  const { delayMillis } = group.definition.settings;
+  if (delayMillis === undefined || fate.state !== 'waiting') return fate;
+  const dueAt = event.createdAt + delayMillis * 1000;
+  if (dueAt <= (await parts.storeClock.now())) return fate;
+  return { ...fate, reason: `the event is due at ${new Date(dueAt / 1000).toISOString()}` };
 }
 
 /** The fate of an event that is neither open nor parked, so that nothing is stored about it. */

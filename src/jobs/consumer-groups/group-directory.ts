@@ -20,6 +20,7 @@ import { keepNewest } from '../job-events.ts';
 import type { JobInstance } from '../leader-job.ts';
 import { assert } from '../../lib/assert.ts';
 import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
+import { noneMissed } from './delay/missed-events.ts';
 import type { GroupParts } from './group-runner.ts';
 import { storeParkings } from './imported-parkings.ts';
 import type { GroupImport } from './imported-parkings.ts';
@@ -119,7 +120,8 @@ export class GroupDirectory implements JobInstance {
       const existing = this.#groups.get(name);
       if (existing?.definition.id === id) return;
       if (existing !== undefined) throw groupExists(name);
-      await this.#create(definition, after, startEvent(after));
+      const missed = hasDelay(definition) ? await noneMissed(this.#parts, definition, this.signal) : undefined;
+      await this.#create(definition, after, startEvent(after, missed));
     });
   }
 
@@ -134,7 +136,7 @@ export class GroupDirectory implements JobInstance {
       if (existing !== undefined) {
         const { isUnused } = await CheckpointStream.open(this.#parts, existing.definition, this.signal);
         const isIdle = existing.runner === null && (existing.definition.webhook ?? null) === null;
-        if (!isUnused || !isIdle) throw groupExists(name);
+        if (!isUnused || !isIdle || hasDelay(existing.definition)) throw groupExists(name);
         await this.#delete(name);
       }
       await this.#create({ ...definition, id: randomUUID() }, after, importEvent(after, 0));
@@ -260,8 +262,8 @@ export class GroupDirectory implements JobInstance {
     const part: StreamAppend = { streamId: GROUPS_STREAM, events: [changeEvent(change)], expectedVersion };
     const { name, webhook = null }: Pick<GroupDefinition, 'name' | 'webhook'> =
       change.kind === 'created' ? change.definition : change;
-    const ofFilter = change.kind === 'created' ? filterLevel(change.definition) : undefined;
-    const level = ofFilter ?? (webhook === null ? undefined : LEVEL_0_3);
+    const ofCreation = change.kind === 'created' ? creationLevel(change.definition) : undefined;
+    const level = ofCreation ?? (webhook === null ? undefined : LEVEL_0_3);
     const before = this.#groups.get(name);
     const [result] = await this.#pipeline.append({ streams: [part, ...others], condition: null, level }, this.signal);
     this.#revision = result?.lastRevision ?? this.#revision;
@@ -321,13 +323,18 @@ export async function featuresOfGroups(pipeline: EventPipeline, signal: AbortSig
   if (definitions.some(({ webhook = null }) => webhook !== null)) features.push('webhooks');
   if (definitions.some(hasLongFilter)) features.push('long filters of consumer groups');
   if (definitions.some(hasMoreLookAheads)) features.push('look-aheads in filters of persistent subscriptions');
+  if (definitions.some(hasDelay)) features.push('consumer groups with a delay');
   return features;
 }
 
-/** The feature level that a leader needs for the filter; undefined if every release can run it. */
-function filterLevel(definition: GroupDefinition): number | undefined {
-  if (hasMoreLookAheads(definition)) return LEVEL_0_5;
+/** The feature level that a leader needs for the filter and the delay, if they need any. */
+function creationLevel(definition: GroupDefinition): number | undefined {
+  if (hasMoreLookAheads(definition) || hasDelay(definition)) return LEVEL_0_5;
   return hasLongFilter(definition) ? LEVEL_0_4 : undefined;
+}
+
+function hasDelay({ settings }: GroupDefinition): boolean {
+  return settings.delayMillis !== undefined;
 }
 
 function hasMoreLookAheads({ source }: GroupDefinition): boolean {

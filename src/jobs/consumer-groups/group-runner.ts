@@ -9,7 +9,7 @@ import type { GroupDefinition } from './state/records.ts';
 import { StoreError } from '../../domain/errors.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { delay } from '../../lib/clock.ts';
-import type { CancelTimer, Clock } from '../../lib/clock.ts';
+import type { CancelTimer } from '../../lib/clock.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { CheckpointSchedule } from './state/checkpoint-schedule.ts';
@@ -19,7 +19,9 @@ import { Dispatcher } from './dispatch/dispatcher.ts';
 import { RemovedStreams } from './dispatch/removed-streams.ts';
 import type { EventKeys } from './feed/event-keys.ts';
 import { EventSource } from './feed/event-source.ts';
-import type { SourceParts } from './feed/event-source.ts';
+import type { LagParts } from './lag/group-lag.ts';
+import { followDue } from './delay/due-events.ts';
+import { MissedEvents } from './delay/missed-events.ts';
 import { GroupConsumer } from './group-consumer.ts';
 import type { ConsumerHost } from './group-consumer.ts';
 import { asError, GroupFeed } from './feed/group-feed.ts';
@@ -34,12 +36,10 @@ import type { Unparking } from './state/parked-events.ts';
 import { settingsInEffect, tuningOf } from './state/tuning.ts';
 
 /** What consumer groups work with. */
-export interface GroupParts extends SourceParts {
-  readonly clock: Clock;
+export interface GroupParts extends LagParts {
   readonly logger: Logger;
   /** Holds events that wait for consumers. */
   readonly memory: ByteBudget;
-  readonly removals: Removals;
   readonly parkedList: ParkedList;
   /** Decrypts the answer of a webhook's receiver in the reason of a parked event. */
   readonly openReason: (reason: string, content: Uint8Array | null) => string;
@@ -60,6 +60,8 @@ export class GroupRunner implements ConsumerHost {
   readonly definition: GroupDefinition;
   readonly dispatcher: Dispatcher;
   readonly stalls: Stalls;
+  /** It is null without a delay. */
+  readonly missed: MissedEvents | null;
   delivered = 0;
   /** Resolves when the consumer group has ended, and all that can be durable is. Never rejects. */
   readonly ended: Promise<void>;
@@ -111,10 +113,20 @@ export class GroupRunner implements ConsumerHost {
     const changed = (): void => {
       this.changed();
     };
+    const { delayMillis = 0 } = settings;
+    const missed =
+      delayMillis === 0
+        ? null
+        : new MissedEvents(parts, definition, checkpoints.checkpoint, () => dispatcher.changes++);
+    this.missed = missed;
     const feed = new GroupFeed({
       group: definition.name,
       logger: parts.logger,
       source,
+      follow: (after, signal) =>
+        missed === null
+          ? source.follow(after, signal)
+          : followDue({ ...parts, source, missed, delayMillis }, after, signal),
       dispatcher,
       stalls,
       clock,
@@ -335,7 +347,8 @@ export class GroupRunner implements ConsumerHost {
     const changes = this.dispatcher.changes + parkings.length;
     const checkpoint = unparking === null ? progress : withUnparked(progress, unparking);
     const others = parkedAppends(this.definition.name, parkings, unparking);
-    const written = this.#checkpoints.write(checkpoint, others, this.#stop.signal).then(
+    const missed = this.missed?.counts;
+    const written = this.#checkpoints.write({ ...checkpoint, missed }, others, this.#stop.signal).then(
       () => {
         this.dispatcher.written(parkings);
         this.#schedule.written(checkpoint, changes, this.now());

@@ -2,6 +2,7 @@
  * Computes the status of consumer groups, which users and metrics see.
  */
 import type { GroupStats } from '../../domain/consumer-group.ts';
+import type { Due } from './delay/due-status.ts';
 import { settledUntil } from './dispatch/checkpoint.ts';
 import type { GroupConsumer } from './group-consumer.ts';
 import { unreadOfStream, withOldest } from './lag/group-lag.ts';
@@ -34,12 +35,8 @@ export interface GroupStatus extends GroupStats {
   readonly settledUntil: number | null;
   /** The events of the lag lie between these places, inclusive. It is null without lag. */
   readonly waiting: { readonly first: number; readonly last: number } | null;
-}
-
-/** What a status is made from. */
-export interface StatusParts extends LagParts {
-  /** The number of positions in the store. */
-  readonly end: () => number;
+  /** With a delay: when the next event becomes due, in microseconds since the epoch. */
+  readonly nextDueAt?: number | null;
 }
 
 /** How long a call may count the lag of one consumer group, or of several together. */
@@ -59,7 +56,7 @@ interface Progress {
  * next call begins with those that were counted least recently.
  */
 export async function groupStatuses(
-  parts: StatusParts,
+  parts: LagParts,
   groups: readonly ServedGroup[],
   signal: AbortSignal,
 ): Promise<readonly GroupStatus[]> {
@@ -69,19 +66,22 @@ export async function groupStatuses(
     const { source, startsAt = 0 } = group.definition;
     const { after, isCaughtUp } = progress.unsettled;
     const isKnown = source.kind === 'all' || isCaughtUp;
+    const due = await group.due.read(group.definition, after, signal);
+    const unread = { after, end: due?.end ?? Infinity };
     return {
       ...progress,
-      lag: isKnown ? NO_EVENTS : await unreadOfStream(parts, source.streamId, after, startsAt, signal),
+      due,
+      lag: isKnown ? NO_EVENTS : await unreadOfStream(parts, source.streamId, unread, startsAt, signal),
     };
   });
-  const end = parts.end();
+  const end = parts.store.appliedEnd;
   const late = parts.clock.monotonicMillis() + COUNT_MILLIS[groups.length === 1 ? 'one' : 'several'];
   for (const one of found.toSorted((a, b) => a.group.lag.readAt - b.group.lag.readAt)) {
-    const { group, unsettled } = one;
-    one.lag = sum(one.lag, await group.lag.count(group.definition, unsettled, end, late, signal));
+    const { group, unsettled, due } = one;
+    one.lag = sum(one.lag, await group.lag.count(group.definition, unsettled, due?.end ?? end, late, signal));
   }
   return inTurns(found, async (one) =>
-    statusOf(parts, one, await withOldest(parts, one.group.definition, one.lag, signal)),
+    statusOf(parts, one, one.due, await withOldest(parts, one.group.definition, one.lag, signal)),
   );
 }
 
@@ -109,13 +109,19 @@ async function progressOf(group: ServedGroup): Promise<Progress> {
   });
   return {
     group,
-    unsettled: { ...dispatcher.unsettled(runner.now()), oldestCreatedAt: dispatcher.oldestCreatedAt, isCaughtUp },
+    unsettled: {
+      ...dispatcher.unsettled(runner.now()),
+      oldestCreatedAt: dispatcher.oldestCreatedAt,
+      isCaughtUp,
+      missed: runner.missed?.counts,
+    },
     facts: { consumers, inFlight, delayed, parked: parked + parking, redeliveries },
   };
 }
 
-function statusOf(parts: StatusParts, { group, facts, unsettled }: Progress, lag: Tally): GroupStatus {
+function statusOf(parts: LagParts, { group, facts, unsettled }: Progress, due: Due | null, lag: Tally): GroupStatus {
   const { count, first, last, oldest, isExact } = lag;
+  const { certain = 0, possible = 0 } = unsettled.missed ?? {};
   const overlapUntil = group.definition.webhook?.overlapUntil ?? 0;
   // The events that could not be delivered may have been removed.
   if (count === 0) for (const reason of ['hidden-stream', 'receiver'] as const) group.stalls.set(reason, null);
@@ -128,8 +134,9 @@ function statusOf(parts: StatusParts, { group, facts, unsettled }: Progress, lag
     waiting: count === 0 ? null : { first, last },
     lagEvents: count,
     lagIsUpperBound: !isExact,
-    lagMillis: oldest === Infinity ? 0 : age(parts, oldest),
+    lagMillis: oldest === Infinity ? 0 : age(due?.until ?? parts.clock.nowMicros(), oldest),
     stall: group.stalls.current,
+    ...(due !== null && { nextDueAt: due.nextAt, removedEvents: certain, possiblyRemovedEvents: possible }),
   };
 }
 
@@ -137,6 +144,6 @@ function statusOf(parts: StatusParts, { group, facts, unsettled }: Progress, lag
  * Returns the age in milliseconds. Clocks of members differ, so an event may seem to come from the
  * future.
  */
-function age({ clock }: StatusParts, createdAt: number): number {
-  return Math.max(0, Math.round((clock.nowMicros() - createdAt) / 1000));
+function age(now: number, createdAt: number): number {
+  return Math.max(0, Math.round((now - createdAt) / 1000));
 }

@@ -6,6 +6,7 @@ import { groupNotFound, isStoreError } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { Caller } from '../../security/caller.ts';
+import { DueStatus } from './delay/due-status.ts';
 import type { GroupConsumer } from './group-consumer.ts';
 import { GroupRunner } from './group-runner.ts';
 import type { GroupParts } from './group-runner.ts';
@@ -36,6 +37,7 @@ export class ServedGroup {
   /** Whether the consumer group is stopped for a change of its definition. */
   isChanging = false;
   readonly lag: GroupLag;
+  readonly due: DueStatus;
   readonly stalls: Stalls;
   readonly #parts: GroupParts;
   readonly #signal: AbortSignal;
@@ -58,6 +60,7 @@ export class ServedGroup {
     this.definition = definition;
     this.#signal = signal;
     this.lag = new GroupLag(parts);
+    this.due = new DueStatus(parts);
     this.stalls = new Stalls(definition.name, parts.logger);
   }
 

@@ -7,10 +7,11 @@
  * creation or last reset.
  */
 import { KEEP_ALL, keepsAll } from '../../domain/removal/retention.ts';
-import { isSystemStream, metadataStreamOf, subjectOf } from '../../domain/removal/stream-metadata.ts';
+import { subjectOf } from '../../domain/removal/stream-metadata.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import { RecordStub, RemovedRange } from '../../record/removed-records.ts';
 import { eventsOf } from '../../record/stored-append.ts';
+import { mayHaveMetadata } from '../may-have-metadata.ts';
 import type { Feed } from './feed.ts';
 import { RESULTS_PREFIX } from './output.ts';
 import type { Checkpoint } from './records.ts';
@@ -37,7 +38,7 @@ export async function findMissed(store: StoreReads, feed: Feed, before: Checkpoi
   const from = Math.max(before.end, before.emptyAt);
   const storeEnd = Math.min(round.end, round.storeEnd);
   const end = (): number => Math.max(storeEnd, Math.min(round.end, unsure.until));
-  if (from >= end() || !(await mayHaveMetadata(store, feed))) return { missedAt, unsure };
+  if (from >= end() || !(await mayHaveMetadata(store, feed.script.filter))) return { missedAt, unsure };
   const isAbsent = (position: number): boolean => position >= from && position < storeEnd && !round.found.has(position);
   for await (const chunk of store.records(from)) {
     for (const item of chunk) {
@@ -87,16 +88,4 @@ async function removesBelow(
   const head = heads.get(streamId);
   // The head of a tombstoned stream may be reclaimed.
   return head === undefined ? retention.removedBelow > 0 : head.streamNumber < position && !keepsAll(retention);
-}
-
-/** Without metadata, no event of the source was ever removed. That saves most stores the search. */
-async function mayHaveMetadata(store: StoreReads, { script: { filter } }: Feed): Promise<boolean> {
-  const prefix = metadataStreamOf(filter?.kind === 'stream-prefix' ? filter.prefix : '');
-  for (let after: string | null = null; ;) {
-    const id: string | undefined = (await store.listStreams(prefix, after, 1))[0]?.streamId;
-    if (id === undefined) return false;
-    if (!isSystemStream(subjectOf(id) ?? '')) return true;
-    // This passes all streams that begin with `$graveyar-`, or with `$group-`, in one step.
-    after = id.replace(/^(\$+[a-z]+-)[ -}].*/su, '$1~');
-  }
 }

@@ -12,7 +12,10 @@ export interface GroupMeasurement extends GroupStats {
   readonly consumers: number;
 }
 
-const GAUGES: Readonly<Record<string, readonly [help: string, value: (group: GroupMeasurement) => number]>> = {
+/** Returns undefined if the consumer group has no such number. */
+type Reading = (group: GroupMeasurement) => number | undefined;
+
+const GAUGES: Readonly<Record<string, readonly [help: string, value: Reading]>> = {
   consumers: ['Consumers of the consumer group.', ({ consumers }) => consumers],
   in_flight: ['Events that were delivered to consumers, and wait for their answer.', ({ inFlight }) => inFlight],
   delayed: ['Events that failed in a consumer, and wait for a retry.', ({ delayed }) => delayed],
@@ -20,8 +23,16 @@ const GAUGES: Readonly<Record<string, readonly [help: string, value: (group: Gro
   redeliveries: ['Redeliveries since the consumer group last started to run.', (group) => group.redeliveries],
   lag_events: ['Events that the consumer group still has to handle.', ({ lagEvents }) => lagEvents],
   lag_seconds: [
-    'Age of the oldest event that is not yet acknowledged, skipped or parked.',
+    'Age of the oldest event that is not yet acknowledged, skipped or parked, less the delay of its consumer group.',
     ({ lagMillis }) => lagMillis / 1000,
+  ],
+  removed_events: [
+    'Events that were removed before a consumer group with a delay got to them.',
+    (group) => group.removedEvents,
+  ],
+  possibly_removed_events: [
+    'Further removed events, of which too little is left to tell whether the consumer group selects them.',
+    (group) => group.possiblyRemovedEvents,
   ],
   lag_is_upper_bound: [
     '1 while the lag in events and seconds is only an upper bound, because not all events are counted yet.',
@@ -49,7 +60,10 @@ export function createGroupMetrics(
       async collect() {
         const groups = await shared();
         this.reset();
-        for (const group of groups) this.set({ group: group.name }, value(group));
+        for (const group of groups) {
+          const number = value(group);
+          if (number !== undefined) this.set({ group: group.name }, number);
+        }
       },
     });
   }

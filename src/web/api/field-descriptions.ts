@@ -5,7 +5,7 @@
  * Invariant: this file only describes. The methods validate, and a test compares both.
  */
 import type { DescField } from '@bufbuild/protobuf';
-import { GROUP_NAME_BYTES_MAX, GROUP_RANGES, WEBHOOK_RANGES } from '../../domain/consumer-group.ts';
+import { DELAY_MILLIS_MAX, GROUP_NAME_BYTES_MAX, GROUP_RANGES, WEBHOOK_RANGES } from '../../domain/consumer-group.ts';
 import { limits } from '../../domain/limits.ts';
 import { BUILT_IN_NAMES, INDEX_NAME } from '../../domain/validate/index-changes.ts';
 import { TOKEN_MAX_MILLIS } from '../../grpc/native/access-methods.ts';
@@ -22,7 +22,6 @@ const REQUIRED = new Set([
   'ChangePasswordRequest.currentPassword',
   'ChangePasswordRequest.newPassword',
   'CreateGroupRequest.name',
-  'CreateGroupRequest.source',
   'CreateIndexRequest.name',
   'CreateProjectionRequest.name',
   'CreateProjectionRequest.script',
@@ -93,6 +92,7 @@ const BOUNDS: Readonly<Record<string, Schema>> = {
   'GetGroupRequest.name': groupName,
   'Grant.actions': { items: { type: 'string', enum: ACTIONS } },
   'Grant.streams': text(1, limits.streamIdBytes),
+  'GroupSettings.delayMillis': { maximum: DELAY_MILLIS_MAX },
   'GroupSettings.tagPrefix': text(0, limits.tagBytes),
   'ListFatesRequest.after': text(0, limits.streamIdBytes),
   'ListGroupsRequest.after': text(0, limits.streamIdBytes),
@@ -130,7 +130,8 @@ const BOUNDS: Readonly<Record<string, Schema>> = {
 /** Replaces comments of the protos that do not hold for JSON, or that need their surroundings. */
 const TEXTS: Readonly<Record<string, string>> = {
   'EraseEventsRequest.all': 'Erases all events that the stream has now. A request needs either this or ranges.',
-  'CreateGroupRequest.source': 'What it delivers: either streamId or all. Cannot be changed later.',
+  'CreateGroupRequest.source':
+    'What it delivers: either streamId or all. Required without a delay. Cannot be changed later.',
   'Event.id': 'UUID by which the server recognises a retry; unique within the stream. Not set: a random one.',
   'GroupSettings.parkedPolicy':
     'For ordered and by-tag: whether later events are delivered or held after a parked one.',

@@ -69,6 +69,8 @@ const ALTERNATIVES = [
   'ranges missing',
   'condition query missing',
   'group source streamId missing',
+  'group source missing',
+  'source missing',
   'source all missing',
   'source all filter typePrefix missing',
 ];

@@ -15,6 +15,20 @@ export const GROUP_FAULTS: readonly PlantedFault[] = [
     caughtBy: LIVES,
   },
   {
+    name: 'delayed-event-early',
+    mistake: 'an event that is not due is delivered together with an earlier one',
+    find: 'events.findIndex(({ createdAt }) => createdAt > dueUntil)',
+    replace: 'events.slice(0, 1).findIndex(({ createdAt }) => createdAt > dueUntil)',
+    caughtBy: { file: 'unit/jobs/consumer-groups/delay.test.ts', test: 'in which an event is due' },
+  },
+  {
+    name: 'delayed-event-skipped',
+    mistake: 'a consumer group passes the events that are not due yet',
+    find: 'next === undefined ? step.examined : next.place - 1',
+    replace: 'step.examined',
+    caughtBy: { file: 'unit/jobs/consumer-groups/delay.test.ts', test: 'in which an event is due' },
+  },
+  {
     name: 'event-overtakes-retry',
     mistake: 'while an event waits for its retry, the next one of its stream is delivered',
     find: "entry.state = 'delayed';",

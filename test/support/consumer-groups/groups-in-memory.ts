@@ -11,9 +11,12 @@ import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { EventPipeline } from '../../../src/pipeline/event-pipeline.ts';
+import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
+import { EventState } from '../../../src/storage/state/event-state.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import type { LogFields } from '../../../src/telemetry/logger.ts';
 import { MemoryStore } from '../store/memory-store.ts';
+import { reclaimerOf } from '../store/state-twins.ts';
 import type { Store } from '../../../src/ports/store.ts';
 import { ANY, eventId, proposed } from '../events.ts';
 
@@ -31,16 +34,19 @@ export interface GroupsInMemory {
   /** Awaited before each append of the consumer groups. The append fails if it throws. */
   beforeAppend: (append: Append) => unknown;
   /** Creates a consumer group, by default for the stream `orders`. */
-  create(name: string, settings?: Partial<GroupSettings>, source?: GroupSource): Promise<void>;
+  create: (name: string, settings?: Partial<GroupSettings>, source?: GroupSource) => Promise<void>;
   /** Appends an event, by default to the stream `orders`. */
-  appendOrder(streamId?: string, data?: Uint8Array): Promise<void>;
+  appendOrder: (streamId?: string, data?: Uint8Array) => Promise<void>;
   /** Sets the metadata of a stream, by default so that it keeps 1,000 events. */
-  limitStream(streamId: string, limits?: object): Promise<void>;
+  limitStream: (streamId: string, limits?: object) => Promise<void>;
+  /** Reclaims the space of all removed events. */
+  reclaim: () => Promise<void>;
 }
 
 /** Opens them until the test has finished. */
 export async function openGroups(clock = systemClock, storeClock = systemClock): Promise<GroupsInMemory> {
-  const store = await MemoryStore.open(storeClock);
+  const state = await EventState.open(new MemoryKeyValue(), undefined, undefined, { clock: storeClock });
+  const store = MemoryStore.over(state);
   const pipeline = createPipeline(store, { clock: storeClock });
   const append = pipeline.append.bind(pipeline);
   pipeline.append = async (asked, aborted) => {
@@ -63,6 +69,9 @@ export async function openGroups(clock = systemClock, storeClock = systemClock):
     memory,
     logged,
     beforeAppend: () => undefined,
+    reclaim: async () => {
+      await reclaimerOf(state, storeClock).reclaim(0, signal);
+    },
     create: async (name, settings = {}, source = { kind: 'stream', streamId: 'orders' }) => {
       const all = { ...DEFAULT_GROUP_SETTINGS, ...settings };
       await groups.create({ name, source, start: { kind: 'beginning' }, settings: all, id: eventId(ids++) }, signal);

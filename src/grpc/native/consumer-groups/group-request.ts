@@ -47,11 +47,21 @@ export function readCreateGroup(message: Uint8Array): NewGroup {
 }
 
 /** Validates a decoded CreateGroupRequest. Throws INVALID_ARGUMENT. */
-export function toNewGroup({ name, source, start, store, settings, id }: CreateGroupRequest): NewGroup {
+export function toNewGroup({ name, source, delayedSource, start, store, settings, id }: CreateGroupRequest): NewGroup {
   validateGroupName(name, 'name');
+  const isDelayed = (settings?.delayMillis ?? 0) > 0;
+  if (isDelayed && source !== undefined) {
+    throw invalidArgument(
+      'settings.delay_millis',
+      'cannot be set with source, because older servers would ignore it',
+      'delayed_source in place of source',
+    );
+  }
+  if (!isDelayed && delayedSource !== undefined)
+    throw invalidArgument('settings.delay_millis', 'must be set with delayed_source', 'at least 1');
   return {
     name,
-    source: toSource(source),
+    source: isDelayed ? toSource(delayedSource, 'delayed_source') : toSource(source, 'source'),
     start: toStart(start),
     store: toStoreIdentity(store, 'store'),
     settings: changedSettings(settings, DEFAULT_GROUP_SETTINGS, GROUP_NUMBERS),
@@ -68,6 +78,11 @@ export function readUpdateGroup(message: Uint8Array): { readonly name: string; r
     const current = settingsInEffect(definition);
     const changed = GROUP_NUMBERS.filter((one) => settings?.[one] !== undefined && settings[one] !== current[one]);
     const { annotation } = definition;
+    const isDelayed = current.delayMillis !== undefined;
+    if (settings?.delayMillis !== undefined && (settings.delayMillis !== 0) !== isDelayed) {
+      const problem = `cannot be ${isDelayed ? 'removed from' : 'added to'} consumer group "${name}"`;
+      throw invalidArgument('settings.delay_millis', problem, 'a new consumer group');
+    }
     return {
       settings: changedSettings(settings, definition.settings, changed),
       ...(annotation !== undefined && { annotation: annotationWithout(annotation, changed) }),
@@ -91,14 +106,18 @@ export function readListGroups(message: Uint8Array): GroupListing {
   return { after: after === '' ? null : after, limit };
 }
 
-function toSource(message: SourceMessage | undefined): GroupSource {
+function toSource(message: SourceMessage | undefined, field: string): GroupSource {
   const { kind } = message ?? {};
-  if (kind === undefined) throw invalidArgument('source', 'must be set', 'stream_id or all');
+  if (kind === undefined) throw invalidArgument(field, 'must be set', 'stream_id or all');
   const source: GroupSource =
     kind.$case === 'streamId'
       ? { kind: 'stream', streamId: kind.streamId }
-      : { kind: 'all', filter: toFilter(kind.all.filter, 'source.all.filter'), includeSystem: kind.all.includeSystem };
-  validateGroupSource(source, 'source');
+      : {
+          kind: 'all',
+          filter: toFilter(kind.all.filter, `${field}.all.filter`),
+          includeSystem: kind.all.includeSystem,
+        };
+  validateGroupSource(source, field);
   return source;
 }
 
@@ -122,12 +141,14 @@ function changedSettings(
   names: readonly (keyof GroupNumbers)[],
 ): GroupSettings {
   if (message === undefined) return before;
+  const { delayMillis = 0 } = message;
   const settings: GroupSettings = {
     ...before,
     ...Object.fromEntries(names.map((name) => [name, message[name] ?? before[name]])),
     strategy: named(STRATEGIES, message.strategy, 'settings.strategy') ?? before.strategy,
     parkedPolicy: named(PARKED_POLICIES, message.parkedPolicy, 'settings.parked_policy') ?? before.parkedPolicy,
     tagPrefix: message.tagPrefix ?? before.tagPrefix,
+    ...(delayMillis > 0 && { delayMillis }),
   };
   validateGroupSettings(settings, 'settings');
   return settings;

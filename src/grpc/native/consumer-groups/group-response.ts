@@ -28,6 +28,7 @@ export function encodeGroups({ groups, more }: { groups: readonly GroupStatus[];
 
 function groupMessage({ definition, consumers, settledUntil, stall, ...counts }: GroupStatus): ConsumerGroup {
   const { startsAt = 0 } = definition;
+  const { nextDueAt = null } = counts;
   return {
     ...counts,
     name: definition.name,
@@ -35,10 +36,15 @@ function groupMessage({ definition, consumers, settledUntil, stall, ...counts }:
     settings: settingsMessage(settingsInEffect(definition)),
     consumers: consumers.map((consumer) => ({ ...consumer })),
     settledUntil: settledUntil ?? undefined,
-    fromTime: startsAt > 0 ? { seconds: Math.floor(startsAt / 1e6), nanos: (startsAt % 1e6) * 1000 } : undefined,
+    fromTime: startsAt > 0 ? timeMessage(startsAt) : undefined,
+    nextDueTime: nextDueAt === null ? undefined : timeMessage(nextDueAt),
     stall: stall ?? undefined,
     webhook: webhookMessage(definition, counts.overlapMillis),
   };
+}
+
+function timeMessage(micros: number): ConsumerGroup['fromTime'] {
+  return { seconds: Math.floor(micros / 1e6), nanos: (micros % 1e6) * 1000 };
 }
 
 function webhookMessage(
@@ -55,6 +61,7 @@ function settingsMessage(settings: GroupSettings): SettingsMessage {
     strategy: STRATEGIES[settings.strategy],
     parkedPolicy: PARKED_POLICIES[settings.parkedPolicy],
     tagPrefix: settings.tagPrefix,
+    delayMillis: settings.delayMillis,
   };
 }
 

@@ -19,6 +19,7 @@ export function asImported(group: NewGroup, imported: ImportedGroup): NewGroup {
   if (start.kind !== 'after' && start.kind !== 'beginning') {
     throw invalidArgument('start', 'is no place', 'after, or nothing, together with imported');
   }
+  if (group.settings.delayMillis !== undefined) throw invalidArgument('imported', 'cannot be set with a delay');
   validateText(annotation, 0, ANNOTATION_BYTES, () => 'imported.annotation');
   validateCount(parked.length, 0, PARKED_MAX, 'events', () => 'imported.parked');
   const first = start.kind === 'after' ? start.value + 1 : 0;

@@ -16,6 +16,19 @@ export interface Checkpoint {
   readonly postponed: readonly PostponedKey[];
   /** How many events are postponed, at most. */
   readonly postponedEvents: number;
+  /** Only a consumer group with a delay counts these. */
+  readonly missed?: Missed | undefined;
+}
+
+/** The events that were removed before a consumer group got to them. */
+export interface Missed {
+  /** The places below this one are counted. */
+  readonly end: number;
+  readonly certain: number;
+  /** Up to this many more were removed. */
+  readonly possible: number;
+  /** The passed positions of which nothing is left, and which no stream has accounted for. */
+  readonly unnamed: number;
 }
 
 /** An event that is not settled, although a later one may be. */

@@ -14,7 +14,7 @@ import type {
   SubscriptionTarget,
   Visibility,
 } from '../../../pipeline/event-pipeline.ts';
-import type { StreamAcls } from '../../../pipeline/system/stream-acls.ts';
+import type { ComposedPipeline } from '../../../pipeline/create-pipeline.ts';
 import { readSummaries } from '../../../record/event-summaries.ts';
 import type { EventSummary } from '../../../record/event-summaries.ts';
 import { NO_PLACE } from '../dispatch/checkpoint.ts';
@@ -25,8 +25,8 @@ import type { GroupDefinition } from '../state/records.ts';
 import { isNotFound, LOCAL } from '../state/stream-reads.ts';
 import type { StoredWebhook } from '../state/webhook-record.ts';
 
-/** The pipeline, with the ACLs of its streams. */
-export type SourcePipeline = EventPipeline & { readonly acls: StreamAcls };
+/** The pipeline, with the ACLs of its streams and the time of its appends. */
+export type SourcePipeline = EventPipeline & Pick<ComposedPipeline, 'acls' | 'appends'>;
 
 /** What the events of a consumer group are read with. */
 export interface SourceParts {

@@ -21,6 +21,8 @@ export interface FeedParts {
   readonly group: string;
   readonly logger: Logger;
   readonly source: EventSource;
+  /** Follows the events of the source that may be delivered. */
+  readonly follow: EventSource['follow'];
   readonly dispatcher: Dispatcher;
   readonly stalls: Stalls;
   readonly clock: Clock;
@@ -124,11 +126,11 @@ export class GroupFeed {
   }
 
   async #follow(after: number | null): Promise<void> {
-    const { dispatcher, source, stalls, changed } = this.#parts;
+    const { dispatcher, follow, stalls, changed } = this.#parts;
     const removed = this.#removed.next;
     removed.clear();
     this.#isLive = false;
-    await forEachArriving(source.follow(after, this.#stopped.signal), ({ events, examined, isLive }) => {
+    await forEachArriving(follow(after, this.#stopped.signal), ({ events, examined, isLive }) => {
       const { demand } = dispatcher;
       for (const [at, event] of events.splice(0).entries()) {
         dispatcher.read(removed.has(event.streamId) ? { ...event, content: null } : event, at < demand);

@@ -4,6 +4,8 @@
  * may have been removed. If time runs out, the remaining events count as if they still existed.
  */
 import type { Clock } from '../../../lib/clock.ts';
+import type { StoreReads } from '../../../ports/store-reads.ts';
+import type { StoreClock } from '../delay/store-clock.ts';
 import type { Checkpoint } from '../dispatch/checkpoint.ts';
 import { EventSource, LOAD_PLACES_MAX, visibilityOf } from '../feed/event-source.ts';
 import type { SourceParts } from '../feed/event-source.ts';
@@ -19,6 +21,8 @@ import type { Counting } from './unread-events.ts';
 /** What the lag is counted with. */
 export interface LagParts extends SourceParts {
   readonly clock: Clock;
+  readonly store: StoreReads;
+  readonly storeClock: StoreClock;
   readonly removals: Removals;
 }
 
@@ -31,24 +35,24 @@ export interface Unsettled extends Omit<Checkpoint, 'parked'> {
 }
 
 /**
- * Counts the events of a stream above a revision, from the time `startsAt` on. Two reads usually
- * suffice, because a stream loses only its oldest events.
+ * Counts the events of a stream between two revisions, from the time `startsAt` on. Two reads
+ * usually suffice, because a stream loses only its oldest events.
  */
 export async function unreadOfStream(
   parts: LagParts,
   streamId: string,
-  after: number | null,
+  { after, end }: { readonly after: number | null; readonly end: number },
   startsAt: number,
   signal: AbortSignal,
 ): Promise<Tally> {
   const { pipeline } = parts;
   const from = (after ?? -1) + 1;
-  const last = (await lastEvent(pipeline, streamId, signal, LOCAL))?.revision ?? -1;
+  const last = Math.min(end - 1, (await lastEvent(pipeline, streamId, signal, LOCAL))?.revision ?? -1);
   const first = last < from ? null : await eventFrom(pipeline, streamId, from, signal, LOCAL);
   if (first === null || first.revision > last) return NO_EVENTS;
   if (first.createdAt < startsAt) {
     const early = await placeInStream(pipeline, streamId, { kind: 'time', micros: startsAt }, signal);
-    return unreadOfStream(parts, streamId, early, 0, signal);
+    return unreadOfStream(parts, streamId, { after: early, end }, 0, signal);
   }
   return { count: last + 1 - first.revision, first: first.revision, last, oldest: first.createdAt, isExact: true };
 }
@@ -86,7 +90,7 @@ export class GroupLag {
 
   /**
    * Counts the lag, except for the part that {@link unreadOfStream} counts. No read begins after
-   * the time `late`. `end` is the number of positions in the store. Concurrent callers take turns,
+   * the time `late`. Only the positions below `end` are counted. Concurrent callers take turns,
    * and so read new events once.
    */
   count(group: GroupDefinition, unsettled: Unsettled, end: number, late: number, signal: AbortSignal): Promise<Tally> {
@@ -102,6 +106,8 @@ export class GroupLag {
       const half = { ...counting, hasTime: until((clock.monotonicMillis() + late) / 2) };
       const known = sum(await countOpen(unsettled, half), await countPostponed(unsettled, half));
       if (group.source.kind === 'stream' || unsettled.isCaughtUp) return known;
+      // Fewer events are due after the delay was raised, or the clock was set back.
+      if (group.settings.delayMillis !== undefined) this.#unread.forgetAbove(end - 1);
       return sum(known, await this.#unread.count(unsettled.after ?? -1, end - 1, counting));
     });
     this.#counting = counted.catch(() => undefined);

@@ -65,6 +65,11 @@ export class UnreadEvents {
     return { ...total, isExact: !found.some(isStale) };
   }
 
+  /** Drops the counts that include a position above this one. */
+  forgetAbove(position: number): void {
+    this.#ranges = this.#ranges.filter(({ upTo }) => upTo <= position);
+  }
+
   #cover(after: number, upTo: number): void {
     const kept = this.#ranges.filter((range) => range.upTo > after).map((range) => above(range, after, 0));
     const start = kept[0]?.after ?? after;

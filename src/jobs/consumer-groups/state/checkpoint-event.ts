@@ -10,7 +10,7 @@ import { isByCorrelation } from '../../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import type { ProposedEvent, RecordedEvent } from '../../../domain/event.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
-import type { Checkpoint, OpenPlace } from '../dispatch/checkpoint.ts';
+import type { Checkpoint, Missed, OpenPlace } from '../dispatch/checkpoint.ts';
 import type { PostponedKey } from '../dispatch/postponed-keys.ts';
 import { jsonEvent } from '../../job-events.ts';
 import { isCount, isCounts } from './records.ts';
@@ -21,8 +21,8 @@ type Ordering = Pick<GroupSettings, 'strategy' | 'tagPrefix'>;
 
 /** Encodes a checkpoint of a consumer group with these settings. */
 export function checkpointEvent(checkpoint: Checkpoint, ordering: Ordering): ProposedEvent {
-  const { postponed, postponedEvents, parked } = checkpoint;
-  if (postponed.length === 0) return jsonEvent(CHECKPOINT, { ...placesOf(checkpoint), parked });
+  const { postponed, postponedEvents, parked, missed } = checkpoint;
+  if (postponed.length === 0) return jsonEvent(CHECKPOINT, { ...placesOf(checkpoint), parked, missed });
   const after = Math.min(...postponed.map(({ place }) => place)) - 1;
   const before = { after: after === -1 ? null : after, open: checkpoint.open.filter(({ place }) => place <= after) };
   const exact = {
@@ -31,12 +31,12 @@ export function checkpointEvent(checkpoint: Checkpoint, ordering: Ordering): Pro
     postponed: postponed.map(({ key, place, revision, createdAt }) => [key, place, revision, createdAt]),
     postponedEvents,
   };
-  return jsonEvent(CHECKPOINT, { ...placesOf(before), parked, exact });
+  return jsonEvent(CHECKPOINT, { ...placesOf(before), parked, missed, exact });
 }
 
 /** Encodes the checkpoint of a consumer group that begins after a place. */
-export function startEvent(after: number | null): ProposedEvent {
-  return jsonEvent(CHECKPOINT, { ...placesOf({ after, open: [] }), parked: 0, isStart: true });
+export function startEvent(after: number | null, missed?: Missed): ProposedEvent {
+  return jsonEvent(CHECKPOINT, { ...placesOf({ after, open: [] }), parked: 0, missed, isStart: true });
 }
 
 /** Encodes the progress that a consumer group has made in another store. */
@@ -57,17 +57,17 @@ export function isStartEvent({ data, revision }: Pick<RecordedEvent, 'data' | 'r
 
 /** Decodes a checkpoint for a consumer group with these settings. Null when it is invalid. */
 export function readCheckpoint(data: Uint8Array, ordering: Ordering): Checkpoint | null {
-  const { parked, exact, ...places } = parseObject(new TextDecoder().decode(data)) ?? {};
+  const { parked, missed, exact, ...places } = parseObject(new TextDecoder().decode(data)) ?? {};
   const coarse = readPlaces(places);
   if (coarse === null || !isCount(parked)) return null;
-  const without = { ...coarse, parked, postponed: [], postponedEvents: 0 };
+  const without = { ...coarse, parked, postponed: [], postponedEvents: 0, ...(isMissed(missed) && { missed }) };
   if (typeof exact !== 'object' || exact === null) return without;
   const { order, postponed, postponedEvents, ...rest } = exact as Record<string, unknown>;
   const fine = readPlaces(rest);
   const keys = Array.isArray(postponed) ? postponed.map(readPostponed) : [null];
   if (order !== orderOf(ordering) || fine === null || !isCount(postponedEvents)) return without;
   if (!keys.every((key) => key !== null)) return without;
-  return { ...fine, parked, postponed: keys, postponedEvents };
+  return { ...without, ...fine, postponed: keys, postponedEvents };
 }
 
 /** What decides the key of an event. */
@@ -92,6 +92,11 @@ function readPlaces(fields: Record<string, unknown>): Pick<Checkpoint, 'after' |
     return { place: (place += distance), attempts: attempts[at] ?? 0, delayMillis: delays[at] ?? 0 };
   });
   return { after, open: places };
+}
+
+function isMissed(value: unknown): value is Missed {
+  const { end, certain, possible, unnamed } = (value ?? {}) as Record<string, unknown>;
+  return isCounts([end, certain, possible, unnamed]);
 }
 
 function readPostponed(value: unknown): PostponedKey | null {

@@ -58,7 +58,7 @@ export class CheckpointStream {
 
   /** The append that lets the consumer group begin after another place. */
   restartAfter(after: number | null): StreamAppend {
-    return this.#fenced.part(startEvent(after));
+    return this.#fenced.part(startEvent(after, this.checkpoint.missed));
   }
 
   /** Like {@link write}, for an imported consumer group that then has so many parked events. */

@@ -58,6 +58,8 @@ export type GroupChange =
   | { readonly kind: 'deleted'; readonly name: string };
 
 const CREATED = '$group-created';
+/** Releases before 0.5.0 would ignore the delay. They do not serve a definition of this type. */
+const CREATED_DELAYED = '$group-created-delayed';
 const UPDATED = '$group-updated';
 const DELETED = '$group-deleted';
 
@@ -68,7 +70,7 @@ export function changeEvent(change: GroupChange): ProposedEvent {
   switch (change.kind) {
     case 'created': {
       const { id, ...rest } = change.definition;
-      return jsonEvent(CREATED, rest, id);
+      return jsonEvent(rest.settings.delayMillis === undefined ? CREATED : CREATED_DELAYED, rest, id);
     }
     case 'updated': {
       const { name, settings, annotation, startsAfter, startsAt, webhook } = change;
@@ -100,7 +102,7 @@ export function readChange({ id, type, data }: Pick<ProposedEvent, 'id' | 'type'
     const complete = { ...DEFAULT_GROUP_SETTINGS, ...(settings as Partial<GroupSettings>) };
     validateGroupSettings(complete, 'settings');
     if (type === UPDATED) return { kind: 'updated', name, settings: complete, ...optional };
-    if (type !== CREATED) return null;
+    if (type !== CREATED && type !== CREATED_DELAYED) return null;
     validateGroupSource(source as GroupSource, 'source');
     const definition = { name, source: source as GroupSource, settings: complete, id, ...optional };
     const { aclNames } = others;

@@ -136,6 +136,9 @@ export interface Group {
   readonly parked: number;
   readonly lagEvents: number;
   readonly lagMillis: number;
+  readonly nextDueTime?: string;
+  readonly removedEvents?: number;
+  readonly possiblyRemovedEvents?: number;
   readonly lagIsUpperBound: boolean;
   readonly stall?: { readonly message: string };
   readonly webhook?: Webhook;

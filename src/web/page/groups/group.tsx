@@ -2,7 +2,8 @@
  * One consumer group: its lag, its consumers or webhook, and its parked events.
  */
 import type { VNode } from 'preact';
-import { counted } from '../../../lib/text/quantities.ts';
+import { removalWarning } from '../../../domain/consumer-group.ts';
+import { counted, describeDuration } from '../../../lib/text/quantities.ts';
 import { get, send, unless } from '../core/api.ts';
 import { age, grouped } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
@@ -79,6 +80,7 @@ export function GroupView({ params }: Route): VNode {
                 ['Strategy', group.settings.strategy, <Text of={sourceText(group)} />],
               ]}
             />
+            <Delay group={group} />
             <LagCharts name={name} />
             {(group.webhook === undefined || group.consumers.length > 0) && (
               <>
@@ -91,6 +93,26 @@ export function GroupView({ params }: Route): VNode {
           </>
         )}
       </Await>
+    </>
+  );
+}
+
+function Delay({ group }: { group: Group }): VNode | null {
+  const { settings, nextDueTime } = group;
+  if (settings.delayMillis === undefined) return null;
+  const warning = removalWarning(group);
+  return (
+    <>
+      <p>
+        Events are delivered after {describeDuration(settings.delayMillis)}.
+        {nextDueTime && (
+          <>
+            {' '}
+            Next due: <Time of={nextDueTime} />
+          </>
+        )}
+      </p>
+      {warning && <Notice tone="warning" title={`Events were ${warning}`} />}
     </>
   );
 }

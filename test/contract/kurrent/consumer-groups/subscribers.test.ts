@@ -130,3 +130,13 @@ it('a restart drops only the clients of groups that its caller administers', asy
     expect((await owner.getPersistentSubscriptionToStreamInfo('s', 'g')).connections).toHaveLength(connections);
   }
 });
+
+it('keeps the delay of a consumer group that it updates', async () => {
+  const { service, client } = await scene();
+  const { groups } = service.client();
+  const [{ name } = { name: '' }] = await Array.fromAsync(groups.list());
+  await groups.delete(name);
+  await groups.create(name, { stream: 's', settings: { delayMillis: 60_000 } });
+  await client.updatePersistentSubscriptionToStream('s', 'g', streamSettings(sdk, { maxRetryCount: 3 }));
+  expect((await groups.get(name)).settings).toMatchObject({ delayMillis: 60_000, retriesMax: 3 });
+});

@@ -193,7 +193,15 @@ export interface GroupSettings {
     | number
     | undefined;
   /** More events are read while fewer than this wait for a consumer: 1 to 10,000, default 1,000. */
-  bufferEvents?: number | undefined;
+  bufferEvents?:
+    | number
+    | undefined;
+  /**
+   * Each event is delivered when it is this old by the store's clock: up to 3,650 days. Not set or 0:
+   * at once. A new consumer group needs delayed_source with it. Later, a delay can be changed, but
+   * not added or removed.
+   */
+  delayMillis?: number | undefined;
 }
 
 /** Creates a consumer group. */
@@ -233,7 +241,14 @@ export interface CreateGroupRequest {
    * Takes over a persistent subscription of KurrentDB, which only administrators may do. It replaces a
    * consumer group of its name that nobody has used. Servers before 0.5.0 ignore this field.
    */
-  imported?: ImportedGroup | undefined;
+  imported?:
+    | ImportedGroup
+    | undefined;
+  /**
+   * Takes the place of source if settings.delay_millis is above 0. So servers before 0.5.0, which
+   * would ignore the delay, refuse the request.
+   */
+  delayedSource?: GroupSource | undefined;
 }
 
 /** No event acknowledged before the call, and every event acknowledged after it. */
@@ -346,9 +361,9 @@ export interface ConsumerGroup {
   parked: number;
   /** Redeliveries since the consumer group last started to run. It runs while it has consumers. */
   redeliveries: number;
-  /** Events that the consumer group still has to handle. */
+  /** Events that the consumer group still has to handle. With a delay, only those that are due. */
   lagEvents: number;
-  /** Age of the oldest event that is not known to be settled. 0: there is none. */
+  /** Age of the oldest event that is not known to be settled, less the delay. 0: there is none. */
   lagMillis: number;
   /**
    * Whether there was no time to count all events, so that lag_events may be too high. The next
@@ -364,7 +379,22 @@ export interface ConsumerGroup {
     | Webhook
     | undefined;
   /** It is set if the consumer group begins at a time. Earlier events are not delivered. */
-  fromTime: Timestamp | undefined;
+  fromTime:
+    | Timestamp
+    | undefined;
+  /** With a delay: when the next event becomes due. Not set: no such event was found. */
+  nextDueTime:
+    | Timestamp
+    | undefined;
+  /** With a delay: the events that were removed before the consumer group got to them. */
+  removedEvents?:
+    | number
+    | undefined;
+  /**
+   * With a delay: up to this many more were removed. Too little is left of them to tell whether the
+   * consumer group would have delivered them.
+   */
+  possiblyRemovedEvents?: number | undefined;
 }
 
 /** Why a consumer group cannot go on. */
@@ -878,6 +908,7 @@ function createBaseGroupSettings(): GroupSettings {
     checkpointEvents: undefined,
     checkpointMillis: undefined,
     bufferEvents: undefined,
+    delayMillis: undefined,
   };
 }
 
@@ -918,6 +949,9 @@ export const GroupSettings: MessageFns<GroupSettings> = {
     }
     if (message.bufferEvents !== undefined) {
       writer.uint32(96).uint32(message.bufferEvents);
+    }
+    if (message.delayMillis !== undefined) {
+      writer.uint32(104).uint64(message.delayMillis);
     }
     return writer;
   },
@@ -1031,6 +1065,14 @@ export const GroupSettings: MessageFns<GroupSettings> = {
             message.bufferEvents = reader.uint32();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.delayMillis = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1053,6 +1095,7 @@ function createBaseCreateGroupRequest(): CreateGroupRequest {
     settings: undefined,
     id: "",
     imported: undefined,
+    delayedSource: undefined,
   };
 }
 
@@ -1086,6 +1129,9 @@ export const CreateGroupRequest: MessageFns<CreateGroupRequest> = {
     }
     if (message.imported !== undefined) {
       ImportedGroup.encode(message.imported, writer.uint32(74).fork()).join();
+    }
+    if (message.delayedSource !== undefined) {
+      GroupSource.encode(message.delayedSource, writer.uint32(82).fork()).join();
     }
     return writer;
   },
@@ -1173,6 +1219,14 @@ export const CreateGroupRequest: MessageFns<CreateGroupRequest> = {
             }
 
             message.imported = ImportedGroup.decode(reader, reader.uint32());
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.delayedSource = GroupSource.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -1797,6 +1851,9 @@ function createBaseConsumerGroup(): ConsumerGroup {
     stall: undefined,
     webhook: undefined,
     fromTime: undefined,
+    nextDueTime: undefined,
+    removedEvents: undefined,
+    possiblyRemovedEvents: undefined,
   };
 }
 
@@ -1846,6 +1903,15 @@ export const ConsumerGroup: MessageFns<ConsumerGroup> = {
     }
     if (message.fromTime !== undefined) {
       Timestamp.encode(message.fromTime, writer.uint32(122).fork()).join();
+    }
+    if (message.nextDueTime !== undefined) {
+      Timestamp.encode(message.nextDueTime, writer.uint32(130).fork()).join();
+    }
+    if (message.removedEvents !== undefined) {
+      writer.uint32(136).uint64(message.removedEvents);
+    }
+    if (message.possiblyRemovedEvents !== undefined) {
+      writer.uint32(144).uint64(message.possiblyRemovedEvents);
     }
     return writer;
   },
@@ -1981,6 +2047,30 @@ export const ConsumerGroup: MessageFns<ConsumerGroup> = {
             }
 
             message.fromTime = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.nextDueTime = Timestamp.decode(reader, reader.uint32());
+            continue;
+          }
+          case 17: {
+            if (tag !== 136) {
+              break;
+            }
+
+            message.removedEvents = longToNumber(reader.uint64());
+            continue;
+          }
+          case 18: {
+            if (tag !== 144) {
+              break;
+            }
+
+            message.possiblyRemovedEvents = longToNumber(reader.uint64());
             continue;
           }
         }

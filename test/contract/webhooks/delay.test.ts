@@ -1,0 +1,78 @@
+// The delay of a consumer group for a webhook, over HTTP, in the CLI, and in the example application.
+import { expect, it } from 'vitest';
+import { groupText } from '../../../src/cli/consumer-groups/group-text.ts';
+import type { GraveyarClient } from '../../../src/client/index.ts';
+import { DELAY_MILLIS_MAX } from '../../../src/domain/consumer-group.ts';
+import { importFromManual } from '../../support/read-models/manual.ts';
+import { ADMIN } from '../../support/security/secured-service.ts';
+import { basic } from '../../support/web/api-client.ts';
+import { webOfTest } from '../../support/web/web-of-test.ts';
+import { webhookScene } from '../../support/webhooks/webhook-scene.ts';
+
+it('pushes an event only when it is due', async () => {
+  const { client, create, append, receiver } = await webhookScene();
+  await create({}, { delayMillis: 200 });
+  await client.groups.setWebhook('hook', { requestsMax: 2 });
+  const before = Date.now();
+  await append('s', 'placed');
+  await receiver.got(1);
+  expect(Date.now() - before).toBeGreaterThanOrEqual(200);
+});
+
+it('shows a delay, and neither adds nor drops one', async () => {
+  const { service, client, append } = await webhookScene();
+  const api = (await webOfTest(service)).api.with(basic(ADMIN));
+  const source = { streamId: 's' };
+  const delay = (delayMillis: number) => ({ settings: { delayMillis } });
+  const refusal = (body: object) => api.failure('POST /groups', { name: 'g', ...body });
+  expect(await refusal({ source, ...delay(1) })).toMatch(/^400 .*older servers/);
+  expect(await refusal({ delayedSource: source })).toMatch(/^400 .*must be set with/);
+  expect(await refusal({ delayedSource: source, ...delay(DELAY_MILLIS_MAX + 1) })).toMatch(/^400 .*at most/);
+  await api.ok('POST /groups', { name: 'g', delayedSource: source, ...delay(DELAY_MILLIS_MAX) });
+  await api.ok('POST /groups', { name: 'plain', source, ...delay(0) });
+  expect(await api.failure('PATCH /groups/g', delay(0))).toMatch(/^400 .*cannot be removed/);
+  expect(await api.failure('PATCH /groups/plain', delay(1))).toMatch(/^400 .*cannot be added/);
+  await expect(client.groups.ensure('g', { stream: 's' })).rejects.toThrow('cannot lose its delay');
+  await expect(client.groups.ensure('plain', { stream: 's', ...delay(1) })).rejects.toThrow('cannot gain a delay');
+
+  await append('s', 'placed');
+  const [event] = await client.readStream('s').toArray();
+  const due = new Date(Number(event?.createdAt) / 1000 + DELAY_MILLIS_MAX).toISOString();
+  expect(await api.ok('GET /groups/g')).toMatchObject({
+    group: {
+      ...delay(DELAY_MILLIS_MAX),
+      removedEvents: 0,
+      nextDueTime: expect.stringContaining(due.slice(0, 19)) as unknown,
+    },
+  });
+  expect(await api.ok('GET /streams/s/events/0/fates')).toMatchObject({
+    fates: [{ reason: `the event is due at ${due}` }, {}],
+  });
+  const text = groupText({ ...(await client.groups.get('g')), removedEvents: 1, possiblyRemovedEvents: 2 });
+  for (const part of [`next due     ${due}`, '--delay 3650d', '1 to 3 events']) expect(text).toContain(part);
+});
+
+interface Orders extends AsyncDisposable {
+  handle(id: string, action: string): Promise<unknown>;
+}
+
+it('the example cancels each unpaid order once, and no paid one', async () => {
+  const { client } = await webhookScene();
+  const example = await importFromManual('example.md', 'orders.ts', {});
+  const { startOrders } = example as { startOrders: (client: GraveyarClient, millis: number) => Promise<Orders> };
+  const ids = Array.from({ length: 20 }, (_, n) => String(n));
+  await using orders = await startOrders(client, 3_600_000);
+  for (const id of [...ids, 'paid', 'unpaid']) await orders.handle(id, 'place');
+  await orders.handle('paid', 'pay');
+  // With the shorter delay, all orders are due while their payments arrive.
+  await using second = await startOrders(client, 1);
+  const payments = await Promise.allSettled(ids.map((id) => orders.handle(id, 'pay')));
+  await expect.poll(async () => (await client.groups.get('unpaid')).lagEvents).toBe(0);
+  const types = async (id: string) => (await client.readStream(`order-${id}`).toArray()).map(({ type }) => type);
+  expect(await types('unpaid')).toEqual(['order-placed', 'order-cancelled']);
+  await second.handle('unpaid', 'expire');
+  const outcomes = [...payments.map(({ status }) => status === 'fulfilled'), true, false];
+  expect(await Promise.all([...ids, 'paid', 'unpaid'].map(types))).toEqual(
+    outcomes.map((isPaid) => ['order-placed', isPaid ? 'order-paid' : 'order-cancelled']),
+  );
+});

@@ -6,6 +6,7 @@
  * ({@link GraveyarError.retryable}), and never after its deadline.
  */
 import type { Client, ClientDuplexStream } from '@grpc/grpc-js';
+import { withAnySignal } from '../../lib/flow/deadline.ts';
 import { ClusterService, ListMembersResponse } from '../../wire/gen/graveyar/v1/cluster.ts';
 import type { CallOptions, ClientSettings } from '../client-options.ts';
 import type { Endpoints, Purpose } from './endpoints.ts';
@@ -129,7 +130,7 @@ export class Caller {
     for (;;) {
       signal?.throwIfAborted();
       const connection = this.#next(route, retries);
-      const given = this.#authorizationFor(connection, deadline, signal);
+      const given = this.#authorizationFor(connection, deadline, signal, retries?.doubt);
       const authorization = given instanceof Promise ? await given : given;
       try {
         const client = this.#check.ready(connection, purpose) ?? (await this.#connected(connection, deadline, signal));
@@ -358,17 +359,24 @@ export class Caller {
   /**
    * The header `authorization` for a call over this connection; null: none. Get it before the gRPC
    * client, which may be closed or replaced meanwhile. Rejects with what the application's function
-   * throws, with DeadlineExceededError or with the signal's reason.
+   * throws, with DeadlineExceededError, with CLOSED or with the signal's reason. `doubt` is the
+   * failure of an earlier attempt that may have taken effect.
    */
   #authorizationFor(
     { address }: Connection,
     deadline: number,
     signal: AbortSignal | undefined,
+    doubt: Error | null = null,
   ): string | null | Promise<string> {
     const header = this.settings.authorization?.headerFor(address) ?? null;
     if (!(header instanceof Promise)) return header;
     const late = (): Error => new DeadlineExceededError('no credentials within the deadline');
-    return waitFor(() => header, this.settings.clock, deadline - this.#now(), signal, late);
+    const { closed } = this.#endpoints;
+    return withAnySignal(signal === undefined ? [closed] : [signal, closed], (either) =>
+      waitFor(() => header, this.settings.clock, deadline - this.#now(), either, late),
+    ).catch((error: unknown) => {
+      throw afterDoubt(error as Error, doubt);
+    });
   }
 
   #forGrpc(deadline: number): number {

@@ -4,6 +4,7 @@
  * leader's. Reads use all addresses in turn, except those that failed recently. Each address has
  * one connection, opened on first use.
  */
+import { setMaxListeners } from 'node:events';
 import type { ChannelOptions } from '@grpc/grpc-js';
 import { limits } from '../../domain/limits.ts';
 import { defined } from '../../lib/assert.ts';
@@ -97,7 +98,7 @@ export class Endpoints {
   #turn = 0;
   #detourUntil = -Infinity;
   #renewedAt = -Infinity;
-  #closed = false;
+  readonly #closing = new AbortController();
 
   /** `addresses`: at least one, as `host:port`. */
   constructor(addresses: readonly string[], { tls, clock, connectMillis, discover, useProxy }: EndpointOptions) {
@@ -108,11 +109,17 @@ export class Endpoints {
     this.#tls = tls;
     this.#clock = clock;
     this.#reachability = new Reachability(clock, connectMillis);
+    setMaxListeners(0, this.closed);
+  }
+
+  /** Is aborted by {@link close}, with the error CLOSED. */
+  get closed(): AbortSignal {
+    return this.#closing.signal;
   }
 
   /** The connection for the next call. Throws CLOSED after {@link close}. */
   next(purpose: Purpose, chosen?: Connection): Connection {
-    if (this.#closed) throw new GraveyarError('CLOSED', 'the client is closed', false);
+    if (this.closed.aborted) throw closedError();
     // A read that was handed back keeps its member, or members would not take turns evenly.
     const connection = this.#connection(chosen?.address ?? (purpose === 'append' ? this.#current : this.#reader()));
     connection.renewIfSuspect();
@@ -212,7 +219,7 @@ export class Endpoints {
 
   /** Closes the connections. Open calls fail. */
   close(): void {
-    this.#closed = true;
+    this.#closing.abort(closedError());
     for (const connection of this.#connections.values()) connection.close();
     this.#connections.clear();
     this.#tls?.close();
@@ -287,6 +294,10 @@ export class Endpoints {
       this.#avoided.delete(address);
     }
   }
+}
+
+function closedError(): Error {
+  return new GraveyarError('CLOSED', 'the client is closed', false);
 }
 
 function isAddress(text: string): boolean {

@@ -5,7 +5,7 @@ import type { Client } from '@grpc/grpc-js';
 import { Caller } from '../../../../src/client/connection/caller.ts';
 import type { CallOptions } from '../../../../src/client/index.ts';
 import { Endpoints } from '../../../../src/client/connection/endpoints.ts';
-import { DeadlineExceededError, NotLeaderError } from '../../../../src/client/errors.ts';
+import { DeadlineExceededError, NotLeaderError, UnavailableError } from '../../../../src/client/errors.ts';
 import { Traces } from '../../../../src/client/traces/traces.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { NotConnected } from '../../../../src/wire/connection.ts';
@@ -75,7 +75,7 @@ describe('a call whose credentials are not available yet', () => {
     return { makeUnaryRequest } as unknown as Client;
   };
 
-  function start(clock: ManualClock, header: Promise<string>): { readonly caller: Caller; open: Client } {
+  function start(clock: ManualClock, header: Promise<string>) {
     const options = { tls: null, clock, connectMillis: Infinity, discover: false, useProxy: false };
     const endpoints = new Endpoints(['a.example:4000'], options);
     const authorization = { headerFor: () => header };
@@ -86,7 +86,7 @@ describe('a call whose credentials are not available yet', () => {
       traces: new Traces(false),
       authorization,
     };
-    const started = { caller: new Caller(endpoints, settings), open: client(false) };
+    const started = { caller: new Caller(endpoints, settings), endpoints, authorization, open: client(false) };
     endpoints.next('append').open = () => Promise.resolve(started.open);
     return started;
   }
@@ -110,6 +110,32 @@ describe('a call whose credentials are not available yet', () => {
     await yieldToEventLoop();
     expect(outcomes[0]).toBeInstanceOf(DeadlineExceededError);
     expect(outcomes[1]).toEqual(new Error('enough'));
+  });
+
+  it('ends when the client is closed, even without a deadline', async () => {
+    const { caller, endpoints } = start(new ManualClock(), new Promise(() => undefined));
+    const calls = [caller.call(METHOD, {}, {}), caller.duplex('/x'), caller.stream('/x', Buffer.of(), {}).next()];
+    const outcomes: unknown[] = [];
+    for (const call of calls) call.catch((error: unknown) => outcomes.push(error));
+    endpoints.close();
+    await yieldToEventLoop();
+    expect(outcomes).toMatchObject(calls.map(() => ({ code: 'CLOSED' })));
+  });
+
+  it('stays in doubt when the client is closed, if an earlier attempt was sent', async () => {
+    const clock = new ManualClock();
+    const { caller, endpoints, open, authorization } = start(clock, Promise.resolve('Bearer x'));
+    open.makeUnaryRequest = () => {
+      authorization.headerFor = () => new Promise(() => undefined);
+      throw new UnavailableError('OUTCOME_UNKNOWN', 'the leader has changed');
+    };
+    const outcome = caller.call(METHOD, {}, {}, 'append').catch((error: unknown) => error);
+    await yieldToEventLoop();
+    clock.advance(10);
+    await yieldToEventLoop();
+    endpoints.close();
+    expect(await outcome).toBeInstanceOf(UnavailableError);
+    expect(await outcome).toMatchObject({ code: 'CLOSED' });
   });
 
   it('uses the connection that there is once they are', async () => {

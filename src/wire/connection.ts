@@ -10,8 +10,8 @@
  * time limit for all addresses plus {@link HANDSHAKE_MILLIS}. After {@link Connection.close} no
  * socket is left open.
  */
-import { Client, connectivityState } from '@grpc/grpc-js';
-import type { ChannelOptions } from '@grpc/grpc-js';
+import { connectivityState } from '@grpc/grpc-js';
+import type { ChannelOptions, Client } from '@grpc/grpc-js';
 import type { Clock } from '../lib/clock.ts';
 import { unlessAborted } from '../lib/flow/deadline.ts';
 import { dialFailure } from '../net/dial-failure.ts';
@@ -22,6 +22,7 @@ import type { Proxy } from '../net/proxy.ts';
 import { resolveHost } from '../net/resolve-host.ts';
 import { secureChannel } from './channel-tls.ts';
 import type { ChannelTls } from './channel-tls.ts';
+import { DrainingClient } from './draining-client.ts';
 import { reachedTarget } from './reached-resolver.ts';
 import { SocketSignals } from './socket-signals.ts';
 
@@ -197,8 +198,9 @@ export class Connection {
   #createClient(address: HostPort, pingMillis: number): Client {
     const { tls, channel, proxy } = this.#options;
     const { credentials, options: names } = secureChannel(tls, this.#place.host);
-    const { target, options } = reachedTarget(this.address, { ...address, signal: this.#sockets.create() });
-    return new Client(target, credentials, {
+    const socket = this.#sockets.create();
+    const { target, options } = reachedTarget(this.address, { ...address, signal: socket.signal });
+    const settings = {
       ...channel,
       'grpc.keepalive_timeout_ms': pingMillis,
       ...names,
@@ -207,7 +209,8 @@ export class Connection {
       'grpc.enable_http_proxy': 0,
       ...(proxy === null ? {} : { 'grpc.http_connect_target': `dns:${this.address}` }),
       ...(proxy?.credentials == null ? {} : { 'grpc.http_connect_creds': proxy.credentials }),
-    });
+    };
+    return new DrainingClient(target, credentials, settings, () => socket.abort());
   }
 
   /**

@@ -53,5 +53,13 @@ experimental.registerResolver(SCHEME, ReachedResolver);
 
 /** The target and the options of a channel to `hostPort`, which connects to `address`. */
 export function reachedTarget(hostPort: string, address: ReachedAddress): { target: string; options: ChannelOptions } {
-  return { target: `${SCHEME}:${hostPort}`, options: { [OPTION]: address } };
+  const guarded: ReachedAddress = {
+    ...address,
+    // grpc-js repeats a failed attempt even after its channel was closed. With a signal that is
+    // aborted already, `net.connect` reports an error, but connects and leaves the socket open.
+    get signal() {
+      return address.signal.aborted ? AbortSignal.timeout(0) : address.signal;
+    },
+  };
+  return { target: `${SCHEME}:${hostPort}`, options: { [OPTION]: guarded } };
 }

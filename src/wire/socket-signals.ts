@@ -14,14 +14,14 @@ export class SocketSignals {
   readonly #collected = new FinalizationRegistry<WeakRef<AbortSignal>>((weak) => this.#signals.delete(weak));
   readonly #controllers = new WeakMap<AbortSignal, AbortController>();
 
-  /** Returns the signal for a new channel. */
-  create(): AbortSignal {
+  /** Returns the controller of a new channel's signal. */
+  create(): AbortController {
     const controller = new AbortController();
     this.#controllers.set(controller.signal, controller);
     const weak = new WeakRef(controller.signal);
     this.#signals.add(weak);
     this.#collected.register(controller.signal, weak);
-    return controller.signal;
+    return controller;
   }
 
   /** Aborts all signals that were created until now. */

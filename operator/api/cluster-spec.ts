@@ -146,6 +146,13 @@ const scheduling = z.object({
     .describe('How pods are spread. Default: over nodes and zones, if possible. An empty list turns this off.')
     .exactOptional(),
   priorityClassName: z.string().max(253).describe('Priority class of the pods.').exactOptional(),
+  leaderZone: z
+    .string()
+    .max(63)
+    .describe(
+      'Zone (topology.kubernetes.io/zone) whose members lead while they are healthy. A change moves and restarts no pod.',
+    )
+    .exactOptional(),
 });
 
 const serviceAccount = z
@@ -201,6 +208,10 @@ export const clusterSpec = z
     rules(
       TLS_RULE,
       ...STANDBY_SPEC_RULES,
+      {
+        rule: '!has(self.storage.cql) || !has(self.scheduling) || !has(self.scheduling.leaderZone)',
+        message: 'scheduling.leaderZone cannot be combined with storage.cql, whose servers have no priorities',
+      },
       {
         rule: `has(self.storage.cql) || self.replicas in [${CLUSTER_SIZES.join(', ')}]`,
         fieldPath: '.replicas',

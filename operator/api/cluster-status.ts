@@ -8,7 +8,7 @@ import { bootstrapSource } from './bootstrap.ts';
 import { SECURITY_MODES, tlsStatus } from './security.ts';
 import { standbyStatus } from './standby.ts';
 
-/** The conditions of a cluster. Archiving needs `spec.backup`, and Replicating a standby. */
+/** The conditions of a cluster. The last three depend on the spec. */
 export const CONDITION_TYPES = [
   'Available',
   'Progressing',
@@ -18,6 +18,7 @@ export const CONDITION_TYPES = [
   'Stalled',
   'Archiving',
   'Replicating',
+  'LeaderInZone',
 ] as const;
 
 const memberId = z.string().regex(/^[0-9]{1,16}$/);
@@ -188,7 +189,7 @@ export const clusterStatus = z
       .max(16)
       .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['type'] })
       .describe(
-        'Conditions Available, Progressing and Degraded, and their summary for Helm, Flux and Argo CD: Ready, Reconciling and Stalled. With spec.backup, there is also the condition Archiving. A standby and its primary have the condition Replicating.',
+        'Conditions Available, Progressing and Degraded, and their summary for Helm, Flux and Argo CD: Ready, Reconciling and Stalled. With spec.backup, there is also the condition Archiving, and with spec.scheduling.leaderZone the condition LeaderInZone. A standby and its primary have the condition Replicating.',
       )
       .exactOptional(),
   })

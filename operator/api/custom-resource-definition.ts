@@ -62,8 +62,8 @@ const COLUMNS = [
   {
     name: 'Status',
     type: 'string',
-    jsonPath: '.status.conditions[?(@.type=="Progressing")].reason',
-    description: 'What the operator is doing.',
+    jsonPath: '.status.conditions[?(@.type=="Ready")].reason',
+    description: 'Settled, or why the cluster is not ready.',
   },
   {
     name: 'Archiving',

@@ -18,7 +18,7 @@ import {
   restoreReplicas,
 } from './kubernetes-actions.ts';
 import type { KubernetesTarget } from './kubernetes-actions.ts';
-import { labelMember, labelRole, restoreLabels } from './label-actions.ts';
+import { labelMember, labelPod, restoreLabels } from './label-actions.ts';
 import { applyMemberStep, askedMember, isMemberStep } from './member-actions.ts';
 import type { MemberStep } from './member-actions.ts';
 import { writeSecrets } from './secret-actions.ts';
@@ -49,7 +49,8 @@ export async function applyAction(target: ActionTarget, action: Step | Upkeep): 
     case 'label-member':
       return labelMember(target, action);
     case 'label-role':
-      return labelRole(target, action);
+    case 'flag-pod':
+      return labelPod(target, action);
     case 'restore-labels':
       return restoreLabels(target, action);
     case 'restore-replicas':

@@ -26,11 +26,14 @@ export async function labelMember(
   }
 }
 
-/** `label-role`. */
-export async function labelRole(target: KubernetesTarget, { podUid, leader }: Action<'label-role'>): Promise<void> {
-  const pod = target.objects.pods.find(({ metadata }) => metadata?.uid === podUid);
+/** `label-role` and `flag-pod`. */
+export async function labelPod(target: KubernetesTarget, action: Action<'label-role' | 'flag-pod'>): Promise<void> {
+  const pod = target.objects.pods.find(({ metadata }) => metadata?.uid === action.podUid);
   if (pod === undefined) return;
-  const labels = { [LABEL.role]: leader ? LEADER_ROLE : null };
+  const labels =
+    action.kind === 'flag-pod'
+      ? { [LABEL[action.flag]]: action.isSet ? 'true' : null }
+      : { [LABEL.role]: action.leader ? LEADER_ROLE : null };
   target.updateCache({ pods: await label<Pod>(target, podKind, pod, labels) });
 }
 

@@ -29,6 +29,7 @@ import type { ClusterObjects } from '../observe/cluster-objects.ts';
 import { findUnlabelled } from '../observe/find-unlabelled.ts';
 import { readAuthorities } from '../observe/members/member-authorities.ts';
 import { fetchMemberStatuses } from '../observe/members/member-statuses.ts';
+import { readZones } from '../observe/members/member-zones.ts';
 import { clusterKind } from '../observe/kinds.ts';
 import type { MemberPool, MemberTarget } from '../observe/members/member-pool.ts';
 import type { MemberTlsSource } from '../observe/members/member-tls.ts';
@@ -169,6 +170,7 @@ export class Reconciler {
       secretError: statuses.secretError ?? found.error,
       secrets: found.secrets,
       authorities: await readAuthorities(api, cluster, { signal }),
+      zones: await readZones(api, cluster, objects.pods, { signal }),
       unusableSecrets: optional.unusable,
       overdueRevocation: access.overdue,
       specError,

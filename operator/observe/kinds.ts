@@ -57,6 +57,7 @@ interface Ended {
 /** `status.containerStatuses`. */
 export interface ContainerStatus {
   readonly name?: string;
+  readonly ready?: boolean;
   readonly restartCount?: number;
   readonly state?: {
     readonly waiting?: { readonly reason?: string; readonly message?: string };
@@ -116,6 +117,7 @@ export const statefulSetKind = namespacedKind<StatefulSet>('apps/v1', 'StatefulS
 export const deploymentKind = namespacedKind('apps/v1', 'Deployment', 'deployments');
 export const podKind = namespacedKind<Pod>('v1', 'Pod', 'pods');
 export const claimKind = namespacedKind<Claim>('v1', 'PersistentVolumeClaim', 'persistentvolumeclaims');
+export const nodeKind: Kind = { apiVersion: 'v1', kind: 'Node', plural: 'nodes', namespaced: false };
 export const secretKind = namespacedKind<Secret>('v1', 'Secret', 'secrets');
 
 /** Kinds of which a cluster has a fixed set of objects, regardless of its members. */

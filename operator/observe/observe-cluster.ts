@@ -21,7 +21,7 @@ import { observeSecurity } from './members/observe-security.ts';
 import type { ReadSecrets } from './members/observe-security.ts';
 
 /** Everything besides the Kubernetes objects. */
-export interface Circumstances extends ReadSecrets, Pick<Observed, 'unusableSecrets' | 'overdueRevocation'> {
+export interface Circumstances extends ReadSecrets, Pick<Observed, 'unusableSecrets' | 'overdueRevocation' | 'zones'> {
   readonly freshClusterId: string;
   readonly answers: ReadonlyMap<string, Answer>;
   readonly secretError: string | null;
@@ -49,6 +49,7 @@ export function observeCluster(
     lastFailures,
     unusableSecrets = [],
     overdueRevocation = null,
+    zones,
     ...read
   }: Circumstances,
 ): Observed {
@@ -97,6 +98,7 @@ export function observeCluster(
     answers: new Map([...answers].map(([name, answer]) => [name, withAdvice(cluster, answer)])),
     unusableSecrets,
     overdueRevocation,
+    zones,
     ...observeSecurity(cluster, objects, { ...read, now }),
     secretError,
     lastFailures,

@@ -6,7 +6,7 @@ import { ownsAll } from '../kubernetes/field-ownership.ts';
 import type { ObservedPod, ObservedStatefulSet } from '../plan/observed.ts';
 import { inWordsOfValues } from '../resources/archive-advice.ts';
 import { CLASS_ANNOTATION, classNameOf, memberStatefulSet } from '../resources/member-stateful-set.ts';
-import { FIELD_MANAGER, LABEL, LEADER_ROLE, TEMPLATE_HASH_ANNOTATION } from '../resources/names.ts';
+import { FIELD_MANAGER, LABEL, LEADER_ROLE, POD_FLAGS, TEMPLATE_HASH_ANNOTATION } from '../resources/names.ts';
 import { templateHash, unhashedTemplate } from '../resources/pod-template.ts';
 import type { Pod, StatefulSet } from './kinds.ts';
 import { memberIdOf, memberOf } from './members/member-objects.ts';
@@ -57,6 +57,7 @@ export function observePod(
     templateHash: hashOf(pod),
     oldRevision: set !== undefined && !isDrifted(cluster, set) && isOldRevision(pod, set),
     leaderLabel: pod.metadata?.labels?.[LABEL.role] === LEADER_ROLE,
+    flags: POD_FLAGS.filter((flag) => pod.metadata?.labels?.[LABEL[flag]] !== undefined),
     memberId: memberIdOf(pod),
   };
 }

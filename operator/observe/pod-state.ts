@@ -1,6 +1,7 @@
 /**
  * Derives the state of a pod from its status. Knows nothing of the member inside.
  */
+import { EXIT } from '../../src/exit/exit-code.ts';
 import type { ObservedPod } from '../plan/observed.ts';
 import { CONTAINER, INIT_CONTAINER } from '../resources/names.ts';
 import type { ContainerStatus, Pod } from './kinds.ts';
@@ -11,6 +12,9 @@ const STARTING = new Set(['ContainerCreating', 'PodInitializing', 'Pulling', '']
 /** A server answers within this time after the start of its container. */
 export const START_MILLIS = 30_000;
 
+/** A deleted pod is gone within this time after its grace period. */
+const END_MILLIS = 30_000;
+
 /** What a pod does not say itself. */
 export interface PodContext {
   /** The current time, in RFC 3339. */
@@ -19,15 +23,42 @@ export interface PodContext {
   readonly podErrors: ReadonlyMap<string, string>;
 }
 
-type State = Pick<ObservedPod, 'state' | 'error' | 'overdue' | 'restoreFailed'>;
+type State = Pick<
+  ObservedPod,
+  'state' | 'error' | 'overdue' | 'restoreFailed' | 'serverReady' | 'lastEnd' | 'refusesVolume' | 'hung'
+>;
 
 /** The state, and the error if the pod does not run. */
 export function podStateOf(pod: Pod, context?: PodContext): State {
-  const own = ownStateOf(pod);
+  const now = Date.parse(context?.now ?? '');
+  const own = { ...ownStateOf(pod), ...hungState(pod, now) };
   if (own.state === 'starting') return { ...own, error: context?.podErrors.get(pod.metadata?.name ?? '') ?? null };
-  const container = pod.status?.containerStatuses?.find(({ name }) => name === CONTAINER);
-  const age = Date.parse(context?.now ?? '') - Date.parse(container?.state?.running?.startedAt ?? '');
-  return own.state === 'running' && age >= START_MILLIS ? { ...own, overdue: true } : own;
+  const server = pod.status?.containerStatuses?.find(({ name }) => name === CONTAINER);
+  return { ...own, ...serverState(own, server ?? {}, now) };
+}
+
+function serverState(pod: State, { state = {}, lastState = {}, ready }: ContainerStatus, now: number): Partial<State> {
+  const ended = state.terminated ?? lastState.terminated;
+  if (pod.state === 'failing') return ended?.exitCode === EXIT.identity ? { refusesVolume: true } : {};
+  const lastEnd = ended === undefined ? null : describeEnd(ended);
+  const isUnready = pod.state === 'running';
+  return {
+    ...(lastEnd === null ? {} : { lastEnd }),
+    ...(isUnready && ready === true ? { serverReady: true } : {}),
+    ...(isUnready && now - Date.parse(state.running?.startedAt ?? '') >= START_MILLIS ? { overdue: true } : {}),
+  };
+}
+
+function hungState({ metadata = {}, spec }: Pod, now: number): Pick<State, 'hung'> {
+  // The deletion timestamp is the end of the grace period.
+  const { name = '', namespace = '', deletionTimestamp, finalizers = [] } = metadata;
+  const isLate = now - Date.parse(deletionTimestamp ?? '') >= END_MILLIS;
+  if (!isLate) return {};
+  const remedy =
+    finalizers.length > 0
+      ? `Check the controllers of its finalizers: ${finalizers.join(', ')}`
+      : `Its volume or its node ${spec?.nodeName ?? ''} may hang. Repair or shut down that node. If the pod stays, run "kubectl delete pod ${name} --namespace ${namespace} --force"`;
+  return { hung: `pod ${name} does not end, although its grace period is over. ${remedy}` };
 }
 
 function ownStateOf({ spec, status = {} }: Pod): State {
@@ -84,9 +115,11 @@ function describeEnd(ended: {
   readonly reason?: string;
   readonly message?: string;
 }): string | null {
+  // The kernel kills without warning, so the log does not have the cause.
+  const isOutOfMemory = ended.reason === 'OOMKilled';
   return describe(
     `${ended.reason ?? 'Ended'} (exit code ${ended.exitCode ?? 'unknown'})`,
-    lastMessage(ended.message ?? ''),
+    isOutOfMemory ? 'it ran out of memory; raise the memory in spec.resources' : lastMessage(ended.message ?? ''),
   );
 }
 

@@ -8,6 +8,7 @@
  * comes from a new observation.
  */
 import type { ClusterCondition, ClusterStatus, CONDITION_TYPES } from '../api/cluster-status.ts';
+import type { PodFlag } from '../resources/names.ts';
 
 /** Safe at any time and in any order. One that fails blocks neither the others nor the step. */
 export type Upkeep =
@@ -64,6 +65,14 @@ export type Upkeep =
    * pod template.
    */
   | { readonly kind: 'label-member'; readonly member: string; readonly memberId: number }
+  /** Sets or removes one of `POD_FLAGS` on the member's pod. */
+  | {
+      readonly kind: 'flag-pod';
+      readonly member: string;
+      readonly podUid: string;
+      readonly flag: PodFlag;
+      readonly isSet: boolean;
+    }
   /** Sets or removes `graveyar.dev/role: leader` on the member's pod. */
   | { readonly kind: 'label-role'; readonly member: string; readonly podUid: string; readonly leader: boolean };
 

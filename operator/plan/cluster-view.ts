@@ -8,7 +8,7 @@
  */
 import type { ConfiguredMember, MemberAnswer, Quarantine } from './observed.ts';
 import type { Slot, Slots } from './slot.ts';
-import { answerIn } from './slot.ts';
+import { answerIn, stuckReason, unavailableReason } from './slot.ts';
 
 /** A member of the configuration, and its slot. */
 export interface ViewedMember extends Omit<ConfiguredMember, 'healthy'> {
@@ -74,6 +74,15 @@ export function viewCluster(clusterId: string, slots: Slots): ClusterView | null
   };
 }
 
+/** Says why a member is unhealthy. If it finds no fault itself, the leader knows the cause. */
+export function unhealthyReason({ slot, present, active, stuck, quarantine, reportedHealthy }: ViewedMember): string {
+  const own = unavailableReason(slot);
+  if (!present) return reportedHealthy ? `${own}, but the leader reports it as healthy` : own;
+  if (reportedHealthy || quarantine !== null || slot?.pod?.state !== 'ready' || slot.pod.deleting) return own;
+  if (stuck !== null) return stuckReason(stuck);
+  return `${own}, and ${active === true ? 'has not caught up' : 'does not answer the leader'}`;
+}
+
 function believedLeader(answers: readonly MemberAnswer[]): MemberAnswer | null {
   const leaders = answers.filter(({ role }) => role === 'leader').sort((a, b) => b.term - a.term);
   const leader = leaders[0];
@@ -90,7 +99,7 @@ function viewMember(member: ConfiguredMember, leader: MemberAnswer, slots: Slots
   const answer = slot === undefined ? null : answerIn(leader.clusterId, slot);
   const present = answer?.memberId === member.id && answer.role !== 'removed';
   const quarantine = present ? answer.quarantine : null;
-  const stuck = present ? (answer.stuck ?? null) : null;
+  const stuck = present ? (answer.stuck ?? member.stuck ?? null) : null;
   // The leader may not know of either yet, and an older leader never learns that a member is stuck.
   const reportedHealthy = member.healthy === true && quarantine === null && stuck === null;
   const follows = present && answer.term === leader.term && answer.leaderId === leader.memberId;

@@ -4,6 +4,7 @@
  * Progressing: the operator is changing something or waits to.
  * Degraded: something is wrong.
  * Archiving: the archive of `spec.backup` is up to date.
+ * LeaderInZone: the leader runs in `spec.scheduling.leaderZone`.
  * Ready, Reconciling and Stalled summarise the first three.
  *
  * `lastTransitionTime` changes only with the status of a condition.
@@ -15,6 +16,7 @@ import { majority } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { hasFailed } from './concern.ts';
 import type { Intent, Situation } from './concern.ts';
+import { mayHaveLeader } from './report/quorum-lost.ts';
 import { readinessVerdicts, summaryOf } from './report/readiness.ts';
 
 /** The limit of the API server. */
@@ -37,6 +39,7 @@ export function conditionsOf(
     ['Degraded', degraded(view, intent, problems)],
     ...readinessVerdicts(situation.observed, { available: availability, pending, advances, problems }),
     ...archivingVerdicts(situation.observed, view?.leader.slot?.answer, availability),
+    ...zoneVerdicts(situation, view),
   ]);
 }
 
@@ -53,7 +56,8 @@ export function datedConditions(
   });
 }
 
-function available({ slots, observed }: Situation, view: ClusterView | null): Verdict {
+function available(situation: Situation, view: ClusterView | null): Verdict {
+  const { observed } = situation;
   if (view !== null) {
     const { leader, voters } = view;
     if (leader.slot?.pod?.state !== 'ready') {
@@ -78,12 +82,36 @@ function available({ slots, observed }: Situation, view: ClusterView | null): Ve
       message: 'the operator cannot query the members: a Secret is unreadable',
     };
   }
-  const all = [...slots.values()];
-  if (all.some(({ pod }) => pod?.state === 'ready') && all.every(({ answer }) => answer.kind === 'unreachable')) {
-    const message = 'pods are ready, but the operator cannot reach any of them; check network policies';
+  if (mayHaveLeader(situation, observed.resource.status.clusterId)) {
+    const message = 'the operator reaches too few members to confirm a leader; check network policies';
     return { status: 'Unknown', reason: 'MembersUnreachable', message };
   }
   return { status: 'False', reason: 'NoLeader', message: 'no leader has a majority' };
+}
+
+function zoneVerdicts({ observed: { zones } }: Situation, view: ClusterView | null): Verdicts {
+  if (zones === undefined) return [];
+  const verdict = (status: Verdict['status'], reason: string, message: string): Verdicts => [
+    ['LeaderInZone', { status, reason, message }],
+  ];
+  if (view === null) return verdict('Unknown', 'NoLeader', 'no leader is confirmed');
+  const { preferred, ofMembers, error } = zones;
+  const inZone = view.voters.filter(({ name }) => ofMembers.get(name) === preferred).map(({ name }) => name);
+  if (inZone.includes(view.leader.name)) return verdict('True', 'InZone', `${view.leader.name} leads in ${preferred}`);
+  if (error !== null) return verdict('Unknown', 'ZoneUnknown', error);
+  if (inZone.length > 0) {
+    const message = `${inZone.join(' or ')} will lead once it has been healthy and up to date for a while; servers before 0.5.0 ignore the zone`;
+    return verdict('False', 'AwaitingTransfer', message);
+  }
+  const places = view.voters.map(({ name }) => `${name} in ${ofMembers.get(name) ?? 'no zone'}`);
+  return verdict('False', 'NoVoterInZone', `no voter runs in ${preferred}: ${places.join(', ')}`);
+}
+
+/** Says why servers have restarted, as the end of a message. The text is empty if none has. */
+export function restartNotes(pods: readonly { readonly name: string; readonly lastEnd?: string }[]): string {
+  return pods
+    .map(({ name, lastEnd }) => (lastEnd === undefined ? '' : `; ${name} restarted after ${lastEnd}`))
+    .join('');
 }
 
 function progressing({ observed }: Situation, view: ClusterView | null, intent: Intent | null): Verdict {
@@ -103,7 +131,10 @@ function progressing({ observed }: Situation, view: ClusterView | null, intent: 
 function degraded(view: ClusterView | null, intent: Intent | null, problems: readonly Problem[]): Verdict {
   const summary = summaryOf(problems);
   if (summary !== null) return { status: 'True', ...summary };
-  if (view !== null) return { status: 'False', reason: 'Healthy', message: 'every member is healthy' };
+  if (view !== null) {
+    const restarts = restartNotes(view.voters.map(({ name, slot }) => ({ ...slot?.pod, name })));
+    return { status: 'False', reason: 'Healthy', message: `every member is healthy${restarts}` };
+  }
   // Without a leader, only a cluster that is not bootstrapped yet can be free of problems.
   const message = `the cluster is not bootstrapped yet${intent === null ? '' : `: ${intent.message}`}`;
   return { status: 'False', reason: 'NotBootstrapped', message };

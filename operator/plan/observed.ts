@@ -12,6 +12,7 @@
 import type { BootstrapSource } from '../api/bootstrap.ts';
 import type { ClusterStatus } from '../api/cluster-status.ts';
 import type { SecurityMode } from '../api/security.ts';
+import type { PodFlag } from '../resources/names.ts';
 import type { ObservedInspection } from './fork/inspection.ts';
 import type { SecretTask } from './secrets.ts';
 import type { TlsStatus } from '../api/security.ts';
@@ -113,6 +114,19 @@ export interface ObservedPod {
   readonly error: string | null;
   /** Set if it is `running`, and has had the time that a start takes. */
   readonly overdue?: true;
+  /**
+   * Set if it is `running`, but its server was ready at the last report: its node is silent, or
+   * another container is not ready.
+   */
+  readonly serverReady?: true;
+  /** How its previous server ended, for messages. This is set only while another one runs. */
+  readonly lastEnd?: string;
+  /** Set if its server has ended because the volume is a copy, or was rolled back. */
+  readonly refusesVolume?: true;
+  /** Set if it is being deleted, and should have ended. The text has the remedy. */
+  readonly hung?: string;
+  /** The labels of `POD_FLAGS` that it has. */
+  readonly flags?: readonly PodFlag[];
   /** Set if its restore has failed and has not succeeded since, so its server has never run. */
   readonly restoreFailed?: true;
   /** The template that it was created from, by the same annotation. Null counts as outdated. */
@@ -187,6 +201,8 @@ export interface ConfiguredMember {
   readonly matchIndex: number | null;
   /** The free space of its disk, as it reports; null: unknown. */
   readonly disk: { readonly level: string; readonly freeBytes: number; readonly reserveBytes: number } | null;
+  /** Why it is stuck, as it has told the answering member. */
+  readonly stuck?: string | null;
   /** It responds to the leader and has caught up. Null: the answering member does not lead. */
   readonly healthy: boolean | null;
 }
@@ -233,6 +249,8 @@ export interface MemberAnswer {
   readonly quarantine: Quarantine | null;
   /** Why it makes no progress. This is not set if it is not stuck, or too old to say so. */
   readonly stuck?: string;
+  /** Why it is not ready, for messages. This is not set if it is ready, or too old to say why. */
+  readonly notReady?: string;
   readonly members: readonly ConfiguredMember[];
   /** This is not set if the member knows of no archive. */
   readonly archive?: ObservedArchive;
@@ -287,6 +305,15 @@ export interface UnusableSecret {
   readonly message: string;
 }
 
+/** `spec.scheduling.leaderZone`, and where the members run. */
+export interface ObservedZones {
+  readonly preferred: string;
+  /** By member name. Null means that its node has no zone. A missing member's zone is unknown. */
+  readonly ofMembers: ReadonlyMap<string, string | null>;
+  /** Why a node cannot be read, or null if all were read. */
+  readonly error: string | null;
+}
+
 /** Everything that is observed of a cluster. */
 export interface Observed {
   /** Time of the observation, RFC 3339 with whole seconds (`2026-05-04T03:02:01Z`). */
@@ -311,6 +338,8 @@ export interface Observed {
   readonly strayClaims: readonly string[];
   /** This is not set if there are no inspections. */
   readonly inspections?: readonly ObservedInspection[];
+  /** This is not set if the spec prefers no zone. */
+  readonly zones?: ObservedZones | undefined;
   readonly extraClaims: readonly ObservedExtraClaim[];
   /** By member name, for every StatefulSet and pod. A missing one counts as unreachable. */
   readonly answers: ReadonlyMap<string, Answer>;

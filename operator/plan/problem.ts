@@ -4,15 +4,17 @@
 import { hadMembers, isFormed } from '../api/cluster-status.ts';
 import { claimName } from '../resources/names.ts';
 import type { Problem, Upkeep } from './action.ts';
+import { unhealthyReason } from './cluster-view.ts';
 import type { ClusterView, ViewedMember } from './cluster-view.ts';
 import type { Intent, Situation } from './concern.ts';
 import { isPreparingFork } from './fork/prepare-fork.ts';
+import type { ObservedPod } from './observed.ts';
 import { clusterIdsOf } from './steps/bootstrap.ts';
 import { fullStopRefusal } from './steps/full-stop.ts';
 import { isReplaceable } from './steps/lost-volume.ts';
 import { lateCorrection, restoreFailure } from './steps/restore.ts';
-import { lacksVolumes, quorumLost, RESTORE } from './report/quorum-lost.ts';
-import { answerIn, isFailing, isForeign, unavailableReason } from './slot.ts';
+import { lacksVolumes, mayHaveLeader, quorumLost, RESTORE } from './report/quorum-lost.ts';
+import { answerIn, isFailing, isForeign, unavailableReasons } from './slot.ts';
 
 /** What is planned now. Only failures of these actions are reported. */
 interface Planned {
@@ -38,6 +40,7 @@ export function problemsOf(
     strayClaims(situation),
     clusterId === null ? lostBeforeAdoption(situation) : null,
     view === null && clusterId !== null ? noLeader(situation, clusterId) : null,
+    hungPods(situation.observed.pods),
     failedStep(situation, intent),
     failedUpkeep(situation, upkeep),
     ...(view === null ? [] : [...fullDisks(view), ...unhealthyMembers(situation, view)]),
@@ -122,7 +125,9 @@ function lostBeforeAdoption(situation: Situation): Problem | null {
   const { resource } = situation.observed;
   const all = [...situation.slots.values()];
   const [kept, other] = clusterIdsOf(all);
-  if (kept !== undefined && other === undefined && lacksVolumes(situation, kept)) return quorumLost(situation, kept);
+  if (kept !== undefined && other === undefined && lacksVolumes(situation, kept)) {
+    return mayHaveLeader(situation, kept) ? null : quorumLost(situation, kept);
+  }
   if (!isFormed(resource.status) || all.length === 0 || all.some(({ answer }) => answer.kind !== 'waiting'))
     return null;
   return {
@@ -138,6 +143,10 @@ function noLeader(situation: Situation, clusterId: string): Problem | null {
   if (observed.secretError !== null) return null;
   const { status } = observed.resource;
   const all = [...slots.values()];
+  if (mayHaveLeader(situation, clusterId)) {
+    const message = `the operator cannot confirm a leader, but the cluster may be serving. ${unavailableReasons(all)}. Check the nodes, the certificates, and the network policies between the operator and the pods`;
+    return { reason: 'MembersUnreachable', message };
+  }
   const hasData = all.some(({ answer }) => answer.kind === 'member' && answer.clusterId === clusterId);
   if (hasData) return hadMembers(status.members) ? quorumLost(situation, clusterId) : null;
   const waiting = all.filter(({ answer }) => answer.kind === 'waiting');
@@ -151,6 +160,12 @@ function noLeader(situation: Situation, clusterId: string): Problem | null {
   if (bootstrapMember?.answer.kind !== 'waiting' || String(bootstrapMember.answer.memberId) === id) return null;
   const message = `${name} (${id}) lost its volume while it bootstrapped cluster ${clusterId}. Bootstrapping again could hide lost data: if nothing was written yet, delete the GraveyarCluster and create it again`;
   return { reason: 'BootstrapMemberLost', message, lasts: true };
+}
+
+/** Returns null if all deleted pods end in time. */
+export function hungPods(pods: readonly Pick<ObservedPod, 'hung'>[]): Problem | null {
+  const hung = pods.flatMap((pod) => pod.hung ?? []);
+  return hung.length === 0 ? null : { reason: 'PodStuckTerminating', message: hung.join('; ') };
 }
 
 function failedStep({ observed: { lastFailures } }: Situation, intent: Intent | null): Problem | null {
@@ -171,6 +186,7 @@ const UPKEEP: Readonly<Record<Upkeep['kind'], string | null>> = {
   'restore-labels': 'cannot restore removed labels',
   'label-member': 'cannot label members',
   'label-role': 'cannot label the leader',
+  'flag-pod': 'cannot label pods',
   'untie-volume': 'cannot protect volumes from the deletion of their StatefulSets',
   'set-claim-owner': 'cannot apply storage.whenDeleted to the volumes',
   'resize-claim': null,
@@ -204,7 +220,7 @@ function mebibytes(bytes: number): string {
 function unhealthyMembers({ observed }: Situation, view: ClusterView): Problem[] {
   const unhealthy = view.voters.filter(({ healthy }) => !healthy);
   if (unhealthy.length === 0) return [];
-  const how = unhealthy.map(({ name, slot }) => `${name}: ${unavailableReason(slot)}`).join('; ');
+  const how = unhealthy.map((voter) => `${voter.name}: ${unhealthyReason(voter)}`).join('; ');
   const message = `${unhealthy.length} of ${view.voters.length} voters are unhealthy. ${how}`;
   const quarantined = unhealthy.filter(({ quarantine }) => quarantine !== null);
   const lasts = unhealthy.some(({ slot }) => isFailing(slot));
@@ -247,9 +263,9 @@ function failingPods({ slots }: Situation, but: ReadonlySet<string>): Problem | 
     return !pod.deleting && (pod.state === 'failing' || pod.error !== null);
   });
   if (failing.length === 0) return null;
-  const message = failing.map((slot) => `${slot.name}: ${unavailableReason(slot)}`).join('; ');
+  const message = unavailableReasons(failing);
   // The server's own advice is a command, which cannot be run in these pods.
-  const isCopy = failing.some(({ pod }) => pod?.error?.includes('belongs to owner') === true);
+  const isCopy = failing.some(({ pod }) => pod?.refusesVolume === true);
   const advice = '. If the volumes are copies, create the GraveyarCluster with spec.bootstrap.fromVolumes';
   return { reason: 'PodsNotRunning', message: isCopy ? message + advice : message, lasts: failing.some(isFailing) };
 }
@@ -264,6 +280,6 @@ function mutePods({ slots, observed }: Situation, but: ReadonlySet<string>): Pro
     return pod.overdue === true || pod.state === 'ready';
   });
   if (mute.length === 0 || observed.secretError !== null) return null;
-  const how = mute.map((slot) => `${slot.name}: ${unavailableReason(slot)}`).join('; ');
+  const how = unavailableReasons(mute);
   return { reason: 'MembersUnreachable', message: `${how}. Check the certificates and the network policies` };
 }

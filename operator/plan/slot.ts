@@ -2,7 +2,9 @@
  * Slots of a cluster. A slot is a StatefulSet, its pod, its volume claim and the process that
  * answers there, joined by member name. Each part can be missing.
  */
+import { describeStuck } from '../../src/domain/member/stuck.ts';
 import { memberNumber } from '../resources/names.ts';
+import type { PodFlag } from '../resources/names.ts';
 import type { Answer, MemberAnswer, Observed, ObservedClaim, ObservedPod, ObservedStatefulSet } from './observed.ts';
 
 export interface Slot {
@@ -86,33 +88,54 @@ export function isFailing(slot: Slot | undefined): boolean {
   return pod === null ? (statefulSet?.podError ?? null) !== null : !pod.deleting && pod.state === 'failing';
 }
 
-const STUCK_CAUSES: ReadonlyMap<string, string> = new Map([
-  ['log', 'its disk does not store log entries'],
-  ['state', 'it does not apply its log'],
-  ['leader', 'it does not reach a leader'],
-  ['behind', 'it does not keep up with the leader'],
-]);
+/** Returns whether its pod has this label. */
+export function hasFlag(slot: Slot | undefined, flag: PodFlag): boolean {
+  return slot?.pod?.flags?.includes(flag) === true;
+}
 
-/** Explains the cause that a stuck member reports. Later servers may know other causes. */
+/** Its server was ready at the kubelet's last report, which it is only while it has a leader. */
+export function isServerReady({ pod }: Slot): boolean {
+  return pod?.state === 'ready' || pod?.serverReady === true;
+}
+
+/** Its server runs as far as Kubernetes knows, but does not answer the operator. */
+export function isUnseen({ pod, answer }: Slot): boolean {
+  return answer.kind === 'unreachable' && (pod?.state === 'ready' || pod?.state === 'running');
+}
+
+/** Explains the cause that a stuck member reports. */
 export function stuckReason(cause: string): string {
-  const meaning = STUCK_CAUSES.get(cause);
-  return `it is stuck (${cause})${meaning === undefined ? '' : `: ${meaning}`}`;
+  return `it is stuck: ${describeStuck(cause)}`;
 }
 
 /** Why the member does not answer or is not healthy, in one phrase. */
 export function unavailableReason(slot: Slot | undefined): string {
   if (slot === undefined) return 'Kubernetes has no object of it';
-  const { statefulSet, pod, claim, answer } = slot;
+  const { statefulSet, pod, claim } = slot;
   if (claim?.phase === 'Lost') return 'its volume is lost';
   if (pod === null) return statefulSet?.podError ?? 'it has no pod';
   if (claim?.pendingError !== undefined) return claim.pendingError.message;
-  if (pod.deleting) return 'its pod is being deleted';
+  if (pod.deleting) return pod.hung === undefined ? 'its pod is being deleted' : 'its pod does not end';
   if (pod.error !== null) return `its pod does not run: ${pod.error}`;
   if (pod.state === 'unscheduled') return 'its pod is not scheduled';
   if (pod.state === 'starting') return 'its pod is starting';
+  return pod.lastEnd === undefined ? serverReason(slot) : `${serverReason(slot)} (it restarted after ${pod.lastEnd})`;
+}
+
+function serverReason({ pod, claim, answer }: Slot): string {
   if (answer.kind === 'unreachable') return `the operator cannot reach it: ${answer.reason}`;
   if (answer.kind === 'waiting') return 'it waits to join, with an empty volume';
   if (answer.quarantine !== null) return `it is quarantined (${answer.quarantine.text})`;
   if (answer.stuck !== undefined) return stuckReason(answer.stuck);
-  return pod.state === 'ready' ? 'it lags behind the leader or follows another one' : 'it is not ready';
+  if (answer.notReady !== undefined) return `it is not ready: ${answer.notReady}`;
+  if (claim?.deleting === true) return 'its volume claim is being deleted';
+  if (answer.leaderId === null) return 'it knows no leader';
+  if (pod?.state !== 'ready') return 'its pod is not ready';
+  const leader = answer.members.find(({ id }) => id === answer.leaderId)?.name ?? answer.leaderId;
+  return answer.role === 'leader' ? 'it reports that it leads' : `it follows ${leader}`;
+}
+
+/** Describes each of these members by {@link unavailableReason}. */
+export function unavailableReasons(slots: Iterable<Slot>): string {
+  return [...slots].map((slot) => `${slot.name}: ${unavailableReason(slot)}`).join('; ');
 }

@@ -33,7 +33,6 @@ export function statusOf(
   const hasBegun = (decided?.forkMember ?? forkMember ?? clusterId) !== undefined;
   const bootstrap = resource.status.bootstrap ?? (hasBegun ? resource.bootstrap : undefined);
   const volumeSize = reachedSize(situation);
-  const ready = view?.voters.filter((voter) => voter.present && voter.slot?.pod?.state === 'ready').length;
   return {
     observedGeneration: resource.generation,
     ...(clusterId === undefined ? {} : { clusterId }),
@@ -45,7 +44,7 @@ export function statusOf(
     ...(decided ?? {}),
     ...(view === null ? {} : { leader: view.leader.name }),
     replicas: view?.voters.length ?? replicas ?? 0,
-    readyReplicas: ready ?? 0,
+    readyReplicas: readyVoters(situation, view),
     selector: clusterSelectorText(resource.name),
     ...(volumeSize === undefined ? {} : { volumeSize }),
     ...securityOf(situation),
@@ -54,6 +53,14 @@ export function statusOf(
     members: membersOf(situation, view),
     conditions: conditionsOf(situation, view, intent, problems),
   };
+}
+
+/** Counts by the kubelets' reports, so a voter that the operator cannot reach counts too. */
+function readyVoters({ observed, slots }: Situation, view: ClusterView | null): number {
+  const voters =
+    view?.voters.filter(({ present, reportedHealthy }) => present || reportedHealthy) ??
+    remembered(observed.resource.status).filter(({ role }) => role === 'voter');
+  return voters.filter(({ name }) => slots.get(name)?.pod?.state === 'ready').length;
 }
 
 /**

@@ -10,6 +10,7 @@ import type { Observed } from './observed.ts';
 import type { Slot } from './slot.ts';
 import { awaitSize, resizeUpkeep } from './volume-size.ts';
 import { driftUpkeep } from './steps/drift.ts';
+import { flagUpkeep } from './steps/pod-flags.ts';
 import { awaitRetention, retentionUpkeep } from './retention.ts';
 
 /**
@@ -23,6 +24,7 @@ export function upkeepOf(situation: Situation, clusterId: string | null, view: C
   const labels = [...slots.values()].flatMap((slot) => [
     ...memberLabel(slot, clusterId),
     ...(view === null ? [] : roleLabel(slot, view)),
+    ...flagUpkeep(situation, view, slot),
   ]);
   return [
     ...secrets,

@@ -3,7 +3,8 @@
  *
  * This includes the only member of a cluster: a budget of zero would block every drain of its node
  * forever. Pods that are not ready can only be evicted while the budget is met (IfHealthyBudget),
- * as they still have a vote. Servers over a database have none.
+ * as they still have a vote. Servers over a database have none. The budget leaves out the sick pods
+ * that the plan has labelled as evictable.
  *
  * Members need `minAvailable`. For `maxUnavailable`, Kubernetes counts the replicas of the owners
  * of existing pods. Each member has its own StatefulSet, so a member without a pod would not count
@@ -13,7 +14,7 @@ import type { V1PodDisruptionBudget } from '@kubernetes/client-node';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { ownedMetadata } from './built-object.ts';
 import type { Built } from './built-object.ts';
-import { clusterSelector } from './names.ts';
+import { clusterSelector, LABEL } from './names.ts';
 
 /** The budget, with the name of the cluster. */
 export function disruptionBudget(cluster: GraveyarCluster): Built<V1PodDisruptionBudget> {
@@ -21,14 +22,19 @@ export function disruptionBudget(cluster: GraveyarCluster): Built<V1PodDisruptio
   // Learners have ready pods too. A replacement has the name of the member that it replaces.
   const names = new Set(cluster.status?.members?.map((member) => member.name));
   const pods = Math.max(cluster.spec.replicas, names.size);
+  // IfHealthyBudget never counts a minimum of 0 as met.
+  const policy = pods === 1 ? 'AlwaysAllow' : 'IfHealthyBudget';
   return {
     apiVersion: 'policy/v1',
     kind: 'PodDisruptionBudget',
     metadata: ownedMetadata(cluster.metadata, name),
     spec: {
-      selector: { matchLabels: clusterSelector(name) },
+      selector: {
+        matchLabels: clusterSelector(name),
+        matchExpressions: [{ key: LABEL.evictable, operator: 'DoesNotExist' }],
+      },
       ...(cluster.spec.storage.cql === undefined
-        ? { minAvailable: pods - 1, unhealthyPodEvictionPolicy: 'IfHealthyBudget' }
+        ? { minAvailable: pods - 1, unhealthyPodEvictionPolicy: policy }
         : { maxUnavailable: 1, unhealthyPodEvictionPolicy: 'AlwaysAllow' }),
     },
   };

@@ -23,7 +23,18 @@ export const LABEL = {
   role: 'graveyar.dev/role',
   /** The role of a Service: `rw`, `r` or `peers`. */
   service: 'graveyar.dev/service',
+  /** On a sick pod that the disruption budget does not protect. */
+  evictable: 'graveyar.dev/evictable',
+  /** On a pod whose member shall raise its priority for leadership. */
+  preferredLeader: 'graveyar.dev/preferred-leader',
 } as const;
+
+/** The labels that the operator sets to "true" on running pods, and removes again. */
+export const POD_FLAGS = ['evictable', 'preferredLeader'] as const;
+export type PodFlag = (typeof POD_FLAGS)[number];
+
+/** The zone of a node. Kubernetes 1.35 and later copy this label to the node's pods. */
+export const ZONE_LABEL = 'topology.kubernetes.io/zone';
 
 /** Value of {@link LABEL.role}. */
 export const LEADER_ROLE = 'leader';

@@ -136,6 +136,8 @@ export interface ClusterState extends Pick<ClusterMember, 'stuck' | 'snapshot'> 
    * `unsynced-database`: it runs with `--cql-accept-unsynced`.
    */
   readonly risks: readonly string[];
+  /** Why the answering member is not ready, as text for people. Only `status` reports it. */
+  readonly notReady?: string | undefined;
   /** True if the members are servers over one CQL database. They do not vote. */
   readonly sharesDatabase?: boolean | undefined;
   /** A learner has all events that were acknowledged this long ago. Not set on other members. */

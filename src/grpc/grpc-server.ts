@@ -72,6 +72,7 @@ export interface GrpcServerOptions {
     readonly forwardTls: TlsSource | null;
     /** See `ClusterState.risks`. Default: none. */
     readonly risks?: readonly string[];
+    readonly readiness?: ServedCluster['readiness'];
     /** Without this, the server sends no records, and has no archive. */
     readonly backups?: Backups;
   };
@@ -257,7 +258,7 @@ function callContext(
 
 function clusterOf({ cluster, clock, logger, tlsOptional }: GrpcServerOptions): ServedCluster | null {
   if (cluster === undefined) return null;
-  const { admin, forwardTls, risks = [], backups } = cluster;
+  const { admin, forwardTls, risks = [], backups, readiness } = cluster;
   const connections = new LeaderConnections(forwardTls, clock, logger, tlsOptional);
-  return { admin, risks, backups, forwarder: new Forwarder(admin, connections, clock) };
+  return { admin, risks, backups, readiness, forwarder: new Forwarder(admin, connections, clock) };
 }

@@ -39,7 +39,7 @@ import { createSubscriptionMetrics } from '../telemetry/metrics/subscription-met
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure, listenFailure } from '../exit/failure.ts';
 import { keepIdleTime } from './resources/idle-time.ts';
-import { LeaderLabel } from './kubernetes/leader-label.ts';
+import { LeaderLabel, priorityOf } from './kubernetes/leader-label.ts';
 import { PodApi } from './kubernetes/pod-api.ts';
 import { apiServerAddress } from './kubernetes/service-account.ts';
 import { LeaderContact } from './leader-contact.ts';
@@ -151,7 +151,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     started.projections = projections;
     createProjectionMetrics(registry, () => projections.measure());
 
-    const served = { pipeline, groups, projections, node, tls, access, risks, backups };
+    const served = { pipeline, groups, projections, node, tls, access, risks, backups, readiness };
     grpc = grpcServer(settings, context, { ...served, registry, descriptors, memory, accounts });
     await reportMissingHooks(logger);
     const bound = await listenForClients(grpc, settings);
@@ -165,7 +165,10 @@ export async function startServer(settings: Settings, context: ServerContext): P
     const isReady = (): boolean => readiness.notReady === null;
     started.stopComparing = watchOlderMembers({ node, pipeline, access, isReady, clock, logger });
     void reportInherited(node.store, logger);
-    label?.follow(node.admin);
+    label?.follow(node.admin, (isPreferred) => {
+      // A member that is stopping keeps the lowest priority.
+      if (!readiness.stopped) node.admin.setPriority(priorityOf(settings.leaderPriority, isPreferred));
+    });
     started.label = label;
     return {
       failed: node.store.failed,
@@ -289,6 +292,7 @@ interface GrpcParts {
   readonly tls: ServerTls;
   readonly access: AccessControl;
   readonly risks: readonly string[];
+  readonly readiness: Readiness;
   readonly backups: ServedBackups;
 }
 
@@ -307,6 +311,7 @@ function grpcServer(
     accounts,
     access,
     risks,
+    readiness,
     backups,
   }: GrpcParts,
 ): GrpcServer {
@@ -322,7 +327,7 @@ function grpcServer(
     port: settings.port,
     observer: createCallMetrics(registry),
     onFatal,
-    cluster: { admin: node.admin, forwardTls: tls.forwarding, risks, backups },
+    cluster: { admin: node.admin, forwardTls: tls.forwarding, risks, backups, readiness },
     more: (parts, context) => kurrentMethods(parts, context, { omitsCaughtUp: settings.kurrentOmitCaughtUp }),
     serving: false,
     workers: planWorkers(memory),

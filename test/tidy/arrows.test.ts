@@ -112,11 +112,11 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
 const OPERATOR_ARROWS: Readonly<Record<string, readonly string[]>> = {
   api: ['src/config'],
   resources: ['operator/api', 'src/config'],
-  plan: ['operator/api', 'operator/resources'],
+  plan: ['operator/api', 'operator/resources', 'src/domain'],
   kubernetes: ['src/lib', 'src/telemetry'],
   observe: ['kubernetes', 'plan', 'resources', 'api']
     .map((folder) => `operator/${folder}`)
-    .concat('src/lib', 'src/net', 'src/client'),
+    .concat('src/lib', 'src/net', 'src/client', 'src/exit'),
   apply: ['observe', 'kubernetes', 'plan', 'resources', 'api']
     .map((folder) => `operator/${folder}`)
     .concat('src/lib', 'src/client', 'src/certificates'),

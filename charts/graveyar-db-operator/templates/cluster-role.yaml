@@ -7,6 +7,10 @@ metadata:
     {{- include "graveyar-db-operator.labels" . | nindent 4 }}
 rules:
   {{- include "graveyar-db-operator.rules" . | nindent 2 }}
+  # The zones of nodes, for scheduling.leaderZone.
+  - apiGroups: ['']
+    resources: [nodes]
+    verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding

@@ -83,6 +83,8 @@ export function answerOf(state: ClusterState, member: string): Answer {
   if (clusterId === null) return { kind: 'waiting', memberId };
   const role = ROLES.find((known) => known === state.role);
   if (role === undefined) return { kind: 'unreachable', reason: `it has the unknown role ${state.role}` };
+  // The server's text counts the events of a snapshot, which would change the status all the time.
+  const notReady = state.snapshot ? 'receiving a snapshot' : state.notReady;
   return {
     kind: 'member',
     clusterId,
@@ -96,6 +98,7 @@ export function answerOf(state: ClusterState, member: string): Answer {
     changing: state.changing,
     quarantine: quarantine === null ? null : { kind: quarantineKind ?? 'unknown', text: quarantine },
     ...(stuck === null ? {} : { stuck }),
+    ...(notReady === undefined ? {} : { notReady }),
     members: state.members.map(configuredMember),
     ...(archive === null ? {} : { archive: observedArchive(archive, state.lineage ?? '') }),
   };
@@ -112,6 +115,6 @@ function observedArchive(archive: ArchiveState, lineage: string): ObservedArchiv
 }
 
 function configuredMember(member: ClusterMember): ConfiguredMember {
-  const { id, name, role, outgoing, active, matchIndex, disk, healthy } = member;
-  return { id, name, role, outgoing, active, matchIndex, disk, healthy };
+  const { id, name, role, outgoing, active, matchIndex, disk, healthy, stuck = null } = member;
+  return { id, name, role, outgoing, active, matchIndex, disk, healthy, stuck };
 }

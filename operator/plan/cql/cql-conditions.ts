@@ -3,9 +3,10 @@
  */
 import type { Problem, Upkeep, Verdict, Verdicts } from '../action.ts';
 import { archivingVerdicts } from '../archiving.ts';
+import { restartNotes } from '../conditions.ts';
 import { bestAnswer, isServing, leaderOf } from './cql-observed.ts';
 import type { ObservedCql, ObservedServer } from './cql-observed.ts';
-import { failedUpkeep, featureProblems, invalidSpec, secretUnreadable } from '../problem.ts';
+import { failedUpkeep, featureProblems, hungPods, invalidSpec, secretUnreadable } from '../problem.ts';
 import { readinessVerdicts, summaryOf } from '../report/readiness.ts';
 import { awaitSecurity } from '../upkeep.ts';
 
@@ -17,7 +18,7 @@ export function cqlVerdicts(observed: ObservedCql, upkeep: readonly Upkeep[]): V
   const pending = work.status === 'True' ? work : null;
   const problems = problemsOf(observed, upkeep);
   const summary = summaryOf(problems);
-  const healthy = pending === null ? 'every server is healthy' : pending.message;
+  const healthy = pending === null ? `every server is healthy${restartNotes(observed.servers)}` : pending.message;
   return [
     ['Available', available(observed)],
     ['Progressing', observed.resource.paused ? PAUSED : work],
@@ -82,9 +83,15 @@ function problemsOf(observed: ObservedCql, upkeep: readonly Upkeep[]): Problem[]
         ? `its database has the store ${answer.clusterId}, not ${clusterId}: check spec.storage.cql.contactPoints`
         : null,
     ),
+    hungPods(observed.servers),
     failedUpkeep({ observed }, upkeep),
     among('PodsNotRunning', isFailing, ({ error }) => error),
-    isDown ? { reason: 'NoServerReady', message: 'no server is ready: check that the database answers' } : null,
+    isDown
+      ? {
+          reason: 'NoServerReady',
+          message: `no server is ready: check that the database answers${restartNotes(servers)}`,
+        }
+      : null,
     rolloutError === null ? null : { reason: 'RolloutStuck', message: rolloutError },
     among('MembersUnreachable', false, ({ state, answer }) =>
       state === 'ready' && answer.kind === 'unreachable' && observed.secretError === null ? answer.reason : null,

@@ -4,7 +4,10 @@
 import type { Answer, Observed, ObservedPod } from '../observed.ts';
 
 /** A pod of the Deployment. */
-export interface ObservedServer extends Pick<ObservedPod, 'deleting' | 'state' | 'error' | 'overdue'> {
+export interface ObservedServer extends Pick<
+  ObservedPod,
+  'deleting' | 'state' | 'error' | 'overdue' | 'hung' | 'lastEnd'
+> {
   readonly name: string;
   /** It was created from the template of the current spec. */
   readonly current: boolean;

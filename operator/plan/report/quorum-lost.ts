@@ -1,6 +1,8 @@
 /**
  * The problem of a cluster without a majority, and the way out. Nothing is decided here: only a
  * person can accept that events may be lost.
+ *
+ * Invariant: no recovery is advised while the members that run could be a majority.
  */
 import { SOURCE_VOLUMES_MAX } from '../../api/bootstrap.ts';
 import { claimName } from '../../resources/names.ts';
@@ -8,7 +10,7 @@ import type { Problem } from '../action.ts';
 import { majority } from '../cluster-view.ts';
 import type { Situation } from '../concern.ts';
 import type { Slot } from '../slot.ts';
-import { answerIn, isFailing, stuckReason, unavailableReason } from '../slot.ts';
+import { answerIn, isFailing, isServerReady, isUnseen, unavailableReasons } from '../slot.ts';
 
 /** The way out if no volume is left. */
 export const RESTORE =
@@ -22,7 +24,7 @@ export function quorumLost(situation: Situation, clusterId: string): Problem {
   const reason = 'QuorumLost';
   const all = [...situation.slots.values()];
   if (all.length === 0) return { reason, message: 'no leader, and Kubernetes has no object of any member' };
-  const how = all.map((slot) => `${slot.name}: ${describe(slot)}`).join('; ');
+  const how = unavailableReasons(all);
   const message = `no leader, so the cluster accepts no appends. ${how}${advice(situation, clusterId)}`;
   return { reason, message, lasts: all.some(isFailing) || lacksVolumes(situation, clusterId) };
 }
@@ -33,16 +35,29 @@ export function lacksVolumes(situation: Situation, clusterId: string): boolean {
   return voters.length > 0 && voters.filter(({ lost }) => !lost).length < majority(voters.length);
 }
 
-function describe(slot: Slot): string {
-  const { answer } = slot;
-  if (answer.kind !== 'member' || answer.quarantine !== null) return unavailableReason(slot);
-  const role = answer.leaderId === null ? `${answer.role} without a leader` : `${answer.role} of ${answer.leaderId}`;
-  return answer.stuck === undefined ? role : `${role}, and ${stuckReason(answer.stuck)}`;
+/**
+ * Returns whether a cluster without a confirmed leader may have one that the operator cannot see:
+ * there is a sign of a leader, and the voters that are not known to lack one are a majority.
+ */
+export function mayHaveLeader(situation: Situation, clusterId: string): boolean {
+  // The operator does not query a pod that has lost its labels.
+  if (situation.observed.unlabelled.some(({ object }) => object === 'pod')) return true;
+  // A ready pod is proof enough, and the members that answer may have an outdated list of voters.
+  if ([...situation.slots.values()].some((slot) => isUnseen(slot) && slot.pod?.state === 'ready')) return true;
+  const voters = votersOf(situation, clusterId);
+  const unseen = voters.flatMap(({ slot }) => (slot !== undefined && isUnseen(slot) ? slot : []));
+  const answers = voters.flatMap(({ answer }) => answer ?? []);
+  const led = answers.filter(({ leaderId, stuck }) => leaderId !== null && stuck !== 'leader');
+  if (unseen.length === 0 || unseen.length + led.length < majority(voters.length)) return false;
+  // The last report of a silent node counts only while no member contradicts it.
+  return answers.length === 0 ? unseen.some(isServerReady) : led.length > 0;
 }
 
 function advice(situation: Situation, clusterId: string): string {
   const voters = votersOf(situation, clusterId);
-  const working = voters.filter(({ answer }) => answer?.quarantine === null);
+  const working = voters.filter(
+    ({ answer, slot, lost }) => answer?.quarantine === null || (!lost && slot !== undefined && isUnseen(slot)),
+  );
   if (voters.length === 0 || working.length >= majority(voters.length)) return '';
   const isFinal = lacksVolumes(situation, clusterId);
   const lost = voters.flatMap((voter) => (voter.lost ? [voter.name] : [])).join(', ');

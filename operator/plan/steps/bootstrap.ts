@@ -24,9 +24,10 @@ import type { ViewedMember } from '../cluster-view.ts';
 import type { Intent, Situation } from '../concern.ts';
 import { doStep, hold } from '../concern.ts';
 import { updateWithoutLeader } from './leaderless.ts';
+import { updateInOutage } from './rolling-update.ts';
 import { hiddenClaims } from '../rules.ts';
 import type { Slot } from '../slot.ts';
-import { unavailableReason } from '../slot.ts';
+import { unavailableReason, unavailableReasons } from '../slot.ts';
 
 export interface BootstrapDecision {
   readonly intent: Intent;
@@ -60,7 +61,10 @@ export function bootstrap(situation: Situation): BootstrapDecision {
   if (ids.length > 1)
     return undecided(hold('Adopting', `kept volumes belong to different clusters: ${ids.join(', ')}`));
   const clusterId = ids[0];
-  return clusterId === undefined ? chooseBootstrapMember(situation, all) : adopt(situation, clusterId, all);
+  const decision = clusterId === undefined ? chooseBootstrapMember(situation, all) : adopt(situation, clusterId, all);
+  const isWaiting = decision.decided === null && decision.intent.step === null && decision.intent.problem === undefined;
+  const update = isWaiting ? updateInOutage(situation, clusterId ?? '') : null;
+  return update === null ? decision : undecided(update);
 }
 
 /** Ids of the clusters whose data the slots hold, sorted. */
@@ -145,7 +149,7 @@ function adopt({ observed, slots, rules }: Situation, clusterId: string, all: re
     const event = { type: 'Normal', reason: 'AdoptedCluster', message } as const;
     return { intent: { ...hold('Adopting', message), event }, decided: { clusterId } };
   }
-  const whom = unknown === undefined ? 'no leader' : `${unknown.name}: ${unavailableReason(unknown)}`;
+  const whom = unavailableReasons(unknown === undefined ? all : [unknown]);
   const lacks = view === null ? 'it has no majority yet' : 'the content of one volume is unknown';
   return undecided(hold('Adopting', `kept volumes hold cluster ${clusterId}; ${lacks} (${whom})`));
 }

@@ -1,16 +1,15 @@
 /**
  * A cluster without a confirmed leader. No membership change and no deletion of volumes. Missing
- * StatefulSets are created, the bootstrap member bootstraps the cluster, and pods that do not run
- * get the current template.
+ * StatefulSets are created, the bootstrap member bootstraps the cluster, and pods that do not
+ * serve get the current template.
  */
 import { isFormed } from '../../api/cluster-status.ts';
 import { memberNumber } from '../../resources/names.ts';
 import type { Intent, Situation } from '../concern.ts';
 import { doStep, wait } from '../concern.ts';
 import type { MemberAnswer } from '../observed.ts';
-import type { Slot } from '../slot.ts';
-import { answerIn, needsRestart, unavailableReason } from '../slot.ts';
-import { isDown, updateNext } from './rolling-update.ts';
+import { answerIn, losesVolumeWithPod, needsRestart, unavailableReasons } from '../slot.ts';
+import { isDown, updateInOutage, updateNext } from './rolling-update.ts';
 import { recreateWithClass } from './storage-class.ts';
 import { recreateOversized } from '../volume-size.ts';
 
@@ -35,8 +34,11 @@ export function withoutLeader(situation: Situation, clusterId: string): Intent {
     const step = { kind: 'apply-stateful-set', member: missing } as const;
     return doStep('Starting', step, 'CreatingMember', `recreating the StatefulSet of ${missing}`);
   }
+  const how = slots.size === 0 ? 'there are no members' : unavailableReasons(slots.values());
   return (
-    updateWithoutLeader(situation) ?? wait('Starting', `waiting for a leader. ${unavailableReasons(slots.values())}`)
+    updateWithoutLeader(situation) ??
+    updateInOutage(situation, clusterId) ??
+    wait('Starting', `waiting for a confirmed leader. ${how}`)
   );
 }
 
@@ -61,7 +63,7 @@ function memberNames({ observed, slots }: Situation, clusterId: string): string[
  * Updates members that do not run: stopping them costs nothing, and their template may be the
  * cause.
  *
- * A running pod is left alone, even if it does not answer the operator: other members may need it.
+ * A running pod waits for {@link updateInOutage}, because other members may need it.
  * Exception: the only member, or a member before the cluster exists, is restarted if it is neither
  * ready nor reachable, unless the operator itself could not query it.
  */
@@ -70,16 +72,12 @@ export function updateWithoutLeader(situation: Situation): Intent | null {
   const kept = [...situation.slots.values()].some(({ claim }) => claim?.kept === true);
   const alone = situation.slots.size === 1 || (!kept && !isFormed(resource.status));
   for (const slot of situation.slots.values()) {
-    if (!needsRestart(slot, templateHash)) continue;
+    if (!needsRestart(slot, templateHash) || (resource.status.clusterId !== undefined && losesVolumeWithPod(slot)))
+      continue;
     const mute = secretError === null && slot.answer.kind === 'unreachable' && slot.pod?.state === 'running';
     if (!isDown(slot) && !(alone && mute)) continue;
     const intent = updateNext(situation, slot);
     if (intent !== null) return intent;
   }
   return recreateOversized(situation) ?? recreateWithClass(situation);
-}
-
-function unavailableReasons(slots: Iterable<Slot>): string {
-  const all = [...slots].map((slot) => `${slot.name}: ${unavailableReason(slot)}`);
-  return all.length === 0 ? 'there are no members' : all.join('; ');
 }

@@ -6,12 +6,26 @@
  * stops after one member. Unhealthy members come first, then followers. The leader comes last,
  * after a leadership transfer.
  */
+import { unhealthyReason } from '../cluster-view.ts';
 import type { ClusterView, ViewedMember } from '../cluster-view.ts';
 import type { Concern, Intent, LedSituation, Situation, Work } from '../concern.ts';
 import { doStep, hold, wait } from '../concern.ts';
+import { mayHaveLeader } from '../report/quorum-lost.ts';
 import { transferAway } from './leadership-transfer.ts';
 import type { Slot } from '../slot.ts';
-import { isForeign, isOutdated, losesVolumeWithPod, needsRestart, unavailableReason } from '../slot.ts';
+import {
+  isFailing,
+  isForeign,
+  isOutdated,
+  isServerReady,
+  isUnseen,
+  losesVolumeWithPod,
+  needsRestart,
+  unavailableReason,
+} from '../slot.ts';
+
+/** Running members get this long to end an outage by themselves. */
+const OUTAGE_MILLIS = 30_000;
 
 /** The next step for one slot; null: its pod is already being replaced. */
 export function updateNext(
@@ -63,8 +77,51 @@ export const updateUnhealthy: Concern = (situation) => {
     if (intent?.step) return intent;
     waiting ??= intent;
   }
-  return waiting;
+  return waiting === null ? null : (updateInOutage(situation, view.clusterId) ?? waiting);
 };
+
+/**
+ * Updates running members while none of them serves. The new template may be the remedy, and a
+ * restart loses nothing: every acknowledged event is on the volumes. Returns null if no update is
+ * due, or if the cluster may be serving. `clusterId` is empty while no member has reported one.
+ */
+export function updateInOutage(situation: Situation, clusterId: string): Intent | null {
+  const { templateHash, resource, now, secretError } = situation.observed;
+  const all = [...situation.slots.values()].filter((slot) => !isForeign(clusterId, slot));
+  const next = all.find(
+    (slot) => needsRestart(slot, templateHash) && slot.pod?.deleting === false && !losesVolumeWithPod(slot),
+  );
+  // The last report of a node that has failed must not block the update of the other members.
+  const serves = all.some((slot) => slot.pod?.state === 'ready' || (isServerReady(slot) && !isUnseen(slot)));
+  if (next === undefined || serves || secretError !== null || mayHaveLeader(situation, clusterId)) return null;
+  const available = resource.status.conditions?.find(({ type }) => type === 'Available');
+  if (available?.status !== 'False' || Date.parse(now) - Date.parse(available.lastTransitionTime) < OUTAGE_MILLIS) {
+    return wait('RollingUpdate', `updating ${next.name} once no member has served for ${OUTAGE_MILLIS / 1000} seconds`);
+  }
+  const awaited = awaitedInOutage(all, templateHash);
+  if (awaited === undefined) return updateNext(situation, next);
+  const remedy = hasError(awaited) ? '. If the spec is not the cause, delete the other pods to update them' : '';
+  return wait(
+    'RollingUpdate',
+    `updating ${next.name} once ${awaited.name} runs: ${unavailableReason(awaited)}${remedy}`,
+  );
+}
+
+/** Returns a member that is restarting, or that fails with a template that runs nowhere yet. */
+function awaitedInOutage(all: readonly Slot[], templateHash: string): Slot | undefined {
+  const leaving = all.find(({ pod }) => pod?.deleting === true && pod.hung === undefined);
+  // A member without a usable volume says nothing about the template.
+  const updated = all
+    .filter(({ claim }) => claim?.phase === 'Bound' && !claim.deleting)
+    .filter((slot) => slot.statefulSet !== null && slot.pod?.deleting !== true && !needsRestart(slot, templateHash));
+  const down = updated.filter(({ answer, pod }) => answer.kind === 'unreachable' && pod?.overdue !== true);
+  const isProven = down.length < updated.length;
+  return leaving ?? down.find((slot) => !isProven || !hasError(slot));
+}
+
+function hasError(slot: Slot): boolean {
+  return isFailing(slot) || (slot.pod?.error ?? null) !== null;
+}
 
 function updateSlot(
   situation: LedSituation,
@@ -128,7 +185,7 @@ function obstacleOf(situation: LedSituation): string | null {
   if (length === 1 && observed.resource.replicas > 1) return 'the only member is updated once there are others';
   if (length % 2 === 0) return 'scaling to an odd number of voters comes first';
   const unhealthy = view.voters.find(({ healthy }) => !healthy);
-  if (unhealthy !== undefined) return `waiting for ${unhealthy.name}: ${unavailableReason(unhealthy.slot)}`;
+  if (unhealthy !== undefined) return `waiting for ${unhealthy.name}: ${unhealthyReason(unhealthy)}`;
   if (isCatchingUp(view)) return 'waiting for a learner to catch up';
   const suspect = suspectOf(situation);
   return suspect === undefined ? null : `waiting for ${suspect.name}: ${unavailableReason(suspect)}`;

@@ -55,13 +55,15 @@ export interface ServedCluster {
   readonly forwarder: Forwarder;
   /** See `ClusterState.risks`. */
   readonly risks: readonly string[];
+  /** See `ClusterState.notReady`. */
+  readonly readiness?: { readonly notReady: string | null } | undefined;
   /** Without this, the server sends no records, and has no archive. */
   readonly backups?: Backups | undefined;
 }
 
 /** Creates the calls of each method. */
 export function clusterMethods(
-  { admin, forwarder, risks, backups }: ServedCluster,
+  { admin, forwarder, risks, backups, readiness }: ServedCluster,
   projections: Projections | null,
 ): Record<keyof typeof ClusterService, CallFactory> {
   const changes = changesOf(admin);
@@ -73,7 +75,10 @@ export function clusterMethods(
   const stateOf = (own: ClusterStatus): ClusterState => stateMessage(own, risks, backups?.archive());
   const status: UnaryMethod<null, Uint8Array> = {
     read: readNothing,
-    run: () => Promise.resolve(ClusterStatusResponse.encode({ state: stateOf(admin.status()) }).finish()),
+    run: () => {
+      const state = { ...stateOf(admin.status()), notReady: readiness?.notReady ?? undefined };
+      return Promise.resolve(ClusterStatusResponse.encode({ state }).finish());
+    },
     encode: (bytes) => bytes,
   };
   const listMembers: UnaryMethod<null, Uint8Array> = {

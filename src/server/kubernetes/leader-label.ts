@@ -4,6 +4,8 @@
  * it from all other pods of its cluster (label `graveyar.dev/cluster`). Members do this themselves
  * so that it works while the operator is down.
  *
+ * Each look at its own pod also tells the member whether the operator prefers it as the leader.
+ *
  * Invariants:
  * - The member compares the desired with the actual labels periodically, so it corrects failed
  *   calls and manual changes.
@@ -22,6 +24,7 @@ import type { Pod, PodApi, PodChange } from './pod-api.ts';
 const ROLE = 'graveyar.dev/role';
 const LEADER = 'leader';
 const CLUSTER = 'graveyar.dev/cluster';
+const PREFERRED = 'graveyar.dev/preferred-leader';
 const TERM = 'graveyar.dev/leader-term';
 const UNLABELLED: PodChange = { labels: { [ROLE]: null }, annotations: { [TERM]: null } };
 
@@ -47,6 +50,8 @@ export class LeaderLabel {
   #wake: () => void = () => undefined;
   #changed = true;
   #failing = false;
+  #isPreferred = false;
+  #prefer: (isPreferred: boolean) => void = () => undefined;
   #running: Promise<void> = Promise.resolve();
 
   constructor(parts: LeaderLabelParts) {
@@ -57,8 +62,9 @@ export class LeaderLabel {
     return this.#stop.signal.aborted;
   }
 
-  /** Maintains the label until {@link stop}. */
-  follow(admin: ClusterAdmin): void {
+  /** Maintains the label until {@link stop}. Calls `prefer` whenever the preference changes. */
+  follow(admin: ClusterAdmin, prefer: (isPreferred: boolean) => void): void {
+    this.#prefer = prefer;
     this.#note(admin.status());
     void this.#watch(admin);
     this.#running = this.#run();
@@ -121,6 +127,9 @@ export class LeaderLabel {
   async #reconcile(signal: AbortSignal): Promise<void> {
     const { pods, podName } = this.#parts;
     const own = await pods.get(podName, signal);
+    const isPreferred = own.labels[PREFERRED] !== undefined;
+    if (isPreferred !== this.#isPreferred) this.#prefer(isPreferred);
+    this.#isPreferred = isPreferred;
     const term = this.#leads;
     if (term === null) {
       if (!isLabelled(own)) return;
@@ -175,6 +184,11 @@ export class LeaderLabel {
       this.#wake = end;
     });
   }
+}
+
+/** Returns the priority for leadership. It must stay a 32-bit integer. */
+export function priorityOf(configured: number, isPreferred: boolean): number {
+  return isPreferred ? Math.min(configured + 1, 2 ** 31 - 1) : configured;
 }
 
 function isLabelled({ labels }: Pod): boolean {

@@ -311,6 +311,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "ClusterState.sharesDatabase": "True when the members are servers over one CQL database. They do not vote, whatever their role says, and any one of them can serve the store. Not set otherwise, and before 0.3.0.",
   "ClusterState.stuck": "Why the answering member is stuck, with the values of ClusterMember.stuck.",
   "ClusterState.snapshot": "The snapshot that the answering member receives. Not set when there is none.",
+  "ClusterState.notReady": "Why the answering member is not ready, for people, as /readyz says it. Set only by Status, and not before 0.5.0.",
   "ClusterState.lagSeconds": "The answering learner has all events that were acknowledged this many seconds ago, rounded up. Not set on other members, and before 0.5.0.",
   "ArchiveState.target": "A directory, or s3://bucket/prefix.",
   "ArchiveState.archivedEvents": "The events below this position are in the archive.",

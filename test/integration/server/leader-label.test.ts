@@ -1,7 +1,7 @@
 // The leader label on pods, against a fake pod API that fails on demand.
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { LeaderLabel } from '../../../src/server/kubernetes/leader-label.ts';
+import { LeaderLabel, priorityOf } from '../../../src/server/kubernetes/leader-label.ts';
 import { PodApi } from '../../../src/server/kubernetes/pod-api.ts';
 import type { ClusterAdmin, ClusterStatus } from '../../../src/ports/cluster-admin.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
@@ -40,6 +40,7 @@ afterEach(async () => {
 class Member {
   readonly label: LeaderLabel;
   readonly lines: string[] = [];
+  readonly priorities: number[] = [];
   #status: ClusterStatus;
   #wake: () => void = () => undefined;
 
@@ -50,7 +51,7 @@ class Member {
     const pods = new PodApi({ server, credentialsDirectory: join(directory.path, 'credentials'), clock });
     this.label = new LeaderLabel({ pods, podName, clock, logger });
     labels.push(this.label);
-    this.label.follow(this.#admin());
+    this.label.follow(this.#admin(), (isPreferred) => this.priorities.push(priorityOf(5, isPreferred)));
   }
 
   lead(term: number | null): void {
@@ -188,4 +189,13 @@ describe('the leader label', () => {
     api = new PodApiServer(join(directory.path, 'credentials'));
     server = await api.start();
   });
+});
+
+it('raises the priority of a member while its pod is preferred', async () => {
+  api.put('foo-1-0', { ...OURS, 'graveyar.dev/preferred-leader': 'true' });
+  const { priorities } = new Member('foo-1-0');
+  await eventually('a higher priority', () => priorities.length === 1);
+  api.put('foo-1-0', OURS);
+  await eventually('the configured priority', () => priorities.length === 2);
+  expect(priorities).toEqual([6, 5]);
 });

@@ -3,7 +3,7 @@
 import type { ClusterStatus } from '../../../operator/api/cluster-status.ts';
 import type { Observed } from '../../../operator/plan/observed.ts';
 import type { Step, Upkeep } from '../../../operator/plan/action.ts';
-import type { World } from './objects.ts';
+import type { World, WorldPod } from './objects.ts';
 import { Refused, Store } from './store.ts';
 
 /**
@@ -39,8 +39,8 @@ export function carryOutUpkeep(world: World, action: Upkeep): void {
     return;
   }
   const pod = world.api.pods.get(action.member);
-  if (action.kind === 'label-role') {
-    if (pod?.uid === action.podUid) pod.leaderLabel = action.leader;
+  if ('podUid' in action) {
+    labelPod(pod, action);
     return;
   }
   if (action.kind === 'set-claim-owner') {
@@ -60,6 +60,12 @@ export function carryOutUpkeep(world: World, action: Upkeep): void {
   }
   if (statefulSet !== undefined) statefulSet.memberId = action.memberId;
   if (pod !== undefined) pod.memberId = action.memberId;
+}
+
+function labelPod(pod: WorldPod | undefined, action: Extract<Upkeep, { podUid: string }>): void {
+  if (pod?.uid !== action.podUid) return;
+  if (action.kind === 'label-role') pod.leaderLabel = action.leader;
+  else pod.flags = action.isSet ? [...pod.flags, action.flag] : pod.flags.filter((flag) => flag !== action.flag);
 }
 
 /** The data of other clusters must stay when the GraveyarCluster is deleted. */

@@ -5,6 +5,7 @@ import type { World, WorldPod } from './objects.ts';
 
 /** Advances everything by one tick. */
 export function tick(world: World): void {
+  world.seconds += 5;
   removePods(world);
   makePods(world);
   for (const pod of world.api.pods.values()) movePod(world, pod);
@@ -18,7 +19,7 @@ export function tick(world: World): void {
 function removePods(world: World): void {
   const { pods, claims } = world.api;
   for (const pod of [...pods.values()]) {
-    if (pod.leavingIn === null || pod.frozenFor > 0) continue;
+    if (pod.leavingIn === null || pod.frozenFor > 0 || pod.hangs) continue;
     pod.leavingIn -= 1;
     if (pod.leavingIn <= 0) pods.delete(pod.member);
   }
@@ -45,6 +46,8 @@ function makePods(world: World): void {
       revision: revisionOf(set),
       unlabelled: false,
       leaderLabel: false,
+      flags: [],
+      hangs: false,
       memberId: null,
       process: null,
       frozenFor: 0,

@@ -38,6 +38,9 @@ export const DISTURBANCES = [
   'scale-by-hand',
   'edit-by-hand',
   'rollout-restart',
+  'isolate-template',
+  'prefer-zone',
+  'hang',
 ] as const;
 
 export type Disturbance = (typeof DISTURBANCES)[number];
@@ -52,6 +55,8 @@ export function disturb(world: World, what: Disturbance, pick: number): void {
 }
 
 const SPEC_CHANGES = [
+  'isolate-template',
+  'prefer-zone',
   'scale',
   'new-template',
   'broken-template',
@@ -73,6 +78,8 @@ function changeSpec(world: World, what: SpecChange, pick: number): void {
   const { resource } = world.api;
   if (what === 'scale') resource.replicas = [1, 3, 5][pick % 3] ?? 3;
   else if (what === 'pause') resource.paused = !resource.paused;
+  else if (what === 'isolate-template') world.isolatedTemplates.add(resource.templateHash);
+  else if (what === 'prefer-zone') resource.leaderZone = [undefined, 'zone-0', 'zone-1'][pick % 3];
   else if (what === 'grow') resource.storageBytes += 100;
   else if (what === 'grow-too-much') resource.storageBytes += 2 * world.largestBytes;
   else if (what === 'take-back-size') takeBackSize(world);
@@ -92,7 +99,8 @@ function takeBackSize({ api: { resource } }: World): void {
 }
 
 function mendTemplate(world: World): void {
-  if (world.brokenTemplates.has(world.api.resource.templateHash))
+  const { templateHash } = world.api.resource;
+  if (world.brokenTemplates.has(templateHash) || world.isolatedTemplates.has(templateHash))
     world.api.resource.templateHash = `t${world.serial()}`;
 }
 
@@ -109,6 +117,9 @@ function disturbPod(world: World, what: Exclude<Disturbance, SpecChange>, pod: W
     case 'freeze':
       pod.process = null;
       pod.frozenFor = 5;
+      return;
+    case 'hang':
+      pod.hangs = true;
       return;
     case 'cut-off':
       world.cutOff.add(member);
@@ -213,7 +224,7 @@ export function endDisturbances(world: World): void {
   world.cutOff.clear();
   world.mute.clear();
   world.lagging.clear();
-  for (const pod of world.api.pods.values()) pod.frozenFor = 0;
+  for (const pod of world.api.pods.values()) Object.assign(pod, { frozenFor: 0, hangs: false });
   const { resource } = world.api;
   mendTemplate(world);
   takeBackSize(world);

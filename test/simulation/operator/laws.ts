@@ -1,6 +1,6 @@
 // What must never happen, whatever fails. Each step is checked against the state at the time when
 // the operator observed the cluster, because it could not know of later changes.
-import type { Step } from '../../../operator/plan/action.ts';
+import type { Plan, Step } from '../../../operator/plan/action.ts';
 import type { Observed } from '../../../operator/plan/observed.ts';
 import type { World } from './objects.ts';
 
@@ -51,6 +51,25 @@ export function checkStep(world: World, step: Step, observed: Observed, truth: T
   }
   if (fresh) checkQuorum(world, step, truth);
   if (fresh) checkTied(world, step, observed);
+}
+
+/** Checks what a plan reports, and which pods it lets a drain evict. */
+export function checkPlan(world: World, { status, upkeep }: Plan, observed: Observed, truth: Truth): void {
+  const { voters, healthy, ids, leader } = truth;
+  const told = JSON.stringify(status.conditions);
+  const ready = observed.pods.filter(({ member, state }) => state === 'ready' && healthy.has(ids.get(member) ?? 0));
+  // The operator can only count the voters that it has heard of.
+  const known = observed.resource.status.members?.filter(({ role }) => role === 'leader' || role === 'voter') ?? [];
+  const isKnown = known.length === voters.length && known.every(({ id }) => voters.includes(Number(id)));
+  if (leader !== null && isKnown && ready.length >= most(voters.length) && /QuorumLost|DataLost/.test(told)) {
+    world.violate(`reports a serving cluster as lost: ${told}`);
+  }
+  if (observed.pods.some(({ hung }) => hung !== undefined && !told.includes(hung))) world.violate('hides a hung pod');
+  for (const action of upkeep) {
+    if (action.kind !== 'flag-pod' || action.flag !== 'evictable' || !action.isSet) continue;
+    const isNeeded = healthy.has(ids.get(action.member) ?? 0) && healthy.size === most(voters.length);
+    if (isNeeded) world.violate(`lets a drain evict ${action.member}, which the quorum needs`);
+  }
 }
 
 /** The volume of a member must not be deleted with its StatefulSet. */

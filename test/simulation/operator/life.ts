@@ -11,8 +11,8 @@ import { tick } from './controllers.ts';
 import type { Disturbance } from './disturbance.ts';
 import { disturb, endDisturbances } from './disturbance.ts';
 import type { Truth } from './laws.ts';
-import { checkStep, truthOf } from './laws.ts';
-import { revisionOf } from './objects.ts';
+import { checkPlan, checkStep, truthOf } from './laws.ts';
+import { revisionOf, zoneOf } from './objects.ts';
 import type { ApiObjects, World, WorldClaim } from './objects.ts';
 import { copyObjects, observe } from './observation.ts';
 import { Refused } from './store.ts';
@@ -117,7 +117,9 @@ export class Life {
     const seen = observe(world, { resource, statefulSets, pods, claims }, silent);
     const observed = { ...seen, lastFailures: this.#failures };
     const fresh = stale.every((back) => back === 0);
-    return { observed, planned: plan(observed, this.#rules), truth: truthOf(world), fresh };
+    const look = { observed, planned: plan(observed, this.#rules), truth: truthOf(world), fresh };
+    if (fresh) checkPlan(world, look.planned, observed, look.truth);
+    return look;
   }
 
   /** A rejected action does not prevent the others. */
@@ -212,6 +214,9 @@ export function deviations(world: World): string[] {
     );
   }
   const settled = (type: string): string | undefined => status.conditions?.find((one) => one.type === type)?.status;
+  const hasZone = names.some((name) => zoneOf(name) === resource.leaderZone);
+  expect(hasZone === (settled('LeaderInZone') === 'True'), 'the leader is not in its zone');
+  expect(![...pods.values()].some(({ flags }) => flags.includes('evictable')), 'a healthy pod is evictable');
   expect(settled('Available') === 'True', 'not Available');
   expect(settled('Progressing') === 'False', 'still Progressing');
   expect(settled('Degraded') === 'False', 'still Degraded');

@@ -2,6 +2,7 @@
 // `controllers.ts` and `store.ts` change it.
 import type { ClusterStatus } from '../../../operator/api/cluster-status.ts';
 import type { PodState, Retention } from '../../../operator/plan/observed.ts';
+import type { PodFlag } from '../../../operator/resources/names.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import type { Store } from './store.ts';
 
@@ -15,6 +16,7 @@ export interface WorldResource {
   storageBytes: number;
   whenDeleted: Retention;
   readonly whenQuarantined: 'Replace';
+  leaderZone?: string | undefined;
   status: ClusterStatus;
 }
 
@@ -38,6 +40,11 @@ export function revisionOf({ templateHash, edit, restarts }: WorldStatefulSet): 
   return `${templateHash}/${restarts}${edit === null ? '' : `/${edit}`}`;
 }
 
+/** Members with even and odd numbers run in two zones. */
+export function zoneOf(member: string): string {
+  return `zone-${Number(member.at(-1)) % 2}`;
+}
+
 /** What a running member knows of the cluster, possibly outdated. */
 export interface Process {
   term: number;
@@ -56,6 +63,9 @@ export interface WorldPod {
   /** A user has removed its labels. */
   unlabelled: boolean;
   leaderLabel: boolean;
+  flags: readonly PodFlag[];
+  /** Its process cannot end, so the pod stays when it is deleted. */
+  hangs: boolean;
   memberId: number | null;
   /** Null: no process runs. */
   process: Process | null;
@@ -119,11 +129,14 @@ export class World {
   readonly largestBytes = 100_000;
   /** Templates, and manual edits of templates, whose pods fail. */
   readonly brokenTemplates = new Set<string>();
+  /** Templates whose pods run, but reach no other member. */
+  readonly isolatedTemplates = new Set<string>();
   /** The laws that were broken. */
   readonly violations: string[] = [];
   /** What happened, to explain a failure. */
   readonly history: string[] = [];
   bootstraps = 0;
+  seconds = 0;
   #serial = 0;
 
   constructor(seed: number, replicas: number) {
@@ -179,7 +192,11 @@ export class World {
   /** Whether the member runs and reaches the others. */
   isUp(id: number): boolean {
     const pod = this.runningMember(id);
-    return pod !== null && !this.cutOff.has(pod.member);
+    return pod !== null && !this.isCutOff(pod.member);
+  }
+
+  isCutOff(member: string): boolean {
+    return this.cutOff.has(member) || this.isolatedTemplates.has(this.api.pods.get(member)?.templateHash ?? '');
   }
 
   /** The store of the custom resource, or of the kept volumes. */

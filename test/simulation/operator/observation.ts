@@ -1,7 +1,7 @@
 // What the operator observes of a simulated cluster: the API server's objects, possibly in an old
 // state, and the current answers of members, of which some may be missing.
 import type { Answer, ConfiguredMember, Observed } from '../../../operator/plan/observed.ts';
-import { revisionOf } from './objects.ts';
+import { revisionOf, zoneOf } from './objects.ts';
 import type { ApiObjects, Process, Volume, World, WorldStatefulSet } from './objects.ts';
 import type { Identity, Store } from './store.ts';
 
@@ -29,7 +29,7 @@ export function observe(world: World, seen: Seen, deaf: ReadonlySet<string> = ne
   const labelledClaims = claims.filter(({ unlabelled }) => !unlabelled);
   const members = new Set([...seen.statefulSets.statefulSets.keys(), ...labelledPods.map(({ member }) => member)]);
   return {
-    now: new Date(world.history.length * 1000).toISOString().replace('.000', ''),
+    now: new Date(world.seconds * 1000).toISOString().replace('.000', ''),
     freshClusterId: `cluster-${world.serial()}`,
     resource: {
       ...resource,
@@ -48,8 +48,11 @@ export function observe(world: World, seen: Seen, deaf: ReadonlySet<string> = ne
       drifted: one.edit !== null,
       podError: null,
     })),
-    pods: labelledPods.map(({ leavingIn, state, frozenFor, ...pod }) => ({
+    pods: labelledPods.map(({ leavingIn, state, frozenFor, hangs, ...pod }) => ({
       ...pod,
+      ...(hangs && leavingIn !== null ? { hung: `pod ${pod.member} does not end` } : {}),
+      ...(state === 'running' ? ({ overdue: true } as const) : {}),
+      ...(frozenFor > 0 && state === 'ready' ? ({ serverReady: true } as const) : {}),
       oldRevision: isOldRevision(pod.revision, seen.statefulSets.statefulSets.get(pod.member)),
       deleting: leavingIn !== null,
       state: frozenFor > 0 && state === 'ready' ? 'running' : state,
@@ -77,6 +80,14 @@ export function observe(world: World, seen: Seen, deaf: ReadonlySet<string> = ne
       kept: claim.kept,
     })),
     answers: new Map([...members].map((member) => [member, answer(world, member, deaf)])),
+    zones:
+      resource.leaderZone === undefined
+        ? undefined
+        : {
+            preferred: resource.leaderZone,
+            ofMembers: new Map(pods.map(({ member }) => [member, zoneOf(member)])),
+            error: null,
+          },
     strayClaims: [],
     extraClaims: [],
     secretTasks: [],

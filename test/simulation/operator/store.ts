@@ -103,8 +103,21 @@ export class Store {
       this.lastIndex += random.below(20) === 0 ? 3000 : random.below(5);
       this.#replicate();
       this.#leaveJoint();
+      this.#followPriority(this.leader);
     }
     this.#inform();
+  }
+
+  /** Hands over without the server's probation, which is the worst case for the operator. */
+  #followPriority(leader: number): void {
+    const isPreferred = (id: number): boolean => {
+      const pod = this.#world.runningMember(id);
+      return pod?.leavingIn === null && pod.flags.includes('preferredLeader');
+    };
+    const next = this.configuration.voters.find(
+      ({ id }) => isPreferred(id) && this.isHealthy(id) && this.match(id) === this.lastIndex,
+    );
+    if (next !== undefined && !isPreferred(leader)) this.#lead(next.id);
   }
 
   #leaveJoint(): void {
@@ -144,8 +157,7 @@ export class Store {
     const world = this.#world;
     for (const pod of world.api.pods.values()) {
       const volume = world.volumeOf(pod.member);
-      if (volume === null || pod.process === null || world.cutOff.has(pod.member) || !this.isMember(volume.id))
-        continue;
+      if (volume === null || pod.process === null || world.isCutOff(pod.member) || !this.isMember(volume.id)) continue;
       volume.clusterId = this.clusterId;
       if (volume.id === this.leader) volume.match = this.lastIndex;
       else if (!world.lagging.has(pod.member)) volume.match = Math.min(this.lastIndex, volume.match + BATCH);
@@ -161,9 +173,10 @@ export class Store {
   /** Connected members learn who leads. Removed members may learn of their removal. */
   #inform(): void {
     const world = this.#world;
-    for (const { process, member } of world.api.pods.values()) {
+    for (const { process, member, templateHash } of world.api.pods.values()) {
+      if (process !== null && world.isolatedTemplates.has(templateHash)) process.leaderId = null;
       const volume = world.volumeOf(member);
-      if (process === null || volume?.clusterId !== this.clusterId || world.cutOff.has(member)) continue;
+      if (process === null || volume?.clusterId !== this.clusterId || world.isCutOff(member)) continue;
       if (!this.isMember(volume.id)) {
         process.leaderId = null;
         if (this.leader !== null && world.random.below(2) === 0) volume.removed = true;
@@ -194,7 +207,7 @@ export class Store {
   addLearner(name: string, id: number): void {
     const pod = this.#world.api.pods.get(name);
     const volume = this.#world.volumeOf(name);
-    if (!pod?.process || volume === null || this.#world.cutOff.has(name)) throw new Refused('no member runs there');
+    if (!pod?.process || volume === null || this.#world.isCutOff(name)) throw new Refused('no member runs there');
     if (volume.id !== id) throw new Refused('another member runs there');
     if (this.isMember(id)) return;
     if (volume.clusterId !== null) throw new Refused('it was a member before, or belongs to another cluster');

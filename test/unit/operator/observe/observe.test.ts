@@ -56,6 +56,31 @@ describe('a pod', () => {
     expect(podStateOf(pod).state).toBe(state);
   });
 
+  it('remembers why its last server ended', () => {
+    const lastState = { terminated: { exitCode: 137, reason: 'OOMKilled', message: 'a log line' } };
+    expect(podStateOf(podWith({ state: { running: {} }, lastState })).lastEnd).toMatch(/^OOMKilled.*spec\.resources$/);
+    expect(podStateOf(podWith({ state: lastState })).refusesVolume).toBeUndefined();
+    expect(podStateOf(podWith({ state: { terminated: { exitCode: 11 } } })).refusesVolume).toBe(true);
+  });
+
+  it('on a silent node keeps the last report of its server', () => {
+    expect(podStateOf(podWith({ state: { running: {} }, ready: true }))).toMatchObject({
+      state: 'running',
+      serverReady: true,
+    });
+  });
+
+  it('hangs 30 seconds after its grace period', () => {
+    const hungAt = (second: number, finalizers: string[] = []): string | undefined => {
+      const metadata = { name: 'foo-1-0', namespace: 'shop', deletionTimestamp: '2026-05-04T03:02:00Z', finalizers };
+      return podStateOf({ ...podWith(null), metadata }, { now: `2026-05-04T03:02:${second}Z`, podErrors: new Map() })
+        .hung;
+    };
+    expect(hungAt(29)).toBeUndefined();
+    expect(hungAt(30)).toContain('kubectl delete pod foo-1-0 --namespace shop --force');
+    expect(hungAt(30, ['example.com/keep'])).toMatch(/finalizers: example\.com\/keep$/);
+  });
+
   it('reports why it does not run', () => {
     const unschedulable = { type: 'PodScheduled', status: 'False', reason: 'Unschedulable', message: '0/3 nodes' };
     expect(podStateOf(podWith(null, { conditions: [unschedulable] }, '')).error).toBe('Unschedulable: 0/3 nodes');

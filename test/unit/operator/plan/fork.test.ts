@@ -43,7 +43,11 @@ describe('with copied volumes', () => {
 describe('without spec.bootstrap.fromVolumes', () => {
   it('the field is named when a member refuses to start on a copy', () => {
     const error = 'Error (exit code 11): /data belongs to owner shop/foo, but this process has owner staging/foo';
-    const refusing = member(1, { role: 'none', answers: 'silent', pod: { state: 'failing', error } });
+    const refusing = member(1, {
+      role: 'none',
+      answers: 'silent',
+      pod: { state: 'failing', error, refusesVolume: true },
+    });
     const { conditions } = planned({ members: [refusing], leader: null, status: {} }).status;
     expect(conditions?.find(({ type }) => type === 'Degraded')?.message).toMatch(
       /copies.*spec\.bootstrap\.fromVolumes/,

@@ -229,8 +229,8 @@ describe('the member that the operator trusts', () => {
     };
     expect(planned(scene).status.leader).toBeUndefined();
     expect(stepOf(scene)).toBe('nothing');
-    expect(condition(scene, 'Degraded')).toBe('True QuorumLost');
-    expect(condition(scene, 'Available')).toBe('False NoLeader');
+    expect(condition(scene, 'Degraded')).toBe('True MembersUnreachable');
+    expect(condition(scene, 'Available')).toBe('Unknown MembersUnreachable');
   });
 
   it('is none, and Available is Unknown, when pods are ready but cannot be queried', () => {

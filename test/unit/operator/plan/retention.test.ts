@@ -65,7 +65,7 @@ describe('the GraveyarCluster', () => {
       ['untie-volume', 'own claim-foo-1'],
     ],
   ])('%s', (_, scene, expected) => {
-    expect(upkeepOf(scene).filter((one) => !one.startsWith('label-'))).toEqual(expected);
+    expect(upkeepOf(scene).filter((one) => !/^(label|flag)-/.test(one))).toEqual(expected);
   });
 
   it('is Progressing until all claims have the right owners', () => {

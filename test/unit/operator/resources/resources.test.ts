@@ -43,6 +43,7 @@ describe('the disruption budget', () => {
       const { spec } = disruptionBudget({ ...clusterWith({ replicas: wanted }), status: { members } });
       expect(spec?.minAvailable).toBe(minAvailable);
       expect(spec?.maxUnavailable).toBeUndefined();
+      expect(spec?.unhealthyPodEvictionPolicy).toBe(wanted === 1 ? 'AlwaysAllow' : 'IfHealthyBudget');
     },
   );
 });

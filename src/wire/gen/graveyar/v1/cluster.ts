@@ -241,6 +241,13 @@ export interface ClusterState {
     | ReceivedSnapshot
     | undefined;
   /**
+   * Why the answering member is not ready, for people, as /readyz says it. Set only by Status, and
+   * not before 0.5.0.
+   */
+  notReady?:
+    | string
+    | undefined;
+  /**
    * The answering learner has all events that were acknowledged this many seconds ago, rounded up.
    * Not set on other members, and before 0.5.0.
    */
@@ -970,6 +977,7 @@ function createBaseClusterState(): ClusterState {
     sharesDatabase: undefined,
     stuck: undefined,
     snapshot: undefined,
+    notReady: undefined,
     lagSeconds: undefined,
   };
 }
@@ -1035,6 +1043,9 @@ export const ClusterState: MessageFns<ClusterState> = {
     }
     if (message.snapshot !== undefined) {
       ReceivedSnapshot.encode(message.snapshot, writer.uint32(162).fork()).join();
+    }
+    if (message.notReady !== undefined) {
+      writer.uint32(170).string(message.notReady);
     }
     if (message.lagSeconds !== undefined) {
       writer.uint32(176).uint32(message.lagSeconds);
@@ -1213,6 +1224,14 @@ export const ClusterState: MessageFns<ClusterState> = {
             }
 
             message.snapshot = ReceivedSnapshot.decode(reader, reader.uint32());
+            continue;
+          }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.notReady = reader.string();
             continue;
           }
           case 22: {

@@ -1,18 +1,13 @@
 // A stuck member keeps its pod, its vote and its volume, and the status names the cause.
 import { describe, expect, it } from 'vitest';
+import { STUCK_CAUSES } from '../../../../../src/domain/member/stuck.ts';
 import { member, planned, stepOf, three } from '../../../../simulation/operator/plan-rows.ts';
 import type { Scene } from '../../../../simulation/operator/scene.ts';
 
 const conditionOf = (scene: Scene, type: string): unknown =>
   planned(scene).status.conditions?.find((condition) => condition.type === type);
 
-describe.each([
-  ['log', 'it is stuck (log): its disk does not store log entries'],
-  ['state', 'it is stuck (state): it does not apply its log'],
-  ['leader', 'it is stuck (leader): it does not reach a leader'],
-  ['behind', 'it is stuck (behind): it does not keep up with the leader'],
-  ['later', 'it is stuck (later)'],
-])('the cause %s', (cause, text) => {
+describe.each([...Object.entries(STUCK_CAUSES), ['later', 'it is stuck: later']])('the cause %s', (cause, text) => {
   const stuck = { stuck: cause, pod: { state: 'running', overdue: true } } as const;
   const followers = [member(2, stuck), member(3, stuck)];
   const all = [member(1, stuck), ...followers];

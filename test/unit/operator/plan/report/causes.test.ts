@@ -1,0 +1,67 @@
+// The status tells what the operator cannot see from what is down, and gives the known causes.
+import { describe, expect, it } from 'vitest';
+import { member, planned, three } from '../../../../simulation/operator/plan-rows.ts';
+import type { Scene, SceneMember } from '../../../../simulation/operator/scene.ts';
+import { observedScene } from '../../../../simulation/operator/scene.ts';
+
+function told(scene: Scene, type: string): string {
+  const found = planned(scene).status.conditions?.find((one) => one.type === type);
+  return `${found?.status} ${found?.reason}: ${found?.message}`;
+}
+
+describe('a cluster that the operator cannot see', () => {
+  const { status } = planned({ members: three });
+  const hidden = (numbers: number[], pod: SceneMember['pod'] = {}): Scene => ({
+    members: three.map((one) => (numbers.includes(one.number) ? { ...one, answers: 'silent', pod } : one)),
+    status,
+  });
+  const silentNode = { state: 'running', serverReady: true } as const;
+
+  it.each([
+    ['its leader', hidden([1]), 3],
+    ['its followers', hidden([2, 3]), 3],
+    ['any member', hidden([1, 2, 3]), 3],
+    ['any node', hidden([1, 2, 3], silentNode), 0],
+    ['the majority', { ...hidden([2, 3]), leader: null }, 3],
+  ])('is not reported as down without an answer from %s', (_, scene, ready) => {
+    expect(told(scene, 'Available')).toMatch(/^Unknown/);
+    expect(told(scene, 'Degraded')).toMatch(/^True MembersUnreachable/);
+    expect(planned(scene).status.readyReplicas).toBe(ready);
+  });
+
+  it('gets no advice to recover while a majority may still run', () => {
+    const message = told({ ...hidden([2, 3], silentNode), leader: null }, 'Degraded');
+    expect(message).toMatch(/^True QuorumLost/);
+    expect(message).not.toContain('bootstrap');
+  });
+});
+
+it.each<[Partial<SceneMember>, string]>([
+  [{ claim: { deleting: true } }, 'foo-2: its volume claim is being deleted'],
+  [{ behind: 5_000 }, 'foo-2: it follows foo-1, and has not caught up'],
+  [{ answers: 'alone' }, 'foo-2: it knows no leader'],
+  [{ pod: { state: 'running', lastEnd: 'OOMKilled' } }, 'it restarted after OOMKilled'],
+  [{ pod: { lastEnd: 'OOMKilled' } }, 'False Healthy: every member is healthy; foo-2 restarted after OOMKilled'],
+  [{ pod: { deleting: true, hung: 'the remedy' } }, 'True PodStuckTerminating: the remedy'],
+])('describes a member with %j', (fault, text) => {
+  expect(told({ members: [member(1), member(2, fault), member(3)] }, 'Degraded')).toContain(text);
+});
+
+it('repeats why members say that they are not ready', () => {
+  const scene = { members: three, leader: null };
+  const notReady = 'the name cannot be resolved';
+  const answers = new Map([...observedScene(scene).answers].map(([name, one]) => [name, { ...one, notReady }]));
+  expect(told({ ...scene, observed: { answers } }, 'Degraded')).toContain(notReady);
+});
+
+it.each([
+  ['a', null, 'True InZone'],
+  ['b', null, 'False AwaitingTransfer: foo-2 will lead'],
+  ['c', null, 'False NoVoterInZone: no voter runs in c: foo-1 in a, foo-2 in b, foo-3 in no zone'],
+  ['c', 'forbidden', 'Unknown ZoneUnknown: forbidden'],
+])('reports on the preferred zone %s, and stays ready', (preferred, error, text) => {
+  const ofMembers = new Map(Object.entries({ 'foo-1': 'a', 'foo-2': 'b' }));
+  const scene = { members: three, observed: { zones: { preferred, ofMembers, error } } };
+  expect(told(scene, 'LeaderInZone')).toContain(text);
+  expect(told(scene, 'Ready')).toMatch(/^True/);
+});

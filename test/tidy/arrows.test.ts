@@ -28,7 +28,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
   'transfer/restore': ['lib', 'transfer', 'security', 'ports', 'storage', 'domain', 'record'],
   pipeline: ['ports', 'domain', 'lib', 'telemetry', 'record'],
   security: ['pipeline', 'domain', 'net', 'lib', 'telemetry'],
-  jobs: ['pipeline', 'domain', 'lib', 'telemetry'],
+  jobs: ['ports', 'pipeline', 'domain', 'lib', 'telemetry'],
   'jobs/archive': ['jobs', 'transfer', 'pipeline', 'ports', 'storage', 'domain', 'lib', 'telemetry', 'record'],
   'jobs/webhooks': ['jobs/consumer-groups', 'security', 'domain', 'net', 'lib', 'telemetry', 'record'],
   'jobs/consumer-groups': ['jobs', 'security', 'pipeline', 'ports', 'domain', 'lib', 'telemetry', 'record'],

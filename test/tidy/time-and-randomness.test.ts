@@ -30,6 +30,7 @@ const WALL_CLOCK_READERS = new Set([
   'src/cli/certs/show-certificates.ts',
   'src/cli/cluster/cluster-command.ts',
   'src/jobs/consumer-groups/consumer-groups.ts',
+  'src/jobs/consumer-groups/delay/store-clock.ts',
   'src/jobs/consumer-groups/feed/group-feed.ts',
   'src/jobs/consumer-groups/group-status.ts',
   'src/grpc/kurrent/append/batch-deadlines.ts',

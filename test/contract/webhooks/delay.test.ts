@@ -1,4 +1,4 @@
-// The delay of a consumer group for a webhook, over HTTP, in the CLI, and in the example application.
+// The delay of a consumer group for a webhook, over HTTP, in the CLI, and in the example.
 import { expect, it } from 'vitest';
 import { groupText } from '../../../src/cli/consumer-groups/group-text.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';

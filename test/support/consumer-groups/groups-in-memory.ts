@@ -19,6 +19,7 @@ import { MemoryStore } from '../store/memory-store.ts';
 import { reclaimerOf } from '../store/state-twins.ts';
 import type { Store } from '../../../src/ports/store.ts';
 import { ANY, eventId, proposed } from '../events.ts';
+import { ManualClock } from '../manual-clock.ts';
 
 const { signal } = new AbortController();
 
@@ -70,7 +71,7 @@ export async function openGroups(clock = systemClock, storeClock = systemClock):
     logged,
     beforeAppend: () => undefined,
     reclaim: async () => {
-      await reclaimerOf(state, storeClock).reclaim(0, signal);
+      await reclaimerOf(state, new ManualClock()).reclaim(0, signal);
     },
     create: async (name, settings = {}, source = { kind: 'stream', streamId: 'orders' }) => {
       const all = { ...DEFAULT_GROUP_SETTINGS, ...settings };

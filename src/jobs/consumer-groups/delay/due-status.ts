@@ -5,9 +5,9 @@
 import { isStoreError } from '../../../domain/errors.ts';
 import { EventSource } from '../feed/event-source.ts';
 import { placeInStream } from '../feed/start-place.ts';
-import type { LagParts } from '../lag/group-lag.ts';
 import type { GroupDefinition } from '../state/records.ts';
 import { isNotFound } from '../state/stream-reads.ts';
+import type { DelayParts } from './store-clock.ts';
 
 /** Times are in microseconds since the epoch. */
 export interface Due {
@@ -23,11 +23,11 @@ export interface Due {
 const SEARCH_MILLIS = 100;
 
 export class DueStatus {
-  readonly #parts: LagParts;
+  readonly #parts: DelayParts;
   /** The source has no event above `after`, up to `upTo`. */
   #empty = { after: -1, upTo: -1 };
 
-  constructor(parts: LagParts) {
+  constructor(parts: DelayParts) {
     this.#parts = parts;
   }
 

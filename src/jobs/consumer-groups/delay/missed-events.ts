@@ -3,7 +3,7 @@
  * what the store keeps for the places that the group passes.
  *
  * Invariants: each place is counted once, because the counts are stored with their last place. A
- * reclaimed event has no type, and perhaps no stream. If that leaves a doubt, it is only `possible`.
+ * reclaimed event has no type, and perhaps no stream. In doubt, it counts only as `possible`.
  */
 import { compileFilter, matchesFilter } from '../../../domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../../domain/query/compiled-filter.ts';
@@ -12,22 +12,24 @@ import { isSystemStream, subjectOf } from '../../../domain/removal/stream-metada
 import { RecordStub, RemovedRange } from '../../../record/removed-records.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
 import { eventsOf } from '../../../record/stored-append.ts';
+import type { Logger } from '../../../telemetry/logger.ts';
 import { mayHaveMetadata } from '../../may-have-metadata.ts';
 import type { Checkpoint, Missed } from '../dispatch/checkpoint.ts';
 import { visibilityOf } from '../feed/event-source.ts';
 import type { SourceStep } from '../feed/event-source.ts';
-import type { GroupParts } from '../group-runner.ts';
 import type { GroupDefinition } from '../state/records.ts';
 import { eventFrom, LOCAL } from '../state/stream-reads.ts';
+import type { DelayParts } from './store-clock.ts';
 
 const WARNING = 'events were removed before a delayed consumer group got to them: keep events longer than its delay';
 const WARNING_PAUSE_MILLIS = 60_000;
 
+type MissedParts = DelayParts & { readonly logger: Logger; readonly nextTurn: () => Promise<void> };
 type Counts = { -readonly [Name in keyof Missed]: number };
 
 /** Returns the counts of a new consumer group, which has not missed what was removed long ago. */
 export async function noneMissed(
-  parts: GroupParts,
+  parts: DelayParts,
   { source, settings: { delayMillis = 0 } }: GroupDefinition,
   signal: AbortSignal,
 ): Promise<Missed> {
@@ -39,7 +41,7 @@ export async function noneMissed(
 }
 
 /** Returns the revision below which all events of the stream are removed. */
-async function firstKept({ store, pipeline }: GroupParts, streamId: string, signal: AbortSignal): Promise<number> {
+async function firstKept({ store, pipeline }: DelayParts, streamId: string, signal: AbortSignal): Promise<number> {
   const { heads, retentions } = await store.loadForDecision({ streams: new Map([[streamId, []]]) });
   const retention = retentions.get(streamId);
   if (retention === undefined) return 0;
@@ -50,14 +52,14 @@ async function firstKept({ store, pipeline }: GroupParts, streamId: string, sign
 export class MissedEvents {
   /** The counts for the next checkpoint. */
   counts: Missed;
-  readonly #parts: GroupParts;
+  readonly #parts: MissedParts;
   readonly #group: GroupDefinition;
   readonly #filter: CompiledFilter | null;
   readonly #changed: () => void;
   #warnAt = -Infinity;
 
   /** Continues from a checkpoint. `changed` is called when events were missed. */
-  constructor(parts: GroupParts, group: GroupDefinition, { after, missed }: Checkpoint, changed: () => void) {
+  constructor(parts: MissedParts, group: GroupDefinition, { after, missed }: Checkpoint, changed: () => void) {
     const { source } = group;
     this.#parts = parts;
     this.#group = group;

@@ -6,6 +6,14 @@ import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { AppendPipeline } from '../../../pipeline/append/append-pipeline.ts';
 import type { StoreReads } from '../../../ports/store-reads.ts';
+import type { SourceParts } from '../feed/event-source.ts';
+
+/** What tells which events are due. */
+export interface DelayParts extends SourceParts {
+  readonly clock: Clock;
+  readonly store: StoreReads;
+  readonly storeClock: StoreClock;
+}
 
 /** Timers do not notice when the system clock is corrected, so a long wait is cut into parts. */
 const WAIT_MILLIS_MAX = 60_000;

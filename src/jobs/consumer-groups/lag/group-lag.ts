@@ -3,12 +3,9 @@
  * its postponed ones, and those that it has not read. All are looked up in the store, because they
  * may have been removed. If time runs out, the remaining events count as if they still existed.
  */
-import type { Clock } from '../../../lib/clock.ts';
-import type { StoreReads } from '../../../ports/store-reads.ts';
-import type { StoreClock } from '../delay/store-clock.ts';
+import type { DelayParts } from '../delay/store-clock.ts';
 import type { Checkpoint } from '../dispatch/checkpoint.ts';
 import { EventSource, LOAD_PLACES_MAX, visibilityOf } from '../feed/event-source.ts';
-import type { SourceParts } from '../feed/event-source.ts';
 import type { Removals } from '../feed/removals.ts';
 import { placeInStream } from '../feed/start-place.ts';
 import type { GroupDefinition } from '../state/records.ts';
@@ -19,10 +16,7 @@ import { UnreadEvents } from './unread-events.ts';
 import type { Counting } from './unread-events.ts';
 
 /** What the lag is counted with. */
-export interface LagParts extends SourceParts {
-  readonly clock: Clock;
-  readonly store: StoreReads;
-  readonly storeClock: StoreClock;
+export interface LagParts extends DelayParts {
   readonly removals: Removals;
 }
 

@@ -27,6 +27,7 @@ const COMMANDS = new Map<string, () => Promise<AddCommand>>([
   ['tail', async () => (await import('./events/tail-command.ts')).addTailCommand],
   ['query', async () => (await import('./projections/query-command.ts')).addQueryCommand],
   ['streams', async () => (await import('./events/streams-command.ts')).addStreamsCommand],
+  ['types', async () => (await import('./events/types-command.ts')).addTypesCommand],
   ['stream', async () => (await import('./stream/stream-command.ts')).addStreamCommand],
   ['projections', async () => (await import('./projections/projections-command.ts')).addProjectionsCommand],
   ['groups', async () => (await import('./consumer-groups/groups-command.ts')).addGroupsCommand],

@@ -7,6 +7,7 @@ import { overrideOptions } from '../client/connection/connection-string.ts';
 import { GraveyarClient } from '../client/index.ts';
 import type { ClientOptions } from '../client/index.ts';
 import { parseDuration } from '../config/duration.ts';
+import { KEY_WARNINGS } from '../domain/query/key-warnings.ts';
 import { addCredentialFlags, readCredentials } from './client-credentials.ts';
 import type { CredentialFlags } from './client-credentials.ts';
 import { addTlsFlags, readClientTls } from './client-tls.ts';
@@ -93,7 +94,10 @@ export function openClient(flags: ServerFlags, terminal: Terminal, options: Clie
     connectMillis: flags.timeout ?? given.connectMillis ?? CONNECT_MILLIS,
     ...(flags.timeout === undefined ? {} : { deadlineMillis: flags.timeout }),
     ...(tls === null ? {} : { tls }),
-    onWarning: warningsTo(terminal),
+    // A command has warned of the keys of a search when it read its flags.
+    onWarning: (warning: string) => {
+      if (!KEY_WARNINGS.includes(warning)) warningsTo(terminal)(warning);
+    },
     ...credentials,
     insecure: flags.insecure ?? given.insecure ?? credentials.insecure ?? false,
     // An import must store events as they are.

@@ -37,6 +37,10 @@ import { appendMessage } from './new-event.ts';
 import type { NewEvent } from './new-event.ts';
 import { checkStore, consistencyMessage, allRead, streamRead } from './read/read-requests.ts';
 import type { Consistency, ReadAllOptions, ReadStreamOptions } from './read/read-requests.ts';
+import type { RecordedEvent } from './read/recorded-event.ts';
+import { searchWarning } from './read/search.ts';
+import { countEvents, listEventTypes } from './read/summaries.ts';
+import type { SummaryOptions } from './read/summaries.ts';
 import { metadataStateOf, deleteStreamRequest, setMetadataRequest } from './stream-metadata.ts';
 import type { DeleteOptions, StreamMetadata, StreamMetadataState } from './stream-metadata.ts';
 import { Subscription } from './read/subscription.ts';
@@ -100,6 +104,7 @@ export class GraveyarClient {
   readonly #caller: Caller;
   readonly #removals = new Removals();
   readonly #warn: (message: string) => void;
+  readonly #keyWarnings = new Set<string>();
 
   /**
    * `addresses` is the `host:port` of one or more members, in an array or separated by commas; a
@@ -209,7 +214,20 @@ export class GraveyarClient {
 
   /** Reads the whole store, with an optional filter. */
   readAll(options: ReadAllOptions = {}): EventStream {
+    this.#warnOfKeys(options);
     return new EventStream(this.#caller, allRead(options), options);
+  }
+
+  /** Counts the events that {@link readAll} would return, without fetching them. */
+  countEvents(options: SummaryOptions = {}): Promise<number> {
+    this.#warnOfKeys(options);
+    return countEvents(this.#caller, options);
+  }
+
+  /** Yields the newest event of each type that the caller may read, newest first. It scans. */
+  listEventTypes(options: SummaryOptions = {}): AsyncGenerator<RecordedEvent> {
+    this.#warnOfKeys(options);
+    return listEventTypes(this.#caller, options);
   }
 
   /**
@@ -217,6 +235,7 @@ export class GraveyarClient {
    * iteration ends.
    */
   subscribe(target: SubscriptionTarget, options: SubscribeOptions = {}): Subscription {
+    this.#warnOfKeys(target);
     const { path } = EventStoreService.subscribe;
     return new Subscription(this.#caller, path, target, this.#revisionAt, options);
   }
@@ -344,6 +363,15 @@ export class GraveyarClient {
 
   [Symbol.dispose](): void {
     this.close();
+  }
+
+  /** Warns once of each kind of mistake. The read itself reports invalid options. */
+  #warnOfKeys(options: object): void {
+    const filter = (options as ReadAllOptions | null)?.filter;
+    const warning = filter?.kind === 'search' ? searchWarning(filter) : undefined;
+    if (warning === undefined || this.#keyWarnings.has(warning)) return;
+    this.#keyWarnings.add(warning);
+    this.#warn(warning);
   }
 
   /** Makes a call that can remove events without changing the version that an append expects. */

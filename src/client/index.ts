@@ -4,17 +4,10 @@
 export { GraveyarClient } from './graveyar-client.ts';
 export type { AppendOptions } from './append/append-options.ts';
 export type { ListStreamsOptions, SetMetadataOptions, StreamPage } from './graveyar-client.ts';
-export type { TransactionOptions, TransactionPart } from './append/transaction.ts';
+export type { TransactionPart } from './append/transaction.ts';
 export type { AddLearnerOptions, ClusterClient, ErasureProgress, Invitation, InviteOptions } from './cluster-client.ts';
 export type { ArchiveState, ClusterMember, ClusterState, MemberDisk, Moments } from './cluster-state.ts';
-export type {
-  CallOptions,
-  ClientOptions,
-  ClientTls,
-  ClientTlsFiles,
-  ConnectionDirectory,
-  Credentials,
-} from './client-options.ts';
+export type { CallOptions, ClientOptions as ClientOptionsInput, Credentials } from './client-options.ts';
 export type {
   AccessClient,
   DefaultAclList,
@@ -39,19 +32,33 @@ export type { SourcePosition } from '../domain/event.ts';
 export type { RecordedEvent } from './read/recorded-event.ts';
 export type { EventStream } from './read/event-stream.ts';
 export type { ReadLimits } from './read/read-limits.ts';
-export type { Consistency, ReadAllOptions, ReadFilter, ReadOptions, ReadStreamOptions } from './read/read-requests.ts';
+export type { Consistency, ReadOptions, ReadStreamOptions } from './read/read-requests.ts';
 export type { FilterInput, QueryInput, ReadTime } from './read/request-fields.ts';
-export type { MetadataMatch, Search, SearchProgress } from './read/search.ts';
+export type { FieldCondition, MetadataMatch, SearchProgress } from './read/search.ts';
+export type { SummaryOptions } from './read/summaries.ts';
+export type {
+  ClientOptions,
+  ClientTls,
+  ClientTlsFiles,
+  ConnectionDirectory,
+  NewGroup,
+  ReadAllOptions,
+  ReadFilter,
+  ReadModelOptions,
+  Search,
+  SubscriptionTarget,
+  TransactionOptions,
+} from './released-types.ts';
 export type { AppendSession, SessionAppendOptions, SessionOptions } from './append/append-session.ts';
 export type { SubscribeOptions, Subscription } from './read/subscription.ts';
-export type { ConsumerGroup, GroupSource, NewGroup } from './consumer-groups/group-messages.ts';
+export type { ConsumerGroup, GroupSource } from './consumer-groups/group-messages.ts';
 export type { Webhook, WebhookSettings } from './consumer-groups/webhook-messages.ts';
 export type { GroupsClient } from './consumer-groups/groups-client.ts';
 export type { Deliveries, DeliveriesOptions } from './consumer-groups/deliveries.ts';
 export type { ParkedEvent, ParkedSelection } from './consumer-groups/parked-events.ts';
 export type { Delivery, Refusal } from './consumer-groups/delivery.ts';
 export type { ConsumeOptions, Handler, Worker, WorkerMetrics } from './consumer-groups/worker.ts';
-export type { SubscriptionMessage, SubscriptionTarget } from './read/subscription-requests.ts';
+export type { SubscriptionMessage } from './read/subscription-requests.ts';
 export {
   AppendConditionFailedError,
   DeadlineExceededError,
@@ -90,7 +97,7 @@ export type { CommandResult } from './commands/command-execution.ts';
 export type { Decider } from './commands/decider.ts';
 export type { QueryTarget } from './commands/query-boundary.ts';
 export type { ReadModel, ReadModelLag } from './read-models/read-model.ts';
-export type { ReadModelOptions, Removal } from './read-models/definition.ts';
+export type { Removal } from './read-models/definition.ts';
 export type { Checkpoint, ReadModelDatabase } from './read-models/database.ts';
 export { memoryDatabase } from './read-models/database.ts';
 export { postgresDatabase } from './read-models/postgres-database.ts';
@@ -108,4 +115,4 @@ export type { IndexList, IndexStatus } from '../domain/query/index-definition.ts
 
 // Earlier releases called a read model a projection.
 export type { ReadModel as Projection, ReadModelLag as ProjectionLag } from './read-models/read-model.ts';
-export type { ReadModelOptions as ProjectionOptions } from './read-models/definition.ts';
+export type { ReadModelOptions as ProjectionOptions } from './released-types.ts';

@@ -80,6 +80,8 @@ export const limits = {
   searchTextBytes: 1024,
   /** The alternative keys in one condition of a search. */
   searchKeys: 16,
+  /** The alternative values in one condition of a search. */
+  searchValues: 100,
   /** The length of a key in a search, or of the path of an index. */
   searchKeyBytes: 256,
   /** The reads with a search that one member runs at once, and likewise the subscriptions. */

@@ -89,6 +89,7 @@ export interface EventBatch {
     readonly examined: number;
     readonly remaining: number;
     readonly advice?: string | undefined;
+    readonly count?: number;
   };
   /** The position up to which the read has returned every match. It is -1 in an empty store. */
   readonly examined?: number;

@@ -23,6 +23,8 @@ async function useStreams(api: ApiClient): Promise<void> {
   await api.ok('POST /transactions', { appends: ['b', 'c'].map((streamId) => ({ streamId, ...ORDER })) });
   expect(await api.ok('GET /streams?prefix=b')).toMatchObject({ streams: [{ streamId: 'b' }] });
   expect(await api.ok('GET /streams/a/revision?time=2020-01-01T00:00:00Z')).toEqual({ revision: 0 });
+  expect(await api.ok('GET /events/count?stream=a&limit=1')).toMatchObject({ count: 1 });
+  expect(await api.ok('GET /event-types?stream=a&limit=1')).toMatchObject({ events: [{ streamId: 'a' }] });
   expect(await api.ok('GET /events/lookup?event=0@a')).toMatchObject({ events: [{ streamId: 'a' }] });
   const metadata = { maxCount: 5, acl: { read: ['ann'], write: [] }, custom: '{"n":12345678901234567890}' };
   await api.ok('PUT /streams/a/metadata', { metadata, expectedVersion: 'no-stream' });

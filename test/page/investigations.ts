@@ -75,9 +75,14 @@ export function investigates(arrive: () => Promise<Visitor>): void {
     await expect.poll(steps).toEqual(['begun', 'ended']);
     await page.unrouteAll({ behavior: 'ignoreErrors' });
     await visitor.open('events');
-    await visitor.fill({ 'Data has path=value': `about.id=${id}` });
+    await visitor.fill({ 'Data meets': `other,about.id in 7,${id}` });
     await visitor.press('Filter');
     await visitor.seesColumn('Type', ['mentioned']);
+    await visitor.open('events');
+    await page.getByText('Event types').click();
+    await page.locator('.types').getByRole('link', { name: 'begun' }).click();
+    await visitor.seesColumn('Type', ['begun']);
+    await visitor.inspect();
   });
 
   it('shows results as they are found, stops, and continues', async () => {

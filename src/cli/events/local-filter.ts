@@ -9,6 +9,7 @@ import type { RecordedEvent } from '../../domain/event.ts';
 import { compileFilter, matchesFilter } from '../../domain/query/compiled-filter.ts';
 import { toReadFilter } from '../../grpc/native/search-request.ts';
 import { testsOf } from '../../pipeline/search/event-tests.ts';
+import { ERASED } from '../../record/event-fields.ts';
 import { eventLength, writeEvent } from '../../record/write-event.ts';
 
 /** Returns the test. A null filter matches all events. Throws INVALID_ARGUMENT. */
@@ -22,8 +23,10 @@ export function localFilter(given: ReadFilter | null): (event: RecordedEvent) =>
   return (event) => {
     const { streamId, revision, position, createdAt } = event;
     const place = { streamId, streamIdLength: Buffer.byteLength(streamId), revision, position, createdAt };
-    const wire = Buffer.allocUnsafe(eventLength(event, place));
+    const erased = [ERASED, event.erased === true ? 1 : 0];
+    const wire = Buffer.allocUnsafe(eventLength(event, place) + erased.length);
     writeEvent(wire, 0, event, place);
+    wire.set(erased, wire.length - erased.length);
     return tests.every(({ matches }) => matches(wire, 0, wire.length) === true);
   };
 }

@@ -7,11 +7,12 @@ import { eventTimeOf } from './event-time.ts';
 import { createEventPrinter } from './event-printer.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { addSearchFlags, searchOf } from './search-flags.ts';
-import type { SearchFlags } from './search-flags.ts';
+import { addSearchFlags, noMatchText, searchOf } from './search-flags.ts';
+import type { SearchFlags, SearchSelection } from './search-flags.ts';
 import { SearchStatus, storeOf } from './search-status.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
+import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 
 interface ReadFlags extends ServerFlags, SearchFlags {
@@ -23,6 +24,7 @@ interface ReadFlags extends ServerFlags, SearchFlags {
   readonly backwards?: boolean;
   readonly local?: boolean;
   readonly atLeast?: number;
+  readonly count?: boolean;
   readonly json?: boolean;
 }
 
@@ -36,6 +38,7 @@ Examples:
   graveyar read --all --backwards --text 4711 --since 2026-01-01
   graveyar read --all --correlation-id checkout-17
   graveyar read --all --data customer.id=7
+  graveyar read --all --where 'amount>=100' --count
   graveyar read --all --stream-prefix orders- --json | jq .data`;
 
 /** Adds the command. */
@@ -56,6 +59,7 @@ export function addReadCommand(program: Command, terminal: Terminal): void {
       'read the local state of this server once it includes this position',
       countArgument,
     )
+    .option('--count', 'print only the number of events')
     .option('--json', 'print one JSON object per line, in the format of import')
     .addHelpText('after', HELP);
   addServerFlags(addSearchFlags(command)).action((stream: string | undefined, flags: ReadFlags) =>
@@ -64,7 +68,8 @@ export function addReadCommand(program: Command, terminal: Terminal): void {
 }
 
 async function read(stream: string | undefined, flags: ReadFlags, terminal: Terminal): Promise<void> {
-  const { filter, matches } = await searchOf(flags, stream, terminal);
+  const selection = await searchOf(flags, stream, terminal);
+  const { filter, matches } = selection;
   const isFiltered = filter !== null || matches !== undefined;
   if (flags.all === true ? stream !== undefined : stream === undefined && !isFiltered) {
     throw new CommandFailure('give either a stream or --all', EXIT.usage);
@@ -72,45 +77,65 @@ async function read(stream: string | undefined, flags: ReadFlags, terminal: Term
   if (stream !== undefined && flags.fromTime !== undefined) {
     throw new CommandFailure('--from-time cannot be combined with a stream', EXIT.usage);
   }
-  let left = flags.limit ?? Infinity;
-  if (left === 0) return;
+  const count = flags.limit === 0 ? 0 : await readEvents(stream, selection, flags, terminal);
+  if (flags.count === true) await write(terminal.stdout, `${count}\n`);
+  const isSearch = filter?.kind === 'search' || matches !== undefined;
+  if (count === 0 && isSearch && flags.limit !== 0) terminal.stderr.write(noMatchText(flags));
+}
+
+/** Returns the number of events, and prints them unless they are only counted. */
+async function readEvents(
+  stream: string | undefined,
+  { filter, matches }: SearchSelection,
+  flags: ReadFlags,
+  terminal: Terminal,
+): Promise<number> {
   const shared = {
-    direction: flags.backwards === true ? ('backwards' as const) : ('forwards' as const),
     consistency: consistencyOf(flags),
     signal: terminal.interrupted,
-    store: flags.store === undefined ? null : storeOf(flags.store),
-    ...(flags.limit === undefined || matches !== undefined ? {} : { limit: flags.limit }),
     // --timeout limits the time without data, not the whole read.
     ...(flags.timeout === undefined ? {} : { silenceMillis: flags.timeout }),
   };
-  const printer = createEventPrinter(terminal, flags.json === true);
-  const print = async (client: GraveyarClient, status: SearchStatus | null): Promise<void> => {
+  const range = {
+    direction: flags.backwards === true ? ('backwards' as const) : ('forwards' as const),
+    store: flags.store === undefined ? null : storeOf(flags.store),
+    ...(flags.limit === undefined || matches !== undefined ? {} : { limit: flags.limit }),
+  };
+  const printer = flags.count === true ? null : createEventPrinter(terminal, flags.json === true);
+  const serverCounts =
+    printer === null && (stream ?? matches ?? flags.from ?? flags.fromTime ?? flags.limit ?? flags.store) === undefined;
+  const print = async (client: GraveyarClient, status: SearchStatus | null): Promise<number> => {
+    const all = {
+      ...shared,
+      ...(filter && { filter }),
+      includeSystem: flags.system === true,
+      onProgress: status?.update,
+    };
+    if (serverCounts) return client.countEvents(all);
     const events =
       stream === undefined
-        ? client.readAll({
-            ...shared,
-            ...startOf(flags),
-            ...(filter === null ? {} : { filter }),
-            includeSystem: flags.system === true,
-            onProgress: status?.update,
-          })
-        : client.readStream(stream, { ...shared, ...(flags.from === undefined ? {} : { from: flags.from }) });
+        ? client.readAll({ ...all, ...range, ...startOf(flags) })
+        : client.readStream(stream, { ...shared, ...range, from: flags.from });
+    let count = 0;
     for await (const event of events) {
       if (matches?.(event) === false) continue;
       status?.clear();
-      await printer.print(event);
-      if (matches !== undefined && --left === 0) return;
+      await printer?.print(event);
+      count += 1;
+      if (matches !== undefined && count === flags.limit) break;
     }
+    return count;
   };
-  await withClient(flags, terminal, async (client) => {
-    const status = filter?.kind === 'search' ? new SearchStatus(terminal, flags.fromTime !== undefined) : null;
+  return withClient(flags, terminal, async (client) => {
+    const status = filter?.kind === 'search' || serverCounts ? new SearchStatus(terminal, flags) : null;
     try {
-      await print(client, status);
-    } catch (error) {
+      const count = await print(client, status);
       status?.end(false);
+      return count;
+    } catch (error) {
+      status?.end(printer !== null);
       throw error;
     }
-    status?.end(true);
   });
 }
 

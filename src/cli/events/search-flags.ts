@@ -4,11 +4,14 @@
  * Invariant: flags of one kind that older servers know are not sent as a search.
  */
 import type { Command } from 'commander';
-import type { MetadataMatch, ReadFilter, Search } from '../../client/index.ts';
+import type { FieldCondition, MetadataMatch, ReadFilter, Search } from '../../client/index.ts';
+import { searchWarning } from '../../client/read/search.ts';
 import { listArgument } from '../../config/warnings/flag-warnings.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
+import { parseCondition } from '../../domain/query/parse-condition.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import type { Selection } from './combine-filters.ts';
 import { eventTimeOf } from './event-time.ts';
@@ -24,6 +27,8 @@ export interface SearchFlags extends FilterFlags {
   readonly correlationId?: string;
   readonly data?: readonly string[];
   readonly metadata?: readonly string[];
+  readonly where?: readonly string[];
+  readonly whereMetadata?: readonly string[];
   readonly text?: readonly string[];
 }
 
@@ -51,6 +56,12 @@ export function addSearchFlags(command: Command): Command {
       listArgument,
     )
     .option(
+      '--where <condition>',
+      "only events whose JSON data meets this: 'amount>=100', 'state in new,paid', 'not has email'; repeat to require all",
+      listArgument,
+    )
+    .option('--where-metadata <condition>', 'like --where, for the JSON metadata', listArgument)
+    .option(
       '--text <text>',
       'only events with this text in data, metadata, stream id, type or tags, ignoring case; repeat to require all',
       listArgument,
@@ -67,6 +78,8 @@ export async function searchOf(
   terminal: Terminal,
 ): Promise<SearchSelection> {
   const selection = await selectionInStore(flags, terminal);
+  const warning = selection.filter?.kind === 'search' ? searchWarning(selection.filter) : undefined;
+  if (warning !== undefined) warningsTo(terminal)(warning);
   if (stream === undefined || selection.filter === null) return selection;
   // This loads parts of the server, which other reads do not need.
   const { localFilter } = await import('./local-filter.ts');
@@ -83,6 +96,7 @@ async function selectionInStore(flags: SearchFlags, terminal: Terminal): Promise
     correlationId: flags.correlationId,
     data: flags.data?.map((text) => matchOf('--data', text)),
     metadata: flags.metadata?.map((text) => matchOf('--metadata', text)),
+    where: whereOf(flags),
     text: flags.text,
   };
   if (own.since !== undefined && own.before !== undefined && own.since.createdAt > own.before.createdAt) {
@@ -115,8 +129,34 @@ function timeOf(flag: string, text: string | undefined): { readonly createdAt: n
   return text === undefined ? undefined : { createdAt: eventTimeOf(flag, text) };
 }
 
+/** Returns what to say when the flags have selected no event. */
+export function noMatchText({ data = [], metadata = [], where = [], whereMetadata = [] }: SearchFlags): string {
+  const hasComma = [...data, ...metadata, ...where, ...whereMetadata].some((text) => /^[^="]*,.*[<>=]/u.test(text));
+  const advice = `; a comma separates alternative keys, except in quotes: --where '"Weight, kg"=40'`;
+  return `no event matches${hasComma ? advice : ''}\n`;
+}
+
+function whereOf({ where = [], whereMetadata = [] }: SearchFlags): FieldCondition[] | undefined {
+  const conditions = [...where, ...whereMetadata].map((text, at): FieldCondition => {
+    const isOfData = at < where.length;
+    const { keys, op, values, negated } = parseCondition(text, isOfData ? '--where' : '--where-metadata');
+    return {
+      ...(isOfData ? { data: keys } : { metadata: keys }),
+      op,
+      ...(op !== 'has' && { value: values }),
+      not: negated,
+    };
+  });
+  return conditions.length === 0 ? undefined : conditions;
+}
+
+/** All after the first `=` is the value, as released programs expect. */
 function matchOf(flag: string, text: string): MetadataMatch {
   const equals = text.indexOf('=');
-  if (equals < 1) throw new CommandFailure(`${flag}: "${text}" is not like customer.id=7`, EXIT.usage);
+  if (equals < 1)
+    throw new CommandFailure(
+      `${flag}: "${text}" is not like customer.id=7; --where takes other conditions`,
+      EXIT.usage,
+    );
   return { key: text.slice(0, equals).split(/, */u), value: text.slice(equals + 1) };
 }

@@ -3,14 +3,16 @@
  */
 import { unescape } from 'node:querystring';
 import type { SearchProgress, StoreIdentity } from '../../client/index.ts';
+import { KEY_WARNINGS } from '../../domain/query/key-warnings.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { progressBar } from '../progress.ts';
 import { StatusLine } from '../status-line.ts';
 import { grouped } from '../table.ts';
 import type { Terminal } from '../terminal.ts';
+import type { SearchFlags } from './search-flags.ts';
 
-/** A search that takes this long prints, once, which index would help. */
+/** After this time, or at once with `--where`, a search prints which index would help. */
 const ADVICE_MILLIS = 2000;
 
 /** Displays its line until {@link end}. */
@@ -21,10 +23,11 @@ export class SearchStatus {
   #progress: SearchProgress | null = null;
   #adviseAt: number;
 
-  constructor(terminal: Terminal, hasFromTime: boolean) {
-    this.#hasFromTime = hasFromTime;
+  constructor(terminal: Terminal, flags: SearchFlags & { readonly fromTime?: string }) {
+    this.#hasFromTime = flags.fromTime !== undefined;
     this.#terminal = terminal;
-    this.#adviseAt = terminal.clock.monotonicMillis() + ADVICE_MILLIS;
+    this.#adviseAt =
+      terminal.clock.monotonicMillis() + ((flags.where ?? flags.whereMetadata) === undefined ? ADVICE_MILLIS : 0);
     this.#line = new StatusLine({ clock: terminal.clock, stream: terminal.stderr }, () => this.#text());
   }
 
@@ -33,6 +36,8 @@ export class SearchStatus {
     this.#progress = progress;
     if (progress.advice === undefined || this.#terminal.clock.monotonicMillis() < this.#adviseAt) return;
     this.#adviseAt = Infinity;
+    // The command has warned of the keys when it read its flags.
+    if (KEY_WARNINGS.includes(progress.advice)) return;
     this.#line.clear();
     this.#terminal.stderr.write(`${progress.advice}\n`);
   };
@@ -42,11 +47,11 @@ export class SearchStatus {
     if (this.#terminal.stdout.isTTY === true) this.#line.clear();
   }
 
-  /** Removes the line. If the search was interrupted or has failed, says how to resume it. */
-  end(hasSucceeded: boolean): void {
+  /** Removes the line. With `offersResume`, says how to resume a search that is incomplete. */
+  end(offersResume: boolean): void {
     this.#line.dismiss();
     const { next = null, store = null } = this.#progress ?? {};
-    if (hasSucceeded || next === null || store === null) return;
+    if (!offersResume || next === null || store === null) return;
     const flags = `--from ${next} --store ${shellWord(store.clusterId)}:${shellWord(store.lineage)}`;
     const replaced = this.#hasFromTime ? ' instead of --from-time' : '';
     this.#terminal.stderr.write(`the search is incomplete; resume it with ${flags}${replaced}\n`);

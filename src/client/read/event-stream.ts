@@ -152,7 +152,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
   }
 
   async #report(progress: { next: number | null; examined: number }, message: ProgressMessage): Promise<void> {
-    const { nextPosition: next = null, examined, remaining, advice } = message;
+    const { nextPosition: next = null, examined, remaining, advice, count } = message;
     progress.next = next ?? -1;
     progress.examined = examined;
     this.#isReporting = true;
@@ -162,6 +162,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
       examined,
       remaining,
       ...(advice !== undefined && { advice }),
+      ...(count !== undefined && { count }),
     });
     this.#isReporting = false;
   }

@@ -3,9 +3,13 @@
  *
  * Invariant: a misspelt key or an empty list is refused. Ignoring it would widen the search.
  */
+import { isDate } from 'node:util/types';
+import { OPERATORS } from '../../domain/query/field-condition.ts';
+import type { Operator } from '../../domain/query/field-condition.ts';
+import { keyWarning } from '../../domain/query/key-warnings.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import type { MetadataValue, SearchCondition } from '../../wire/gen/graveyar/v1/event_store.ts';
-import { asArray, checkKeys, checkList, checkText, invalid } from '../arguments.ts';
+import { asArray, checkBoolean, checkKeys, checkList, checkText, checkWord, invalid } from '../arguments.ts';
 import { InvalidArgumentError } from '../errors.ts';
 import { queryMessage, timeMessage } from './request-fields.ts';
 import type { QueryInput, ReadTime } from './request-fields.ts';
@@ -17,6 +21,18 @@ export interface MetadataMatch {
   /** The whole value. It is compared as text, so 42 equals '42'. */
   readonly value: string | number | bigint | boolean;
 }
+
+type FieldValue = MetadataMatch['value'] | Date | null;
+
+/** A condition on a key of the JSON data or metadata. It holds if any value of the key passes. */
+export type FieldCondition = ({ readonly data: MetadataMatch['key'] } | { readonly metadata: MetadataMatch['key'] }) & {
+  /** `=`, `!=` and `in` compare text. The others, except `has`, compare numbers or times. */
+  readonly op: Operator;
+  /** `in` takes a list, `between` its two inclusive bounds, and `has` nothing. */
+  readonly value?: FieldValue | readonly FieldValue[];
+  /** Selects all other events instead, except erased ones. */
+  readonly not?: boolean;
+};
 
 /** A filter for reads and subscriptions. An event must meet all of its conditions. */
 export interface Search {
@@ -44,6 +60,8 @@ export interface Search {
   readonly data?: MetadataMatch | readonly MetadataMatch[] | undefined;
   /** The metadata has this value, or all of these. */
   readonly metadata?: MetadataMatch | readonly MetadataMatch[] | undefined;
+  /** The event meets this condition, or all of these. A server before 0.5.0 refuses it. */
+  readonly where?: FieldCondition | readonly FieldCondition[] | undefined;
   /**
    * This text, or each of these, is part of the data, metadata, stream id, type or a tag, or is the
    * event's id. Case and JSON escapes do not matter.
@@ -63,8 +81,10 @@ export interface SearchProgress {
   readonly examined: number;
   /** At most this many positions are left. */
   readonly remaining: number;
-  /** For a slow search, this sentence tells people which index would help. */
+  /** This sentence tells people why the search is slow, or may find nothing. */
   readonly advice?: string;
+  /** Only in a count: the number of matches so far. */
+  readonly count?: number;
 }
 
 type Kind = NonNullable<SearchCondition['kind']>;
@@ -86,6 +106,7 @@ const CONDITIONS: Readonly<
     oneOrMore(value, field, metadataMessage).map((metadata) => ({ $case: 'metadata', metadata })),
   correlationId: (value, field) => ({ $case: 'correlationId', correlationId: checkText(value, field) }),
   data: (value, field) => oneOrMore(value, field, metadataMessage).map((data) => ({ $case: 'data', data })),
+  where: (value, field) => oneOrMore(value, field, whereMessage),
   text: (value, field) => oneOrMore(value, field, checkText).map((text) => ({ $case: 'text', text })),
 };
 
@@ -100,6 +121,13 @@ export function conditionMessages(search: Search): SearchCondition[] {
     .map((kind) => ({ kind }));
 }
 
+/** Returns a sentence if a key is probably a mistake. The search need not be valid. */
+export function searchWarning({ data, metadata, where }: Search): string | undefined {
+  const conditions = [data, metadata, where].flat() as (Partial<Record<string, unknown>> | undefined)[];
+  const keys = conditions.flatMap((one) => one?.['key'] ?? one?.['data'] ?? one?.['metadata']);
+  return keyWarning(keys.filter((key) => typeof key === 'string'));
+}
+
 /** Explains how an older server refuses a search. Returns any other error unchanged. */
 export function explainOldServer(error: unknown): unknown {
   if (!(error instanceof InvalidArgumentError)) return error;
@@ -107,8 +135,8 @@ export function explainOldServer(error: unknown): unknown {
   if (/^(all\.)?filter\.search\.conditions\[\d+\]: has no field/u.test(error.message)) {
     return invalid(
       'filter',
-      'has data or correlationId, which this server does not know',
-      'a server from 0.4.0 on',
+      'has a condition that this server does not know',
+      'a server from 0.4.0 on for data and correlationId, and from 0.5.0 on for where',
       error,
     );
   }
@@ -127,11 +155,30 @@ function queryOf({ query, types, tags }: Search): QueryInput | undefined {
 function metadataMessage(match: unknown, field: string): MetadataValue {
   checkKeys(match, ['key', 'value'], field);
   const { key, value } = match as MetadataMatch;
+  return { keys: oneOrMore(key, `${field}.key`, checkText), value: valueText(value, `${field}.value`) };
+}
+
+function whereMessage(condition: unknown, field: string): Kind {
+  checkKeys(condition, ['data', 'metadata', 'op', 'value', 'not'], field);
+  const { data, metadata, op, value, not = false } = condition as Record<string, unknown>;
+  if ((data === undefined) === (metadata === undefined)) throw invalid(field, 'needs one key', 'data or metadata');
+  const textOf = (one: unknown, path: string): string =>
+    valueText(isDate(one) ? one.toJSON() : one === null ? 'null' : one, path);
+  const where = {
+    keys: oneOrMore(data ?? metadata, `${field}.${data === undefined ? 'metadata' : 'data'}`, checkText),
+    op: checkWord(op, OPERATORS, `${field}.op`),
+    values: value === undefined ? [] : oneOrMore(value, `${field}.value`, textOf),
+    negated: checkBoolean(not, `${field}.not`),
+  };
+  return data === undefined ? { $case: 'whereMetadata', whereMetadata: where } : { $case: 'where', where };
+}
+
+function valueText(value: unknown, field: string): string {
   if (typeof value === 'number' && !(Math.abs(value) <= Number.MAX_SAFE_INTEGER)) {
-    throw invalid(`${field}.value`, `is ${value}, which is not exact`, 'a bigint or text for numbers from 2^53 on');
+    throw invalid(field, `is ${value}, which is not exact`, 'a bigint or text for numbers from 2^53 on');
   }
   const text = ['number', 'bigint', 'boolean'].includes(typeof value) ? String(value) : value;
-  return { keys: oneOrMore(key, `${field}.key`, checkText), value: checkText(text, `${field}.value`) };
+  return checkText(text, field);
 }
 
 function oneOrMore<T>(value: unknown, field: string, check: (item: unknown, field: string) => T): T[] {

@@ -10,8 +10,8 @@ const decoder = new TextDecoder();
 /** Finds the strings and, in its group, the other scalars of valid JSON. */
 const SCALARS = /"[^"\\]*(?:\\.[^"\\]*)*"|([\w.+-]+)/g;
 
-/** A whole value, or a test of values. */
-export type WantedValue = string | ((value: string) => boolean);
+/** A whole value, a test of scalars, or null for anything, even an object or an empty array. */
+export type WantedValue = string | ((value: string) => boolean) | null;
 
 /**
  * Returns whether the document is a JSON object in which one of the keys has the value, or has an
@@ -25,11 +25,12 @@ export function hasFieldValue(document: Uint8Array, keys: readonly string[], val
   return holds(JSON.parse(quoted), keys, typeof value === 'string' ? (one) => one === value : value);
 }
 
-function holds(object: unknown, keys: readonly string[], isWanted: (value: string) => boolean): boolean {
+function holds(object: unknown, keys: readonly string[], isWanted: Exclude<WantedValue, string>): boolean {
   if (keys.length === 0 || typeof object !== 'object' || object === null || Array.isArray(object)) return false;
   return Object.entries(object).some(([name, member]: [string, unknown]) => {
     const items: unknown[] = Array.isArray(member) ? member : [member];
-    if (keys.includes(name) && items.some((item) => typeof item === 'string' && isWanted(item))) return true;
+    if (keys.includes(name) && (isWanted === null || items.some((item) => typeof item === 'string' && isWanted(item))))
+      return true;
     const inner = keys.filter((key) => key.startsWith(`${name}.`)).map((key) => key.slice(name.length + 1));
     return items.some((item) => holds(item, inner, isWanted));
   });

@@ -34,7 +34,11 @@ export class JsonPaths {
   /** Each path begins with a dot here, so that the outermost object is entered like any other. */
   readonly #root: PathNode = { next: [], isEnd: false };
 
-  constructor(paths: readonly string[]) {
+  readonly #visitsKeys: boolean;
+
+  /** With `visitsKeys`, the last key of a path is visited too, whatever its value is. */
+  constructor(paths: readonly string[], visitsKeys = false) {
+    this.#visitsKeys = visitsKeys;
     for (const path of paths) {
       let node = this.#root;
       for (const byte of encoder.encode(`.${path}`)) node = node.next[byte] ??= { next: [], isEnd: false };
@@ -56,8 +60,10 @@ export class JsonPaths {
         const last = closingQuote(bytes, at, end);
         for (at = last + 1; at < end && (bytes[at] ?? 0) <= SPACE;) at += 1;
         if (ignored > 0) continue;
-        if (bytes[at] === COLON) path = followKey(objects[objects.length - 1]?.next[DOT], bytes, first + 1, last);
-        else if (path?.isEnd === true && visitString(bytes, first + 1, last, visit)) return true;
+        const isKey = bytes[at] === COLON;
+        if (isKey) path = followKey(objects[objects.length - 1]?.next[DOT], bytes, first + 1, last);
+        if (path?.isEnd === true && (!isKey || this.#visitsKeys) && visitString(bytes, first + 1, last, visit))
+          return true;
       } else if (byte === OPEN) {
         if (ignored > 0 || path?.next[DOT] === undefined) ignored += 1;
         else {

@@ -34,11 +34,13 @@ export function lookupsOf(filter: Filter | Search | null): Lookup[] {
   const byId: Lookup[] = id === undefined ? [] : [{ source: 'event-id', paths: [], types: null, values: [id] }];
   const items = conditionOf(filter, 'query')?.query.items;
   const types = items?.every((item) => item.types.length > 0) === true ? items.flatMap((item) => item.types) : null;
-  const byField = filter.conditions.flatMap((one): Lookup[] =>
-    one.kind === 'data' || one.kind === 'metadata'
+  const byField = filter.conditions.flatMap((one): Lookup[] => {
+    if (one.kind === 'where' && !one.negated && (one.op === '=' || one.op === 'in'))
+      return [{ source: one.source, paths: one.keys, types, values: one.values }];
+    return one.kind === 'data' || one.kind === 'metadata'
       ? [{ source: one.kind, paths: one.keys, types, values: [one.value] }]
-      : [],
-  );
+      : [];
+  });
   return [...byId, ...byField, ...categoryLookups(filter.conditions)];
 }
 

@@ -4,6 +4,7 @@
  * Invariant: a search is never stored. Only reads and subscriptions accept it, so no member of an
  * older release can meet one that it has not refused itself.
  */
+import type { FieldTest } from './field-condition.ts';
 import type { Filter } from './filter.ts';
 
 /** One condition of a search. Times are in microseconds since the epoch. */
@@ -20,9 +21,12 @@ export type SearchCondition =
       readonly ignoresCase?: true;
     }
   | { readonly kind: 'any-value'; readonly source: 'data' | 'metadata'; readonly keys: readonly string[] }
+  | ({ readonly kind: 'where'; readonly source: 'data' | 'metadata' } & FieldTest)
+  /** It remembers the types that it has passed, so it must be the last condition. */
+  | { readonly kind: 'first-of-type' }
   | { readonly kind: 'text'; readonly text: string };
 
-/** Matches the events that meet all conditions. Only `data`, `metadata` and `text` may repeat. */
+/** Matches the events that meet all conditions. Only those on fields and text may repeat. */
 export interface Search {
   readonly kind: 'search';
   readonly conditions: readonly SearchCondition[];

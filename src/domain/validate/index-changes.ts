@@ -7,6 +7,7 @@
 import { limits } from '../limits.ts';
 import { BUILT_IN_INDEXES, describeIndex } from '../query/index-definition.ts';
 import type { IndexChoices, IndexDefinition } from '../query/index-definition.ts';
+import { needsQuotes, unquoted } from '../query/key-warnings.ts';
 import { invalidArgument, validateCount, validateText } from './validate-text.ts';
 
 /** A name has no `:`, because that ends it in `$idx-user-NAME:VALUE`. */
@@ -14,13 +15,10 @@ export const INDEX_NAME = /^[a-z0-9_][a-z0-9_-]*$/;
 export const BUILT_IN_NAMES = BUILT_IN_INDEXES.map(({ name }) => name);
 
 /** Adds an index of a field. The order of its types does not matter. */
-export function withIndex(choices: IndexChoices, { name, source, paths, types }: IndexDefinition): IndexChoices {
+export function withIndex(choices: IndexChoices, { name, source, paths: given, types }: IndexDefinition): IndexChoices {
   validateName(name);
+  const paths = given.map((path) => pathOf(path, source));
   for (const path of paths) validateText(path, 1, limits.searchKeyBytes, () => source);
-  // Such an index would get ready without an entry, and help no search.
-  if (paths.some((path) => /^\$\.|,|\[[\d*]*\]/u.test(path))) {
-    throw invalidArgument(source, 'is a list or a JSONPath', 'one path of names with dots, such as items.sku');
-  }
   if (types !== null) {
     validateCount(types.length, 1, limits.indexTypes, 'types', () => 'types');
     for (const [at, type] of types.entries()) validateText(type, 1, limits.eventTypeBytes, () => `types[${at}]`);
@@ -56,6 +54,15 @@ export function withSwitch(choices: IndexChoices, name: string, isOn: boolean): 
   if (!BUILT_IN_NAMES.includes(name))
     throw invalidArgument('name', 'is not a built-in index', BUILT_IN_NAMES.join(', '));
   return choices.builtIn[name] === isOn ? choices : { ...choices, builtIn: { ...choices.builtIn, [name]: isOn } };
+}
+
+function pathOf(text: string, field: string): string {
+  const path = unquoted(text);
+  if (path !== null && needsQuotes(path)) return path;
+  if (!needsQuotes(text)) return text;
+  // Such an index would get ready without an entry, and help no search.
+  const allowed = 'one path of names with dots, such as items.sku, or an unusual name in double quotes';
+  throw invalidArgument(field, 'is a list or a JSONPath', allowed);
 }
 
 function validateName(name: string): void {

@@ -46,6 +46,8 @@ const eventStore: Rules<typeof EventStoreService> = {
   appendTransaction: onStreams,
   readStream: onStreams,
   readAll: onStreams,
+  countEvents: onStreams,
+  listEventTypes: onStreams,
   loadUnordered: onStreams,
   subscribe: onStreams,
   listStreams: onStreams,

@@ -7,6 +7,7 @@ import type { Append, AppendResult } from '../../domain/append.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { limits } from '../../domain/limits.ts';
 import type { CallerPipeline, EventPipeline } from '../../pipeline/event-pipeline.ts';
+import { countEvents, listEventTypes } from '../../pipeline/search/summaries.ts';
 import { appendErasure } from '../../pipeline/system/append-erasure.ts';
 import { closeSnapshots } from '../../pipeline/system/close-snapshots.ts';
 import { eraseSnapshots } from '../../pipeline/system/erase-snapshots.ts';
@@ -188,6 +189,14 @@ function eventStore(
   pipelineOf: PipelineOf,
   forwarder: Forwarder | null,
 ): Record<keyof typeof EventStoreService, CallFactory> {
+  const acrossStreams = (run: typeof countEvents): CallFactory =>
+    streaming({
+      read: readAllRequest,
+      filter: ({ filter }) => filter,
+      run: (request, signal, call) => readResponses(run(pipelineOf(call), request, signal), pipeline),
+      encode: (message) => message,
+      endless: false,
+    });
   return {
     ...appends(pipelineOf, forwarder),
     readStream: streaming({
@@ -196,13 +205,9 @@ function eventStore(
       encode: (message) => message,
       endless: false,
     }),
-    readAll: streaming({
-      read: readAllRequest,
-      filter: ({ filter }) => filter,
-      run: (request, signal, call) => readResponses(pipelineOf(call).readAll(request, signal), pipeline),
-      encode: (message) => message,
-      endless: false,
-    }),
+    readAll: acrossStreams((own, request, signal) => own.readAll(request, signal)),
+    countEvents: acrossStreams(countEvents),
+    listEventTypes: acrossStreams(listEventTypes),
     loadUnordered: (base, context, name) => new LoadCall(base, context, name, pipelineOf),
     subscribe: streaming({
       read: readSubscribeRequest,

@@ -5,6 +5,7 @@
  */
 import { limits } from '../../domain/limits.ts';
 import { CORRELATION_KEYS } from '../../domain/query/correlation-keys.ts';
+import { OPERATORS, validateValues } from '../../domain/query/field-condition.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import type { Search, SearchCondition } from '../../domain/query/search.ts';
 import {
@@ -16,6 +17,7 @@ import {
 } from '../../domain/validate/validate-text.ts';
 import { defined } from '../../lib/assert.ts';
 import type {
+  FieldCondition,
   Filter as FilterMessage,
   MetadataValue,
   SearchCondition as ConditionMessage,
@@ -23,8 +25,8 @@ import type {
 import { toFilter, toMicros } from './filter-request.ts';
 
 const CONDITIONS =
-  'stream_prefix, type_prefix, type_regex, stream_regex, query, stream_id, since, before, event_id, correlation_id, data, metadata or text';
-const REPEATABLE: readonly SearchCondition['kind'][] = ['text', 'data', 'metadata'];
+  'stream_prefix, type_prefix, type_regex, stream_regex, query, stream_id, since, before, event_id, correlation_id, data, metadata, where, where_metadata or text';
+const REPEATABLE: readonly SearchCondition['kind'][] = ['text', 'data', 'metadata', 'where'];
 
 /** Like {@link toFilter}, but accepts a search too. */
 export function toReadFilter(message: FilterMessage | undefined, path: string): Filter | Search | null {
@@ -38,7 +40,7 @@ export function toReadFilter(message: FilterMessage | undefined, path: string): 
     throw invalidArgument(
       `${field}[${at}]`,
       'repeats a kind of condition',
-      'only text, data and metadata more than once',
+      'only text, data, metadata and where more than once',
     );
   }
   return { kind: 'search', conditions };
@@ -64,6 +66,10 @@ function toCondition({ kind }: ConditionMessage, path: string): SearchCondition 
       return toFieldValue('data', kind.data, `${path}.data`);
     case 'metadata':
       return toFieldValue('metadata', kind.metadata, `${path}.metadata`);
+    case 'where':
+      return toWhere('data', kind.where, `${path}.where`);
+    case 'whereMetadata':
+      return toWhere('metadata', kind.whereMetadata, `${path}.where_metadata`);
     case 'text':
       validateText(kind.text, 1, limits.searchTextBytes, () => `${path}.text`);
       return { kind: 'text', text: kind.text };
@@ -72,9 +78,22 @@ function toCondition({ kind }: ConditionMessage, path: string): SearchCondition 
   }
 }
 
-function toFieldValue(kind: 'data' | 'metadata', { keys, value }: MetadataValue, path: string): SearchCondition {
+function toWhere(source: 'data' | 'metadata', message: FieldCondition, path: string): SearchCondition {
+  const op = OPERATORS.find((known) => known === message.op);
+  if (op === undefined) throw invalidArgument(`${path}.op`, 'is not an operator', OPERATORS.join(', '));
+  const test = { ...message, op, negated: message.negated === true };
+  validateKeys(test.keys, path);
+  validateValues(test, `${path}.values`);
+  return { kind: 'where', source, ...test };
+}
+
+function validateKeys(keys: readonly string[], path: string): void {
   validateCount(keys.length, 1, limits.searchKeys, 'keys', () => `${path}.keys`);
   for (const [at, key] of keys.entries()) validateText(key, 1, limits.searchKeyBytes, () => `${path}.keys[${at}]`);
+}
+
+function toFieldValue(kind: 'data' | 'metadata', { keys, value }: MetadataValue, path: string): SearchCondition {
+  validateKeys(keys, path);
   if (value === undefined) throw invalidArgument(`${path}.value`, 'must be set');
   validateText(value, 0, limits.searchTextBytes, () => `${path}.value`);
   return { kind, keys, value };

@@ -4,6 +4,7 @@
  */
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { Filter } from '../../domain/query/filter.ts';
+import { valueTest } from '../../domain/query/field-condition.ts';
 import { hasFieldValue } from '../../domain/query/field-value.ts';
 import type { WantedValue } from '../../domain/query/field-value.ts';
 import { JsonPaths } from '../../domain/query/json-paths.ts';
@@ -12,7 +13,7 @@ import type { Search, SearchCondition } from '../../domain/query/search.ts';
 import { TextFinder } from '../../domain/query/text-finder.ts';
 import { FieldCursor } from '../../lib/field-cursor.ts';
 import { KiB } from '../../lib/sizes.ts';
-import { CREATED_AT, DATA, ID, METADATA, STREAM_ID, TAGS, TYPE } from '../../record/event-fields.ts';
+import { CREATED_AT, DATA, ERASED, ID, METADATA, STREAM_ID, TAGS, TYPE } from '../../record/event-fields.ts';
 import { readFacts } from '../../record/read-event.ts';
 import { readUtf8 } from '../../record/utf8.ts';
 
@@ -39,6 +40,8 @@ const JSON_COST = 8;
  * the path, even if it is invalid elsewhere.
  */
 const PARSED_BYTES_MAX = 1024 * KiB;
+/** A search remembers this many types. It passes every event of further types. */
+const SEEN_TYPES_MAX = 2000;
 
 /**
  * Returns a test for each condition. Without `pause`, no test returns a promise. Throws
@@ -65,6 +68,15 @@ function testOf(condition: SearchCondition, field: string, pause: Pause | null):
     }
     case 'any-value':
       return { matches: hasValue(condition.source, condition.keys, () => true), cost: JSON_COST };
+    case 'where': {
+      const { source, keys, op, values, negated } = condition;
+      const holds = hasValue(source, keys, op === 'has' ? null : valueTest(op, values));
+      // Nobody knows what an erased event had, so it meets neither a condition nor its opposite.
+      const fails: EventTest['matches'] = (...event) => holds(...event) === false && numberOf(ERASED, ...event) === 0;
+      return { matches: negated ? fails : holds, cost: JSON_COST };
+    }
+    case 'first-of-type':
+      return { matches: firstOfType(), cost: 1 };
     case 'text':
       return { matches: hasText(condition.text, pause), cost: 1 };
     default:
@@ -108,6 +120,16 @@ function filterTest(condition: Filter, path: string): EventTest {
   return { matches, isOfStream, cost: 1 + filter.cost };
 }
 
+function firstOfType(): EventTest['matches'] {
+  const seen = new Set<string>();
+  return (wire, start, end) => {
+    const { type } = readFacts(wire, start, end, '');
+    if (seen.has(type)) return false;
+    if (seen.size < SEEN_TYPES_MAX) seen.add(type);
+    return true;
+  };
+}
+
 function inAnyCase(value: string): WantedValue {
   const lowered = (text: string): string => text.replace(/[A-Z]+/gu, (letters) => letters.toLowerCase());
   const wanted = lowered(value);
@@ -115,6 +137,7 @@ function inAnyCase(value: string): WantedValue {
 }
 
 function scalarTest(value: WantedValue): ScalarVisitor {
+  if (value === null) return () => true;
   if (typeof value !== 'string') return (bytes, start, end) => value(readUtf8(bytes, start, end));
   const wanted = Buffer.from(value);
   return (bytes, start, end) => equals(bytes, { start, end }, wanted);
@@ -122,7 +145,7 @@ function scalarTest(value: WantedValue): ScalarVisitor {
 
 function hasValue(source: 'data' | 'metadata', keys: readonly string[], value: WantedValue): EventTest['matches'] {
   const tag = source === 'data' ? DATA : METADATA;
-  const paths = new JsonPaths(keys);
+  const paths = new JsonPaths(keys, value === null);
   const isWanted = scalarTest(value);
   return (wire, start, end) => {
     const field = fieldOf(tag, wire, start, end);

@@ -4,6 +4,7 @@
  * Invariant: the advice has no positions, sizes or reasons, because any reader may get it.
  */
 import type { IndexStatus } from '../../domain/query/index-definition.ts';
+import { needsQuotes } from '../../domain/query/key-warnings.ts';
 import { answers, lookupsOf } from '../../domain/query/lookup.ts';
 import type { Lookup } from '../../domain/query/lookup.ts';
 import { conditionOf, indexedFilter } from '../../domain/query/search.ts';
@@ -14,6 +15,9 @@ export function indexAdvice(search: Search, indexes: readonly IndexStatus[]): st
   const all = lookupsOf(search);
   // An id or a value narrows a search much more than its category does.
   const ofValues = all.filter(({ source }) => source !== 'category');
+  if (ofValues.length === 0 && conditionOf(search, 'where') !== undefined) {
+    return 'No index covers comparisons, "not" or "has", so the search scans. A type, tag, stream or time narrows it.';
+  }
   const lookups = ofValues.length > 0 || conditionOf(search, 'stream-id') !== undefined ? ofValues : all;
   const [first] = lookups;
   if (first === undefined) {
@@ -37,8 +41,9 @@ function withoutIndex(lookup: Lookup, indexes: readonly IndexStatus[]): string {
   if (limited !== undefined) {
     return `The index ${limited.name} helps only searches that name some of its event types, and no others.`;
   }
-  const [path = '', ...others] = lookup.paths;
+  const [key = '', ...others] = lookup.paths;
   if (others.length > 0) return 'An index of a field helps only a condition with one key.';
+  const path = needsQuotes(key) ? JSON.stringify(key) : key;
   const word = /^[\w.]+$/u.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
   return `An index would help. An administrator can run: graveyar indexes create NAME --${lookup.source} ${word}`;
 }

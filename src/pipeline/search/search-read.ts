@@ -5,7 +5,8 @@
  * or a time decides where the scan goes, a reader with limited rights is told only the positions of
  * events that it may read.
  */
-import { indexedFilter } from '../../domain/query/search.ts';
+import { keyWarning } from '../../domain/query/key-warnings.ts';
+import { conditionOf, indexedFilter } from '../../domain/query/search.ts';
 import type { Search } from '../../domain/query/search.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { NO_EVENTS } from '../event-pipeline.ts';
@@ -70,12 +71,12 @@ async function* advised(
   search: Search,
   batches: AsyncIterable<EventBatch>,
 ): AsyncGenerator<EventBatch, void, undefined> {
-  let slowAt = clock.monotonicMillis() + SLOW_MILLIS;
-  let advice: string | undefined;
+  let slowAt = clock.monotonicMillis() + (conditionOf(search, 'where') === undefined ? SLOW_MILLIS : 0);
+  let advice = keyWarning(search.conditions.flatMap((one) => ('keys' in one ? one.keys : [])));
   for await (const batch of batches) {
     if (clock.monotonicMillis() >= slowAt) {
       slowAt = Infinity;
-      advice = indexAdvice(search, await store.indexes());
+      advice ??= indexAdvice(search, await store.indexes());
     }
     const { progress } = batch;
     yield advice === undefined || progress === undefined ? batch : { ...batch, progress: { ...progress, advice } };

@@ -15,6 +15,7 @@ import { readBoolean, readInteger } from '../json/scalars.ts';
 import { writeMessage } from '../json/write-message.ts';
 import { JSON_HEADERS, sendJson } from '../refusal.ts';
 import { PAGE_EVENTS, TIMEOUT, withParameters } from './parameters.ts';
+import { isSummary } from './routes.ts';
 import { joinConditions } from './search-parameters.ts';
 import type { ServedRequest } from './served-request.ts';
 
@@ -30,6 +31,7 @@ interface ReadResponse extends Message {
     readonly examined: bigint;
     readonly remaining: bigint;
     readonly advice?: string;
+    readonly count?: bigint;
   };
 }
 
@@ -43,12 +45,15 @@ const STORE = messageType('StoreIdentity');
 export async function answerPage(served: ServedRequest, clock: Clock): Promise<void> {
   const { route, parameters } = served;
   const { minimum, maximum } = PAGE_EVENTS;
-  const limit = readInteger(parameters.get('limit') ?? PAGE_EVENTS.default, 'limit', minimum, maximum);
+  // A summary that ended at a default limit would need many pages, which repeat the types.
+  const limit = isSummary(route)
+    ? Infinity
+    : readInteger(parameters.get('limit') ?? PAGE_EVENTS.default, 'limit', minimum, maximum);
   const searchMillis = searchMillisOf(served);
   const input = withParameters(route, parameters);
-  const isSearch = joinConditions(input, parameters.has('searchMillis'));
+  const isSearch = joinConditions(input, parameters.has('searchMillis')) || isSummary(route);
   // One more event tells whether there is another page, but a search may take long to find it.
-  input.set('limit', isSearch ? limit : limit + 1);
+  if (limit !== Infinity) input.set('limit', isSearch ? limit : limit + 1);
   const page = new Page(served, limit);
   const cancel = isSearch ? clock.setTimer(searchMillis, () => page.expire()) : null;
   try {
@@ -76,6 +81,7 @@ class Page {
   readonly #limit: number;
   #count = 0;
   #length = 0;
+  #matches = 0n;
   #isExpired = false;
   #store: Message | undefined;
   #progress: ReadResponse['progress'];
@@ -104,6 +110,7 @@ class Page {
     }
     this.#length += text.length;
     this.#store ??= store;
+    this.#matches += progress?.count ?? 0n;
     this.#examinedPosition = examinedPosition;
     if (progress !== undefined && !this.isCut) {
       this.#progress = progress;
@@ -132,6 +139,7 @@ class Page {
     const position = next >= 0 ? next - 1 : this.#examinedPosition;
     if (reportsPosition && position !== undefined) rest += `,"examinedPosition":${position}`;
     if (progress !== undefined) rest += `,"examined":${progress.examined},"remaining":${progress.remaining}`;
+    if (progress?.count !== undefined) rest += `,"count":${this.#matches}`;
     if (progress?.advice) rest += `,"advice":${JSON.stringify(progress.advice)}`;
     if ((progress !== undefined || reportsPosition) && this.#store !== undefined) {
       rest += `,"store":${writeMessage(STORE, this.#store, this.#served)}`;

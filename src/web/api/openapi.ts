@@ -127,13 +127,14 @@ function responseSchema({ answer, method }: Route, components: Components): Sche
     examinedPosition: { ...COUNT, description: 'With reportPosition: the last position that this page has examined.' },
     examined: { ...COUNT, description: 'For a search: the number of positions that this page has passed.' },
     remaining: { ...COUNT, description: 'For a search: at most this many positions are left.' },
-    advice: { type: 'string', description: 'For a slow search: which index would help, as a sentence for people.' },
+    advice: { type: 'string', description: 'Why a search is slow or may find nothing, as a sentence for people.' },
+    count: { type: 'integer', description: 'Only in a count: the matches of this page. Add up all pages.' },
     store: {
       ...reference(messageType('StoreIdentity'), true, components),
       description: 'For a search, or with reportPosition: the store that the positions belong to.',
     },
   };
-  return object({ events, next, ...(method.endsWith('/ReadAll') && ofAll) }, ['events']);
+  return object({ events, next, ...(methodAt(method).input.name === 'ReadAllRequest' && ofAll) }, ['events']);
 }
 
 /** Requests and responses require different fields, so a message has a schema for each. */

@@ -13,7 +13,7 @@ import { PAYLOAD_STYLES } from '../json/payload.ts';
 import { UnknownName } from '../json/request-errors.ts';
 import { boundsOf, descriptionOf } from './field-descriptions.ts';
 import { MEMBER_SERVICE } from './member-methods.ts';
-import { hasBody, pathNames } from './routes.ts';
+import { hasBody, isSummary, pathNames } from './routes.ts';
 import type { Route } from './routes.ts';
 
 export const TIMEOUT = { minimum: 1, maximum: 60_000, default: 30_000 };
@@ -21,6 +21,10 @@ export const PAGE_EVENTS = { minimum: 1, maximum: 1000, default: 100 };
 export const LOOKUP_EVENTS_MAX = 100;
 /** Stands in a path for a name that is in the query, because clients drop `.` and `..` there. */
 const IN_QUERY = '-';
+const WHERE: Readonly<Record<string, string>> = {
+  where: 'Conditions on the JSON data, such as "amount>=100", "state in new,paid" or "not has email".',
+  whereMetadata: 'Like where, for the JSON metadata.',
+};
 
 /** A parameter of a route. */
 export interface Accepted {
@@ -103,6 +107,7 @@ function fieldParameters(route: Route): [string, Accepted][] {
     const name = shortNames.get(path) ?? path;
     // The conditions that are filters by themselves have their parameters already.
     if (name.startsWith('filter.search.')) return [];
+    if (name in WHERE) return [[name, { ...leaf, schema: { ...leaf.schema, description: WHERE[name] } }]];
     // A subscription has two targets, and its route stands for one of them.
     const isOtherTarget = route.answer === 'live' && name === path && !name.startsWith('store.');
     return isOtherTarget || (onlyPath && !pathNames(route).includes(name)) ? [] : [[name, leaf]];
@@ -120,12 +125,14 @@ function leaves(type: DescMessage, above: readonly DescField[] = []): Accepted[]
   });
 }
 
-function ownParameters({ answer, method }: Route): [string, Accepted][] {
+function ownParameters(route: Route): [string, Accepted][] {
+  const { answer, method } = route;
   const count = { type: 'integer', minimum: 0 };
   const hasPayloads = answer === 'page' || answer === 'live' || /\/(?:ListParked|GetProjectionState)$/.test(method);
   const schemas: Record<string, Schema> = {
-    ...(answer === 'page' && { limit: { ...count, ...PAGE_EVENTS, description: 'Maximum number of events.' } }),
-    ...(method.endsWith('/ReadAll') && {
+    ...(answer === 'page' &&
+      !isSummary(route) && { limit: { ...count, ...PAGE_EVENTS, description: 'Maximum number of events.' } }),
+    ...((method.endsWith('/ReadAll') || isSummary(route)) && {
       searchMillis: {
         ...count,
         minimum: TIMEOUT.minimum,

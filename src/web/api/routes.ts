@@ -49,6 +49,9 @@ function filterAt(path: string): Route['short'] {
     tag: `${path}.query.items.tags`,
     ...within(condition, 'since', 'before', 'eventId', 'correlationId', 'text'),
     stream: `${condition}.streamId`,
+    // These parameters are whole conditions as text, which `joinConditions` parses.
+    where: `${condition}.where.values`,
+    whereMetadata: `${condition}.whereMetadata.values`,
     dataKey: `${condition}.data.keys`,
     dataValue: `${condition}.data.value`,
     metadataKey: `${condition}.metadata.keys`,
@@ -60,6 +63,11 @@ const liveStream = within('stream', 'streamId', 'afterRevision', 'end');
 const liveAll = {
   ...within('all', 'afterPosition', 'end', 'includeSystem', 'includeRemovals'),
   ...filterAt('all.filter'),
+};
+const summaryPage: Partial<Route> = {
+  answer: 'page',
+  short: filterAt('filter'),
+  fixed: { direction: 'backwards', includeRemovals: 'false', reportPosition: 'false' },
 };
 
 export const ROUTES: readonly Route[] = [
@@ -75,6 +83,8 @@ export const ROUTES: readonly Route[] = [
   route('POST /streams/{streamId}/erase', Store.eraseStream, 'Erase a stream'),
   route('GET /erasures/{position}', Cluster.getErasure, 'Get the progress of an erasure'),
   route('GET /events', Store.readAll, 'Read all events', { answer: 'page', short: filterAt('filter') }),
+  route('GET /events/count', Store.countEvents, 'Count events', summaryPage),
+  route('GET /event-types', Store.listEventTypes, 'List the newest event of each type', summaryPage),
   route('GET /events/live', Store.subscribe, 'Follow all events', { answer: 'live', short: liveAll }),
   route('GET /events/lookup', Store.readStream, 'Look up events', { answer: 'lookup' }),
   route('POST /transactions', Store.appendTransaction, 'Append to several streams'),
@@ -132,6 +142,11 @@ export const ROUTES: readonly Route[] = [
   route('GET /server', Member.server, 'Describe this member', { answer: 'member' }),
   route('GET /history', Member.history, 'Get the last hour of this member', { answer: 'member' }),
 ];
+
+/** Returns whether the route counts events or lists their types, which is always a search. */
+export function isSummary({ method }: Route): boolean {
+  return method === Store.countEvents.path || method === Store.listEventTypes.path;
+}
 
 /** Returns whether requests of the route have a body. */
 export function hasBody({ verb }: Route): boolean {

@@ -2,6 +2,7 @@
  * Joins the filter parameters of a URL. Each of them stands for one field of a `oneof`, so several
  * must become the conditions of a search.
  */
+import { parseCondition } from '../../domain/query/parse-condition.ts';
 import { Parameter } from '../json/parse-body.ts';
 import type { Input, InputObject } from '../json/parse-body.ts';
 
@@ -15,11 +16,18 @@ export function joinConditions(parent: Input | undefined, wantsSearch = false): 
   const search = filter.get('search') as InputObject | undefined;
   const [ownFields = []] = (search?.get('conditions') ?? []) as InputObject[];
   filter.delete('search');
-  const conditions = [...filter, ...ownFields].flatMap(([name, given]) => {
-    const values: Input[] = name === 'text' && given instanceof Parameter ? given.values : [given];
-    return values.map((value) => new Map([[name, value]]));
-  });
+  const conditions = [...filter, ...ownFields].flatMap(([name, given]) =>
+    valuesOf(name, given).map((value) => new Map([[name, value]])),
+  );
   filter.clear();
   filter.set('search', new Map([['conditions', conditions]]));
   return true;
+}
+
+/** Returns one input for each condition that the parameter stands for. */
+function valuesOf(name: string, given: Input): Input[] {
+  if (name !== 'where' && name !== 'whereMetadata')
+    return name === 'text' && given instanceof Parameter ? given.values : [given];
+  const { values } = (given as InputObject).get('values') as Parameter;
+  return values.map((text) => new Map<string, Input>(Object.entries(parseCondition(text, name))));
 }

@@ -60,7 +60,7 @@ it('says when a span of time is reversed', async () => {
   const { address } = await serviceOfTest();
   const errors = async (line: string): Promise<string> => (await run(address, line)).errors;
   expect(await errors('read --since 2020-01-02 --before 2020-01-01')).toContain('--since is later than --before');
-  expect(await errors('read --since 2020-01-01 --before 2020-01-01')).toBe('');
+  expect(await errors('read --since 2020-01-01 --before 2020-01-01')).toBe('no event matches\n');
 });
 
 it('ends tail at --before, with all events until then', async () => {

@@ -151,7 +151,7 @@ it('refuses a condition of a later release, and a repeated one', () => {
       ),
     );
   expect(read(1, 12, 12)).toMatchObject({ filter: { kind: 'search' } });
-  expect(() => read(12, 15)).toThrow('conditions[1]: has no field set that this server knows');
+  expect(() => read(12, 6)).toThrow('conditions[1]: has no field set that this server knows');
   expect(() => read(1, 1)).toThrow('conditions[1]: repeats a kind');
 });
 

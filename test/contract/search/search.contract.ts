@@ -49,6 +49,7 @@ function matches(event: RecordedEvent, search: Search): boolean {
     search.tags?.every((tag) => tags.includes(tag)) ?? true,
     createdAt >= (since?.createdAt ?? 0) && createdAt < (before?.createdAt ?? Infinity),
     event.id === (search.eventId?.toLowerCase() ?? event.id),
+    ...[search.where ?? []].flat().map(({ not }) => !event.erased && event.text().includes('4711') !== not),
     ...[search.metadata ?? []]
       .flat()
       .map(({ key, value }) => [key].flat().some((one) => METADATA[metadata]?.includes(`${one}=${value}`) === true)),
@@ -69,6 +70,7 @@ function searches(events: readonly RecordedEvent[]): fc.Arbitrary<Search> {
     typeRegex: fc.constant('ai'),
     types: fc.subarray(TYPES, { minLength: 1 }),
     tags: fc.subarray(TAGS, { minLength: 1 }),
+    where: fc.boolean().map((not) => ({ data: 'order', op: '>', value: 4710, not })),
     since: time,
     before: time,
     eventId: event.map(({ id }) => id.toUpperCase()),
@@ -177,6 +179,11 @@ export function searchContract(
           expected.toReversed(),
         );
         expect(positions(await catchUp(client, filter))).toEqual(expected);
+        expect(await client.countEvents({ filter })).toBe(expected.length);
+        const newest = new Map(readable.filter((event) => matches(event, filter)).map((event) => [event.type, event]));
+        expect(await Array.fromAsync(client.listEventTypes({ filter }))).toEqual(
+          [...newest.values()].sort((a, b) => b.position - a.position),
+        );
       });
       await fc.assert(property, { numRuns: runs(IS_LONG_TIER ? 100 : 25) });
     });

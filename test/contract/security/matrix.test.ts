@@ -52,6 +52,8 @@ const OF_STREAMS: Record<keyof typeof EventStoreService, string> = {
   loadUnordered: /*    */ 'ddd ddd ddd aad aad add aad aaa',
   // These show only what the caller may read: see visibility.test.ts.
   readAll: /*          */ 'ddd ddd ddd aaa aaa aaa aaa aaa',
+  countEvents: /*      */ 'ddd ddd ddd aaa aaa aaa aaa aaa',
+  listEventTypes: /*   */ 'ddd ddd ddd aaa aaa aaa aaa aaa',
   subscribe: /*        */ 'ddd ddd ddd aad aad add aad aaa',
   listStreams: /*      */ 'ddd ddd ddd aaa aaa aaa aaa aaa',
   getStreamMetadata: /**/ 'ddi ddi ddi aai aai adi aai aai',
@@ -168,6 +170,8 @@ const REQUESTS: Record<keyof typeof EventStoreService, (streamId: string) => Uin
     return store.LoadRequest.encode({ loads: [{ correlationId: 1, read }] }).finish();
   },
   readAll: () => store.ReadAllRequest.encode({ ...store.ReadAllRequest.decode(NONE), includeSystem: true }).finish(),
+  countEvents: () => NONE,
+  listEventTypes: () => NONE,
   subscribe: (streamId) => {
     const target = { $case: 'stream', stream: { streamId, start: undefined } } as const;
     return store.SubscribeRequest.encode({ ...store.SubscribeRequest.decode(NONE), target }).finish();

@@ -125,6 +125,17 @@ function questions(random: SeededRandom, ids: number): Question[] {
       ({ data }) => ['x', 'X'].some((x) => hasFieldValue(data, CUSTOMERS.paths, x)),
     ],
     [search(ofCustomer), hasCustomer],
+    [
+      search({
+        kind: 'where',
+        source: 'data',
+        keys: CUSTOMERS.paths,
+        op: 'in',
+        values: [value, 'x', 'X'],
+        negated: false,
+      }),
+      ({ data }) => [value, 'x', 'X'].some((one) => hasFieldValue(data, CUSTOMERS.paths, one)),
+    ],
     [search(ofCustomer, paid), (event) => event.type === 'paid' && hasCustomer(event)],
     [
       search(ofCustomer, { kind: 'stream-id', streamId: name }),

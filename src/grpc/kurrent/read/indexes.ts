@@ -73,7 +73,7 @@ export async function fieldSearch(field: Field, { indexes, warn }: StoreParts, s
   const ofField: SearchCondition =
     field.value === undefined
       ? { kind: 'any-value', source, keys }
-      : { kind: source, keys, value: valueOf(field.value, index, warn) };
+      : { kind: 'where', source, keys, op: 'in', values: valuesOf(field.value, index, warn), negated: false };
   return { kind: 'search', conditions: [...ofTypes, ofField] };
 }
 
@@ -106,22 +106,22 @@ export async function* followField(
 
 /**
  * Returns the value in `VALUE`, `field=VALUE` or `field="VALUE"`. Our fields have no names, so a
- * path or its last key stands for the name. Any other text is itself a value, because releases
- * have accepted it as one.
+ * path or its last key stands for the name. The whole text is always a value too, because
+ * releases have accepted it as one.
  */
-function valueOf(text: string, { name, paths }: IndexDefinition, warn: StoreParts['warn']): string {
+function valuesOf(text: string, { name, paths }: IndexDefinition, warn: StoreParts['warn']): string[] {
   const [, given = '', rest = ''] = /^([^=";]+)=(.*)$/su.exec(text) ?? [];
   const isField = (path: string): boolean => `.${path}`.toLowerCase().endsWith(`.${given.toLowerCase()}`);
   const isKnown = given !== '' && paths.some(isField);
   // With quotes, the client has probably meant a field, which deserves a warning.
-  if (!isKnown && !/^[\w.-]+="|;[\w.-]+="/u.test(text)) return text;
+  if (!isKnown && !/^[\w.-]+="|;[\w.-]+="/u.test(text)) return [text];
   const [, quoted, plain] = /^(?:"((?:[^"\\]|\\["\\])*)"|([^";]+));?$/u.exec(rest) ?? [];
   const value = plain ?? quoted?.replace(/\\(.)/gu, '$1');
-  if (isKnown && value !== undefined) return value;
+  if (isKnown && value !== undefined) return [value, text];
   warn('a filter seems to name a field of an index, but its whole text is searched as a value', {
     expected: `$idx-user-${name}:${paths[0] ?? ''}="VALUE"`,
   });
-  return text;
+  return [text];
 }
 
 function fieldNotFound({ name, value }: Field): CompatibleError {

@@ -11,6 +11,7 @@ import { Check, Field, valuesOf } from '../parts/form.tsx';
 import { Heading } from '../parts/heading.tsx';
 import { Empty } from '../parts/states.tsx';
 import { Shortcuts } from '../search/shortcuts.tsx';
+import { TypeChoice } from '../search/type-choice.tsx';
 import { FirstAppend } from './append.tsx';
 import { eventColumns, PREVIEW_BYTES } from './event-cells.tsx';
 import { EventList, listCommand } from './event-list.tsx';
@@ -24,10 +25,8 @@ export function AllEvents({ params }: Route): VNode {
   const { administrator } = useSession();
   const text = params.get('text') ?? '';
   const data = params.get('data') ?? '';
-  const [, dataKey = data, dataValue = ''] = /^([^=]+)=(.*)$/su.exec(data) ?? [];
   const source = {
-    dataKey,
-    dataValue,
+    where: data,
     text: text === '' ? [] : [text],
     streamPrefix: params.get('prefix') ?? '',
     type: params.getAll('type'),
@@ -60,7 +59,7 @@ export function AllEvents({ params }: Route): VNode {
         <Field label="Stream begins with" name="prefix" value={source.streamPrefix} />
         <Field label="Any of these types" name="type" value={listText(source.type)} />
         <Field label="All of these tags" name="tag" value={listText(source.tag)} />
-        <Field label="Data has path=value" name="data" value={data} />
+        <Field label="Data meets" placeholder="amount>=100" name="data" value={data} />
         {administrator && (
           <Check key={source.includeSystem} name="system" checked={source.includeSystem}>
             System streams
@@ -68,6 +67,7 @@ export function AllEvents({ params }: Route): VNode {
         )}
         <button>Filter</button>
       </form>
+      <TypeChoice includeSystem={source.includeSystem} />
       <EventList
         source={source}
         params={params}
@@ -78,7 +78,7 @@ export function AllEvents({ params }: Route): VNode {
           <Empty title="No event matches">
             <p>
               {text === ''
-                ? 'Types, tags and data must match exactly. Separate several types or tags by commas.'
+                ? 'Types, tags and keys must match exactly. Commas separate several of them, so put a key that has a comma in double quotes.'
                 : 'The search covers the stream, type, tags, data, metadata and whole id of the events that you may read.'}{' '}
               <a href={link('events')}>Show all events</a>
             </p>

@@ -91,12 +91,11 @@ export function EventList({ source, params, columns, summary, children }: EventL
 
 /** Returns the command that shows the same events. */
 export function listCommand(source: Source, params: URLSearchParams): Command {
-  const { streamId: name, stream, streamPrefix, type, tag, text, includeSystem: system } = source;
-  const data = source.dataKey && `${source.dataKey}=${source.dataValue ?? ''}`;
-  const filter = { stream, 'stream-prefix': streamPrefix, type, tag, data, text, system };
+  const { streamId: name, stream, streamPrefix, type, tag, text, where, includeSystem: system } = source;
+  const filter = { stream, 'stream-prefix': streamPrefix, type, tag, where, text, system };
   const to = params.get('to');
   const since = params.get('since');
-  if (to === null && since === null && !text?.length && !data) return { verb: 'tail', name, flags: filter };
+  if (to === null && since === null && !text?.length && !where) return { verb: 'tail', name, flags: filter };
   const range = { from: since ?? to, backwards: since === null, limit: PAGE_EVENTS };
   return { verb: 'read', name, flags: { all: name === undefined, ...filter, ...range } };
 }

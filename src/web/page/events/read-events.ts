@@ -8,7 +8,7 @@ import type { EventPage, StoredEvent } from '../core/shapes.ts';
 import { joinPages } from './join-pages.ts';
 
 export const PAGE_EVENTS = 50;
-const SEARCH_MILLIS = 300;
+export const SEARCH_MILLIS = 300;
 const LOOKUP_EVENTS_MAX = 100;
 /** Proxies refuse a URL of more than 8 KiB. */
 const LOOKUP_LENGTH_MAX = 6_000;
@@ -23,10 +23,8 @@ export interface Source {
   readonly text?: readonly string[];
   readonly eventId?: string;
   readonly correlationId?: string;
-  readonly dataKey?: string;
-  readonly dataValue?: string;
-  readonly metadataKey?: readonly string[];
-  readonly metadataValue?: string;
+  /** A condition as it was typed. The server reads it with the parser of the command. */
+  readonly where?: string;
   readonly includeSystem?: boolean;
   /** How much of each payload to load. */
   readonly payloadBytesMax: number;
@@ -40,14 +38,8 @@ export function placeOf({ streamId }: Source, event: StoredEvent): number {
 }
 
 /** Returns whether the source selects events by something that an erasure removes. */
-export function selectsByContent({
-  tag = [],
-  text = [],
-  metadataKey = [],
-  dataKey = '',
-  correlationId = '',
-}: Source): boolean {
-  return [tag, text, metadataKey, dataKey, correlationId].some(({ length }) => length > 0);
+export function selectsByContent({ tag = [], text = [], where = '', correlationId = '' }: Source): boolean {
+  return [tag, text, where, correlationId].some(({ length }) => length > 0);
 }
 
 /** Returns whether the source has any condition. */

@@ -3,7 +3,6 @@
  * of causes.
  */
 import type { VNode } from 'preact';
-import { CORRELATION_KEYS } from '../../../domain/query/correlation-keys.ts';
 import { grouped } from '../core/format.ts';
 import { here, link } from '../core/route.ts';
 import type { Route } from '../core/route.ts';
@@ -60,7 +59,7 @@ export function Timeline({ params }: Route): VNode {
 function searchFor(id: string): Pick<WindowOptions, 'source' | 'keeps' | 'uuid'> {
   return UUID.test(id)
     ? { source: { text: [id], payloadBytesMax: PAYLOAD_BYTES }, keeps: (event) => belongsTo(id, event), uuid: id }
-    : { source: { metadataKey: CORRELATION_KEYS, metadataValue: id, payloadBytesMax: PAYLOAD_BYTES } };
+    : { source: { correlationId: id, payloadBytesMax: PAYLOAD_BYTES } };
 }
 
 function Process({ shown, params }: { shown: Shown; params: URLSearchParams }): VNode | null {

@@ -157,6 +157,8 @@ it('takes a value after the name of its field, and any other text as a value', a
   const values = ['id="a"', 'to.id=a;', 'Id="a";', String.raw`id="b;\"\\"`, 'key=a', 'id=7'];
   expect(await Promise.all(values.map(read))).toEqual([0, 0, 0, 1, 2, 3].map((at) => `s-${at} t`));
   expect(warnings).toEqual([]);
+  await own.append('both', [{ type: 't', data: { to: { id: 'id=7' } } }]);
+  expect(await read('id=7')).toBe('s-3 t,both t');
   for (const value of ['key="a"', 'id="a";n=1', 'n=1;id="a"', 'id="a', 'id=', String.raw`id="\n"`]) {
     await own.append('literal', [{ type: 't', data: { to: { id: value } } }]);
     expect(await read(value)).toBe('literal t');

@@ -50,8 +50,9 @@ it('the scanner finds every value that a search matches', () => {
   fc.assert(property, { numRuns: 300 });
 });
 
-it.each(['a,b', '$.a', 'a[0]', 'a[*].b'])('an index of %s is refused', (path) => {
+it.each(['a,b', '$.a', 'a[0]', 'a[*].b'])('an index of %s needs quotes', (path) => {
   const create = (one: string) => withIndex(NO_CHOICES, { name: 'a', source: 'data', paths: [one], types: null });
   expect(() => create(path)).toThrow('is a list or a JSONPath');
+  expect(create(`"${path}"`).fields).toMatchObject([{ paths: [path] }]);
   expect(create('$a.b').fields).toHaveLength(1);
 });

@@ -420,7 +420,7 @@ export interface Filter {
 
 /** Matches an event that meets all conditions. A read with a search reports its progress. */
 export interface Search {
-  /** 1 to 16 conditions. Only text, data, metadata and correlation_id may occur more than once. */
+  /** 1 to 16 conditions. Only text and the conditions on data and metadata may occur more than once. */
   conditions: SearchCondition[];
 }
 
@@ -476,7 +476,31 @@ export interface SearchCondition {
      * case of ASCII letters. 1 to 1,024 bytes.
      */
     { $case: "correlationId"; correlationId: string }
+    | //
+    /** Events whose data meets this condition. Servers before 0.5.0 refuse it. */
+    { $case: "where"; where: FieldCondition }
+    | //
+    /** Events whose metadata meets this condition. Servers before 0.5.0 refuse it. */
+    { $case: "whereMetadata"; whereMetadata: FieldCondition }
     | undefined;
+}
+
+/** A condition on a field of a JSON object. It holds if any value of the field passes. */
+export interface FieldCondition {
+  /** See MetadataValue. */
+  keys: string[];
+  /**
+   * "=", "!=" and "in" compare text, like MetadataValue. "==", "<", "<=", ">", ">=" and "between"
+   * compare numbers or ISO 8601 times, exactly. "has" asks only for the key.
+   */
+  op: string;
+  /**
+   * None for "has", both inclusive bounds for "between", 1 to 100 for "in", and otherwise one. Each
+   * has up to 1,024 bytes. A time without a zone is in UTC.
+   */
+  values: string[];
+  /** Selects all other events instead, except erased ones. */
+  negated?: boolean | undefined;
 }
 
 /** Matches data or metadata that is a JSON object, and has the value under one of the keys. */
@@ -646,8 +670,12 @@ export interface SearchProgress {
   examined: number;
   /** The search has at most this many positions left. */
   remaining: number;
-  /** For a slow search: which index would help, as a sentence for people. */
-  advice?: string | undefined;
+  /** Why the search is slow or may find nothing, as a sentence for people. */
+  advice?:
+    | string
+    | undefined;
+  /** Only from CountEvents: the number of matches since the previous response. */
+  count?: number | undefined;
 }
 
 /** Reads that begin together. */
@@ -2792,6 +2820,12 @@ export const SearchCondition: MessageFns<SearchCondition> = {
       case "correlationId":
         writer.uint32(114).string(message.kind.correlationId);
         break;
+      case "where":
+        FieldCondition.encode(message.kind.where, writer.uint32(122).fork()).join();
+        break;
+      case "whereMetadata":
+        FieldCondition.encode(message.kind.whereMetadata, writer.uint32(130).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2911,6 +2945,101 @@ export const SearchCondition: MessageFns<SearchCondition> = {
             }
 
             message.kind = { $case: "correlationId", correlationId: reader.string() };
+            continue;
+          }
+          case 15: {
+            if (tag !== 122) {
+              break;
+            }
+
+            message.kind = { $case: "where", where: FieldCondition.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.kind = { $case: "whereMetadata", whereMetadata: FieldCondition.decode(reader, reader.uint32()) };
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseFieldCondition(): FieldCondition {
+  return { keys: [], op: "", values: [], negated: undefined };
+}
+
+export const FieldCondition: MessageFns<FieldCondition> = {
+  encode(message: FieldCondition, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.keys) {
+      writer.uint32(10).string(v!);
+    }
+    if (message.op !== "") {
+      writer.uint32(18).string(message.op);
+    }
+    for (const v of message.values) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.negated !== undefined) {
+      writer.uint32(32).bool(message.negated);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): FieldCondition {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseFieldCondition();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.keys.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.op = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.values.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.negated = reader.bool();
             continue;
           }
         }
@@ -3521,7 +3650,7 @@ export const ReadResponse: MessageFns<ReadResponse> = {
 };
 
 function createBaseSearchProgress(): SearchProgress {
-  return { nextPosition: undefined, examined: 0, remaining: 0, advice: undefined };
+  return { nextPosition: undefined, examined: 0, remaining: 0, advice: undefined, count: undefined };
 }
 
 export const SearchProgress: MessageFns<SearchProgress> = {
@@ -3537,6 +3666,9 @@ export const SearchProgress: MessageFns<SearchProgress> = {
     }
     if (message.advice !== undefined) {
       writer.uint32(34).string(message.advice);
+    }
+    if (message.count !== undefined) {
+      writer.uint32(40).uint64(message.count);
     }
     return writer;
   },
@@ -3584,6 +3716,14 @@ export const SearchProgress: MessageFns<SearchProgress> = {
             }
 
             message.advice = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.count = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -5847,6 +5987,33 @@ export const EventStoreService = {
     responseDeserialize: (value: Buffer): ReadResponse => ReadResponse.decode(value),
   },
   /**
+   * Counts the events that ReadAll would return: add up progress.count of all responses. Ignores
+   * include_removals and report_position.
+   */
+  countEvents: {
+    path: "/graveyar.v1.EventStore/CountEvents" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: ReadAllRequest): Buffer => Buffer.from(ReadAllRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReadAllRequest => ReadAllRequest.decode(value),
+    responseSerialize: (value: ReadResponse): Buffer => Buffer.from(ReadResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReadResponse => ReadResponse.decode(value),
+  },
+  /**
+   * Searches backwards, and returns only the newest event of each type. A type comes again when the
+   * search is resumed, or beyond 2,000 types: keep its first event. Ignores direction,
+   * include_removals and report_position.
+   */
+  listEventTypes: {
+    path: "/graveyar.v1.EventStore/ListEventTypes" as const,
+    requestStream: false as const,
+    responseStream: true as const,
+    requestSerialize: (value: ReadAllRequest): Buffer => Buffer.from(ReadAllRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReadAllRequest => ReadAllRequest.decode(value),
+    responseSerialize: (value: ReadResponse): Buffer => Buffer.from(ReadResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReadResponse => ReadResponse.decode(value),
+  },
+  /**
    * Carries many short reads on one call, at a fraction of the cost of a call for each. Answers each
    * in one piece, in any order. The first response has no answers, and comes at once. After a failure
    * with the code UNAVAILABLE, open a new call for further reads.
@@ -5967,6 +6134,17 @@ export interface EventStoreServer extends UntypedServiceImplementation {
   /** Reads the whole store in the order of positions, with an optional filter. */
   readAll: handleServerStreamingCall<ReadAllRequest, ReadResponse>;
   /**
+   * Counts the events that ReadAll would return: add up progress.count of all responses. Ignores
+   * include_removals and report_position.
+   */
+  countEvents: handleServerStreamingCall<ReadAllRequest, ReadResponse>;
+  /**
+   * Searches backwards, and returns only the newest event of each type. A type comes again when the
+   * search is resumed, or beyond 2,000 types: keep its first event. Ignores direction,
+   * include_removals and report_position.
+   */
+  listEventTypes: handleServerStreamingCall<ReadAllRequest, ReadResponse>;
+  /**
    * Carries many short reads on one call, at a fraction of the cost of a call for each. Answers each
    * in one piece, in any order. The first response has no answers, and comes at once. After a failure
    * with the code UNAVAILABLE, open a new call for further reads.
@@ -6061,6 +6239,27 @@ export interface EventStoreClient extends Client {
   /** Reads the whole store in the order of positions, with an optional filter. */
   readAll(request: ReadAllRequest, options?: Partial<CallOptions>): ClientReadableStream<ReadResponse>;
   readAll(
+    request: ReadAllRequest,
+    metadata?: Metadata,
+    options?: Partial<CallOptions>,
+  ): ClientReadableStream<ReadResponse>;
+  /**
+   * Counts the events that ReadAll would return: add up progress.count of all responses. Ignores
+   * include_removals and report_position.
+   */
+  countEvents(request: ReadAllRequest, options?: Partial<CallOptions>): ClientReadableStream<ReadResponse>;
+  countEvents(
+    request: ReadAllRequest,
+    metadata?: Metadata,
+    options?: Partial<CallOptions>,
+  ): ClientReadableStream<ReadResponse>;
+  /**
+   * Searches backwards, and returns only the newest event of each type. A type comes again when the
+   * search is resumed, or beyond 2,000 types: keep its first event. Ignores direction,
+   * include_removals and report_position.
+   */
+  listEventTypes(request: ReadAllRequest, options?: Partial<CallOptions>): ClientReadableStream<ReadResponse>;
+  listEventTypes(
     request: ReadAllRequest,
     metadata?: Metadata,
     options?: Partial<CallOptions>,

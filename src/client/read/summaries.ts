@@ -1,0 +1,66 @@
+/**
+ * Counts events, and lists their types. Both are reads, so they resume after a member fails.
+ */
+import { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { checkKeys } from '../arguments.ts';
+import type { Caller } from '../connection/caller.ts';
+import { GraveyarError } from '../errors.ts';
+import { EventStream } from './event-stream.ts';
+import { allRead } from './read-requests.ts';
+import type { ReadAllOptions } from './read-requests.ts';
+import type { RecordedEvent } from './recorded-event.ts';
+import type { SearchProgress } from './search.ts';
+
+const OPTIONS = [
+  'filter',
+  'includeSystem',
+  'consistency',
+  'onProgress',
+  'signal',
+  'deadlineMillis',
+  'silenceMillis',
+] as const;
+
+/** The options of a count, or of a list of event types. */
+export type SummaryOptions = Pick<ReadAllOptions, (typeof OPTIONS)[number]>;
+
+/** Resolves with the number of matching events. */
+export async function countEvents(caller: Caller, options: SummaryOptions): Promise<number> {
+  checkKeys(options, OPTIONS, 'options');
+  let count = 0;
+  const onProgress = (progress: SearchProgress): unknown => {
+    count += progress.count ?? 0;
+    return options.onProgress?.({ ...progress, count });
+  };
+  await open(caller, EventStoreService.countEvents.path, { ...options, onProgress })
+    .toArray()
+    .catch(explain);
+  return count;
+}
+
+/** Yields the newest matching event of each type, newest first. */
+export async function* listEventTypes(caller: Caller, options: SummaryOptions): AsyncGenerator<RecordedEvent> {
+  checkKeys(options, OPTIONS, 'options');
+  // The server repeats types when a read resumes, and when there are very many.
+  const seen = new Set<string>();
+  try {
+    for await (const event of open(caller, EventStoreService.listEventTypes.path, options)) {
+      if (seen.has(event.type)) continue;
+      seen.add(event.type);
+      yield event;
+    }
+  } catch (error) {
+    explain(error);
+  }
+}
+
+/** Backwards, a read that resumes does not meet the events that were appended meanwhile. */
+function open(caller: Caller, path: string, options: SummaryOptions): EventStream {
+  const read = allRead({ ...options, direction: 'backwards' });
+  return new EventStream(caller, { ...read, path, tag: () => null }, options);
+}
+
+function explain(cause: unknown): never {
+  if (!(cause instanceof GraveyarError) || cause.code !== 'UNIMPLEMENTED') throw cause;
+  throw new GraveyarError('UNIMPLEMENTED', 'counts and event types need a server from 0.5.0 on', false, { cause });
+}

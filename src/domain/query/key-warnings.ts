@@ -1,0 +1,37 @@
+/**
+ * Recognizes keys of a search that are probably mistakes. Pure.
+ *
+ * Invariant: such a key is still searched as it is written, because JSON allows any key. A warning
+ * has none of the user's text.
+ */
+import { parseObject } from '../../lib/text/raw-members.ts';
+
+export const JSON_PATH = /^\$\.|\[[\d*]*\]/u;
+
+const MISTAKES: readonly (readonly [RegExp, string])[] = [
+  [JSON_PATH, 'A key looks like a JSONPath, but is searched as a name. Write names with dots, such as items.sku.'],
+  [
+    /[<>!]$/u,
+    "A key ends with <, > or !, which is searched as part of its name. To compare, use where, as in --where 'amount>=100'.",
+  ],
+  [/^[\s"]|\s$/u, 'A key has spaces or quotes around it, which are searched as part of its name.'],
+];
+
+/** The sentences that {@link keyWarning} can return. */
+export const KEY_WARNINGS = MISTAKES.map(([, warning]) => warning);
+
+/** Returns a sentence for people, or undefined if all keys look ordinary. */
+export function keyWarning(keys: readonly string[]): string | undefined {
+  return MISTAKES.find(([pattern]) => keys.some((key) => pattern.test(key)))?.[1];
+}
+
+/** Returns whether the path of an index must be in double quotes, to show that it is no mistake. */
+export function needsQuotes(path: string): boolean {
+  return path.includes(',') || JSON_PATH.test(path);
+}
+
+/** Returns the content of a JSON string, or null for any other text. */
+export function unquoted(text: string): string | null {
+  if (!/^"(?:[^"\\]|\\.)*"$/u.test(text)) return null;
+  return (parseObject(`{"text":${text}}`)?.['text'] as string | undefined) ?? null;
+}

@@ -1,0 +1,51 @@
+// 0.4.0 refuses the conditions that it does not know, and no release stores them.
+import { credentials } from '@grpc/grpc-js';
+import { expect, it, onTestFinished } from 'vitest';
+import { GraveyarClient } from '../../src/client/index.ts';
+import type { Search } from '../../src/client/index.ts';
+import { readFilterMessage } from '../../src/client/read/read-requests.ts';
+import { ConsumerGroupsClient, CreateGroupRequest } from '../../src/wire/gen/graveyar/v1/consumer_groups.ts';
+import { runInProcess } from '../support/processes/in-process.ts';
+import { take, whileServing } from '../support/releases/run-release.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+
+it('0.4.0 refuses where, counts and event types', async () => {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  await whileServing('d5dd0d9f', { dataDirectory: path }, async ({ address, metricsUrl }) => {
+    using client = new GraveyarClient(address);
+    await client.append('s', [{ type: 't', data: { n: 1 } }]);
+    for (const key of [{ data: 'n' }, { metadata: 'n' }]) {
+      const where = { ...key, op: '>', value: 5 } as const;
+      // The event meets the released condition, which also makes the read a load.
+      const filter: Search = { kind: 'search', data: { key: 'n', value: 1 }, where };
+      for (const events of [
+        client.readAll({ filter }),
+        client.readAll({ filter: { kind: 'search', where } }),
+        client.subscribe({ filter }),
+      ]) {
+        await expect(take(events, 1)).rejects.toThrow('from 0.5.0 on for where');
+      }
+      await expect(client.groups.create('g', { filter: filter as never })).rejects.toThrow('filter.kind');
+      const group = CreateGroupRequest.decode(Buffer.of());
+      const all = { filter: readFilterMessage(filter), includeSystem: false };
+      const request = { ...group, name: 'g', source: { kind: { $case: 'all', all } } } as const;
+      const raw = new ConsumerGroupsClient(address, credentials.createInsecure());
+      const refusal = await new Promise((resolve) => raw.createGroup(request, resolve)).finally(() => raw.close());
+      expect(String(refusal)).toContain('is possible only in reads and subscriptions');
+    }
+    for (const command of ['read', 'tail', 'export -', 'read --count', 'types']) {
+      const { code, stdout, stderr } = await runInProcess([
+        ...command.split(' '),
+        '--where',
+        'n>5',
+        '--address',
+        address,
+      ]);
+      expect([code > 0, stdout, stderr]).toEqual([true, '', expect.stringContaining('from 0.5.0 on')]);
+    }
+    const routes = ['events?where=has+n', 'events/live?whereMetadata=has+n', 'events/count', 'event-types'];
+    const answers = await Promise.all(routes.map((route) => fetch(new URL(`/api/v1/${route}`, metricsUrl))));
+    expect(answers.map(({ status }) => status)).toEqual([400, 400, 404, 404]);
+  });
+});

@@ -22,6 +22,15 @@ export interface Owner {
 /** The owner of everything that is created without authentication. */
 export const NO_OWNER: Owner = { user: '' };
 
+/** These begin the names of the users and the roles that the Kubernetes operator keeps. */
+export const DECLARED_USER_PREFIX = 'k8s.';
+export const DECLARED_ROLE_PREFIX = 'k8s-role.';
+
+/** Returns the role that marks a user as that of a GraveyarUser. */
+export function declaredRoleOf(user: string): string {
+  return DECLARED_ROLE_PREFIX + user.slice(DECLARED_USER_PREFIX.length);
+}
+
 /**
  * Returns the owner of what the caller creates. The owner is the user and not the credentials, so
  * the work outlasts a password, token or certificate.
@@ -36,11 +45,20 @@ export function rightsOfOwner(owner: Owner, directory: Directory, rules: JwtRule
   const { user, account, jwt } = owner;
   if (user === '') return 'it has no owner, because it was set up without authentication';
   if (jwt === undefined) {
-    if (directory.accountOf(user) !== account) return `its owner, user "${user}", was removed`;
+    if (directory.accountOf(user) !== account && !isDeclared(user, directory))
+      return `its owner, user "${user}", was removed`;
     return directory.rightsOf(user) ?? `its owner, user "${user}", is disabled`;
   }
   if (rules?.issuer !== jwt.issuer) return `the JWT issuer of its owner "${user}" is no longer accepted`;
   return directory.rightsWith({ name: user, roles: jwt.groups.flatMap((group) => rules.roles.get(group) ?? []) });
+}
+
+/**
+ * A later namesake of a person may be somebody else. The name of a GraveyarUser includes its
+ * namespace, so its namesake is the same application, which was installed again.
+ */
+function isDeclared(user: string, directory: Directory): boolean {
+  return user.startsWith(DECLARED_USER_PREFIX) && directory.user(user)?.roles.includes(declaredRoleOf(user)) === true;
 }
 
 /** Reads a stored owner. What this version does not understand becomes {@link NO_OWNER}. */

@@ -22,7 +22,7 @@ import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
 import type { SystemStream } from '../../pipeline/system/system-stream.ts';
 import { ACCESS_STREAMS, encodeChange, isAction, streamOf } from '../access-events.ts';
 import type { AccessChange, AccessStream, Token, User } from '../access-events.ts';
-import { hashOfToken } from '../authentication/authenticator.ts';
+import { hashOfToken, TOKEN_PREFIX } from '../authentication/authenticator.ts';
 import { isKurrentHash, kurrentHash } from '../authentication/kurrent-hash.ts';
 import type { Caller } from '../caller.ts';
 import { isView } from '../default-acl.ts';
@@ -87,8 +87,6 @@ export const NAME = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,127}$/;
 const NAME_RULE = '1 to 128 letters, digits and . _ @ -, the first a letter or digit';
 const ROLES_LISTED_MAX = 10;
 export const TOKEN_ID = /^[0-9a-f]{16}$/;
-/** Lets people and secret scanners recognise a token. */
-export const TOKEN_PREFIX = 'graveyar-token-';
 
 export class Accounts {
   /** The minimum length of a new password, in bytes. */

@@ -5,7 +5,7 @@
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { LogFields, Logger } from '../../telemetry/logger.ts';
-import { TOKEN_PREFIX } from '../accounts/accounts.ts';
+import { TOKEN_PREFIX } from '../authentication/authenticator.ts';
 import type { AuditTrail } from './audit-trail.ts';
 import type { Caller } from '../caller.ts';
 import { PolledReads } from './polled-reads.ts';

@@ -15,6 +15,8 @@ import type { PasswordHasher } from './password-hasher.ts';
 import { PasswordLogins } from './password-logins.ts';
 import type { Login } from './password-logins.ts';
 
+/** Lets people and secret scanners recognise a token. */
+export const TOKEN_PREFIX = 'graveyar-token-';
 /** The longest header that is examined. JWTs with many claims are long. */
 const HEADER_MAX = 16 * 1024;
 
@@ -45,6 +47,11 @@ export class Authenticator {
     if (scheme === 'bearer') return this.#byBearer(value, address);
     const login = scheme === 'basic' ? readLogin(value) : null;
     if (login === null) throw unauthenticated('the authorization is neither "Basic" nor "Bearer"');
+    // A connection string of KurrentDB can carry a token only in place of the password.
+    const isToken =
+      login.password.startsWith(TOKEN_PREFIX) &&
+      this.#directory.tokenByHash(hashOfToken(login.password))?.user === login.user;
+    if (isToken) return this.#byToken(login.password, address);
     const callerOf = (proof: string): Caller => ({
       user: login.user,
       by: 'password',

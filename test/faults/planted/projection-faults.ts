@@ -9,6 +9,13 @@ const FORGET = { scenario: 'server projections forget erased events' } as const;
 
 export const PROJECTION_FAULTS: readonly PlantedFault[] = [
   {
+    name: 'any-namesake-inherits-projections',
+    mistake: 'a user whom the operator did not make inherits the projections of a GraveyarUser',
+    find: 'directory.user(user)?.roles.includes(declaredRoleOf(user)) === true',
+    replace: 'directory.user(user) !== null',
+    caughtBy: { file: 'unit/security/owner.test.ts', test: 'follows a namesake' },
+  },
+  {
     name: 'projection-unfenced',
     mistake: 'a deposed leader can still store what a projection has emitted',
     find: 'checkpointPart(this.#name, next, this.#fence)',

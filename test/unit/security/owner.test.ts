@@ -22,6 +22,16 @@ describe('an owner', () => {
     expect(rightsOfOwner(owner, directory, null)).toBe('its owner, user "shop", was removed');
   });
 
+  it('follows a namesake that the Kubernetes operator has made', () => {
+    const directory = new Directory();
+    const rightsWith = (role: string): unknown => {
+      directory.fold({ kind: 'user', value: { name: 'k8s.shop.app', roles: [role], password: null } }, 0, 'second');
+      return rightsOfOwner({ user: 'k8s.shop.app', account: 'first' }, directory, null);
+    };
+    expect(rightsWith('writer')).toContain('was removed');
+    expect(rightsWith('k8s-role.shop.app')).toMatchObject({ user: 'k8s.shop.app' });
+  });
+
   it('has the roles to which the groups of its JWT map now', () => {
     const directory = new Directory();
     const rules = { issuer: 'a', audience: '', userClaim: '', rolesClaim: '', roles: new Map([['staff', 'reader']]) };

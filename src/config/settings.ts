@@ -212,7 +212,7 @@ export const settings = {
     { min: 10 * SECOND, max: 36_500 * 24 * 3600 * SECOND },
   ),
   webhookAllow: destinationListSetting(
-    'where webhooks may connect, as names, *.domains, addresses or subnets with optional ports; a name allows only public addresses; if not set, webhooks are off; repeatable',
+    'where webhooks may connect, as names, *.domains, addresses or subnets with optional ports; a name allows only public addresses, unless it ends in .svc; if not set, webhooks are off; repeatable',
   ),
   webhookKeyFile: optionalTextSetting(
     'file with the key that encrypts the secrets of webhooks (openssl rand -hex 32); must be equal on all members',

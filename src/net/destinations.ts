@@ -2,7 +2,8 @@
  * A list of the hosts and addresses to which a server may connect on behalf of its users. Pure.
  *
  * Invariant: a name allows only public addresses, because whoever controls its DNS records could
- * point it at the server's own network. Other addresses must be listed themselves.
+ * point it at the server's own network. Other addresses must be listed themselves. The name of a
+ * Kubernetes Service also allows the addresses of a cluster, because the cluster's DNS answers it.
  */
 import { BlockList, isIP } from 'node:net';
 import type { HostPort } from './host-port.ts';
@@ -20,6 +21,16 @@ const NOT_PUBLIC = subnets(
   '0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 169.254.0.0/16 172.16.0.0/12 192.0.0.0/24 192.168.0.0/16 ' +
     '198.18.0.0/15 224.0.0.0/3 ::/96 64:ff9b::/32 2001::/32 2002::/16 fc00::/6',
 );
+const SERVICE = /\.svc(?:\.cluster\.local)?\.?$/;
+/** The ranges from which clusters take the addresses of Services and pods. */
+const IN_CLUSTER = subnets('10.0.0.0/8 100.64.0.0/10 172.16.0.0/12 192.168.0.0/16 198.18.0.0/15 240.0.0.0/4 fc00::/7');
+/** Some clouds have their metadata service within those ranges. */
+const METADATA = subnets('100.100.100.200/32 fd00:ec2::/32 fd20:ce::254/128');
+
+/** Returns whether the host, or the entry of a list, names Services of Kubernetes. */
+export function isService(host: string): boolean {
+  return SERVICE.test(host);
+}
 
 /** Parses a name, `*.domain`, `*`, an address or a subnet, with an optional port. Null: invalid. */
 export function parseDestination(text: string): Destination | null {
@@ -43,16 +54,24 @@ export function parseSubnet(text: string): BlockList | null {
 
 /**
  * Returns whether the list allows a connection to the host at this address. Without an address, it
- * returns whether any address of the host could be allowed.
+ * returns whether any address of the host could be allowed. A Service that is an alias of
+ * another name (ExternalName) counts as an ordinary name.
  */
-export function allows(list: readonly Destination[], place: HostPort, address: string | null): boolean {
+export function allows(
+  list: readonly Destination[],
+  place: HostPort,
+  address: string | null,
+  isAlias = false,
+): boolean {
   const name = place.host.replace(/\.$/, '');
   const known = isIP(name) === 0 ? address : name;
   return list.some(({ hosts, port }) => {
     if (port !== null && port !== place.port) return false;
     if (typeof hosts !== 'string') return known === null || hosts.check(known, familyOf(known));
     const isNamed = hosts.startsWith('*') ? name.endsWith(hosts.slice(1)) : name === hosts;
-    return isNamed && (known === null || !NOT_PUBLIC.check(known, familyOf(known)));
+    if (!isNamed || known === null) return isNamed;
+    const isIn = (ranges: BlockList): boolean => ranges.check(known, familyOf(known));
+    return !isIn(NOT_PUBLIC) || (isService(hosts) && !isAlias && isIn(IN_CLUSTER) && !isIn(METADATA));
   });
 }
 

@@ -13,7 +13,7 @@ import { unescape } from 'node:querystring';
 import { connect as connectTls, createSecureContext } from 'node:tls';
 import type { SecureContext } from 'node:tls';
 import type { Clock } from '../../lib/clock.ts';
-import { allows, namesExactly } from '../../net/destinations.ts';
+import { allows, isService, namesExactly } from '../../net/destinations.ts';
 import type { Destination } from '../../net/destinations.ts';
 import { dialFailure } from '../../net/dial-failure.ts';
 import { dialAddresses } from '../../net/dial.ts';
@@ -94,8 +94,10 @@ export function basicOf({ username, password }: URL): string | null {
 }
 
 async function allowedAddresses(place: HostPort, { allowed, names }: Network, signal: AbortSignal): Promise<string[]> {
-  const found = allows(allowed, place, null) ? await lookUp(place.host, names, signal) : [];
-  const addresses = found.filter((address) => allows(allowed, place, address));
+  let isAlias = false;
+  const onAlias = isService(place.host) ? () => void (isAlias = true) : undefined;
+  const found = allows(allowed, place, null) ? await lookUp(place.host, names, signal, onAlias) : [];
+  const addresses = found.filter((address) => allows(allowed, place, address, isAlias));
   if (addresses.length > 0) return addresses;
   const where = found.length === 0 ? '' : ` at ${found.join(', ')}; a private address must be listed itself`;
   throw new Error(`--webhook-allow does not allow ${printHostPort(place)}${where}`);

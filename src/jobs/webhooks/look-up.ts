@@ -14,8 +14,16 @@ export interface NameSources {
   readonly servers?: readonly string[];
 }
 
-/** Resolves to at least one address. Rejects if there is none, or when the signal is aborted. */
-export async function lookUp(host: string, sources: NameSources, signal: AbortSignal): Promise<readonly string[]> {
+/**
+ * Resolves to at least one address. Rejects if there is none, or when the signal is aborted. Calls
+ * `onAlias` unless the name server confirms that the name has no CNAME record.
+ */
+export async function lookUp(
+  host: string,
+  sources: NameSources,
+  signal: AbortSignal,
+  onAlias?: () => void,
+): Promise<readonly string[]> {
   if (isIP(host) !== 0) return [host];
   if (host === 'localhost') return ['127.0.0.1', '::1'];
   const listed = linesOf(`${sources.directory}/hosts`).flatMap(([address = '', ...names]) =>
@@ -36,12 +44,21 @@ export async function lookUp(host: string, sources: NameSources, signal: AbortSi
     for (const name of host.includes('.') ? [host, ...longer] : [...longer, host]) {
       signal.throwIfAborted();
       const found = await Promise.all([resolver.resolve4(name).catch(none), resolver.resolve6(name).catch(none)]);
-      if (found.flat().length > 0) return found.flat();
+      if (found.flat().length === 0) continue;
+      if (onAlias !== undefined && (await mayBeAlias(resolver, name))) onAlias();
+      return found.flat();
     }
   } finally {
     forget();
   }
   throw new Error(`the name ${host} cannot be resolved (${[...codes].join(', ')})`);
+}
+
+function mayBeAlias(resolver: Resolver, name: string): Promise<boolean> {
+  return resolver.resolveCname(name).then(
+    (targets) => targets.length > 0,
+    (error: unknown) => !['ENODATA', 'ENOTFOUND'].includes((error as NodeJS.ErrnoException).code ?? ''),
+  );
 }
 
 /** Returns the words of each line, without comments. */

@@ -18,10 +18,23 @@ it.each([
   ['10.1.0.0/16:443', 'a.test', '10.1.255.255', true],
   ['10.1.0.0/16', 'a.test', '10.2.0.0', false],
   ['[fd00::/8]:443', 'a.test', 'fd00::1', true],
+  ['crm.sales.svc', 'crm.sales.svc', '10.96.0.9', true],
+  ['*.sales.svc.cluster.local', 'crm.sales.svc.cluster.local', 'fd00::9', true],
+  ['*.sales.svc', 'crm.shop.svc', '10.96.0.9', false],
+  ['*', 'crm.sales.svc', '10.96.0.9', false],
+  ['crm.svc.test', 'crm.svc.test', '10.96.0.9', false],
+  ['crm.sales.svc', 'crm.sales.svc', '127.0.0.1', false],
+  ['crm.sales.svc', 'crm.sales.svc', 'fe80::1', false],
   ['::1', '::1', '::1', true],
   ['localhost', 'localhost', '127.0.0.1', true],
 ])('the entry %s, for %s:443 at %s, gives %s', (entry, host, address, expected) => {
   expect(allows([defined(parseDestination(entry), 'an entry')], { host, port: 443 }, address)).toBe(expected);
+});
+
+it('a Service that is an alias gets only public addresses', () => {
+  const list = [defined(parseDestination('*.svc'), 'an entry')];
+  const isAllowed = (address: string): boolean => allows(list, { host: 'crm.sales.svc', port: 443 }, address, true);
+  expect(['192.0.2.1', '10.96.0.9'].map(isAllowed)).toEqual([true, false]);
 });
 
 it.each(['', 'https://a.test', 'a.test/path', 'a.test:0', 'a.test:65536', '10.0.0.0/33', '10.0.0', '*a.test', '10.*'])(

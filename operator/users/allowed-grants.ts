@@ -13,8 +13,20 @@ const ACL_ACTIONS = ['read', 'append', 'delete'];
  * user.
  */
 export function limitOf(rules: readonly AccessRule[], namespace: string): readonly Grant[] | null {
-  const own = rules.filter(({ namespaces }) => namespaces.some((pattern) => matches(pattern, namespace)));
+  const own = rulesOf(rules, namespace);
   return own.length === 0 ? null : own.flatMap(({ grants }) => grants);
+}
+
+/** Returns the rules that name the namespace. */
+export function rulesOf(rules: readonly AccessRule[], namespace: string): readonly AccessRule[] {
+  return rules.filter(({ namespaces }) => namespaces.some((pattern) => matches(pattern, namespace)));
+}
+
+/** Returns the grant as text if none of the rules allows it, and otherwise null. */
+export function missingGrant(rules: readonly AccessRule[], action: string, streams: string): string | null {
+  return rules.some(({ grants }) => allows(grants, action, streams))
+    ? null
+    : printGrants([{ actions: [action], streams }]);
 }
 
 /**

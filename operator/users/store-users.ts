@@ -6,18 +6,25 @@
  * clusters can share a CQL keyspace. There, a user also holds an empty role that names its cluster,
  * and no other cluster removes it.
  */
+import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { AccessClient, Grant, Role, Token, User } from '../../src/client/access-client.ts';
 import type { CallOptions } from '../../src/client/client-options.ts';
+import {
+  DECLARED_ROLE_PREFIX as ROLE_PREFIX,
+  DECLARED_USER_PREFIX as USER_PREFIX,
+  declaredRoleOf as roleOf,
+} from '../../src/security/owner.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import type { GraveyarUser } from '../api/users/graveyar-user.ts';
+import { hashOf } from '../resources/template-hash.ts';
 import type { HeldToken } from './user-secret.ts';
 
-const USER_PREFIX = 'k8s.';
-const ROLE_PREFIX = 'k8s-role.';
 const CLUSTER_PREFIX = 'k8s-cluster.';
 /** Begins the description of the operator's tokens. */
 const ISSUER = 'GraveyarUser ';
+/** The store shows no password, so a token's description says which one was set before it. */
+const PASSWORD_NOTE = ', password hash ';
 /** Only frequent changes of the lifetime leave more than two tokens valid. */
 const HELD_TOKENS_MAX = 8;
 
@@ -31,6 +38,11 @@ export interface IssuedToken extends HeldToken {
 /** Returns the name in the store. It is unique, because namespaces have no dots. */
 export function userName({ metadata: { namespace, name } }: GraveyarUser): string {
   return `${USER_PREFIX}${namespace}.${name}`;
+}
+
+/** Returns the namespace in the name of a user of the store, or null if it has none. */
+export function namespaceOfUser(name: string): string | null {
+  return name.startsWith(USER_PREFIX) ? (name.split('.')[1] ?? null) : null;
 }
 
 /** The accounts of one store. Methods reject with the errors of the SDK. */
@@ -66,6 +78,11 @@ export class StoreUsers {
     this.#tokens = Map.groupBy(tokens, ({ user }) => user);
   }
 
+  /** All roles of the store, as they were listed. */
+  get roles(): readonly Role[] {
+    return [...this.#roles.values()];
+  }
+
   /** Returns whether the user existed when it was listed. */
   has(name: string): boolean {
     return this.#users.has(name);
@@ -82,8 +99,11 @@ export class StoreUsers {
     const names = new Set([...wanted, ...ofOthers.map(({ name }) => name)]);
     for (const name of [...this.#users.keys()].filter((one) => one.startsWith(USER_PREFIX) && !names.has(one))) {
       if (this.#isOwn(name)) await this.#access.removeUser(name, this.#call());
-      // Somebody has taken the user over by replacing its roles.
-      else await this.#revoke(name, ({ description }) => description.startsWith(ISSUER));
+      else {
+        // Somebody has taken the user over by replacing its roles.
+        await this.#revokePassword(name, this.#tokens.get(name));
+        await this.#revoke(name, ({ description }) => description.startsWith(ISSUER));
+      }
     }
     const kept = new Set([...names].map(roleOf));
     const isUnused = (role: string): boolean =>
@@ -110,6 +130,24 @@ export class StoreUsers {
     await this.#access.setUser(name, { ...this.#call(), roles });
   }
 
+  /**
+   * Returns the password for the Secret once the store has it, or null if the user is to have none.
+   * `kept` is the password in the Secret. This must precede the revocation of tokens.
+   */
+  async passwordFor(user: GraveyarUser, held: HeldToken | null, kept: string | null): Promise<string | null> {
+    const name = userName(user);
+    const current = this.#validOf(user, held).find(({ id }) => id === held?.ids[0]);
+    if (!user.spec.password) {
+      await this.#revokePassword(name, current === undefined ? this.#tokens.get(name) : [current], kept !== null);
+      return null;
+    }
+    const password = kept ?? newPassword();
+    // Setting the same password again would end the user's running calls.
+    const isSet = current?.description.endsWith(passwordNote(password)) === true;
+    if (!isSet) await this.#access.setUser(name, { ...this.#call(), password });
+    return password;
+  }
+
   /** Revokes the user's tokens that its Secret does not name, or that an earlier resource got. */
   async revokeOthers(user: GraveyarUser, held: HeldToken | null): Promise<void> {
     const kept = this.#validOf(user, held);
@@ -120,9 +158,14 @@ export class StoreUsers {
    * Returns `held`, or a new token if `held` is unknown to the store or due for renewal. `now` is
    * in milliseconds.
    */
-  async tokenFor(user: GraveyarUser, held: HeldToken | null, now: number): Promise<IssuedToken> {
+  async tokenFor(
+    user: GraveyarUser,
+    held: HeldToken | null,
+    password: string | null,
+    now: number,
+  ): Promise<IssuedToken> {
     const validMillis = user.spec.tokenLifetimeSeconds * 1000;
-    const description = `${issuedTo(user)}, for ${user.spec.tokenLifetimeSeconds} s`;
+    const description = `${issuedTo(user)}, for ${user.spec.tokenLifetimeSeconds} s${passwordNote(password)}`;
     const times = ({ expiresAt }: Token): Omit<IssuedToken, keyof HeldToken> => {
       return { expiresAt, renewAt: expiresAt.getTime() - validMillis / 2 };
     };
@@ -143,6 +186,12 @@ export class StoreUsers {
     return (held?.ids ?? []).flatMap((id) => own.find((token) => token.id === id) ?? []);
   }
 
+  /** The store cannot remove a password, so an issued one is replaced by one that nobody knows. */
+  async #revokePassword(name: string, tokens: readonly Token[] = [], isInSecret = false): Promise<void> {
+    if (!isInSecret && !tokens.some(({ description }) => description.includes(PASSWORD_NOTE))) return;
+    await this.#access.setUser(name, { ...this.#call(), password: newPassword() });
+  }
+
   async #revoke(name: string, isRevoked: (token: Token) => boolean): Promise<void> {
     const tokens = (this.#tokens.get(name) ?? []).filter(isRevoked);
     for (const { id } of tokens) await this.#access.revokeToken(id, this.#call());
@@ -157,8 +206,12 @@ export class StoreUsers {
   }
 }
 
-function roleOf(name: string): string {
-  return ROLE_PREFIX + name.slice(USER_PREFIX.length);
+function newPassword(): string {
+  return randomBytes(32).toString('hex');
+}
+
+function passwordNote(password: string | null): string {
+  return password === null ? '' : PASSWORD_NOTE + hashOf(password);
 }
 
 function issuedTo({ metadata: { uid } }: GraveyarUser): string {

@@ -1,6 +1,7 @@
 /**
  * Makes the users of a store and their Secrets match the GraveyarUsers of its cluster.
  */
+import type { ZodError } from 'zod';
 import type { Grant } from '../../src/client/access-client.ts';
 import { GraveyarError, InvalidArgumentError } from '../../src/client/errors.ts';
 import { errorMessage } from '../../src/lib/error-message.ts';
@@ -16,7 +17,7 @@ import { explainRefusal, limitOf, printGrants, splitGrants } from './allowed-gra
 import { userName } from './store-users.ts';
 import type { StoreUsers } from './store-users.ts';
 import type { UserObject } from './user-caches.ts';
-import { isSecretOf, secretRef, tokenIn, writeUserSecret } from './user-secret.ts';
+import { isSecretOf, passwordIn, secretRef, tokenIn, writeUserSecret } from './user-secret.ts';
 import type { UserResult } from './user-status.ts';
 
 export interface Sync {
@@ -58,12 +59,15 @@ export async function syncUsers(
   }
 }
 
+/** Returns the result for a resource that does not fit the operator's schema. */
+export function unreadable({ issues }: ZodError): UserResult {
+  const problems = issues.map(({ path, message }) => `${path.map(String).join('.')}: ${message}`);
+  return { reason: 'Failed', message: `this version of the operator cannot read it: ${problems.join('; ')}` };
+}
+
 function admit({ cluster, store }: Sync, object: UserObject): Admitted | UserResult {
   const { data: user, error } = graveyarUser.safeParse(object);
-  if (user === undefined) {
-    const problems = error.issues.map(({ path, message }) => `${path.map(String).join('.')}: ${message}`);
-    return { reason: 'Failed', message: `this version of the operator cannot read it: ${problems.join('; ')}` };
-  }
+  if (user === undefined) return unreadable(error);
   const { namespace } = user.metadata;
   const limit = limitOf(cluster.spec.access ?? [], namespace);
   if (limit === null) {
@@ -89,20 +93,28 @@ async function syncUser(sync: Sync, { user, limit }: Admitted): Promise<UserResu
   const found = await findSecret(api, ref, limits());
   const isForeign = found !== null && !isSecretOf(user, found);
   const held = isForeign ? null : tokenIn(found);
+  const password = (await store?.passwordFor(user, held, isForeign ? null : passwordIn(user, found))) ?? null;
   await store?.revokeOthers(user, held);
   if (isForeign) {
     const message = `Secret ${ref.name} belongs to something else; delete it, or create the GraveyarUser with another secretName`;
     return { reason: 'SecretTaken', message, issued: {} };
   }
-  const token = (await store?.tokenFor(user, held, now)) ?? null;
+  const token = (await store?.tokenFor(user, held, password, now)) ?? null;
   const address = `${readWriteServiceName(cluster.metadata.name)}.${cluster.metadata.namespace}.svc:${PORTS.grpc}`;
-  await writeUserSecret(api, { cluster, user }, found, { address, authority, token }, limits());
+  const login = password === null ? null : { username: name, password };
+  await writeUserSecret(api, { cluster, user }, found, { address, authority, token, login }, limits());
   if (token === null) {
     const message = `the cluster has no users, so Secret ${ref.name} has no token, and the grants have no effect`;
-    return { reason: 'SecurityDisabled', message, issued: { secretName: ref.name } };
+    return {
+      reason: 'SecurityDisabled',
+      message,
+      issued: { secretName: ref.name },
+      account: { name: '', token, version: null },
+    };
   }
   const issued = { user: name, secretName: ref.name, tokenExpiresAt: time(token.expiresAt.getTime() * 1000) };
-  const facts = { issued, tokenId: token.ids[0], dueAt: token.renewAt };
+  const account = { name, token: token.secret, version: [user.metadata.uid, allowed] };
+  const facts = { issued, account, tokenId: token.ids[0], dueAt: token.renewAt };
   if (refusal instanceof Error) return { reason: 'Failed', message: refusal.message, ...facts };
   if (refused.length === 0) return { reason: 'Issued', message: `Secret ${ref.name} has a valid token`, ...facts };
   const message = `the user does not get ${printGrants(refused)}: ${policyOf(cluster)} ${explainRefusal(refused, limit)}`;
@@ -118,6 +130,7 @@ function failed({ now }: Sync, error: unknown): UserResult {
   return { reason: 'Failed', message: errorMessage(error), ...(isPassing ? { dueAt: now } : {}) };
 }
 
-function policyOf({ metadata: { namespace, name } }: GraveyarCluster): string {
+/** Names `spec.access` of the cluster in a message. */
+export function policyOf({ metadata: { namespace, name } }: GraveyarCluster): string {
   return `spec.access of GraveyarCluster ${namespace}/${name}`;
 }

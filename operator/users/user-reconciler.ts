@@ -1,29 +1,29 @@
 /**
- * Reconciles all GraveyarUsers of one cluster, and writes their status. It remembers only what it
- * saw last, which affects when it compares the store again, and when a revocation is overdue.
+ * Reconciles all GraveyarUsers of one cluster, and then the objects that are declared for them. It
+ * remembers only what it saw last, which affects when it compares the store again, and when a
+ * revocation is overdue.
  */
-import { isDeepStrictEqual } from 'node:util';
 import { UnauthenticatedError } from '../../src/client/errors.ts';
 import { InvariantViolation } from '../../src/lib/assert.ts';
 import { errorMessage } from '../../src/lib/error-message.ts';
-import { isPaused } from '../api/graveyar-cluster.ts';
+import { isPaused, writeBarrier } from '../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
+import { USER_KIND } from '../api/users/graveyar-user.ts';
 import type { AppliedAccess, Outcome, ReconcilerOptions, ReconcileSignals } from '../controller/reconciler.ts';
 import type { CallLimits } from '../kubernetes/kubernetes-api.ts';
-import { time } from '../kubernetes/micro-time.ts';
 import type { ObjectRef } from '../kubernetes/object.ts';
 import type { ClusterObjects } from '../observe/cluster-objects.ts';
 import { usesTls } from '../observe/members/query-members.ts';
 import { validCluster } from '../resources/additions/valid-spec.ts';
 import { isSecured } from '../resources/security.ts';
 import { accessHash, afterSync, readTokenIds } from './issued-access.ts';
+import { syncObjects } from './objects/sync-objects.ts';
 import { openStore, readyPods } from './open-store.ts';
-import type { StoreAccess } from './open-store.ts';
+import type { OpenStore, StoreAccess } from './open-store.ts';
+import { isActive, reportResult } from './report-result.ts';
 import { StoreUsers } from './store-users.ts';
 import { syncUsers } from './sync-users.ts';
-import { userKind } from './user-caches.ts';
 import type { UserCaches, UserObject } from './user-caches.ts';
-import { userStatusOf } from './user-status.ts';
 import type { UserResult } from './user-status.ts';
 
 /** The parts that it shares with the reconciler of clusters. */
@@ -44,7 +44,7 @@ const DONE = { kind: 'done', stepped: false, requeueAfterMillis: POLL_MILLIS } a
 interface Progress {
   readonly clusterUid: string;
   /** The access hash of the last sync that has succeeded. */
-  readonly hash: string | null;
+  hash: string | null;
   /**
    * Since when another hash is wanted, in milliseconds since the epoch. It is null if no other hash
    * is wanted.
@@ -52,6 +52,8 @@ interface Progress {
   pendingSince: number | null;
   /** Why the last sync has failed. */
   error: string | null;
+  /** The index of the first declared object for which the last sync had no time. */
+  nextObject?: number | null;
 }
 
 /** Reconciles the users of clusters, each cluster by one call at a time. */
@@ -92,13 +94,15 @@ export class UserReconciler {
       return { signal };
     };
     const objects = caches.objectsOf(ref);
-    const own = this.#users.usersOf(key);
+    const all = this.#users.resourcesOf(key);
+    const own = all.filter(isActive);
     const results = new Map<UserObject, UserResult>();
     if (objects === null) {
       this.#synced.delete(key);
       this.#progress.delete(key);
       const message = `there is no GraveyarCluster ${key} in the namespaces that this operator manages`;
-      for (const user of own) await this.#report(user, { reason: 'ClusterNotFound', message }, limits());
+      for (const user of own) results.set(user, { reason: 'ClusterNotFound', message });
+      await this.#report(key, all, results, limits);
       return { kind: 'gone' };
     }
     try {
@@ -111,16 +115,11 @@ export class UserReconciler {
       const hasUsers = own.length > 0 || typeof progress?.hash === 'string';
       if (hasUsers) observer.acted('sync-users', 'failed');
       logger[hasUsers ? 'warn' : 'debug']('cannot reconcile the users of the cluster', { cluster: key, error });
-      const message = `nothing is issued, renewed or revoked in GraveyarCluster ${key} now: ${errorMessage(error)}`;
+      const message = `nothing is saved, renewed or revoked in GraveyarCluster ${key} now: ${errorMessage(error)}`;
       for (const user of own) if (!results.has(user)) results.set(user, { reason: 'ClusterUnavailable', message });
     }
-    for (const [user, result] of results) {
-      await this.#report(user, result, limits()).catch((error: unknown) => {
-        this.#synced.delete(key);
-        throw error;
-      });
-    }
-    return { ...DONE, requeueAfterMillis: Math.max(POLL_MILLIS, own.length * POLL_MILLIS_PER_USER) };
+    await this.#report(key, all, results, limits);
+    return { ...DONE, requeueAfterMillis: Math.max(POLL_MILLIS, own.filter(isUser).length * POLL_MILLIS_PER_USER) };
   }
 
   /** Leaves `results` empty if nothing has changed and nothing is due. */
@@ -136,6 +135,13 @@ export class UserReconciler {
     // After a failure, the next reconciliation starts over.
     this.#synced.delete(key);
     const { cluster } = validCluster(object);
+    const barrier = writeBarrier(cluster);
+    if (barrier !== null) {
+      const message = `nothing is saved, renewed or revoked while ${barrier.message}`;
+      this.#progressOf(key, cluster).pendingSince = null;
+      for (const resource of own) results.set(resource, { reason: 'ClusterInactive', message });
+      return;
+    }
     const tokenIds = await readTokenIds(api, own, limits);
     const wanted = accessHash(cluster, tokenIds);
     const now = clock.nowMicros() / 1000;
@@ -156,32 +162,52 @@ export class UserReconciler {
       this.#synced.set(key, last);
       return;
     }
-    const hasUsers = tls !== null && isSecured(cluster);
-    const client = hasUsers ? await openStore(this.#options, cluster, pods, tls, limits()) : null;
+    const open = (): Promise<OpenStore> => openStore(this.#options, cluster, pods, tls, limits());
+    let clients = tls !== null && isSecured(cluster) ? await open() : null;
     try {
-      const store = client === null ? null : await StoreUsers.list(client.access, cluster, limits);
-      await syncUsers({ api, cluster, authority, store, now, limits }, own, results);
+      const store = clients === null ? null : await StoreUsers.list(clients.admin.access, cluster, limits);
+      const sync = { api, cluster, authority, store, now, limits };
+      await syncUsers(sync, own.filter(isUser), results);
+      progress.hash = accessHash(cluster, afterSync(tokenIds, results));
+      progress.pendingSince = null;
+      progress.error = null;
+      const declared = own.filter((one) => !isUser(one));
+      if (declared.length > 0) clients ??= await open();
+      progress.nextObject =
+        clients && (await syncObjects({ ...sync, ...clients, clock }, declared, progress.nextObject ?? 0, results));
     } catch (error) {
       // Members slow down an address that keeps sending a wrong password.
       if (error instanceof UnauthenticatedError) this.#synced.set(key, { inputs, dueAt: now + SYNC_MILLIS });
       throw error;
     } finally {
-      client?.close();
+      clients?.admin.close();
     }
     if (own.length > 0) observer.acted('sync-users', 'done');
     const dues = [...results.values()].map(({ dueAt = Infinity }) => Math.min(dueAt, now + SYNC_MILLIS));
-    const hash = accessHash(cluster, afterSync(tokenIds, results));
-    this.#progress.set(key, { ...progress, hash, pendingSince: null, error: null });
-    this.#synced.set(key, { inputs: inputsWith(hash), dueAt: Math.min(...dues) });
+    if (progress.nextObject === null)
+      this.#synced.set(key, { inputs: inputsWith(progress.hash), dueAt: Math.min(...dues) });
   }
 
-  async #report(user: UserObject, result: UserResult, limits: CallLimits): Promise<void> {
-    const { api, recorder, clock } = this.#options;
-    const status = userStatusOf(user, result, time(clock.nowMicros()));
-    if (isDeepStrictEqual(status, user.status)) return;
-    this.#users.put(await api.replace(userKind, { ...user, status }, { ...limits, subresource: 'status' }));
-    const { reason, message } = result;
-    if (user.status?.conditions?.[0]?.reason === reason) return;
-    recorder.record(user, { type: status.conditions?.[0]?.status === 'True' ? 'Normal' : 'Warning', reason, message });
+  /** Tries every resource, and then rejects with the first failure. */
+  async #report(
+    key: string,
+    resources: readonly UserObject[],
+    results: ReadonlyMap<UserObject, UserResult>,
+    limits: () => CallLimits,
+  ): Promise<void> {
+    const parts = { ...this.#options, users: this.#users };
+    const failures: unknown[] = [];
+    for (const resource of resources) {
+      await reportResult(parts, resource, results.get(resource), limits()).catch((error: unknown) =>
+        failures.push(error),
+      );
+    }
+    if (failures.length === 0) return;
+    this.#synced.delete(key);
+    throw failures[0];
   }
+}
+
+function isUser({ kind }: UserObject): boolean {
+  return kind === USER_KIND;
 }

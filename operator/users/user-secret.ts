@@ -16,12 +16,14 @@ import type { Secret } from '../observe/kinds.ts';
 import { textIn } from '../observe/read-secret.ts';
 import { inherit } from '../resources/additions/inherited-metadata.ts';
 import type { Metadata } from '../resources/additions/inherited-metadata.ts';
-import { recommendedLabels } from '../resources/names.ts';
+import { PORTS, readServiceName, recommendedLabels } from '../resources/names.ts';
 
 const USER_LABEL = 'graveyar.dev/user';
 const TOKEN_IDS = 'graveyar.dev/token-ids';
 /** Reveals a token that was edited. */
 const TOKEN_HASH = 'graveyar.dev/token-hash';
+/** Reveals a password that was edited, or that an earlier resource of this name got. */
+const PASSWORD_HASH = 'graveyar.dev/password-hash';
 
 /** The token in a Secret. `ids` has its own id, and then the ids of its predecessors. */
 export interface HeldToken {
@@ -34,6 +36,7 @@ export interface SecretContents {
   readonly address: string;
   readonly authority: string | null;
   readonly token: HeldToken | null;
+  readonly login: Readonly<Record<'username' | 'password', string>> | null;
 }
 
 /** Returns where the user's Secret is. */
@@ -58,6 +61,12 @@ export function tokenIn(found: Secret | null): HeldToken | null {
   return ids !== undefined && hash('sha256', secret) === expected ? { secret, ids: ids.split(',') } : null;
 }
 
+/** Returns null if the Secret has no password as the operator wrote it for this resource. */
+export function passwordIn(user: GraveyarUser, found: Secret | null): string | null {
+  const password = textIn(found, 'password');
+  return found?.metadata?.annotations?.[PASSWORD_HASH] === passwordHash(user, password) ? password : null;
+}
+
 /**
  * Creates the Secret, or changes `found` unless it is current. Keys of others stay. Rejects if
  * somebody has written it since it was read.
@@ -66,16 +75,23 @@ export async function writeUserSecret(
   api: KubernetesApi,
   { cluster, user }: { readonly cluster: GraveyarCluster; readonly user: GraveyarUser },
   found: Secret | null,
-  { address, authority, token }: SecretContents,
+  contents: SecretContents,
   limits: CallLimits,
 ): Promise<void> {
   const { name, namespace, uid } = user.metadata;
   const ref = secretRef(user);
-  const data = { address: encode(address), 'ca.crt': encode(authority), token: encode(token?.secret ?? null) };
+  const { address, authority, token, login } = contents;
+  const data = {
+    address: encode(address),
+    'ca.crt': encode(authority),
+    token: encode(token?.secret ?? null),
+    ...loginKeys(cluster, user, found, contents),
+  };
   const own: Metadata = { labels: { ...recommendedLabels(cluster.metadata.name), [USER_LABEL]: name } };
   const { labels = {}, annotations: inherited } = inherit(cluster, { metadata: own }).metadata;
   const ofToken = { [TOKEN_IDS]: token?.ids.join() ?? null, [TOKEN_HASH]: token && hash('sha256', token.secret) };
-  const annotations = { ...inherited, ...ofToken };
+  const ofPassword = { [PASSWORD_HASH]: user.spec.password ? passwordHash(user, login?.password ?? null) : null };
+  const annotations = { ...inherited, ...ofToken, ...ofPassword };
   const ownerReferences = [{ apiVersion: API_GROUP_VERSION, kind: USER_KIND, name, uid, controller: true }];
   if (found === null) {
     const metadata = { name: ref.name, namespace, labels, annotations: present(annotations), ownerReferences };
@@ -100,6 +116,28 @@ export async function writeUserSecret(
 
 /** Null means that the key must not exist, as in a merge patch. */
 type Wanted = Readonly<Record<string, string | null>>;
+
+/** Unless the resource has asked for a password, keys of these names belong to others. */
+function loginKeys(
+  { metadata }: GraveyarCluster,
+  { spec }: GraveyarUser,
+  found: Secret | null,
+  { authority, login }: SecretContents,
+): Wanted {
+  if (!spec.password && found?.metadata?.annotations?.[PASSWORD_HASH] === undefined) return {};
+  const credentials = login === null ? '' : `${login.username}:${login.password}@`;
+  const host = `${readServiceName(metadata.name)}.${metadata.namespace}.svc:${PORTS.grpc}`;
+  const tls = authority === null ? 'tls=false' : `tlsCaFile=${spec.mountPath}/ca.crt`;
+  return {
+    username: encode(login?.username ?? null),
+    password: encode(login?.password ?? null),
+    'connection-string': encode(spec.password ? `kurrentdb+discover://${credentials}${host}?${tls}` : null),
+  };
+}
+
+function passwordHash({ metadata }: GraveyarUser, password: string | null): string {
+  return hash('sha256', JSON.stringify([metadata.uid, password]));
+}
 
 function has(actual: Wanted | undefined, wanted: Wanted): boolean {
   return Object.entries(wanted).every(([key, value]) => (actual?.[key] ?? null) === value);

@@ -1,13 +1,23 @@
 /**
- * The status of a GraveyarUser. Pure.
+ * The status of a GraveyarUser, and of a resource that declares an object. Pure.
  */
+import { USER_KIND } from '../api/users/graveyar-user.ts';
 import type { UserStatus } from '../api/users/graveyar-user.ts';
+import type { ObjectStatus } from '../api/users/object-specs.ts';
 import type { UserObject } from './user-caches.ts';
 
 /** The status of the condition Ready, by its reason. */
 const READY = {
   Issued: 'True',
   SecurityDisabled: 'True',
+  Saved: 'True',
+  InProgress: 'False',
+  NotRunning: 'False',
+  NotAllowed: 'False',
+  UserNotReady: 'False',
+  NameTaken: 'False',
+  ResetRequired: 'False',
+  Released: 'False',
   GrantsNotAllowed: 'False',
   NamespaceNotAllowed: 'False',
   ClusterNotFound: 'False',
@@ -15,17 +25,27 @@ const READY = {
   SecretTaken: 'False',
   Failed: 'False',
   ClusterUnavailable: 'Unknown',
+  ClusterInactive: 'Unknown',
 } as const;
 
 /** The limit of the API server. */
 const MESSAGE_LENGTH_MAX = 32_768;
 
+/** How to act as a GraveyarUser. In a store without users, it has an empty name and no token. */
+export interface Account {
+  readonly name: string;
+  readonly token: string | null;
+  /** It changes when the user is made anew, or gets other grants. */
+  readonly version: unknown;
+}
+
 /** What a reconciliation has found for a resource. */
 export interface UserResult {
   readonly reason: keyof typeof READY;
   readonly message: string;
-  /** What the resource has now. If this is absent, it keeps what it had before. */
-  readonly issued?: Pick<UserStatus, 'user' | 'secretName' | 'tokenExpiresAt'>;
+  /** What the resource has now. If this is absent, only a user keeps what it had before. */
+  readonly issued?: Omit<UserStatus & ObjectStatus, 'observedGeneration' | 'conditions'>;
+  readonly account?: Account;
   /** The id of the token that was issued or kept. */
   readonly tokenId?: string | undefined;
   /** When to reconcile at the latest, in milliseconds since the epoch. */
@@ -33,8 +53,8 @@ export interface UserResult {
 }
 
 /** Returns the complete status. `now` is an RFC 3339 time. */
-export function userStatusOf({ metadata, status = {} }: UserObject, result: UserResult, now: string): UserStatus {
-  const { reason, message, issued = status } = result;
+export function userStatusOf({ kind, metadata, status = {} }: UserObject, result: UserResult, now: string): UserStatus {
+  const { reason, message, issued = kind === USER_KIND ? status : {} } = result;
   const observedGeneration = metadata?.generation ?? 0;
   const before = status.conditions?.find(({ type }) => type === 'Ready');
   const ready = {

@@ -5,6 +5,10 @@ import { existsSync, readFileSync } from 'node:fs';
 import { loadYaml } from '@kubernetes/client-node';
 import { beforeAll, expect, it } from 'vitest';
 import { API_GROUP, KIND } from '../../operator/api/graveyar-cluster.ts';
+import { USER_KIND } from '../../operator/api/users/graveyar-user.ts';
+import { OBJECT_RESOURCES } from '../../operator/api/users/object-definitions.ts';
+import { userStatusOf } from '../../operator/users/user-status.ts';
+import type { UserResult } from '../../operator/users/user-status.ts';
 import { member, planned, silent, three } from '../simulation/operator/plan-rows.ts';
 import type { Scene } from '../simulation/operator/scene.ts';
 import { CHART } from '../tooling/charts/helm.ts';
@@ -27,8 +31,8 @@ function literal(value: unknown): string {
     .join()}}`;
 }
 
-function healthOf(object: object): string {
-  const check = literal(data[`resource.customizations.health.${API_GROUP}_${KIND}`]);
+function healthOf(object: object, kind: string = KIND): string {
+  const check = literal(data[`resource.customizations.health.${API_GROUP}_${kind}`]);
   const input = `
     local health = setfenv(assert(loadstring(${check})), { ipairs = ipairs, obj = ${literal(object)} })()
     io.write(health.status, ": ", health.message)`;
@@ -51,4 +55,17 @@ it.each<[string, object, RegExp]>([
   ['paused work', objectOf({ members: three, replicas: 5, resource: { paused: true } }), /^Suspended: paused/],
 ])('judges %s', (_, object, health) => {
   expect(healthOf(object)).toMatch(health);
+});
+
+it.each([USER_KIND, ...OBJECT_RESOURCES.map(({ kind }) => kind)])('judges a %s', (kind) => {
+  const health = (reason: UserResult['reason'], generation = 1): string => {
+    const status = userStatusOf({ metadata: { generation: 1 } }, { reason, message: 'why' }, '');
+    return healthOf({ metadata: { generation }, status }, kind);
+  };
+  expect(healthOf({ metadata: { generation: 1 } }, kind)).toBe('Progressing: waiting for the operator');
+  expect(health('Saved', 2)).toBe('Progressing: waiting for the operator');
+  expect(health('Saved')).toBe('Healthy: why');
+  expect(health('InProgress')).toBe('Progressing: why');
+  expect(health('ResetRequired')).toBe('Degraded: why');
+  expect(health('ClusterInactive')).toBe('Suspended: why');
 });

@@ -49,11 +49,16 @@ function operatorRules(objects: readonly Rendered[]): Rule[] {
 }
 
 /** All rights of the operator in a managed namespace. */
+const OBJECTS = ['graveyarconsumergroups', 'graveyarprojections', 'graveyarindexes'];
+const DEFINITIONS = Array<string>(2 + OBJECTS.length).fill('CustomResourceDefinition');
 const RIGHTS = [
   ...['get', 'list', 'watch'].map((verb) => `graveyar.dev/graveyarclusters ${verb}`),
   'graveyar.dev/graveyarclusters/status update',
   ...['get', 'list', 'watch'].map((verb) => `graveyar.dev/graveyarusers ${verb}`),
   'graveyar.dev/graveyarusers/status update',
+  ...OBJECTS.flatMap((plural) =>
+    [' get', ' list', ' watch', ' patch', '/status update'].map((right) => `graveyar.dev/${plural}${right}`),
+  ),
   ...['create', 'delete', 'get', 'list', 'patch', 'watch'].map((verb) => `apps/statefulsets ${verb}`),
   ...[
     'apps/deployments',
@@ -76,8 +81,7 @@ describe('the operator', () => {
       'ClusterRole',
       'ClusterRole',
       'ClusterRoleBinding',
-      'CustomResourceDefinition',
-      'CustomResourceDefinition',
+      ...DEFINITIONS,
       'Deployment',
       'Role',
       'RoleBinding',
@@ -200,7 +204,7 @@ describe('the operator', () => {
       rbac: { create: false },
       serviceAccount: { create: false, name: 'mine' },
     });
-    expect(kinds(objects)).toEqual(['CustomResourceDefinition', 'CustomResourceDefinition', 'Deployment', 'Service']);
+    expect(kinds(objects)).toEqual([...DEFINITIONS, 'Deployment', 'Service']);
     expect(one(objects, 'Deployment')['spec']).toMatchObject({ template: { spec: { serviceAccountName: 'mine' } } });
   });
 
@@ -213,9 +217,10 @@ describe('the operator', () => {
     expect(await definitions()).toMatchObject([
       { name: 'graveyarclusters.graveyar.dev', annotations },
       { name: 'graveyarusers.graveyar.dev', annotations },
+      ...OBJECTS.map((plural) => ({ name: `${plural}.graveyar.dev`, annotations })),
     ]);
     const left = await definitions({ crds: { keep: false } });
-    expect(left.map((metadata) => metadata.annotations)).toEqual([undefined, undefined]);
+    expect(left.map((metadata) => metadata.annotations)).toEqual(DEFINITIONS.map(() => undefined));
     expect(kinds(await helm.template(CHART.operator, { crds: { enabled: false } }))).not.toContain(
       'CustomResourceDefinition',
     );

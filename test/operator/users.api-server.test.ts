@@ -1,6 +1,7 @@
 // GraveyarUsers on a real API server, with an operator that has only the rights of its chart. The
 // cluster has no security, so it needs no members. test/integration/operator has the rest.
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { OBJECT_RESOURCES, objectDefinition } from '../../operator/api/users/object-definitions.ts';
 import { USER_NAME_MAX } from '../../operator/api/users/user-definition.ts';
 import type { Secret } from '../../operator/observe/kinds.ts';
 import { ClusterHandle, installDefinition } from '../support/operator/cluster-objects.ts';
@@ -85,6 +86,32 @@ it('may be managed by whoever edits the namespace', async () => {
     plane.kubectl(['auth', 'can-i', 'create', what, '--as=ann', '--namespace=billing']).catch(() => 'no');
   await expect.poll(() => may('graveyarusers'), SOON).toContain('yes');
   expect(await may('graveyarclusters')).toBe('no');
+});
+
+it('get objects once their definitions are added, and a deletion that waits says how to end it', async () => {
+  for (const resource of OBJECT_RESOURCES) {
+    await plane.api.create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', objectDefinition(resource));
+  }
+  const groups = USERS.replace('users', 'consumergroups');
+  await expect.poll(() => plane.api.healthy(groups), SOON).toBe(true);
+  const declare = (source: object): Promise<unknown> =>
+    plane.api.create(groups, {
+      apiVersion: 'graveyar.dev/v1alpha1',
+      kind: 'GraveyarConsumerGroup',
+      metadata: { name: 'mail' },
+      spec: { cluster: { name: 'foo', namespace: 'shop' }, user: 'app', source, deletionPolicy: 'Delete' },
+    });
+  for (const source of [{ misspelt: 'a' }, { all: false }, { all: true, stream: 'a' }]) {
+    await expect(declare(source)).rejects.toThrow('spec.source');
+  }
+  await declare({ all: true });
+  const group = async (): Promise<string> => JSON.stringify(await plane.api.find(`${groups}/mail`));
+  await expect.poll(group, SOON).toContain('no member is ready');
+  await expect(plane.api.patch(`${groups}/mail`, { spec: { name: 'other' } })).rejects.toThrow('immutable');
+  await plane.api.delete(`${groups}/mail`);
+  await expect.poll(group, SOON).toContain('set spec.deletionPolicy to Retain');
+  await plane.api.patch(`${groups}/mail`, { spec: { deletionPolicy: 'Retain' } });
+  await expect.poll(group, SOON).toBe('null');
 });
 
 it('go at once, also without a cluster and an operator', async () => {

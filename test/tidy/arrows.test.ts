@@ -110,7 +110,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
  * directly in `operator`. Nothing in `src` imports from `operator`.
  */
 const OPERATOR_ARROWS: Readonly<Record<string, readonly string[]>> = {
-  api: ['src/config'],
+  api: ['src/config', 'src/domain'],
   resources: ['operator/api', 'src/config'],
   plan: ['operator/api', 'operator/resources', 'src/domain'],
   kubernetes: ['src/lib', 'src/telemetry'],
@@ -125,7 +125,7 @@ const OPERATOR_ARROWS: Readonly<Record<string, readonly string[]>> = {
     .concat('src/lib', 'src/telemetry'),
   users: ['controller', 'observe', 'kubernetes', 'resources', 'api']
     .map((folder) => `operator/${folder}`)
-    .concat('src/lib', 'src/client', 'src/security'),
+    .concat('src/lib', 'src/client', 'src/domain', 'src/security'),
   '/': ['operator', 'src/lib', 'src/config', 'src/telemetry'],
 };
 

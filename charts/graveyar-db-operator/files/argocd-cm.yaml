@@ -1,4 +1,4 @@
-# The health check of Argo CD for a GraveyarCluster. Add it to Argo CD's settings:
+# The health checks of Argo CD for the custom resources. Add them to Argo CD's settings:
 #   kubectl patch configmap argocd-cm --namespace argocd --patch-file argocd-cm.yaml
 data:
   resource.customizations.health.graveyar.dev_GraveyarCluster: |
@@ -20,3 +20,21 @@ data:
       health = "Degraded"
     end
     return { status = health, message = ready.message }
+  resource.customizations.health.graveyar.dev_GraveyarUser: &ready |
+    local status = obj.status or {}
+    local ready = (status.conditions or {})[1]
+    if ready == nil or status.observedGeneration ~= obj.metadata.generation then
+      return { status = "Progressing", message = "waiting for the operator" }
+    end
+    local byReason = {
+      ClusterInactive = "Suspended",
+      ClusterNotFound = "Progressing",
+      ClusterUnavailable = "Progressing",
+      InProgress = "Progressing",
+      UserNotReady = "Progressing",
+    }
+    local health = ready.status == "True" and "Healthy" or byReason[ready.reason] or "Degraded"
+    return { status = health, message = ready.message }
+  resource.customizations.health.graveyar.dev_GraveyarConsumerGroup: *ready
+  resource.customizations.health.graveyar.dev_GraveyarProjection: *ready
+  resource.customizations.health.graveyar.dev_GraveyarIndex: *ready

@@ -10,6 +10,13 @@ requires that right for changing the owner of an object.
 - apiGroups: [graveyar.dev]
   resources: [graveyarclusters/status, graveyarusers/status]
   verbs: [update]
+# The operator patches only their finalizers.
+- apiGroups: [graveyar.dev]
+  resources: [graveyarconsumergroups, graveyarprojections, graveyarindexes]
+  verbs: [get, list, watch, patch]
+- apiGroups: [graveyar.dev]
+  resources: [graveyarconsumergroups/status, graveyarprojections/status, graveyarindexes/status]
+  verbs: [update]
 - apiGroups: [apps]
   resources: [statefulsets]
   verbs: [get, list, watch, create, patch, delete]

@@ -27,7 +27,7 @@ subjects:
     name: {{ include "graveyar-db-operator.account" . | quote }}
     namespace: {{ .Release.Namespace | quote }}
 ---
-# Whoever may edit a namespace may ask for users there. Each cluster says what they get.
+# Whoever may edit a namespace may ask for users and their objects there. Each cluster says what they get.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -37,6 +37,6 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-edit: 'true'
 rules:
   - apiGroups: [graveyar.dev]
-    resources: [graveyarusers]
+    resources: [graveyarusers, graveyarconsumergroups, graveyarprojections, graveyarindexes]
     verbs: [get, list, watch, create, update, patch, delete, deletecollection]
 {{- end }}

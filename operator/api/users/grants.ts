@@ -60,6 +60,11 @@ export const access = z
         .max(256)
         .describe('Names of namespaces, or prefixes followed by *.'),
       grants: grants.describe('The maximum grants of a GraveyarUser in these namespaces.'),
+      indexes: z
+        .array(grant.shape.streams.describe('A name, or a prefix followed by *.'))
+        .max(64)
+        .describe('The indexes that these namespaces may declare, as names or prefixes followed by *. Default: none.')
+        .exactOptional(),
     }),
   )
   .max(256)

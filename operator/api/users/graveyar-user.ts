@@ -22,22 +22,37 @@ const label = z
   .max(63)
   .regex(/^[a-z0-9]([-a-z0-9]*[a-z0-9])?$/);
 
+/** `spec.cluster`. */
+export const clusterReference = z
+  .object({
+    name: label.describe('Name of the GraveyarCluster.'),
+    namespace: label
+      .describe('Namespace of the GraveyarCluster. Default: the namespace of the resource.')
+      .exactOptional(),
+  })
+  .meta(rules({ rule: 'self == oldSelf', message: 'is immutable: create another resource' }))
+  .describe('The cluster. Its spec.access must name the namespace of the resource. Immutable.');
+
 /** `spec`. */
 export const userSpec = z
   .object({
-    cluster: z
-      .object({
-        name: label.describe('Name of the GraveyarCluster.'),
-        namespace: label
-          .describe('Namespace of the GraveyarCluster. Default: the namespace of the GraveyarUser.')
-          .exactOptional(),
-      })
-      .meta(rules({ rule: 'self == oldSelf', message: 'is immutable: create another GraveyarUser' }))
-      .describe('The cluster. Its spec.access must name the namespace of the GraveyarUser. Immutable.'),
+    cluster: clusterReference,
     grants: grants.describe('What the user may do.'),
     secretName: secretName
       .describe('Name of the Secret that the operator keeps. Default: the name of the GraveyarUser. Immutable.')
       .exactOptional(),
+    password: z
+      .boolean()
+      .default(false)
+      .describe(
+        'Adds username, password and a connection-string for KurrentDB clients to the Secret. The password does not expire.',
+      ),
+    mountPath: z
+      .string()
+      .max(256)
+      .regex(/^(\/[-\w.]+)+$/)
+      .default('/var/run/graveyar')
+      .describe('Where pods mount the Secret. The connection string expects ca.crt there.'),
     tokenLifetimeSeconds: z
       .int()
       .min(LIFETIME_SECONDS_MIN)

@@ -14,14 +14,21 @@ export const USER_NAME_MAX = 55;
 const READY = '.status.conditions[?(@.type=="Ready")]';
 
 const COLUMNS = [
-  { name: 'Cluster', type: 'string', jsonPath: '.spec.cluster.name', description: 'Name of the cluster.' },
-  { name: 'Ready', type: 'string', jsonPath: `${READY}.status`, description: 'Whether it has all that it asks for.' },
-  { name: 'Status', type: 'string', jsonPath: `${READY}.reason`, description: 'Why it is ready, or not.' },
   { name: 'Secret', type: 'string', jsonPath: '.status.secretName', description: 'The Secret to mount.' },
   { name: 'Expires', type: 'string', jsonPath: '.status.tokenExpiresAt', description: 'When the token expires.' },
   { name: 'User', type: 'string', jsonPath: '.status.user', description: 'Name in the store.', priority: 1 },
-  { name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp', description: 'Age of the object.' },
 ];
+
+/** Returns these columns amid those that a user and its objects have in common. */
+export function columnsWith(own: readonly object[]): readonly object[] {
+  return [
+    { name: 'Cluster', type: 'string', jsonPath: '.spec.cluster.name', description: 'Name of the cluster.' },
+    { name: 'Ready', type: 'string', jsonPath: `${READY}.status`, description: 'Whether it has all that it asks for.' },
+    { name: 'Status', type: 'string', jsonPath: `${READY}.reason`, description: 'Why it is ready, or not.' },
+    ...own,
+    { name: 'Age', type: 'date', jsonPath: '.metadata.creationTimestamp', description: 'Age of the object.' },
+  ];
+}
 
 /** The complete definition. */
 export function userDefinition(): Schema {
@@ -33,6 +40,6 @@ export function userDefinition(): Schema {
     nameLengthMax: USER_NAME_MAX,
     spec: userSpec,
     status: userStatus,
-    columns: COLUMNS,
+    columns: columnsWith(COLUMNS),
   });
 }

@@ -7,6 +7,7 @@ import { format } from 'oxfmt';
 import { parse } from 'yaml';
 import { z } from 'zod';
 import { customResourceDefinition } from '../../../operator/api/custom-resource-definition.ts';
+import { OBJECT_RESOURCES, objectDefinition } from '../../../operator/api/users/object-definitions.ts';
 import { userDefinition } from '../../../operator/api/users/user-definition.ts';
 import { clusterValues } from './cluster-values.ts';
 import { dashboard } from './dashboard.ts';
@@ -28,6 +29,12 @@ export async function chartFiles(root: string): Promise<Map<string, string>> {
   const definition = JSON.stringify(customResourceDefinition());
   files.set('charts/graveyar-db-operator/files/graveyarclusters.json', await json(definition));
   files.set('charts/graveyar-db-operator/files/graveyarusers.json', await json(JSON.stringify(userDefinition())));
+  for (const resource of OBJECT_RESOURCES) {
+    files.set(
+      `charts/graveyar-db-operator/files/${resource.plural}.json`,
+      await json(JSON.stringify(objectDefinition(resource))),
+    );
+  }
   files.set('charts/graveyar-db/files/dashboard.json', await json(JSON.stringify(dashboard())));
   for (const [name, values] of Object.entries(CHARTS)) {
     const folder = `charts/${name}`;

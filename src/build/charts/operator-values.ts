@@ -47,7 +47,7 @@ export const operatorValues = z
     logLevel: z.enum(['silent', 'fatal', 'error', 'warn', 'info', 'debug']).describe('Lowest level to log.'),
     crds: z
       .object({
-        enabled: z.boolean().describe('Install the CustomResourceDefinitions of GraveyarCluster and GraveyarUser.'),
+        enabled: z.boolean().describe('Install the CustomResourceDefinitions.'),
         keep: z
           .boolean()
           .describe('Keep the definitions, and with them all clusters and users, when the release is uninstalled.'),
@@ -64,7 +64,7 @@ export const operatorValues = z
         secretNames: z
           .array(secretName.min(1))
           .describe(
-            'Limits the operator to the Secrets with these names. For each cluster, list <name>-authority, <name>-tls, <name>-admin, <name>-operator, and the Secrets that its value tls names for clients and for the operator. Also list the Secret of each GraveyarUser.',
+            'Limits the operator to the Secrets with these names. For each cluster, list <name>-authority, <name>-tls, <name>-admin, <name>-operator, and the Secrets that its value tls names for clients and for the operator. Also list the Secret of each GraveyarUser and webhook.',
           ),
       })
       .describe('Rights of the operator.'),

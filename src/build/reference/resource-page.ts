@@ -4,6 +4,7 @@
 import { customResourceDefinition } from '../../../operator/api/custom-resource-definition.ts';
 import { API_GROUP, API_VERSION, KIND } from '../../../operator/api/graveyar-cluster.ts';
 import { USER_KIND } from '../../../operator/api/users/graveyar-user.ts';
+import { OBJECT_RESOURCES, objectDefinition } from '../../../operator/api/users/object-definitions.ts';
 import { USER_NAME_MAX, userDefinition } from '../../../operator/api/users/user-definition.ts';
 import { code, page, plain } from './markdown.ts';
 
@@ -68,6 +69,15 @@ export function clusterPage(): string {
   const origin = `The [chart](../../charts/graveyar-db/README.md)
 writes the resource for you; see [Kubernetes](../operating/kubernetes.md).`;
   return resourcePage(customResourceDefinition(), KIND, origin);
+}
+
+/** Returns the path and the page of each resource that declares an object of the store. */
+export function objectPages(): [string, string][] {
+  const origin = 'See [Declare consumer groups, projections and indexes](../operating/kubernetes/objects.md).';
+  return OBJECT_RESOURCES.map((resource) => [
+    `docs/reference/${resource.kind.toLowerCase()}.md`,
+    resourcePage(objectDefinition(resource), resource.kind, origin),
+  ]);
 }
 
 export function userPage(): string {

@@ -3,9 +3,12 @@
  * Both share a clock that tests can advance.
  */
 import { randomUUID } from 'node:crypto';
+import { writeFileSync } from 'node:fs';
 import { onTestFinished } from 'vitest';
 import type { ClusterSpecInput } from '../../../operator/api/cluster-spec.ts';
 import type { GraveyarCluster } from '../../../operator/api/graveyar-cluster.ts';
+import { USER_KIND } from '../../../operator/api/users/graveyar-user.ts';
+import { ApiError } from '../../../operator/kubernetes/api-error.ts';
 import { EventRecorder } from '../../../operator/kubernetes/event-recorder.ts';
 import type { Kind } from '../../../operator/kubernetes/kind.ts';
 import { keyOf } from '../../../operator/kubernetes/object.ts';
@@ -22,10 +25,15 @@ import { UserReconciler } from '../../../operator/users/user-reconciler.ts';
 import { createAuthority, issueCertificate } from '../../../src/certificates/issue-certificate.ts';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import type { Credentials } from '../../../src/client/index.ts';
+import { Webhooks } from '../../../src/jobs/webhooks/webhooks.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
+import { parseDestination } from '../../../src/net/destinations.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { createWebhookMetrics } from '../../../src/telemetry/metrics/consumer-group-metrics.ts';
+import { MetricsRegistry } from '../../../src/telemetry/metrics/metrics-registry.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { eventually } from '../../support/eventually.ts';
 import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
 import { clusterWith } from '../../support/operator/cluster-specs.ts';
@@ -105,18 +113,40 @@ export class UsersScene {
   async replaceStore(): Promise<void> {
     const current = { cert: Buffer.from(PAIR.certificate), key: Buffer.from(PAIR.key), ca: null };
     const tls = { current, onChange: () => () => undefined };
-    ({ address: this.#address, audit: this.#audit } = await startSecured({ tls }, { clock: this.#clock }));
+    const { path, remove } = await temporaryDirectory();
+    onTestFinished(remove);
+    const keyFile = `${path}/key`;
+    writeFileSync(keyFile, 'k'.repeat(32));
+    const allowed = [defined(parseDestination('localhost'), 'a destination')];
+    const network = { allowed, environment: {}, clock: systemClock, names: { directory: path, servers: [] } };
+    const store = { identity: { clusterId: 'c', lineage: 'first' } };
+    const parts = {
+      network,
+      keyFile,
+      store,
+      observer: createWebhookMetrics(new MetricsRegistry()),
+      connectionsMax: 100,
+    };
+    const service = await startSecured(
+      { tls },
+      { clock: this.#clock },
+      {},
+      (access) => new Webhooks({ ...parts, access }),
+    );
+    ({ address: this.#address, audit: this.#audit } = service);
   }
 
   /** Starts an operator that remembers nothing. `isListed`: whether it can list the resources. */
   async restartOperator(isListed = true): Promise<void> {
-    const items = [...this.#resources.values()];
-    this.api.lists = [{ items, resourceVersion: '1', continueToken: null }];
+    const items = [...this.#resources.values()].filter(({ kind }) => kind === USER_KIND);
+    // Only users are listed, as if the other definitions were missing. The scene fills those caches.
+    this.api.lists = [{ items, resourceVersion: '1', continueToken: null }, new ApiError('NOT_FOUND', 'no definition')];
     this.#users = new UserCaches(this.#watching);
     this.#reconciler = this.#newReconciler();
     if (!isListed) return;
     void this.#users.run(this.#ended.signal);
     await eventually('the list of users', () => this.#users.isSynced);
+    for (const resource of this.#resources.values()) this.#users.put(resource);
   }
 
   /** Changes top-level fields of the spec. */
@@ -155,20 +185,26 @@ export class UsersScene {
 
   /** Creates or changes the GraveyarUser `<namespace>/app`, whose Secret is `store`. */
   ask(namespace: string, spec: object, metadata: object = {}): void {
-    const before = this.#resources.get(namespace);
-    const user = {
-      ...before,
-      metadata: { namespace, name: 'app', uid: before?.metadata?.uid ?? randomUUID(), ...metadata, ...this.#next() },
-      spec: { cluster: this.#ref, secretName: 'store', ...spec },
-    };
-    this.#resources.set(namespace, user);
-    this.put(user);
-    this.#users.put(user);
+    this.declare(USER_KIND, namespace, 'app', { secretName: 'store', ...spec }, metadata);
   }
 
-  /** Deletes a GraveyarUser while no operator runs. Its Secret stays. */
-  async withdraw(namespace: string): Promise<void> {
-    this.#resources.delete(namespace);
+  /** Creates or changes a resource. Its name must be unique among all kinds. */
+  declare(kind: string, namespace: string, name: string, spec: object, metadata: object = {}): void {
+    const before = this.#resources.get(`${namespace}/${name}`);
+    const resource = {
+      ...before,
+      kind,
+      metadata: { namespace, name, uid: randomUUID(), ...before?.metadata, ...metadata, ...this.#next() },
+      spec: { cluster: this.#ref, ...spec },
+    };
+    this.#resources.set(`${namespace}/${name}`, resource);
+    this.put(resource);
+    this.#users.put(resource);
+  }
+
+  /** Deletes a resource while no operator runs. A user's Secret stays. */
+  async withdraw(namespace: string, name = 'app'): Promise<void> {
+    this.#resources.delete(`${namespace}/${name}`);
     await this.restartOperator();
   }
 
@@ -177,19 +213,19 @@ export class UsersScene {
     this.#aheadMillis += afterSeconds * 1000;
     const { signal } = this.#ended;
     await this.#reconciler.reconcile(keyOf(this.#ref), this.#ref, { signal, stopping: signal });
-    for (const namespace of this.#resources.keys()) {
-      const stored = defined(this.api.objects.get(`${namespace}/app`), 'the resource') as UserObject;
+    for (const key of this.#resources.keys()) {
+      const stored = defined(this.api.objects.get(key), 'the resource') as UserObject;
       // The API server of this scene counts its versions from 1.
       const user = { ...stored, metadata: { ...stored.metadata, resourceVersion: String(++this.#version) } };
-      this.#resources.set(namespace, user);
+      this.#resources.set(key, user);
       this.put(user);
       this.#users.put(user);
     }
   }
 
   /** The status, with the fields of its condition. */
-  status(namespace: string): object {
-    const { status } = defined(this.#resources.get(namespace), 'the resource');
+  status(namespace: string, name = 'app'): object {
+    const { status } = defined(this.#resources.get(`${namespace}/${name}`), 'the resource');
     return { ...status, ...status?.conditions?.[0] };
   }
 

@@ -178,6 +178,72 @@ describe('a GraveyarUser', () => {
   });
 });
 
+describe('a password', () => {
+  const WITH_PASSWORD = { ...SPEC, password: true };
+  const signIn = (scene: UsersScene, key = 'password', username = 'k8s.billing.app'): GraveyarClient =>
+    scene.client({ username, password: scene.secret('billing')?.[key] ?? '' });
+
+  async function withPassword(): Promise<UsersScene> {
+    const scene = await withUser();
+    scene.ask('billing', WITH_PASSWORD);
+    await scene.reconcile();
+    expect(await append(signIn(scene))).toBe('done');
+    return scene;
+  }
+
+  it('comes with a connection string, and outlasts the token and a restore', async () => {
+    const scene = await withPassword();
+    const { username, password } = scene.secret('billing') ?? {};
+    const expected = `kurrentdb+discover://${username}:${password}@orders-r.shop.svc:4000?tlsCaFile=/var/run/graveyar/ca.crt`;
+    await scene.reconcile(600);
+    await scene.replaceStore();
+    await scene.reconcile(60);
+    expect(scene.secret('billing')).toMatchObject({
+      username: 'k8s.billing.app',
+      password,
+      'connection-string': expected,
+    });
+    expect(await append(signIn(scene))).toBe('done');
+  });
+
+  it.each<[string, (scene: UsersScene) => unknown, boolean]>([
+    ['the Secret is deleted', (scene) => scene.api.objects.delete('billing/store'), true],
+    ['the resource is made anew', (scene) => scene.ask('billing', WITH_PASSWORD, { uid: 'another' }), true],
+    ['the field is cleared', (scene) => scene.ask('billing', SPEC), false],
+    [
+      'both Secret and field go',
+      (scene) => scene.api.objects.delete('billing/store') && scene.ask('billing', SPEC),
+      false,
+    ],
+  ])('is revoked when %s', async (_, revoke, isReplaced) => {
+    const scene = await withPassword();
+    const old = signIn(scene);
+    revoke(scene);
+    await scene.reconcile();
+    expect(await append(old)).toBe('UNAUTHENTICATED');
+    if (isReplaced) expect(await append(signIn(scene))).toBe('done');
+    else expect(Object.keys(scene.secret('billing') ?? {})).toEqual(['address', 'ca.crt', 'token']);
+  });
+
+  it('stays if an administrator has set it', async () => {
+    const scene = await withUser();
+    await scene.client().access.setUser('k8s.billing.app', { password: 'set by hand' });
+    scene.put({ ...scene.api.objects.get('billing/store'), data: { password: btoa('set by hand') } });
+    await scene.reconcile();
+    expect(await append(signIn(scene))).toBe('done');
+  });
+
+  it('can be a token of the same user, which still expires and changes no password', async () => {
+    const scene = await withPassword();
+    const client = signIn(scene, 'token');
+    expect([await append(client), await append(signIn(scene, 'token', 'admin'))]).toEqual(['done', 'UNAUTHENTICATED']);
+    const change = client.access.changePassword(scene.secret('billing')?.['token'] ?? '', 'another password');
+    await expect(change).rejects.toMatchObject({ code: 'UNAUTHENTICATED' });
+    await scene.reconcile(1001);
+    expect(await append(client)).toBe('UNAUTHENTICATED');
+  });
+});
+
 describe('a revocation', () => {
   it.each<[string, (scene: UsersScene) => unknown]>([
     ['the last user is deleted while no operator runs', (scene) => scene.withdraw('billing')],

@@ -1,0 +1,98 @@
+/**
+ * Translates a GraveyarConsumerGroup to a consumer group and its webhook.
+ */
+import { isDeepStrictEqual } from 'node:util';
+import type { z } from 'zod';
+import { invalid } from '../../../src/client/arguments.ts';
+import { hasDelay, isSameSource } from '../../../src/client/consumer-groups/group-messages.ts';
+import type { ConsumerGroup, NewGroup } from '../../../src/client/consumer-groups/group-messages.ts';
+import type { WebhookSettings } from '../../../src/client/consumer-groups/webhook-messages.ts';
+import { GroupNotFoundError } from '../../../src/client/errors.ts';
+import { DEFAULT_GROUP_SETTINGS, DEFAULT_WEBHOOK } from '../../../src/domain/consumer-group.ts';
+import { GROUP_RESOURCE } from '../../api/users/object-definitions.ts';
+import type { Secret } from '../../observe/kinds.ts';
+import { textIn } from '../../observe/read-secret.ts';
+import { missingGrant } from '../allowed-grants.ts';
+import type { Adapter, Found } from './adapter.ts';
+
+type Spec = z.output<typeof GROUP_RESOURCE.spec>;
+
+export const groupAdapter: Adapter<Spec> = {
+  resource: GROUP_RESOURCE,
+  noun: 'consumer group',
+  missingRight: ({ source }, _, rules) =>
+    missingGrant(rules, 'group-admin', source.stream ?? `${source.streamPrefix ?? ''}*`),
+  lossOf: () => 'another source, or adding or removing a delay, discards its progress and its parked events',
+  secretName: ({ webhook }) => webhook?.secretName,
+  find: ({ client, name, call }) =>
+    client.groups.get(name, call()).then(foundOf, (error: unknown) => {
+      if (error instanceof GroupNotFoundError) return null;
+      throw error;
+    }),
+  async save({ client: { groups }, name, call }, spec, change, secret) {
+    const { from, settings = {} } = spec;
+    const webhook = webhookOf(spec, secret);
+    const group: NewGroup = { ...sourceOf(spec), after: from === 'End' ? 'end' : null, settings, webhook };
+    if (change === 'reset') await groups.delete(name, call());
+    if (change !== 'update') return groups.create(name, group, call());
+    if (webhook === undefined) await groups.removeWebhook(name, call());
+    return groups.ensure(name, group, call());
+  },
+  remove: ({ client, name, call }) => client.groups.delete(name, call()),
+};
+
+function foundOf(group: ConsumerGroup): Found<Spec> {
+  const { source, settings, webhook, stall, consumers } = group;
+  const activity = webhook === undefined && consumers.length === 0 ? 'no consumers' : 'running';
+  return {
+    basis: [source, hasDelay(settings)],
+    owner: webhook?.owner ?? null,
+    progress: { state: stall === null ? activity : 'stalled', lag: group.lagEvents, parked: group.parked },
+    problem: stall && { reason: 'NotRunning', message: stall.message },
+    hasBasisOf: (spec) => isSameSource(source, sourceOf(spec)) && hasDelay(settings) === hasDelay(spec.settings),
+    hasSettingsOf: (spec) =>
+      isDeepStrictEqual(settings, { ...DEFAULT_GROUP_SETTINGS, ...spec.settings }) && hasWebhookOf(group, spec),
+  };
+}
+
+function hasWebhookOf({ webhook, stall }: ConsumerGroup, spec: Spec): boolean {
+  if (webhook === undefined || spec.webhook === undefined) return webhook === spec.webhook;
+  // After a restore or the loss of its key, a webhook waits until it is saved again.
+  if (stall?.reason === 'webhook') return false;
+  const { url = webhook.url, batchMax, requestsMax, refusals } = { ...DEFAULT_WEBHOOK, ...spec.webhook };
+  return isDeepStrictEqual(
+    [URL.parse(webhook.url)?.origin, webhook.batchMax, webhook.requestsMax, new Set(webhook.refusals)],
+    [URL.parse(url)?.origin, batchMax, requestsMax, new Set(refusals)],
+  );
+}
+
+function sourceOf({ source }: Spec): NewGroup {
+  const { stream, streamPrefix, streamRegex, typePrefix, typeRegex, query, all } = source;
+  if (stream !== undefined) return { stream };
+  if (streamPrefix !== undefined) return { filter: { kind: 'stream-prefix', prefix: streamPrefix } };
+  if (streamRegex !== undefined) return { filter: { kind: 'stream-regex', pattern: streamRegex } };
+  if (typePrefix !== undefined) return { filter: { kind: 'type-prefix', prefix: typePrefix } };
+  if (typeRegex !== undefined) return { filter: { kind: 'type-regex', pattern: typeRegex } };
+  if (query !== undefined) return { filter: { kind: 'query', query: { items: query } } };
+  if (all === true) return {};
+  throw invalid('spec.source', 'has no field that this operator knows', 'a newer operator');
+}
+
+function webhookOf({ webhook }: Spec, found: Secret | null): WebhookSettings | undefined {
+  if (webhook === undefined) return undefined;
+  const { secretName, url, ...numbers } = webhook;
+  const required = (key: string): string => {
+    if (textIn(found, key) !== '') return textIn(found, key).trim();
+    throw invalid('spec.webhook.secretName', `Secret ${secretName} lacks the key ${key}`, 'a Secret with that key');
+  };
+  const lines = textIn(found, 'headers').match(/\S.*/g) ?? [];
+  // A line without a colon gets an empty name, which the server refuses without quoting the line.
+  const headers = lines.map((line) => [/^[^:]*(?=:)/.exec(line)?.[0] ?? '', line.replace(/^[^:]*:/, '')] as const);
+  return {
+    ...numbers,
+    url: url ?? required('url'),
+    secret: required('secret'),
+    authority: textIn(found, 'ca.crt'),
+    headers: Object.fromEntries(headers),
+  };
+}

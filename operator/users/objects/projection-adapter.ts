@@ -1,0 +1,56 @@
+/**
+ * Translates a GraveyarProjection to a server projection.
+ */
+import type { z } from 'zod';
+import { GraveyarError } from '../../../src/client/errors.ts';
+import type { ServerProjection } from '../../../src/domain/server-projection.ts';
+import { PROJECTION_RESOURCE } from '../../api/users/object-definitions.ts';
+import { missingGrant } from '../allowed-grants.ts';
+import type { Adapter, Found } from './adapter.ts';
+
+type Spec = z.output<typeof PROJECTION_RESOURCE.spec>;
+
+export const projectionAdapter: Adapter<Spec> = {
+  resource: PROJECTION_RESOURCE,
+  noun: 'server projection',
+  missingRight: (_, name, rules) => missingGrant(rules, 'projection-admin', name),
+  lossOf: ({ keepStates }) =>
+    keepStates ? null : 'without spec.keepStates, another script erases its states and its emitted events',
+  find: ({ client, name, call }) =>
+    client.serverProjections.get(name, call()).then(foundOf, (error: unknown) => {
+      if (error instanceof GraveyarError && error.code === 'PROJECTION_NOT_FOUND') return null;
+      throw error;
+    }),
+  async save(
+    { client: { serverProjections: projections }, name, call },
+    { script, emit, kurrentRules, stopped },
+    change,
+  ) {
+    if (change === 'create') return projections.create(name, script, { ...call(), emit, kurrentRules, stopped });
+    if (stopped) await projections.stop(name, call());
+    await projections.update(name, { script, emit, kurrentRules, reset: change === 'reset' }, call());
+    if (!stopped) await projections.start(name, call());
+  },
+  remove: ({ client, name, call }) => client.serverProjections.delete(name, call()),
+};
+
+function foundOf(projection: ServerProjection): Found<Spec> {
+  const { script, kurrentRules, emit, owner, status, lagPositions } = projection;
+  return {
+    basis: [script, kurrentRules],
+    owner,
+    progress: { state: status, lag: lagPositions },
+    problem: problemOf(projection),
+    hasBasisOf: (spec) => spec.script === script && spec.kurrentRules === kurrentRules,
+    hasSettingsOf: (spec) => spec.emit === emit && spec.stopped === (status === 'stopped'),
+  };
+}
+
+function problemOf({ name, status, error, fault }: ServerProjection): Found['problem'] {
+  if (status === 'running' || status === 'stopped') return null;
+  if (error === null) return { reason: 'InProgress', message: `the projection is ${status}` };
+  if (fault === null) return { reason: 'NotRunning', message: error };
+  // The script's error may quote an event, and no erasure reaches the status of a resource.
+  const message = `the script fails at position ${fault.position}; "graveyar projections show" has the error of ${name}`;
+  return { reason: 'NotRunning', message };
+}

@@ -1,0 +1,160 @@
+/**
+ * Makes one object of the store match its resource. These rules hold for every kind.
+ *
+ * Invariants: an object of another namespace is never changed. An object that the resource has not
+ * saved is changed only with `adopt`, and is never deleted. Each reset needs its own consent.
+ */
+import type { ObjectSpec } from '../../api/users/object-specs.ts';
+import { readSecret } from '../../observe/read-secret.ts';
+import { hashOf } from '../../resources/template-hash.ts';
+import { rulesOf } from '../allowed-grants.ts';
+import type { OpenStore } from '../open-store.ts';
+import { namespaceOfUser } from '../store-users.ts';
+import { policyOf } from '../sync-users.ts';
+import type { Sync } from '../sync-users.ts';
+import type { Account, UserResult } from '../user-status.ts';
+import type { Adapter, Change, Found, Target } from './adapter.ts';
+import { claimRole } from './claims.ts';
+import type { Claim, Claims } from './claims.ts';
+
+/** A valid resource. */
+export interface Declared {
+  readonly adapter: Adapter;
+  readonly spec: ObjectSpec;
+  readonly key: Pick<Claim, 'kind' | 'name' | 'namespace' | 'resource'>;
+  /** Whether the last attempt was refused, so that it has certainly created nothing. */
+  readonly wasRefused: boolean;
+}
+
+/** What all objects of a reconciliation share. */
+export interface ObjectSync extends Sync, OpenStore {
+  readonly claims: Claims;
+  /** Returns whether the resource that has made the claim still asks for the object. */
+  readonly isDeclared: (claim: Claim) => boolean;
+}
+
+/** `account` is undefined if the resource's GraveyarUser is missing, or has no access. */
+export async function syncObject(
+  sync: ObjectSync,
+  declared: Declared,
+  account: Account | undefined,
+): Promise<UserResult> {
+  const { adapter, spec, key } = declared;
+  const refusal = refusalOf(sync, declared);
+  if (refusal !== null) return { reason: 'NotAllowed', message: refusal };
+  if (account === undefined) {
+    return {
+      reason: 'UserNotReady',
+      message: `this namespace has no ready GraveyarUser ${spec.user} for the same cluster`,
+    };
+  }
+  const found = await adapter.find(targetOf(sync, key));
+  if (found === null) return save(sync, declared, account, null, 'create');
+  if (declared.wasRefused && ownClaim(sync, declared)?.saved === null) await sync.claims.remove(key);
+  const conflict = conflictOf(sync, declared, found);
+  if (conflict !== null) return { reason: 'NameTaken', message: `${titleOf(declared)} ${conflict}` };
+  const loss = found.hasBasisOf(spec) ? null : adapter.lossOf(spec);
+  const used = ownClaim(sync, declared)?.allowReset ?? 0;
+  if (loss !== null && spec.allowReset <= used) {
+    const message = `${titleOf(declared)} stays as it is, because ${loss}; to consent, set spec.allowReset to ${used + 1}`;
+    return { reason: 'ResetRequired', message, issued: found.progress };
+  }
+  return save(sync, declared, account, found, loss === null ? 'update' : 'reset');
+}
+
+/** Acts as the administrator, because a chart removes its GraveyarUser at the same time. */
+export async function deleteObject(sync: ObjectSync, declared: Declared): Promise<UserResult> {
+  const { adapter, key } = declared;
+  const released = (what: string): UserResult => ({ reason: 'Released', message: `${titleOf(declared)} ${what}` });
+  const saved = ownClaim(sync, declared)?.saved ?? null;
+  if (saved === null) return released('was left alone, because this resource has not saved it');
+  const refusal = refusalOf(sync, declared);
+  if (refusal !== null) return released(`was kept, because ${refusal}`);
+  const found = await adapter.find(targetOf(sync, key));
+  if (found !== null) {
+    const isReplaced = saved.basis !== hashOf(found.basis) || runsForOthers(declared, found);
+    if (isReplaced) return released('was kept, because somebody else has changed it');
+    await adapter.remove(targetOf(sync, key));
+  }
+  await sync.claims.remove(key);
+  return released('was deleted');
+}
+
+/** Returns the object as the administrator reaches it. */
+export function targetOf({ admin, limits }: ObjectSync, { name }: Pick<Claim, 'name'>): Target {
+  return { client: admin, name, call: limits };
+}
+
+/** Changes nothing in the store if the object is current. */
+async function save(
+  sync: ObjectSync,
+  declared: Declared,
+  account: Account,
+  found: Found | null,
+  change: Change,
+): Promise<UserResult> {
+  const { adapter, spec, key } = declared;
+  const name = adapter.secretName?.(spec);
+  const secret =
+    name === undefined ? null : await readSecret(sync.api, { namespace: key.namespace, name }, sync.limits());
+  const inputs = hashOf([spec, secret?.data, account.version]);
+  const claim = ownClaim(sync, declared);
+  if (found !== null && claim?.saved?.inputs === inputs && isCurrent(found, spec, account))
+    return resultOf(declared, found);
+  // With this claim, the next operator recognizes the object if this one ends right after the save.
+  if (found === null) await sync.claims.set({ ...key, allowReset: spec.allowReset, saved: null });
+  const target = targetOf(sync, key);
+  const client = sync.connect(account.token);
+  try {
+    await adapter.save(adapter.needsAdministrator ? target : { ...target, client }, spec, change, secret);
+  } finally {
+    client.close();
+  }
+  const after = await adapter.find(target);
+  if (after?.hasBasisOf(spec) !== true)
+    return { reason: 'InProgress', message: 'the store does not show the change yet' };
+  const allowReset = Math.max(spec.allowReset, claim?.allowReset ?? 0);
+  await sync.claims.set({ ...key, allowReset, saved: { basis: hashOf(after.basis), inputs } });
+  // A script or a receiver that fails shows only after a moment.
+  return { ...resultOf(declared, after), ...(claim?.saved?.inputs !== inputs && { dueAt: sync.now + 1000 }) };
+}
+
+function isCurrent(found: Found, spec: ObjectSpec, { name }: Account): boolean {
+  return found.hasBasisOf(spec) && found.hasSettingsOf(spec) && (found.owner ?? name) === name;
+}
+
+function refusalOf({ cluster }: ObjectSync, { adapter, spec, key }: Declared): string | null {
+  const missing = adapter.missingRight(spec, key.name, rulesOf(cluster.spec.access ?? [], key.namespace));
+  return missing === null ? null : `${policyOf(cluster)} lacks ${missing} for the namespace ${key.namespace}`;
+}
+
+/** Says why the resource may not have an existing object, or returns null if it may. */
+function conflictOf(sync: ObjectSync, declared: Declared, found: Found): string | null {
+  const { spec, key } = declared;
+  if (runsForOthers(declared, found)) return 'runs as a user of another namespace; choose another name';
+  const own = ownClaim(sync, declared);
+  if (own !== null && (found.hasBasisOf(spec) || own.saved?.basis === hashOf(found.basis))) return null;
+  const other = own === null ? sync.claims.of(key) : null;
+  if (other !== null && other.namespace !== key.namespace) {
+    return `belongs to another namespace; choose another name, or have the role ${claimRole(key)} removed`;
+  }
+  if (other !== null && sync.isDeclared(other)) return `belongs to ${key.kind} ${other.resource}`;
+  return spec.adopt ? null : 'was made or changed by somebody else; set spec.adopt to take it over';
+}
+
+function runsForOthers({ key }: Declared, { owner }: Found): boolean {
+  return (namespaceOfUser(owner ?? '') ?? key.namespace) !== key.namespace;
+}
+
+function ownClaim({ claims }: ObjectSync, { key }: Declared): Claim | null {
+  const claim = claims.of(key);
+  return claim?.namespace === key.namespace && claim.resource === key.resource ? claim : null;
+}
+
+function resultOf(declared: Declared, { problem, progress }: Found): UserResult {
+  return { reason: 'Saved', message: `${titleOf(declared)} is as declared`, ...problem, issued: progress };
+}
+
+function titleOf({ adapter, key }: Declared): string {
+  return `${adapter.noun} "${key.name}"`;
+}

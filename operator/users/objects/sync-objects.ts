@@ -1,0 +1,90 @@
+/**
+ * Goes through the consumer groups, projections and indexes that resources declare for a cluster,
+ * after its users. A problem with one resource does not stop the other resources.
+ */
+import { DeadlineExceededError, GraveyarError } from '../../../src/client/errors.ts';
+import { defined } from '../../../src/lib/assert.ts';
+import type { Clock } from '../../../src/lib/clock.ts';
+import { USER_KIND } from '../../api/users/graveyar-user.ts';
+import { SecretUnreadable } from '../../observe/read-secret.ts';
+import { unreadable } from '../sync-users.ts';
+import type { UserObject } from '../user-caches.ts';
+import type { UserResult } from '../user-status.ts';
+import type { Adapter } from './adapter.ts';
+import { Claims } from './claims.ts';
+import type { Claim } from './claims.ts';
+import { groupAdapter } from './group-adapter.ts';
+import { indexAdapter } from './index-adapter.ts';
+import { projectionAdapter } from './projection-adapter.ts';
+import { deleteObject, syncObject, targetOf } from './sync-object.ts';
+import type { Declared, ObjectSync } from './sync-object.ts';
+
+const ADAPTERS: readonly Adapter[] = [groupAdapter, projectionAdapter, indexAdapter];
+/** After this time, the other objects wait for the next sync, so that they delay no revocation. */
+const TURN_MILLIS = 15_000;
+
+/**
+ * Adds to `results`, which has the results of the users. Begins with the object at the index
+ * `first`. Resolves to the index at which to go on, or to null if every object had its turn.
+ */
+export async function syncObjects(
+  given: Omit<ObjectSync, 'claims' | 'isDeclared'> & { readonly clock: Clock },
+  objects: readonly UserObject[],
+  first: number,
+  results: Map<UserObject, UserResult>,
+): Promise<number | null> {
+  const { admin, store, limits, clock, now } = given;
+  const claims = new Claims(admin.access, store?.roles ?? (await admin.access.roles(limits())), limits);
+  const keys = new Set(objects.map((object) => textOf(keyOf(object))));
+  const sync = { ...given, claims, isDeclared: (claim: Claim) => keys.has(textOf(claim)) };
+  const deadline = clock.monotonicMillis() + TURN_MILLIS;
+  for (const object of [...objects.slice(first), ...objects.slice(0, first)]) {
+    if (clock.monotonicMillis() > deadline) return objects.indexOf(object);
+    const result = await syncOne(sync, object, results).catch(failed);
+    // The longer a problem has lasted, the less often it is checked.
+    const ready = object.status?.conditions?.[0];
+    const since = ready === undefined || ready.status === 'True' ? now : Date.parse(ready.lastTransitionTime);
+    results.set(object, result.reason === 'Saved' ? result : { dueAt: now + 1000 + (now - since) / 4, ...result });
+  }
+  // A retained object keeps its claim until somebody deletes the object.
+  for (const claim of claims.all().filter((one) => !sync.isDeclared(one))) {
+    if (clock.monotonicMillis() > deadline) break;
+    if ((await adapterOf(claim)?.find(targetOf(sync, claim))) === null) await claims.remove(claim);
+  }
+  return null;
+}
+
+async function syncOne(
+  sync: ObjectSync,
+  object: UserObject,
+  results: ReadonlyMap<UserObject, UserResult>,
+): Promise<UserResult> {
+  const key = keyOf(object);
+  const adapter = defined(adapterOf(key), 'an adapter for each kind that is watched');
+  const { data: spec, error } = adapter.resource.spec.safeParse(object.spec);
+  if (spec === undefined) return unreadable(error);
+  const declared = { adapter, spec, key, wasRefused: object.status?.conditions?.[0]?.reason === 'Failed' };
+  if (object.metadata?.deletionTimestamp !== undefined) return deleteObject(sync, declared);
+  const isUser = ({ kind, metadata }: UserObject): boolean =>
+    kind === USER_KIND && metadata?.namespace === key.namespace && metadata.name === spec.user;
+  return syncObject(sync, declared, [...results].find(([one]) => isUser(one))?.[1].account);
+}
+
+function failed(error: unknown): UserResult {
+  if (!(error instanceof GraveyarError || error instanceof SecretUnreadable)) throw error;
+  const isPassing = error instanceof GraveyarError && (error.retryable || error instanceof DeadlineExceededError);
+  return { reason: isPassing ? 'ClusterUnavailable' : 'Failed', message: error.message };
+}
+
+function adapterOf({ kind }: Declared['key']): Adapter | undefined {
+  return ADAPTERS.find(({ resource }) => resource.kind === kind);
+}
+
+function keyOf({ kind = '', metadata, spec }: UserObject): Declared['key'] {
+  const { namespace = '', name: resource = '' } = metadata ?? {};
+  return { kind, name: spec?.name ?? resource, namespace, resource };
+}
+
+function textOf({ kind, namespace, resource, name }: Declared['key']): string {
+  return [kind, namespace, resource, name].join('/');
+}

@@ -1,0 +1,257 @@
+// What the operator does for declared consumer groups, projections and indexes in a real store.
+import { describe, expect, it } from 'vitest';
+import type { AccessRule } from '../../../operator/api/users/grants.ts';
+import { claimRole, CLAIMS_MAX } from '../../../operator/users/objects/claims.ts';
+import type { GraveyarClient } from '../../../src/client/index.ts';
+import { SECRET } from '../../support/webhooks/verify.ts';
+import { startReceiver } from '../../support/webhooks/webhook-scene.ts';
+import { UsersScene } from './users-scene.ts';
+
+const SOON = { timeout: 60_000 };
+const GROUP = 'GraveyarConsumerGroup';
+const PROJECTION = 'GraveyarProjection';
+const grants: AccessRule['grants'] = [
+  { actions: ['read', 'group-admin', 'group-push', 'projection-admin'], streams: '*' },
+];
+const DELETED = { deletionTimestamp: '2026-01-01T00:00:00Z' };
+const counting = (stream: string, step = 1): string =>
+  `fromStream('${stream}').when({ $init: () => ({ n: 0 }), $any(state) { state.n += ${step} } })`;
+const containing = (text: string): unknown => expect.stringContaining(text);
+
+async function start(kind: string) {
+  const scene = await UsersScene.start({ access: [{ namespaces: ['billing', 'sales'], grants, indexes: ['th*'] }] });
+  for (const namespace of ['billing', 'sales']) scene.ask(namespace, { grants });
+  /** Resolves to the status of the resource after a reconciliation. */
+  const apply = async (
+    spec: object,
+    { namespace = 'billing', name = 'thing', metadata = {} } = {},
+  ): Promise<object> => {
+    scene.declare(kind, namespace, name, { user: 'app', ...spec }, metadata);
+    await scene.reconcile();
+    return scene.status(namespace, name);
+  };
+  const later = (): Promise<object> => scene.reconcile(60).then(() => scene.status('billing', 'thing'));
+  const finalizers = (): unknown => scene.api.objects.get('billing/thing')?.metadata?.finalizers;
+  return { scene, admin: scene.client(), apply, later, finalizers };
+}
+
+interface Subject {
+  readonly kind: string;
+  /** Another word needs a reset. */
+  readonly spec: (word: string) => object;
+  readonly make: (client: GraveyarClient, word: string) => Promise<unknown>;
+  readonly remove: (client: GraveyarClient) => Promise<unknown>;
+  readonly show: (client: GraveyarClient) => Promise<unknown>;
+}
+
+describe.each<Subject>([
+  {
+    kind: GROUP,
+    spec: (stream) => ({ source: { stream } }),
+    make: ({ groups }, stream) => groups.create('thing', { stream }),
+    remove: ({ groups }) => groups.delete('thing'),
+    show: ({ groups }) => Array.fromAsync(groups.list()),
+  },
+  {
+    kind: PROJECTION,
+    spec: (stream) => ({ script: counting(stream) }),
+    make: ({ serverProjections }, stream) => serverProjections.create('thing', counting(stream)),
+    remove: async ({ serverProjections }) => {
+      await serverProjections.delete('thing');
+      await expect.poll(() => serverProjections.list(), SOON).toEqual([]);
+    },
+    show: ({ serverProjections }) => serverProjections.get('thing').catch(String),
+  },
+  {
+    kind: 'GraveyarIndex',
+    spec: (data) => ({ field: { data }, types: ['b', 'a'] }),
+    make: ({ indexes }, data) => indexes.create('thing', { data, types: ['a', 'b'] }),
+    remove: ({ indexes }) => indexes.drop('thing'),
+    show: ({ indexes }) => indexes.list(),
+  },
+])('a $kind', ({ kind, spec, make, remove, show }) => {
+  const stored = async (admin: GraveyarClient): Promise<unknown> =>
+    /apple|pear/.exec(JSON.stringify(await show(admin)))?.[0];
+  const doomed = { ...spec('apple'), deletionPolicy: 'Delete' };
+
+  it('is saved once, and waits for consent to each reset', async () => {
+    const { scene, admin, apply, later } = await start(kind);
+    await apply(spec('apple'));
+    await expect.poll(later, SOON).toMatchObject({ status: 'True', reason: 'Saved', lag: 0 });
+    const { audited } = scene;
+    await later();
+    expect(scene.audited, 'only users, roles and tokens are listed').toBe(audited + 3);
+    expect(await apply(spec('pear'))).toMatchObject({
+      reason: 'ResetRequired',
+      message: containing('allowReset to 1'),
+    });
+    expect(await stored(admin)).toBe('apple');
+    await apply({ ...spec('pear'), allowReset: 1 });
+    expect(await apply({ ...spec('apple'), allowReset: 1 })).toMatchObject({ message: containing('allowReset to 2') });
+    expect(await stored(admin)).toBe('pear');
+  });
+
+  it('neither takes over nor deletes what was made by hand, unless it adopts that', async () => {
+    const { scene, admin, apply, later } = await start(kind);
+    await make(admin, 'apple');
+    expect(await apply(doomed)).toMatchObject({ reason: 'NameTaken', message: containing('spec.adopt') });
+    await apply(doomed, { metadata: DELETED });
+    await scene.withdraw('billing', 'thing');
+    expect(await apply({ ...spec('pear'), adopt: true })).toMatchObject({ reason: 'ResetRequired' });
+    await apply({ ...doomed, adopt: true });
+    await expect.poll(later, SOON).toMatchObject({ reason: 'Saved' });
+    await remove(admin);
+    await make(admin, 'pear');
+    await apply(doomed, { metadata: DELETED });
+    expect(await stored(admin)).toBe('pear');
+  });
+
+  it('is safe from other resources and namespaces, also after its resource is gone', async () => {
+    const { scene, admin, apply, later } = await start(kind);
+    await apply(spec('apple'));
+    const rival = { ...spec('pear'), name: 'thing', adopt: true, allowReset: 9, deletionPolicy: 'Delete' };
+    expect(await apply(rival, { name: 'twin' })).toMatchObject({ message: containing(`belongs to ${kind} thing`) });
+    for (const name of ['twin', 'thing']) await scene.withdraw('billing', name);
+    expect(await apply(rival, { namespace: 'sales' })).toMatchObject({ message: containing('another namespace') });
+    await apply(rival, { namespace: 'sales', metadata: DELETED });
+    expect(await stored(admin)).toBe('apple');
+    await apply(spec('apple'));
+    await expect.poll(later, SOON).toMatchObject({ reason: 'Saved' });
+    await scene.withdraw('billing', 'thing');
+    await remove(admin);
+    await scene.reconcile();
+    expect(JSON.stringify(await admin.access.roles())).not.toContain('k8s-claim');
+  });
+
+  it('is deleted by its policy without its user, once the cluster is awake', async () => {
+    const { scene, admin, apply, later, finalizers } = await start(kind);
+    await apply(doomed);
+    await scene.withdraw('billing');
+    scene.changeCluster({ hibernate: true });
+    expect(await apply(doomed, { metadata: DELETED })).toMatchObject({
+      reason: 'ClusterInactive',
+      message: containing('Retain'),
+    });
+    expect([await stored(admin), finalizers()]).toEqual(['apple', ['graveyar.dev/delete-object']]);
+    scene.changeCluster({ hibernate: false });
+    await later();
+    expect(finalizers()).toEqual([]);
+    await expect.poll(() => stored(admin), SOON).toBeUndefined();
+  });
+
+  it('needs the consent of the cluster, and a user in its own namespace', async () => {
+    const { scene, admin, apply } = await start(kind);
+    await scene.withdraw('billing');
+    expect(await apply(spec('apple'))).toMatchObject({ reason: 'UserNotReady' });
+    scene.changeCluster({ access: [{ namespaces: ['sales'], grants: [], indexes: ['other'] }] });
+    expect(await apply(spec('apple'), { namespace: 'sales' })).toMatchObject({ reason: 'NotAllowed' });
+    expect(await stored(admin)).toBeUndefined();
+  });
+
+  if (kind === 'GraveyarIndex') return;
+  it('has only the rights of its user, and a refused attempt claims nothing', async () => {
+    const { scene, admin, apply, later } = await start(kind);
+    scene.ask('billing', { grants: [] });
+    expect(await apply(spec('apple'))).toMatchObject({ reason: 'Failed', message: containing('k8s.billing.app') });
+    await make(admin, 'apple');
+    scene.ask('billing', { grants });
+    expect(await later()).toMatchObject({ reason: 'NameTaken' });
+  });
+});
+
+it('a consumer group shows its lag, and loses settings that were changed by hand', async () => {
+  const { admin, apply, later } = await start(GROUP);
+  await admin.append('a', [{ type: 'sent' }, { type: 'other' }]);
+  const settings = { retriesMax: 3, strategy: 'single' };
+  expect(await apply({ source: { query: [{ types: ['sent'] }] }, settings })).toMatchObject({
+    state: 'no consumers',
+    lag: 1,
+    parked: 0,
+  });
+  await admin.groups.update('thing', { retriesMax: 4, inFlightMax: 5 });
+  await later();
+  expect((await admin.groups.get('thing')).settings).toMatchObject({ ...settings, inFlightMax: 100 });
+});
+
+it('a consumer group can change its delay, but loses it only by a reset', async () => {
+  const { admin, apply } = await start(GROUP);
+  const source = { stream: 'a' };
+  for (const delayMillis of [1000, 2 ** 33]) {
+    expect(await apply({ source, settings: { delayMillis } })).toMatchObject({ reason: 'Saved' });
+    expect((await admin.groups.get('thing')).settings).toMatchObject({ delayMillis });
+  }
+  expect(await apply({ source })).toMatchObject({ reason: 'ResetRequired' });
+});
+
+it('a webhook follows its Secret, and runs as its user', async () => {
+  const { scene, admin, apply, later } = await start(GROUP);
+  const { url } = await startReceiver();
+  const source = { streamPrefix: 'a' };
+  const withKeys = (keys: Record<string, string>): Promise<object> => {
+    const data = Object.fromEntries(Object.entries(keys).map(([key, text]) => [key, btoa(text)]));
+    scene.put({ metadata: { namespace: 'billing', name: 'hook' }, data });
+    return later();
+  };
+  expect(await apply({ source, webhook: { secretName: 'hook' } })).toMatchObject({
+    message: containing('billing/hook'),
+  });
+  expect(await withKeys({ url })).toMatchObject({ reason: 'Failed', message: containing('lacks the key secret') });
+  expect(await withKeys({ url, secret: SECRET, headers: 'hidden' })).toMatchObject({
+    message: containing('header 1 is not valid'),
+  });
+  expect(await withKeys({ url, secret: SECRET })).toMatchObject({ reason: 'Saved' });
+  await withKeys({ url, secret: SECRET, headers: 'X-Key: a:b\r\n' });
+  await admin.groups.setWebhook('thing');
+  await later();
+  await admin.append('a', [{ type: 'sent' }]);
+  const webhook = { owner: 'k8s.billing.app', headerNames: ['x-key'] };
+  await expect.poll(() => admin.groups.get('thing'), SOON).toMatchObject({ lagEvents: 0, parked: 0, webhook });
+  await apply({ source });
+  expect((await admin.groups.get('thing')).webhook).toBeUndefined();
+});
+
+it('projections stop without their user, and go on with their states when it returns', async () => {
+  const { scene, admin, apply, later } = await start(PROJECTION);
+  const stateOf = (name: string) => async (): Promise<unknown> =>
+    (await admin.serverProjections.state(name, { atLeast: 'end' })).state;
+  await admin.append('a', [{ type: 'sent' }]);
+  await apply({ script: counting('a', 10) });
+  await scene.application('billing').serverProjections.create('by-hand', counting('a'));
+  await expect.poll(stateOf('thing'), SOON).toEqual({ n: 10 });
+  await apply({ script: counting('a'), keepStates: true });
+  for (const name of ['thing', 'app']) await scene.withdraw('billing', name);
+  const rival = await apply({ script: counting('a'), adopt: true }, { namespace: 'sales', name: 'by-hand' });
+  expect(rival).toMatchObject({ reason: 'NameTaken' });
+  await admin.append('a', [{ type: 'sent' }]);
+  await expect
+    .poll(() => admin.serverProjections.list(), SOON)
+    .toMatchObject([{ status: 'blocked' }, { status: 'blocked' }]);
+  scene.ask('billing', { grants });
+  await apply({ script: counting('a') });
+  await expect.poll(stateOf('thing'), SOON).toEqual({ n: 11 });
+  await expect.poll(stateOf('by-hand'), SOON).toEqual({ n: 2 });
+  expect(await apply({ script: counting('a'), stopped: true })).toMatchObject({ status: 'True', state: 'stopped' });
+  await apply({ script: "fromStream('a').when({ $any() { throw 1 } })", allowReset: 1 });
+  await expect.poll(later, SOON).toMatchObject({ status: 'False', reason: 'NotRunning', state: 'faulted' });
+});
+
+it('the store of a standby gets no call', async () => {
+  const { scene, apply } = await start(GROUP);
+  scene.changeCluster({ standby: { primaryDomain: 'primary.test' } });
+  const { audited } = scene;
+  const inactive = { status: 'Unknown', reason: 'ClusterInactive', message: containing('standby') };
+  expect([await apply({ source: { all: true } }), scene.status('billing')]).toMatchObject([inactive, inactive]);
+  expect(scene.audited).toBe(audited);
+});
+
+it('objects leave half of the roles to users', async () => {
+  const { admin, apply } = await start(GROUP);
+  for (let n = 1; n < CLAIMS_MAX; n++) {
+    const claim = { kind: 'Later', name: String(n), namespace: 'a', resource: 'a', allowReset: 0, saved: null };
+    await admin.access.setRole(claimRole(claim), [{ actions: [], streams: JSON.stringify(claim) }]);
+  }
+  expect(await apply({ source: { all: true } })).toMatchObject({ reason: 'Saved' });
+  expect(await apply({ source: { all: true } }, { name: 'more' })).toMatchObject({
+    message: containing('at most 500'),
+  });
+});

@@ -52,6 +52,7 @@ function operatorRules(objects: readonly Rendered[]): Rule[] {
 const OBJECTS = ['graveyarconsumergroups', 'graveyarprojections', 'graveyarindexes'];
 const DEFINITIONS = Array<string>(2 + OBJECTS.length).fill('CustomResourceDefinition');
 const RIGHTS = [
+  '/nodes get',
   ...['get', 'list', 'watch'].map((verb) => `graveyar.dev/graveyarclusters ${verb}`),
   'graveyar.dev/graveyarclusters/status update',
   ...['get', 'list', 'watch'].map((verb) => `graveyar.dev/graveyarusers ${verb}`),
@@ -102,7 +103,7 @@ describe('the operator', () => {
     const roles = objects.filter(({ kind }) => kind === 'Role');
     expect(roles.map(({ metadata }) => metadata.namespace).sort()).toEqual(['a', 'b', 'shop']);
     for (const role of roles.filter(({ metadata }) => metadata.namespace !== 'shop')) {
-      expect(rights(role['rules'] as Rule[])).toEqual(RIGHTS);
+      expect(rights(role['rules'] as Rule[])).toEqual(RIGHTS.filter((right) => right !== '/nodes get'));
     }
     for (const binding of objects.filter(({ kind }) => kind === 'RoleBinding')) {
       expect(binding['subjects']).toEqual([

@@ -69,6 +69,7 @@ const WALL_CLOCK_READERS = new Set([
   'src/security/authentication/jwt/jwt-verifier.ts',
   'operator/observe/members/member-tls.ts',
   'operator/controller/reconciler.ts',
+  'operator/users/report-result.ts',
   'operator/users/user-reconciler.ts',
   'operator/kubernetes/event-recorder.ts',
   'operator/kubernetes/lease-election.ts',

@@ -139,7 +139,7 @@ export class UsersScene {
   /** Starts an operator that remembers nothing. `isListed`: whether it can list the resources. */
   async restartOperator(isListed = true): Promise<void> {
     const items = [...this.#resources.values()].filter(({ kind }) => kind === USER_KIND);
-    // Only users are listed, as if the other definitions were missing. The scene fills those caches.
+    // Only users are listed, as if the other definitions were missing. The scene adds the rest.
     this.api.lists = [{ items, resourceVersion: '1', continueToken: null }, new ApiError('NOT_FOUND', 'no definition')];
     this.#users = new UserCaches(this.#watching);
     this.#reconciler = this.#newReconciler();

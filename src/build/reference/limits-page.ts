@@ -5,7 +5,12 @@ import ts from 'typescript';
 import { formatSize } from '../../config/size.ts';
 import { GROUP_NUMBERS, GROUP_RANGES } from '../../domain/consumer-group.ts';
 import { limits } from '../../domain/limits.ts';
-import { RAPID_RESETS_MAX, RESETS_PERIOD_MILLIS } from '../../grpc/calls/limits/rapid-resets.ts';
+import {
+  FLOOD_RESETS,
+  FLOOD_RESETS_EACH_MAX,
+  RAPID_RESETS_MAX,
+  RESETS_PERIOD_MILLIS,
+} from '../../grpc/calls/limits/rapid-resets.ts';
 import { defined } from '../../lib/assert.ts';
 import { readText } from '../checkout.ts';
 import { code, page, plain, table } from './markdown.ts';
@@ -48,6 +53,7 @@ export function limitsPage(): string {
     INTRODUCTION,
     table(['limit', 'value', 'what it limits'], limitRows),
     `The server closes a connection whose client cancels more than ${count(RAPID_RESETS_MAX)} calls within ${RESETS_PERIOD_MILLIS / 1000} s, each as soon as it began.
+After ${count(FLOOD_RESETS)} such calls on all connections, the limit is ${FLOOD_RESETS_EACH_MAX} for the rest of that time.
 A call that is cancelled after its first response never counts.`,
     '## Consumer groups',
     settings,

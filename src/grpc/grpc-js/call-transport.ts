@@ -15,6 +15,7 @@ import { tlsServer } from '../../net/tls/optional-tls.ts';
 import { speaksTls } from '../../net/tls/speaks-tls.ts';
 import type { TlsSource } from '../../net/tls/tls-source.ts';
 import type { CallTurns } from '../calls/limits/call-turns.ts';
+import { RapidResets } from '../calls/limits/rapid-resets.ts';
 import type { MethodShape } from '../calls/call.ts';
 import { kurrentHttpAnswers } from './http-answers.ts';
 import { HttpRequests } from './http-requests.ts';
@@ -60,9 +61,17 @@ export function openTransport(options: TransportOptions): CallTransport {
   const http = new HttpRequests(answers, clock, closed);
   const server = new Server({ ...channelOptions(options), interceptors: [interceptWith(options.receive)] });
   registerMethods(server, options.methods);
-  receiveCalls(server, { turns, clock, http, windows: new UploadWindows(clock, options.uploadWindowBytes) });
+  const resets = new RapidResets(clock);
+  receiveCalls(server, { turns, resets, http, windows: new UploadWindows(clock, options.uploadWindowBytes) });
   const http2 = serveSessions(server, options.streamsPerConnectionMax, clock, closed);
-  const serve = (socket: Socket, isHttp2: boolean): void => (isHttp2 ? http2(socket) : http.accept(socket));
+  const serve = (socket: Socket, isHttp2: boolean): void => {
+    const refusal = isHttp2 ? resets.refusal(peek(socket)) : null;
+    if (refusal !== null) {
+      closed(socket.remoteAddress ?? '', refusal);
+      socket.destroy();
+    } else if (isHttp2) http2(socket);
+    else http.accept(socket);
+  };
   const secure = options.tls === null ? null : handshakes(options.tls, options, serve);
   return {
     accept: (socket) => {
@@ -103,11 +112,17 @@ function handshakes(
   return (socket) => server.emit('connection', socket);
 }
 
-/** Whether the first bytes, which stay in the socket, begin the preface of HTTP/2. */
+/** Whether the first bytes begin the preface of HTTP/2. */
 function speaksHttp2(socket: Socket): boolean {
+  return 'PRI '.startsWith(peek(socket).toString('latin1', 0, 4));
+}
+
+/** Returns the bytes that have arrived. They stay in the socket. */
+function peek(socket: Socket): Buffer {
+  if (socket.readableLength === 0) return Buffer.alloc(0);
   const first = socket.read() as Buffer;
   socket.unshift(first);
-  return 'PRI '.startsWith(first.toString('latin1', 0, 4));
+  return first;
 }
 
 function channelOptions({ requestBytesMax }: TransportSettings): ServerOptions {

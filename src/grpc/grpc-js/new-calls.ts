@@ -6,12 +6,11 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { status as Code } from '@grpc/grpc-js';
 import type { Server } from '@grpc/grpc-js';
-import type { Clock } from '../../lib/clock.ts';
 import { beginInTurn } from '../calls/start-call.ts';
 import type { CallTurns } from '../calls/limits/call-turns.ts';
 import { dropLongTimeout } from '../calls/long-timeouts.ts';
 import type { Headers } from '../calls/long-timeouts.ts';
-import { RapidResets } from '../calls/limits/rapid-resets.ts';
+import type { RapidResets } from '../calls/limits/rapid-resets.ts';
 import { RefusedStreams } from '../calls/limits/refused-streams.ts';
 import { cleanHeaders, HEADER_BYTES_MAX } from '../calls/limits/request-headers.ts';
 import { streamBegun } from './connection-streams.ts';
@@ -29,7 +28,7 @@ const HEADERS_TOO_LARGE = {
 
 interface ReceiverParts {
   readonly turns: CallTurns;
-  readonly clock: Clock;
+  readonly resets: RapidResets;
   readonly windows: UploadWindows;
   readonly http: HttpRequests;
 }
@@ -38,12 +37,11 @@ interface ReceiverParts {
  * Makes callers take turns when their calls begin. Resets new calls of a connection on which too
  * many already wait (RESOURCE_EXHAUSTED). To be called before the server gets its credentials.
  */
-export function receiveCalls(server: Server, { turns, clock, windows, http }: ReceiverParts): void {
+export function receiveCalls(server: Server, { turns, resets, windows, http }: ReceiverParts): void {
   const handler = streamHandlerOf(server);
   // `missing-hooks.ts` reports the missing handler.
   if (handler === null) return;
   const refused = new RefusedStreams();
-  const resets = new RapidResets(clock);
   const receive: StreamHandler = function (this: Server, interceptors, stream, headers) {
     // The library listens only to calls that begin. An error without a listener ends the process.
     stream.on('error', () => undefined);

@@ -1,6 +1,6 @@
 /**
  * Calls that are opened and reset at once, thousands a second (CVE-2023-44487). Each connection
- * stays below the number of resets after which the server closes it.
+ * stays below the number of resets that the server allows a single one.
  */
 import { RAPID_RESETS_MAX } from '../../../src/grpc/calls/limits/rapid-resets.ts';
 import { resetCalls } from '../../support/grpc/reset-calls.ts';

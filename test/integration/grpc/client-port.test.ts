@@ -10,7 +10,12 @@ import type { Socket } from 'node:net';
 import { duplexPair } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { RAPID_RESETS_MAX, RESETS_PERIOD_MILLIS } from '../../../src/grpc/calls/limits/rapid-resets.ts';
+import {
+  FLOOD_RESETS,
+  FLOOD_RESETS_EACH_MAX,
+  RAPID_RESETS_MAX,
+  RESETS_PERIOD_MILLIS,
+} from '../../../src/grpc/calls/limits/rapid-resets.ts';
 import { HTTP_MILLIS, UNREAD_ANSWERS_MAX } from '../../../src/grpc/grpc-js/http-requests.ts';
 import { keepAlive, KEEPALIVE_MILLIS, KEEPALIVE_TIMEOUT_MILLIS } from '../../../src/grpc/grpc-js/http2-sessions.ts';
 import type { GrpcServerOptions } from '../../../src/grpc/grpc-server.ts';
@@ -158,6 +163,30 @@ describe('a connection is closed, and the log says why', () => {
     connection.write(resets(calls, 1));
     await logged('cancelled more than 1000 calls within 10 s');
     await eventually('the end of the connection', () => connection.closed && server.liveCalls === 0);
+  });
+
+  it.each(['first', 'later'])('at a lower limit during a flood, for resets in its %s bytes', async (when) => {
+    const clock = new ManualClock();
+    const { socket, server, logged, reasons } = await start({ clock });
+    const send = async (count: number): Promise<void> => {
+      const connection = socket(when === 'first' ? Buffer.concat([GREETING, resets(0, count)]) : GREETING);
+      if (when === 'first') return;
+      await eventually("the server's settings", () => connection.bytesRead > 0);
+      connection.write(resets(0, count));
+    };
+    let open = 0;
+    const served = async (count: number): Promise<void> => {
+      open += 1;
+      await send(count);
+      await eventually('the last call', () => server.liveCalls === open);
+    };
+    for (let sent = 0; sent < FLOOD_RESETS; sent += 200) await served(200);
+    await served(FLOOD_RESETS_EACH_MAX);
+    expect(reasons).toEqual([]);
+    await send(FLOOD_RESETS_EACH_MAX + 1);
+    await logged('cancelled more than 50 calls within 10 s');
+    clock.advance(RESETS_PERIOD_MILLIS);
+    await served(200);
   });
 
   it.each([

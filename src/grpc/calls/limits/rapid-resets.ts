@@ -14,11 +14,27 @@ export const RAPID_RESETS_MAX = 1_000;
 /** ... in each period of this length. */
 export const RESETS_PERIOD_MILLIS = 10_000;
 
-const REASON = `the client cancelled more than ${RAPID_RESETS_MAX} calls within ${RESETS_PERIOD_MILLIS / 1000} s, each as soon as it began`;
+/** Floods evade that limit by connecting again. So after this many on all connections ... */
+export const FLOOD_RESETS = 5_000;
+/** ... the limit of each is this, for the rest of the period. */
+export const FLOOD_RESETS_EACH_MAX = 50;
+
+// Source: RFC 9113, sections 3.4, 4.1 and 6.4.
+const PREFACE_BYTES = 24;
+const FRAME_BYTES = 9;
+const RST_STREAM = 3;
+
+interface Period {
+  readonly since: number;
+  readonly resets: number;
+}
 
 export class RapidResets {
   readonly #clock: Clock;
-  readonly #periods = new WeakMap<Http2Session, { readonly since: number; resets: number }>();
+  readonly #periods = new WeakMap<Http2Session, Period>();
+  /** The connections that have exceeded a limit, with that limit. */
+  readonly #exceeded = new WeakMap<Http2Session, number>();
+  #ofAll: Period | undefined;
   #turn = 0;
   #isTurnWatched = false;
 
@@ -26,13 +42,27 @@ export class RapidResets {
     this.#clock = clock;
   }
 
+  /**
+   * Returns why a connection that begins with these bytes must be closed, or null. Node opens and
+   * resets all their streams before it reports one, so {@link watch} cannot count them.
+   */
+  refusal(first: Buffer): string | null {
+    let resets = 0;
+    for (let at = PREFACE_BYTES; at + FRAME_BYTES <= first.length; at += FRAME_BYTES + first.readUIntBE(at, 3)) {
+      if (first[at + 3] === RST_STREAM) resets += 1;
+    }
+    const limit = this.#limitAfter(resets, this.#clock.monotonicMillis());
+    return resets > limit ? reasonFor(limit) : null;
+  }
+
   /** Watches a new stream. If its connection is over the limit, closes the connection. */
   watch(stream: ServerHttp2Stream): void {
     const { session } = stream;
     if (session === undefined) return;
     // The reset itself is reported from inside Node's parser, where the session must stay intact.
-    if ((this.#periods.get(session)?.resets ?? 0) > RAPID_RESETS_MAX) {
-      session.destroy(new Error(REASON));
+    const limit = this.#exceeded.get(session);
+    if (limit !== undefined) {
+      session.destroy(new Error(reasonFor(limit)));
       return;
     }
     const turn = this.#currentTurn();
@@ -56,8 +86,24 @@ export class RapidResets {
 
   #count(session: Http2Session): void {
     const now = this.#clock.monotonicMillis();
-    const period = this.#periods.get(session);
-    if (period !== undefined && now - period.since < RESETS_PERIOD_MILLIS) period.resets += 1;
-    else this.#periods.set(session, { since: now, resets: 1 });
+    const own = withResets(this.#periods.get(session), 1, now);
+    this.#periods.set(session, own);
+    const limit = this.#limitAfter(1, now);
+    if (own.resets > limit) this.#exceeded.set(session, limit);
   }
+
+  /** Counts resets of any connection, and returns the limit that each one has then. */
+  #limitAfter(resets: number, now: number): number {
+    this.#ofAll = withResets(this.#ofAll, resets, now);
+    return this.#ofAll.resets > FLOOD_RESETS ? FLOOD_RESETS_EACH_MAX : RAPID_RESETS_MAX;
+  }
+}
+
+function withResets(period: Period | undefined, resets: number, now: number): Period {
+  if (period === undefined || now - period.since >= RESETS_PERIOD_MILLIS) return { since: now, resets };
+  return { since: period.since, resets: period.resets + resets };
+}
+
+function reasonFor(limit: number): string {
+  return `the client cancelled more than ${limit} calls within ${RESETS_PERIOD_MILLIS / 1000} s, each as soon as it began`;
 }

@@ -36,8 +36,8 @@ export class Loads {
     this.#parts = parts;
     this.#operations = operations;
     this.#waits = {
-      linearizable: new SharedWait((signal) => awaitConsistency(parts, { kind: 'linearizable' }, signal)),
-      local: new SharedWait((signal) => awaitConsistency(parts, { kind: 'local' }, signal)),
+      linearizable: new SharedWait((signal) => awaitConsistency(parts, { kind: 'linearizable' }, signal), 'turn'),
+      local: new SharedWait((signal) => awaitConsistency(parts, { kind: 'local' }, signal), 'callback'),
     };
     operations.stopping.addEventListener('abort', () => {
       for (const wait of Object.values(this.#waits)) wait.endAll(operations.stopping.reason as Error);

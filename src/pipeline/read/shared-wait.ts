@@ -5,7 +5,7 @@
  * Invariants: the wait of a round begins after all its callers have joined. A round is aborted when
  * its last caller has left.
  */
-import { afterMicrotasks } from '../../lib/clock.ts';
+import { afterMicrotasks, yieldToEventLoop } from '../../lib/clock.ts';
 import { onAbort } from '../../lib/flow/abort.ts';
 
 /** The callers with one signal. */
@@ -16,21 +16,34 @@ interface Waiter extends PromiseWithResolvers<undefined> {
 interface Round {
   readonly controller: AbortController;
   readonly waiters: Map<AbortSignal, Waiter>;
+  loads: number;
 }
+
+/** A round begins early at this many loads, because each one holds a slot of the server's reads. */
+export const ROUND_LOADS_MAX = 64;
 
 export class SharedWait {
   readonly #work: (signal: AbortSignal) => Promise<void>;
+  readonly #loadsMax: number;
   readonly #rounds = new Set<Round>();
   /** The round that has not begun. */
   #next: Round | null = null;
 
-  constructor(work: (signal: AbortSignal) => Promise<void>) {
+  /**
+   * A round is shared by the loads of one callback of the event loop. Each call arrives in a
+   * callback of its own, so costly work should also wait for the others that are ready.
+   */
+  constructor(work: (signal: AbortSignal) => Promise<void>, scope: 'callback' | 'turn') {
+    this.#loadsMax = scope === 'turn' ? ROUND_LOADS_MAX : 1;
     this.#work = work;
   }
 
   /** Settles like `work`, or rejects with the reason of `signal`, which must not be aborted yet. */
   wait(signal: AbortSignal): Promise<void> {
-    const { controller, waiters } = (this.#next ??= this.#open());
+    const round = (this.#next ??= this.#open());
+    const { controller, waiters } = round;
+    round.loads += 1;
+    if (round.loads === this.#loadsMax) afterMicrotasks(() => void this.#run(round));
     const known = waiters.get(signal);
     if (known !== undefined) return known.promise;
     const { promise, resolve, reject } = Promise.withResolvers<undefined>();
@@ -49,14 +62,15 @@ export class SharedWait {
   }
 
   #open(): Round {
-    const round = { controller: new AbortController(), waiters: new Map<AbortSignal, Waiter>() };
+    const round = { controller: new AbortController(), waiters: new Map<AbortSignal, Waiter>(), loads: 0 };
     this.#rounds.add(round);
-    afterMicrotasks(() => void this.#run(round));
+    if (this.#loadsMax > 1) void yieldToEventLoop().then(() => this.#run(round));
     return round;
   }
 
   async #run(round: Round): Promise<void> {
     const { controller, waiters } = round;
+    if (this.#next !== round) return;
     this.#next = null;
     try {
       controller.signal.throwIfAborted();

@@ -13,6 +13,7 @@ export const LINK_TYPE = '$>';
 
 const CATEGORY = '$ce-';
 const EVENT_TYPE = '$et-';
+const UTF8 = new TextDecoder();
 
 /** The filter that selects the events of the stream, not validated. Null: it is a stored stream. */
 export function derivedFilter(stream: string): Filter | null {
@@ -31,7 +32,7 @@ export function readDerivedFilter(stream: string): Filter | null {
 /** Returns what the data of a link points to, or null if it is malformed. */
 export function linkTarget(data: Uint8Array): { streamId: string; revision: number } | null {
   if (data.length > 2 * limits.streamIdBytes) return null;
-  const [, digits, streamId] = /^(\d{1,16})@(.+)$/su.exec(new TextDecoder().decode(data)) ?? [];
+  const [, digits, streamId] = /^(\d{1,16})@(.+)$/su.exec(UTF8.decode(data)) ?? [];
   const revision = Number(digits);
   return streamId === undefined || !Number.isSafeInteger(revision) ? null : { streamId, revision };
 }

@@ -30,6 +30,9 @@ const CALLER_GONE = new StoreError('CANCELLED', 'the caller went away', {
   reason: 'the caller cancelled or disconnected',
 });
 
+/** An answer of this size fits into the default window of HTTP/2. */
+const SHORT_ANSWER_BYTES = 65_535;
+
 /** A call of one method. It is also the listener that gets the events of its {@link Call}. */
 export abstract class ServerCall extends IdentifiedCall implements LiveCall, IntakeCall, KeepingCall, ReadingCall {
   readonly expiresAt: number | null = null;
@@ -226,6 +229,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     framed = false,
   ): Promise<void> {
     let flushed = Promise.resolve();
+    let total = 0;
     await forEachArriving(messages, async (message) => {
       if (this.#ended) throw CALLER_GONE;
       const bytes = encode(message);
@@ -233,9 +237,11 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
       const waiting = this.#sent(Math.max(bytes.length, UNCOUNTED_RESPONSE_BYTES + 1));
       await flushed;
       flushed = this.sendFlushed(bytes, framed);
+      total += bytes.length;
       this.#taken(waiting);
     });
-    await flushed;
+    // The status follows a short answer at once, which saves a turn of the event loop.
+    if (total > SHORT_ANSWER_BYTES) await flushed;
     this.succeed();
   }
 

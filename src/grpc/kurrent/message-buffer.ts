@@ -71,6 +71,13 @@ export class MessageBuffer {
     return this;
   }
 
+  /** Writes a short text that has only ASCII characters. */
+  ascii(text: string): this {
+    for (let at = 0; at < text.length; at++) this.#bytes[this.#at + at] = text.charCodeAt(at);
+    this.#at += text.length;
+    return this;
+  }
+
   /** The messages with their prefixes. The buffer is empty afterwards. */
   take(): Uint8Array {
     const taken = this.#bytes.subarray(0, this.#at);

@@ -16,7 +16,11 @@ import type { CallContext } from '../../calls/call-context.ts';
 import { checkDeliveries } from '../../native/consumer-groups/check-deliveries.ts';
 import { ConsumingCall } from '../../native/consumer-groups/consuming-call.ts';
 import type { CallFactory } from '../../calls/unary-call.ts';
-import { ReadReq, ReadReq_Nack_Action as Action } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
+import {
+  ReadReq,
+  ReadReq_Nack_Action as Action,
+  ReadResp,
+} from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import type {
   ReadReq_Nack as Nack,
   ReadReq_Options as Options,
@@ -27,9 +31,9 @@ import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { reportAbsent, reportViewAsSource } from '../surprises.ts';
 import { derivedFilter } from '../../../domain/query/derived-stream.ts';
-import type { EventForm } from '../read/links.ts';
+import type { EventForm } from '../read/event-copier.ts';
+import { EventMessages } from '../read/event-messages.ts';
 import { readUuid } from '../values/uuid.ts';
-import { confirmation, encodeDelivery } from './consumer-answers.ts';
 import { groupName } from './find-group.ts';
 import { subscriptionDropped, tooManySubscribers } from './group-failures.ts';
 import { givenSettings } from './group-settings.ts';
@@ -149,7 +153,7 @@ class ConsumerCall extends ConsumingCall {
 
   /** A separate function, so that sent events are not retained while waiting for the next ones. */
   async #deliverNext({ consumer, target, form }: Joined): Promise<void> {
-    const pipeline = this.#parts.pipelineOf(this);
+    const out = new EventMessages({ pipeline: this.#parts.pipelineOf(this), form, signal: this.signal });
     const deliveries = await consumer.next();
     await checkDeliveries(this, nameOf(target), consumer, deliveries);
     // Otherwise the acknowledgement of a retry would settle the overdue delivery instead.
@@ -162,14 +166,15 @@ class ConsumerCall extends ConsumingCall {
         continue;
       }
       const { id } = event;
-      const message = await encodeDelivery(event, dispatched.attempt, form, pipeline, this.signal);
+      await out.addStored(dispatched.content, 0, dispatched.content.length, dispatched.attempt - 1);
       if (this.#held.has(id)) {
         const fields = { group: nameOf(target), id };
         this.#parts.warn('a consumer holds two events with one id, and its first answer will settle the older', fields);
       }
       this.#held.add(id, dispatched.delivery, dispatched.dueAt);
-      await this.sendFlushed(message);
+      if (out.isFull) await this.sendFlushed(out.take(), true);
     }
+    if (out.length > 0) await this.sendFlushed(out.take(), true);
     this.#sweepLater(consumer);
   }
 
@@ -222,6 +227,12 @@ class ConsumerCall extends ConsumingCall {
       consumer.refuse(delivery, refusalOf(Action.Retry), 'the consumer did not settle it in time');
     if (expired.length > 0) consumer.request(expired.length);
   }
+}
+
+/** The first message says that the client has joined. */
+function confirmation(subscriptionId: string): Uint8Array {
+  const content = { $case: 'subscriptionConfirmation', subscriptionConfirmation: { subscriptionId } } as const;
+  return ReadResp.encode({ content }).finish();
 }
 
 function refusalOf(action: Nack['action']): Refusal {

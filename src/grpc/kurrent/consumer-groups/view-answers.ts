@@ -3,17 +3,14 @@
  * without the caller's rights, which the view checks. Links are resolved with them.
  */
 import type { RecordedEvent } from '../../../domain/event.ts';
-import { limits } from '../../../domain/limits.ts';
 import { wireEvents } from '../../../jobs/consumer-groups/feed/wire-events.ts';
 import { isNotFound, lastEvent } from '../../../jobs/consumer-groups/state/stream-reads.ts';
 import type { EventBatch, StreamRead, SubscriptionStart } from '../../../pipeline/event-pipeline.ts';
 import { positionsOf } from '../parts.ts';
-import { ReadResp } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
-import { MessageBuffer } from '../message-buffer.ts';
-import { answer, CONVERTED_MAX } from '../read/event-answers.ts';
+import { answer } from '../read/event-answers.ts';
 import type { Answers } from '../read/event-answers.ts';
-import { resolvedEvent } from '../read/links.ts';
-import type { ListedEvent } from '../read/links.ts';
+import { EventMessages } from '../read/event-messages.ts';
+import type { ListedEvent } from '../read/event-messages.ts';
 import type { ReadRequest } from '../read/read-request.ts';
 import { writeStreamName } from '../values/stream-name.ts';
 import { timestampOf } from '../values/ticks.ts';
@@ -33,12 +30,10 @@ export async function viewAnswers(parts: ViewParts, request: ReadRequest): Promi
   const form = { ...request, positions: await positionsOf(parts, signal) };
   const pipeline = parts.pipelineOf(parts.call);
   const encode: Encode = async function* (events) {
-    const out = new MessageBuffer();
-    let count = 0;
-    for await (const one of events) {
-      const event = await resolvedEvent(one, form, pipeline, signal);
-      out.add(ReadResp.encode({ content: { $case: 'event', event } }).finish());
-      if (out.length >= limits.responseBytes || ++count % CONVERTED_MAX === 0) yield out.take();
+    const out = new EventMessages({ pipeline, form, signal });
+    for await (const event of events) {
+      await out.addListed(event);
+      if (out.isFull) yield out.take();
     }
     if (out.length > 0) yield out.take();
   };

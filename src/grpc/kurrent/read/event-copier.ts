@@ -1,18 +1,33 @@
 /**
- * Copies the fields of a stored event into a ReadResp message, without decoding them. The two
- * protocols number their fields differently, so a record cannot be sent as it is. A test compares
- * the result with `recorded-event.ts`, which handles the events that need more than a copy.
+ * Copies the fields of a stored event into the protocol's RecordedEvent, without decoding them. The
+ * two number their fields differently. A test reads the result with the generated decoders.
  */
-import type { SourcePosition } from '../../../domain/event.ts';
+import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
+import { TOMBSTONE_TYPE } from '../../../domain/query/filter.ts';
+import { FieldCursor } from '../../../lib/field-cursor.ts';
 import { varintLength } from '../../../lib/varint.ts';
 import * as stored from '../../../record/event-fields.ts';
-import { readSourcePosition } from '../../../record/read-event.ts';
-import { FieldCursor } from '../../../lib/field-cursor.ts';
+import { readEvent, readSourcePosition } from '../../../record/read-event.ts';
 import { fieldBytes, numeric, sized } from '../message-buffer.ts';
 import type { MessageBuffer } from '../message-buffer.ts';
+import type { Positions } from '../values/position.ts';
 import { ticks } from '../values/ticks.ts';
-import type { EventForm } from './links.ts';
-import { BINARY_TYPE, JSON_TYPE } from './recorded-event.ts';
+import { shownMetadata } from './metadata-event.ts';
+
+/** How a client wants events. */
+export interface EventForm {
+  /** Whether ids are numbers instead of text. */
+  readonly structured: boolean;
+  /** Whether to replace links with the events that they point to. */
+  readonly resolveLinks: boolean;
+  /** The `$ce-` or `$et-` stream that the client reads, or null if it reads stored events. */
+  readonly derived: string | null;
+  readonly positions: Positions;
+}
+
+export const JSON_TYPE = 'application/json';
+/** Clients know only these two content types. */
+export const BINARY_TYPE = 'application/octet-stream';
 
 /** An entry of the map `metadata`, for short ASCII texts. */
 function entry(key: string, value: string): Buffer {
@@ -20,82 +35,156 @@ function entry(key: string, value: string): Buffer {
   return Buffer.from(head + key + String.fromCharCode(sized(2), value.length) + value, 'latin1');
 }
 
+/** The size of an entry of the map `metadata` whose value has this length. */
+function entryBytes(key: Buffer, length: number): number {
+  return fieldBytes(fieldBytes(key.length) + fieldBytes(length));
+}
+
+/** Writes an entry of the map `metadata` up to its value, which has this length. */
+function beginEntry(key: Buffer, length: number, out: MessageBuffer): MessageBuffer {
+  out.field(sized(6), fieldBytes(key.length) + fieldBytes(length));
+  return out.field(sized(1), key.length).copy(key);
+}
+
 const JSON_BYTES = Buffer.from(JSON_TYPE);
 const JSON_ENTRY = entry('content-type', JSON_TYPE);
 const BINARY_ENTRY = entry('content-type', BINARY_TYPE);
 const TYPE_KEY = Buffer.from('type');
+const CREATED_KEY = Buffer.from('created');
+const LINK_BYTES = Buffer.from(LINK_TYPE);
+/** The revision of a tombstone, with its tag. No event can follow 2^63 - 1. */
+const LAST_REVISION = Buffer.from('18ffffffffffffffff7f', 'hex');
+const NO_BYTES = Buffer.alloc(0);
+const REPLACED = -1;
 const DOLLAR = 0x24;
 const HYPHEN = 0x2d;
 /** Characters of the first 64 bits in the text of a UUID. */
 const FIRST_HALF = 18;
 const FIELDS = 16;
 
+/** Holds one event at a time: open it, measure it, and write it. */
 export class EventCopier {
-  readonly #structured: boolean;
-  readonly #positions: EventForm['positions'];
+  #wire: Uint8Array = NO_BYTES;
+  #begin = 0;
+  #end = 0;
   /** By field number of the stored event: where its content starts, and its length or value. */
-  readonly #starts = new Array<number>(FIELDS).fill(0);
-  readonly #values = new Array<number>(FIELDS).fill(0);
+  readonly #starts = new Int32Array(FIELDS);
+  readonly #values = new Float64Array(FIELDS);
+  /** By field number: the content that replaces the stored one, if the start is REPLACED. */
+  readonly #replacements = new Array<Uint8Array>(FIELDS).fill(NO_BYTES);
   /** The message UUID.Structured. */
   readonly #bits = new Uint8Array(22);
+  #view = { name: '', bytes: NO_BYTES };
+  /** What {@link measure} has found. */
+  readonly #measured = { length: 0, id: 0, commit: 0, prepare: 0, contentType: JSON_ENTRY };
   /** Neighbouring events mostly have the same time. */
-  #created = { micros: 0, entry: entry('created', ticks(0)) };
+  readonly #created = { micros: 0, ticks: ticks(0) };
 
-  constructor({ structured, positions }: Pick<EventForm, 'structured' | 'positions'>) {
-    this.#positions = positions;
-    this.#structured = structured;
-  }
-
-  /**
-   * Adds the event `wire[start, end)` to `out`. Returns false, and adds nothing, if its stream or
-   * its type begins with `$`.
-   */
-  copy(wire: Uint8Array, start: number, end: number, out: MessageBuffer): boolean {
-    this.#locate(wire, start, end);
-    if (wire[this.#start(stored.STREAM_ID)] === DOLLAR || wire[this.#start(stored.TYPE)] === DOLLAR) return false;
-    const micros = this.#value(stored.CREATED_AT);
-    if (micros !== this.#created.micros) this.#created = { micros, entry: entry('created', ticks(micros)) };
-    const created = this.#created.entry;
-    const contentType = this.#isJson(wire) ? JSON_ENTRY : BINARY_ENTRY;
-    const revision = this.#value(stored.REVISION);
-    const source = this.#sourcePosition(wire);
-    const position = source?.commit ?? this.#positions.write(this.#value(stored.POSITION));
-    const prepare = source?.prepare ?? position;
-    const id = this.#structured ? this.#readBits(wire) : this.#value(stored.ID);
-    const stream = fieldBytes(this.#value(stored.STREAM_ID));
-    const type = fieldBytes(TYPE_KEY.length) + fieldBytes(this.#value(stored.TYPE));
-    const place = fieldBytes(stream) + 3 + varintLength(revision) + varintLength(prepare) + varintLength(position);
-    const payload = fieldBytes(this.#value(stored.METADATA)) + fieldBytes(this.#value(stored.DATA));
-    const event = fieldBytes(fieldBytes(id)) + place + fieldBytes(type) + contentType.length + created.length + payload;
-    const readEvent = fieldBytes(event) + 1 + varintLength(position);
-
-    out.begin(fieldBytes(readEvent)).field(sized(1), readEvent).field(sized(1), event).field(sized(1), fieldBytes(id));
-    if (this.#structured) out.field(sized(1), id).copy(this.#bits, 0, id);
-    else this.#move(wire, stored.ID, 2, out);
-    this.#move(wire, stored.STREAM_ID, 3, out.field(sized(2), stream));
-    out.field(numeric(3), revision).field(numeric(4), prepare).field(numeric(5), position);
-    out.field(sized(6), type).field(sized(1), TYPE_KEY.length).copy(TYPE_KEY);
-    this.#move(wire, stored.TYPE, 2, out);
-    out.copy(contentType).copy(created);
-    this.#move(wire, stored.METADATA, 7, out);
-    this.#move(wire, stored.DATA, 8, out);
-    out.field(numeric(3), position);
-    return true;
-  }
-
-  #locate(wire: Uint8Array, start: number, end: number): void {
-    this.#values.fill(0);
-    this.#starts[stored.SOURCE_POSITION >> 3] = 0;
+  /** Makes the stored event `wire[start, end)` the current one. */
+  open(wire: Uint8Array, start: number, end: number): this {
+    this.#wire = wire;
+    this.#begin = start;
+    this.#end = end;
+    for (let field = 0; field < FIELDS; field++) this.#starts[field] = this.#values[field] = 0;
     const reader = new FieldCursor(wire, start, end);
     while (reader.step()) {
       this.#starts[reader.tag >> 3] = reader.start;
       this.#values[reader.tag >> 3] = (reader.tag & 7) === 0 ? reader.number : reader.end - reader.start;
     }
+    return this;
   }
 
-  #sourcePosition(wire: Uint8Array): SourcePosition | null {
+  /** Whether the stored event points to another one. */
+  get isLink(): boolean {
+    return this.#equals(stored.TYPE, LINK_BYTES);
+  }
+
+  /** The stored data. */
+  get data(): Uint8Array {
+    return this.#content(stored.DATA);
+  }
+
+  /** The position that the client sees. It is known after {@link measure}. */
+  get commitPosition(): number {
+    return this.#measured.commit;
+  }
+
+  /** Turns the event into a link to it. The id stays, so that consumers may acknowledge either. */
+  showAsLinkIn(view: string, positions: Positions): void {
+    if (!this.isLink) {
+      const revision = Buffer.from(`${this.#value(stored.REVISION)}@`);
+      this.#replace(stored.DATA, Buffer.concat([revision, this.#content(stored.STREAM_ID)]));
+    }
+    if (view !== this.#view.name) this.#view = { name: view, bytes: Buffer.from(view) };
+    this.#replace(stored.STREAM_ID, this.#view.bytes);
+    this.#replace(stored.TYPE, LINK_BYTES);
+    this.#replace(stored.CONTENT_TYPE, NO_BYTES);
+    this.#replace(stored.METADATA, NO_BYTES);
+    this.#values[stored.REVISION >> 3] = positions.numbering(view).write(this.#value(stored.POSITION));
+  }
+
+  /** Returns how many bytes {@link write} will add. */
+  measure({ structured, positions }: EventForm): number {
+    const wire = this.#wire;
+    if (!this.#isReplaced(stored.STREAM_ID) && wire[this.#start(stored.STREAM_ID)] === DOLLAR) this.#showMetadata();
+    const created = this.#created;
+    const micros = this.#value(stored.CREATED_AT);
+    if (micros !== created.micros) [created.micros, created.ticks] = [micros, ticks(micros)];
     const start = this.#start(stored.SOURCE_POSITION);
-    return start === 0 ? null : readSourcePosition(wire, start, start + this.#value(stored.SOURCE_POSITION));
+    const source = start === 0 ? null : readSourcePosition(wire, start, start + this.#value(stored.SOURCE_POSITION));
+    const measured = this.#measured;
+    measured.commit = source?.commit ?? positions.write(this.#value(stored.POSITION));
+    measured.prepare = source?.prepare ?? measured.commit;
+    measured.id = structured ? this.#readBits(wire) : this.#value(stored.ID);
+    measured.contentType = this.#equals(stored.CONTENT_TYPE, JSON_BYTES) ? JSON_ENTRY : BINARY_ENTRY;
+
+    const names = fieldBytes(fieldBytes(measured.id)) + fieldBytes(fieldBytes(this.#value(stored.STREAM_ID)));
+    const isLast = this.#isReplaced(stored.REVISION);
+    const revision = isLast ? LAST_REVISION.length : 1 + varintLength(this.#value(stored.REVISION));
+    const place = revision + 2 + varintLength(measured.prepare) + varintLength(measured.commit);
+    const entries = entryBytes(TYPE_KEY, this.#value(stored.TYPE)) + entryBytes(CREATED_KEY, created.ticks.length);
+    const payload = fieldBytes(this.#value(stored.METADATA)) + fieldBytes(this.#value(stored.DATA));
+    measured.length = names + place + entries + measured.contentType.length + payload;
+    return fieldBytes(measured.length);
+  }
+
+  /** Adds the measured event to `out`, under the number `field`. */
+  write(field: number, { structured }: EventForm, out: MessageBuffer): void {
+    const { length, id, commit, prepare, contentType } = this.#measured;
+    out.field(sized(field), length).field(sized(1), fieldBytes(id));
+    if (structured) out.field(sized(1), id).copy(this.#bits, 0, id);
+    else this.#move(stored.ID, 2, out);
+    this.#move(stored.STREAM_ID, 3, out.field(sized(2), fieldBytes(this.#value(stored.STREAM_ID))));
+    if (this.#isReplaced(stored.REVISION)) out.copy(LAST_REVISION);
+    else out.field(numeric(3), this.#value(stored.REVISION));
+    out.field(numeric(4), prepare).field(numeric(5), commit);
+    this.#move(stored.TYPE, 2, beginEntry(TYPE_KEY, this.#value(stored.TYPE), out));
+    out.copy(contentType);
+    const created = this.#created.ticks;
+    beginEntry(CREATED_KEY, created.length, out).field(sized(2), created.length).ascii(created);
+    this.#move(stored.METADATA, 7, out);
+    this.#move(stored.DATA, 8, out);
+  }
+
+  #showMetadata(): void {
+    const shown = shownMetadata(readEvent(this.#wire, this.#begin, this.#end));
+    if (shown === null) return;
+    this.#replace(stored.METADATA, NO_BYTES);
+    this.#replace(stored.DATA, shown.kind === 'document' ? shown.data : NO_BYTES);
+    if (shown.kind === 'document') return;
+    this.#replace(stored.STREAM_ID, Buffer.from(shown.streamId));
+    this.#replace(stored.TYPE, Buffer.from(TOMBSTONE_TYPE));
+    this.#replace(stored.REVISION, LAST_REVISION);
+  }
+
+  #replace(tag: number, content: Uint8Array): void {
+    this.#replacements[tag >> 3] = content;
+    this.#starts[tag >> 3] = REPLACED;
+    this.#values[tag >> 3] = content.length;
+  }
+
+  #isReplaced(tag: number): boolean {
+    return this.#start(tag) === REPLACED;
   }
 
   #start(tag: number): number {
@@ -106,15 +195,21 @@ export class EventCopier {
     return this.#values[tag >> 3] ?? 0;
   }
 
-  /** Writes the stored field `tag` under the number `field`. */
-  #move(wire: Uint8Array, tag: number, field: number, out: MessageBuffer): void {
-    out.field(sized(field), this.#value(tag)).copy(wire, this.#start(tag), this.#start(tag) + this.#value(tag));
+  #content(tag: number): Uint8Array {
+    return this.#wire.subarray(this.#start(tag), this.#start(tag) + this.#value(tag));
   }
 
-  #isJson(wire: Uint8Array): boolean {
-    if (this.#value(stored.CONTENT_TYPE) !== JSON_BYTES.length) return false;
-    const start = this.#start(stored.CONTENT_TYPE);
-    for (let at = 0; at < JSON_BYTES.length; at++) if (wire[start + at] !== JSON_BYTES[at]) return false;
+  /** Writes the stored field `tag` under the number `field`. */
+  #move(tag: number, field: number, out: MessageBuffer): void {
+    out.field(sized(field), this.#value(tag));
+    if (this.#isReplaced(tag)) out.copy(this.#replacements[tag >> 3] ?? NO_BYTES);
+    else out.copy(this.#wire, this.#start(tag), this.#start(tag) + this.#value(tag));
+  }
+
+  #equals(tag: number, bytes: Uint8Array): boolean {
+    if (this.#value(tag) !== bytes.length) return false;
+    const start = this.#start(tag);
+    for (let at = 0; at < bytes.length; at++) if (this.#wire[start + at] !== bytes[at]) return false;
     return true;
   }
 

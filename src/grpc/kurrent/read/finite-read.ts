@@ -10,6 +10,7 @@ import { isSystemEvent } from '../../../domain/system-events.ts';
 import { wireEvents } from '../../../jobs/consumer-groups/feed/wire-events.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import type { AllRead, CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
+import type { ReadResp } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
 import { headRevision } from '../append/run-append.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
@@ -17,70 +18,103 @@ import type { Positions } from '../values/position.ts';
 import { writeStreamName } from '../values/stream-name.ts';
 import { answer, EventAnswers } from './event-answers.ts';
 import type { Answers } from './event-answers.ts';
+import { EventMessages } from './event-messages.ts';
 import { fieldSearch, inIndex } from './indexes.ts';
-import { resolvedEvent } from './links.ts';
 import { namedStart } from './named-start.ts';
 import type { ReadRequest } from './read-request.ts';
 
 type Request<Kind> = Extract<ReadRequest, { kind: Kind }> & { readonly positions: Positions };
 
+/** What one read works with. */
+interface Reading {
+  readonly parts: StoreParts;
+  /** The pipeline as the caller may use it. */
+  readonly pipeline: CallerPipeline;
+  readonly answers: EventAnswers;
+  readonly signal: AbortSignal;
+}
+
 /** KurrentDB reads a stream in pages of this many revisions. */
 const KURRENT_PAGE_EVENTS = 32;
 
-/** The messages of a read. */
-export async function* readAnswers(
+const LOCAL = { kind: 'local' } as const;
+
+/** Returns the messages of a read. */
+export async function readAnswers(
   parts: StoreParts,
   asked: Extract<ReadRequest, { kind: 'all' | 'stream' | 'derived' }>,
   signal: AbortSignal,
   call: ServedCall,
-): Answers {
+): Promise<Answers> {
   const pipeline = parts.pipelineOf(call);
-  const request = { ...asked, positions: await positionsOf(parts, signal) };
+  const request = { positions: await positionsOf(parts, signal), ...asked };
   const answers = new EventAnswers(pipeline, request, signal, request.kind === 'all');
-  if (request.kind === 'all') {
-    if (request.read === null) return;
-    const { index } = request;
-    const all = await inStore(request.read, request, pipeline, signal);
-    if (all === null) return;
-    const filter = index?.field === undefined ? all.filter : await fieldSearch(index.field, parts, signal);
-    const batches =
-      index === null
-        ? pipeline.readAll(all, signal)
-        : inIndex(index, pipeline.readAll({ ...all, filter, limit: null }, signal), all.limit ?? Infinity);
-    for await (const batch of untilEnd(batches, parts.warn)) yield* answers.encode(batch);
-    request.positions.checkStart();
-    return;
-  }
-  if (request.kind === 'derived') {
-    yield* derivedAnswers({ pipeline, warn: parts.warn }, request, answers, signal);
-    return;
-  }
+  const reading = { parts, pipeline, answers, signal };
+  if (request.kind === 'stream') return streamAnswers(reading, request);
+  return request.kind === 'all' ? allAnswers(reading, request) : derivedAnswers(reading, request);
+}
+
+async function* allAnswers({ parts, pipeline, answers, signal }: Reading, request: Request<'all'>): Answers {
+  if (request.read === null) return;
+  const { index } = request;
+  const all = await inStore(request.read, request, pipeline, signal);
+  if (all === null) return;
+  const filter = index?.field === undefined ? all.filter : await fieldSearch(index.field, parts, signal);
+  const batches =
+    index === null
+      ? pipeline.readAll(all, signal)
+      : inIndex(index, pipeline.readAll({ ...all, filter, limit: null }, signal), all.limit ?? Infinity);
+  for await (const batch of untilEnd(batches, parts.warn)) yield* answers.encode(batch);
+  request.positions.checkStart();
+}
+
+/** A short read is one load, and its answer one write. */
+async function* streamAnswers(reading: Reading, request: Request<'stream'>): Answers {
   const { read, wantsLastRevision } = request;
-  const subject = subjectOf(read.streamId);
+  const { pipeline, answers, signal } = reading;
   try {
-    let isEmpty = true;
-    if (subject === null) {
-      for await (const batch of pipeline.readStream(read, signal)) {
-        if (isEmpty) yield* firstRevisionAnswers(request, batch.lastRevision - batch.count + 1, false);
-        isEmpty = false;
-        yield* answers.encode(batch);
-      }
-    } else {
-      // Checks the permission, and whether the stream is tombstoned.
-      const document = await pipeline.metadata(subject, read.consistency, signal);
-      yield* metadataAnswers(parts.pipeline, request, document?.deleted === false, signal);
-      isEmpty = false;
+    const loaded = subjectOf(read.streamId) === null ? await pipeline.loadStream(read, signal) : null;
+    if (loaded === null || loaded.batch === null) {
+      yield* streamedAnswers(reading, request, loaded !== null);
+      return;
     }
-    if (!wantsLastRevision) return;
-    const last = await headRevision(parts.pipeline, read.streamId, signal);
-    // The .NET client waits for a message, also if the stream was deleted during the read.
-    if (isEmpty) yield* last === null ? [notFound(read.streamId)] : firstRevisionAnswers(request, last + 1, true);
-    if (last !== null) yield answer({ $case: 'lastStreamPosition', lastStreamPosition: BigInt(last) });
+    const { batch, lastRevision } = loaded;
+    for (const first of firstRevisionAnswers(request, batch.lastRevision - batch.count + 1, false)) yield first;
+    yield* answers.encode(batch, { closing: wantsLastRevision ? lastRevisionContent(lastRevision) : undefined });
   } catch (error) {
     if (isStoreError(error) && error.is('STREAM_TOMBSTONED')) throw streamTombstoned(read.streamId);
     if (!isStoreError(error) || !error.is('STREAM_NOT_FOUND')) throw error;
     yield notFound(read.streamId);
   }
+}
+
+/** Answers a read that does not fit into a load, or whose load has found no event. */
+async function* streamedAnswers(reading: Reading, request: Request<'stream'>, foundNone: boolean): Answers {
+  const { parts, pipeline, answers, signal } = reading;
+  const { read, wantsLastRevision } = request;
+  const subject = subjectOf(read.streamId);
+  let isEmpty = subject === null;
+  if (subject !== null) {
+    // This checks the permission, and whether the stream is tombstoned.
+    const document = await pipeline.metadata(subject, read.consistency, signal);
+    yield* metadataAnswers(parts.pipeline, request, document?.deleted === false, signal);
+  } else if (!foundNone) {
+    // The load has already waited for the consistency.
+    for await (const batch of pipeline.readStream({ ...read, consistency: LOCAL }, signal)) {
+      if (isEmpty) yield* firstRevisionAnswers(request, batch.lastRevision - batch.count + 1, false);
+      isEmpty = false;
+      yield* answers.encode(batch);
+    }
+  }
+  if (!wantsLastRevision) return;
+  const last = await headRevision(parts.pipeline, read.streamId, signal);
+  // The .NET client waits for a message, also if the stream was deleted during the read.
+  if (isEmpty) yield* last === null ? [notFound(read.streamId)] : firstRevisionAnswers(request, last + 1, true);
+  if (last !== null) yield answer(lastRevisionContent(last));
+}
+
+function lastRevisionContent(revision: number): ReadResp['content'] {
+  return { $case: 'lastStreamPosition', lastStreamPosition: BigInt(revision) };
 }
 
 /**
@@ -105,13 +139,13 @@ async function* metadataAnswers(
   isLive: boolean,
   signal: AbortSignal,
 ): Answers {
-  const form = { ...request, resolveLinks: false };
+  const out = new EventMessages({ pipeline: unguarded, form: request, signal });
   for await (const { wire } of unguarded.readStream(request.read, signal)) {
     for (const { event } of wireEvents(wire)) {
       // An inherited event is not metadata, and the right to read metadata does not cover it.
       if (!isSystemEvent(event)) continue;
-      const shown = isLive ? withoutDeletion(event) : event;
-      yield answer({ $case: 'event', event: await resolvedEvent(shown, form, unguarded, signal) });
+      await out.addListed(isLive ? withoutDeletion(event) : event);
+      yield out.take();
     }
   }
 }
@@ -124,10 +158,8 @@ function withoutDeletion(event: RecordedEvent): RecordedEvent {
 
 /** Such a stream exists once the caller can see an event of it. */
 async function* derivedAnswers(
-  { pipeline, warn }: Pick<StoreParts, 'warn'> & { readonly pipeline: CallerPipeline },
+  { parts, pipeline, answers, signal }: Reading,
   { read, filter, wantsLastRevision, positions, named }: Request<'derived'>,
-  answers: EventAnswers,
-  signal: AbortSignal,
 ): Answers {
   const { direction, limit, consistency, fromRevision } = read;
   // There is nothing after the end, or before the start.
@@ -136,7 +168,7 @@ async function* derivedAnswers(
   const all = isEmpty ? null : await inStore(whole, { named, positions }, pipeline, signal);
   let exists = false;
   if (all !== null) {
-    for await (const batch of untilEnd(pipeline.readAll(all, signal), warn)) {
+    for await (const batch of untilEnd(pipeline.readAll(all, signal), parts.warn)) {
       exists = true;
       yield* answers.encode(batch);
     }
@@ -146,11 +178,7 @@ async function* derivedAnswers(
   const newest = { direction: 'backwards', from: null, limit: 1, filter, consistency } as const;
   for await (const { lastPosition } of pipeline.readAll(newest, signal)) {
     exists = true;
-    if (wantsLastRevision)
-      yield answer({
-        $case: 'lastStreamPosition',
-        lastStreamPosition: BigInt(positions.numbering(read.streamId).write(lastPosition)),
-      });
+    if (wantsLastRevision) yield answer(lastRevisionContent(positions.numbering(read.streamId).write(lastPosition)));
   }
   if (!exists) yield notFound(read.streamId);
 }

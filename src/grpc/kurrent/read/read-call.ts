@@ -82,7 +82,7 @@ class ReadCall extends ServerCall {
         view ??
         (request.kind === 'subscription'
           ? subscriptionAnswers(this.#parts, this.#lost, request, this.signal, this)
-          : readAnswers(this.#parts, request, this.signal, this));
+          : await readAnswers(this.#parts, request, this.signal, this));
       await this.sendAll(answers, (messages) => messages, true);
     } catch (error) {
       this.fail(error);

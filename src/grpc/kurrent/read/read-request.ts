@@ -14,7 +14,7 @@ import { readIndex } from './indexes.ts';
 import type { Index } from './indexes.ts';
 import { readFilter } from './read-filter.ts';
 import { readDerivedFilter } from '../../../domain/query/derived-stream.ts';
-import type { EventForm } from './links.ts';
+import type { EventForm } from './event-copier.ts';
 
 /** How the client wants the events. */
 interface ReadForm extends Omit<EventForm, 'positions'> {

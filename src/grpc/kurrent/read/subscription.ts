@@ -119,7 +119,7 @@ class SubscriptionAnswers {
         const { batch } = message;
         this.#revision = derived === null ? batch.lastRevision : positions.numbering(derived).write(batch.lastPosition);
         const preceding = (position: number): ReadResp['content'][] => this.#checkpointsUpTo(position - 1);
-        yield* this.#events.encode(batch, this.#interval === undefined ? undefined : preceding);
+        yield* this.#events.encode(batch, this.#interval === undefined ? {} : { preceding });
         yield* await this.#checkpoint(batch.lastPosition);
         return;
       }

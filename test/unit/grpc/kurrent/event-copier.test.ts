@@ -1,11 +1,13 @@
-// The copier of events against the generated encoder.
+// The copier of events against the generated decoders.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { MessageBuffer } from '../../../../src/grpc/kurrent/message-buffer.ts';
-import { EventCopier } from '../../../../src/grpc/kurrent/read/event-copier.ts';
-import { Positions } from '../../../../src/grpc/kurrent/values/position.ts';
-import { eventMessage } from '../../../../src/grpc/kurrent/read/recorded-event.ts';
+import type { RecordedEvent } from '../../../../src/domain/event.ts';
+import { EventMessages } from '../../../../src/grpc/kurrent/read/event-messages.ts';
+import { Positions, wirePosition } from '../../../../src/grpc/kurrent/values/position.ts';
+import { writeUuid } from '../../../../src/grpc/kurrent/values/uuid.ts';
+import type { CallerPipeline } from '../../../../src/pipeline/event-pipeline.ts';
 import { eventLength, writeEvent } from '../../../../src/record/write-event.ts';
+import { ReadResp as Delivery } from '../../../../src/wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import { ReadResp } from '../../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
 
 const name = fc
@@ -34,21 +36,53 @@ const events = fc.record({
 
 const positions = new Positions([{ parent: { clusterId: 'c', lineage: 'l' }, position: 1000, at: 1001 }]);
 
-it.each([true, false])('a copied event equals a converted one (ids as numbers: %s)', (structured) => {
-  const copier = new EventCopier({ structured, positions });
+const forms = fc.record({
+  structured: fc.boolean(),
+  resolveLinks: fc.boolean(),
+  derived: fc.constantFrom(null, '$ce-a', '$et-ä'),
+});
+
+function expected(event: RecordedEvent, structured: boolean) {
+  return {
+    id: writeUuid(event.id, structured),
+    streamIdentifier: { streamName: Buffer.from(event.streamId) },
+    streamRevision: BigInt(event.revision),
+    ...wirePosition(positions.ofEvent(event)),
+    metadata: {
+      type: event.type,
+      'content-type': event.contentType === 'application/json' ? event.contentType : 'application/octet-stream',
+      created: String(BigInt(event.createdAt) * 10n),
+    },
+    customMetadata: Buffer.from(event.metadata),
+    data: Buffer.from(event.data),
+  };
+}
+
+function linkTo(event: RecordedEvent, streamId: string): RecordedEvent {
+  const data = Buffer.from(`${event.revision}@${event.streamId}`);
+  const revision = positions.write(event.position);
+  return { ...event, streamId, revision, type: '$>', contentType: '', data, metadata: Buffer.alloc(0) };
+}
+
+it('the generated decoders read a copied event, its link in a view, and its retries', () => {
   fc.assert(
-    fc.property(events, (event) => {
+    fc.property(events, forms, fc.option(fc.nat(300), { nil: undefined }), (event, form, retries) => {
       const place = { ...event, streamIdLength: Buffer.byteLength(event.streamId) };
       const wire = Buffer.alloc(3 + eventLength(event, place));
-      const out = new MessageBuffer();
-      expect(copier.copy(wire, 3, writeEvent(wire, 3, event, place), out)).toBe(true);
-      const { length } = out;
+      const { signal } = new AbortController();
+      const out = new EventMessages({ pipeline: {} as CallerPipeline, form: { ...form, positions }, signal });
+      expect(out.addStored(wire, 3, writeEvent(wire, 3, event, place), retries)).toBeNull();
       const framed = Buffer.from(out.take());
-      expect(framed.readUInt32BE(1)).toBe(length - 5);
-      const position = { $case: 'commitPosition', commitPosition: BigInt(positions.ofEvent(event).commit) };
-      expect(ReadResp.decode(framed.subarray(5)).content).toEqual({
+      expect(framed.readUInt32BE(1)).toBe(framed.length - 5);
+      const plain = expected(event, form.structured);
+      const link = form.derived === null ? undefined : expected(linkTo(event, form.derived), form.structured);
+      expect((retries === undefined ? ReadResp : Delivery).decode(framed.subarray(5)).content).toEqual({
         $case: 'event',
-        event: { event: eventMessage(event, structured, positions), position },
+        event: {
+          ...(form.resolveLinks ? { event: plain, link } : { event: link ?? plain }),
+          position: { $case: 'commitPosition', commitPosition: BigInt(positions.ofEvent(event).commit) },
+          count: retries === undefined ? undefined : { $case: 'retryCount', retryCount: retries },
+        },
       });
     }),
   );

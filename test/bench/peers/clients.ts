@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import type { NewEvent } from '../../../src/client/index.ts';
+import { defined } from '../../../src/lib/assert.ts';
 import { pause } from '../../support/within.ts';
 import { buildPrograms } from '../../tooling/kubernetes/go-programs.ts';
 import type { GoModule } from '../../tooling/kubernetes/go-programs.ts';
@@ -85,6 +86,22 @@ export const ourSdk: Load = async (address, shape, window) => {
   using client = new GraveyarClient(address);
   const events = (): NewEvent[] => Array.from({ length: shape.eventsEach }, () => ({ type: 'bench', data: PAYLOAD }));
   return await repeatCall((stream) => client.append(stream, events()), shape, window);
+};
+
+/** Our SDK with a client, and so a connection, for each caller. */
+export const ourSdkEach: Load = async (address, shape, window) => {
+  const clients = Array.from({ length: shape.inFlight }, () => new GraveyarClient(address));
+  const idle = [...clients];
+  const append = async (stream: string): Promise<void> => {
+    const client = defined(idle.pop(), 'an idle client');
+    await client.append(stream, [{ type: 'bench', data: PAYLOAD }]);
+    idle.push(client);
+  };
+  try {
+    return await repeatCall(append, shape, window);
+  } finally {
+    for (const client of clients) client.close();
+  }
 };
 
 /** Goroutines that share one client of etcd or NATS. */

@@ -3,7 +3,7 @@
  */
 import { startMembers } from '../three-members.ts';
 import { startEtcd } from './etcd.ts';
-import { goSdk, ourSdk, wire } from './clients.ts';
+import { goSdk, ourSdk, ourSdkEach, wire } from './clients.ts';
 import { SHAPES } from './loading/data.ts';
 import type { ShopRead } from './loading/data.ts';
 import * as ours from './loading/our-loads.ts';
@@ -91,6 +91,7 @@ const APPENDS: readonly Comparison[] = [
   pair('unary calls', unary(64), unaryPut(64)),
   pair('unary calls', unary(1), unaryPut(1)),
   ...[64, 1].map((inFlight) => pair('SDK', append(inFlight), publish(inFlight))),
+  pair('one server, a connection each', casesOf('one', ourSdkEach)(64), insert(64)),
   ...[umadb, insert].flatMap((other) => [
     pair('one server', alone(64), other(64)),
     pair('one server', alone(1), other(1)),

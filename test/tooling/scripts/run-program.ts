@@ -33,7 +33,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     groups: ['bench/consumer-groups/run-groups.ts', 'consumer groups'],
     webhooks: ['bench/consumer-groups/run-webhooks.ts', 'webhooks against a bare HTTP client'],
     projections: ['bench/projections/run-projections.ts', 'a server projection, compared with the bare sandbox'],
-    kurrent: ['bench/kurrent.ts', 'the KurrentDB API, compared with our own'],
+    kurrent: ['bench/kurrent/run-kurrent.ts', 'reads, links, scripts and appends through the KurrentDB API'],
     security: ['bench/security.ts', 'the cost of TLS, tokens and JWTs'],
     page: ['bench/page.ts', 'the web page: its size, its cost to appends, and its memory in a live tail'],
     'worst-delay': ['bench/worst-delay/worst-delay.ts', 'how long one caller can delay the appends of others'],

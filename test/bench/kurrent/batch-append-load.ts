@@ -5,9 +5,9 @@
  */
 import { randomUUID } from 'node:crypto';
 import { connect } from 'node:http2';
-import { MessageBuffer } from '../../src/grpc/kurrent/message-buffer.ts';
-import { assert } from '../../src/lib/assert.ts';
-import { BatchAppendReq, BatchAppendResp, StreamsService } from '../../src/wire/gen/bigint/kurrent/v1/streams.ts';
+import { MessageBuffer } from '../../../src/grpc/kurrent/message-buffer.ts';
+import { assert } from '../../../src/lib/assert.ts';
+import { BatchAppendReq, BatchAppendResp, StreamsService } from '../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
 
 const PREFIX_BYTES = 5;
 

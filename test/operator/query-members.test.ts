@@ -57,6 +57,12 @@ describe('a query of all members', () => {
       await expect(pool.clientOf('shop/store', address).status(limits)).rejects.toThrow();
     }
   });
+
+  it('returns why a member is not ready', async () => {
+    await Promise.all(cluster.nodes.slice(0, -1).map((node) => node.kill()));
+    const notReady: unknown = expect.stringContaining('reaches no majority');
+    await expect.poll(async () => [...(await ask()).values()].at(-1), { timeout: 30_000 }).toMatchObject({ notReady });
+  });
 });
 
 describe('a status', () => {

@@ -49,8 +49,9 @@ export function mayHaveLeader(situation: Situation, clusterId: string): boolean 
   const answers = voters.flatMap(({ answer }) => answer ?? []);
   const led = answers.filter(({ leaderId, stuck }) => leaderId !== null && stuck !== 'leader');
   if (unseen.length === 0 || unseen.length + led.length < majority(voters.length)) return false;
+  const isAnyReady = [...situation.slots.values()].some(isServerReady);
   // The last report of a silent node counts only while no member contradicts it.
-  return answers.length === 0 ? unseen.some(isServerReady) : led.length > 0;
+  return isAnyReady && (answers.length === 0 || led.length > 0);
 }
 
 function advice(situation: Situation, clusterId: string): string {

@@ -27,6 +27,7 @@ describe('a new template, while no member serves,', () => {
     ['waits for an election', after(29, [old, old, old]), 'nothing'],
     ['then reaches a running member', after(30, [old, old, old]), 'delete-pod foo-1'],
     ['reaches members that do not answer', after(30, [mute, mute, mute]), 'delete-pod foo-1'],
+    ['reaches unready members whose leader does not answer', after(30, [mute, old, old], 1), 'delete-pod foo-1'],
     ['reaches stuck members with a leader', after(30, [stuck, stuck, stuck], 1), 'delete-pod foo-1'],
     ['waits for a pod that ends', after(30, [{ pod: { ...old.pod, deleting: true } }, old, old]), 'nothing'],
     [

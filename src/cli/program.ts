@@ -29,6 +29,7 @@ const COMMANDS = new Map<string, () => Promise<AddCommand>>([
   ['streams', async () => (await import('./events/streams-command.ts')).addStreamsCommand],
   ['types', async () => (await import('./events/types-command.ts')).addTypesCommand],
   ['stream', async () => (await import('./stream/stream-command.ts')).addStreamCommand],
+  ['erase', async () => (await import('./stream/erase-matching-command.ts')).addEraseCommand],
   ['projections', async () => (await import('./projections/projections-command.ts')).addProjectionsCommand],
   ['groups', async () => (await import('./consumer-groups/groups-command.ts')).addGroupsCommand],
   ['consume', async () => (await import('./consumer-groups/consume-command.ts')).addConsumeCommand],

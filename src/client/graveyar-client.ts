@@ -20,6 +20,8 @@ import { ClusterClient } from './cluster-client.ts';
 import type { ErasureProgress } from './cluster-client.ts';
 import type { CallOptions, ClientOptions, ConnectionDirectory } from './client-options.ts';
 import { Endpoints } from './connection/endpoints.ts';
+import { erasePages } from './erase-matching.ts';
+import type { ErasedMatches, EraseMatchingOptions, EraseSelector } from './erase-matching.ts';
 import { eraseEventsRequest, eraseStreamRequest, leftBy, untilErased } from './erasure.ts';
 import type { EraseOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
 import { GraveyarError, StreamNotFoundError } from './errors.ts';
@@ -337,6 +339,18 @@ export class GraveyarClient {
   async eraseStream(streamId: string, options: EraseStreamOptions): Promise<number> {
     const request = () => eraseStreamRequest(streamId, options);
     return (await this.#remove(EventStoreService.eraseStream, request, options, streamId)).position;
+  }
+
+  /**
+   * Erases the events with a tag or a value, and the removed events of their streams. A prefix
+   * erases whole streams, deleted ones too. The call is not atomic: if it fails, repeat it.
+   */
+  async eraseMatching(selector: EraseSelector, options: EraseMatchingOptions): Promise<ErasedMatches> {
+    const left = timeLeft(this.#caller.settings.clock, options, 'the erasure');
+    const erased = await erasePages({ caller: this.#caller, removals: this.#removals, left }, selector, options);
+    if (options.wait !== true) return erased;
+    const { signal } = options;
+    return { ...erased, erasure: await this.untilErased(erased.position, { ...(signal && { signal }), ...left() }) };
   }
 
   /**

@@ -27,6 +27,7 @@ export type {
   StreamMetadata,
   StreamMetadataState,
 } from './stream-metadata.ts';
+export type { ErasedMatches, EraseMatchingOptions, EraseSelector } from './erase-matching.ts';
 export type { EraseOptions, EraseStreamOptions, Revisions, UntilErasedOptions } from './erasure.ts';
 export type { SourcePosition } from '../domain/event.ts';
 export type { RecordedEvent } from './read/recorded-event.ts';

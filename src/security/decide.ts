@@ -106,6 +106,13 @@ export function rightsWithMove(granted: Rights, move: MoveState | null): Rights 
   return grants.length === 0 ? null : { user: granted.user, roles: granted.roles, grants, move };
 }
 
+/** Whether the user may do this to all streams with the prefix. No ACL limits these actions. */
+export function mayTouchAll(rights: Rights, action: 'erase' | 'backup', prefix: string): boolean {
+  if (isAdministrator(rights)) return true;
+  if (awaitsMove(rights)) return false;
+  return rights.grants.some(({ actions, streams }) => actions.includes(action) && matchesAll(streams, prefix));
+}
+
 /** Whether the user may do this to some streams at least. */
 export function mayTouchSome({ grants }: Rights, action: StreamAction): boolean {
   return grants.some(({ actions }) => actions.includes(action));

@@ -27,12 +27,22 @@ import type {
   SubscriptionTarget,
   Visibility,
 } from '../pipeline/event-pipeline.ts';
+import type { Selection } from '../pipeline/erase/find-targets.ts';
 import { eventsIn } from '../pipeline/system/append-erasure.ts';
 import { isOfMove } from '../pipeline/system/move.ts';
 import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
 import { LOAD_BYTES_MAX } from '../pipeline/event-pipeline.ts';
 import { isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts';
-import { isAdministrator, mayImport, mayReadAcross, mayReadAll, mayTouch, mayTouchSome, NEEDS } from './decide.ts';
+import {
+  isAdministrator,
+  mayImport,
+  mayReadAcross,
+  mayReadAll,
+  mayTouch,
+  mayTouchAll,
+  mayTouchSome,
+  NEEDS,
+} from './decide.ts';
 import type { Rights, StreamNeed } from './decide.ts';
 import { viewOf } from './default-acl.ts';
 import type { CatchUp, OpenOperations } from './open-operations.ts';
@@ -258,6 +268,21 @@ export class GuardedPipeline implements CallerPipeline {
   /** Rejects with PERMISSION_DENIED unless the caller may append to the stream. */
   checkWritable(streamId: string): Promise<void> {
     return this.#check(NEEDS.append, streamId);
+  }
+
+  /**
+   * Rejects unless the caller may erase every stream that the selection could match. A search must
+   * also look into streams that an ACL hides, and only the action `backup` allows that.
+   */
+  async checkSelection({ prefix, condition }: Selection, signal: AbortSignal): Promise<Visibility> {
+    await this.#parts.caughtUp(signal);
+    const rights = this.#caller.rights();
+    const scope = prefix === '' ? 'all streams' : `all streams that begin with ${JSON.stringify(prefix)}`;
+    if (!mayTouchAll(rights, 'erase', prefix)) throw this.#caller.refuse('erase', scope);
+    if (condition !== null && !mayTouchAll(rights, 'backup', prefix)) {
+      throw this.#caller.refuse('backup', `${scope}, because the search must ignore ACLs`);
+    }
+    return this.visibility;
   }
 
   /** The streams that the caller may read, at each moment. */

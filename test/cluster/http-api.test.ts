@@ -33,6 +33,7 @@ async function useStreams(api: ApiClient): Promise<void> {
   expect(await api.ok('GET /streams/a/events')).toMatchObject({ events: [{ erased: true }] });
   const { position } = await api.ok<{ position: number }>('POST /streams/b/erase', { reason: 'asked' });
   expect((await api.ok(`GET /erasures/${position}`))['members']).toHaveLength(3);
+  expect(await api.ok('POST /erasures', { streamPrefix: 'c', reason: 'asked' })).toMatchObject({ streamIds: ['c'] });
   await api.ok('DELETE /streams/c');
   expect(await api.ok('GET /events')).toMatchObject({ events: [{ streamId: 'a' }] });
   await api.live('/streams/a/live');

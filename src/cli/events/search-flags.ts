@@ -151,7 +151,7 @@ function whereOf({ where = [], whereMetadata = [] }: SearchFlags): FieldConditio
 }
 
 /** All after the first `=` is the value, as released programs expect. */
-function matchOf(flag: string, text: string): MetadataMatch {
+export function matchOf(flag: string, text: string): MetadataMatch {
   const equals = text.indexOf('=');
   if (equals < 1)
     throw new CommandFailure(

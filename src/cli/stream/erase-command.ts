@@ -25,6 +25,10 @@ import { counted } from '../../lib/text/quantities.ts';
 const OTHER_STREAMS =
   'note: if "backup extract --as" copied these events, the content remains in their first stream: erase that too\n';
 
+export const REASON_HELP =
+  'reason for the erasure; the store keeps it forever, so do not include the data that you erase';
+export const WAIT_HELP = 'wait until the content is gone from the disks of all members, and from the archive';
+
 interface EraseFlags extends ServerFlags {
   readonly revisions?: readonly RevisionRange[];
   readonly reason: string;
@@ -37,10 +41,7 @@ interface EraseFlags extends ServerFlags {
 /** Adds both commands to `graveyar stream`. */
 export function addEraseCommands(stream: Command, terminal: Terminal): void {
   addServerFlags(stream.command('erase').description('erase the content of events for good').argument('<stream>'))
-    .requiredOption(
-      '--reason <text>',
-      'reason for the erasure; the store keeps it forever, so do not include the data that you erase',
-    )
+    .requiredOption('--reason <text>', REASON_HELP)
     .option(
       '--revisions <list>',
       'erase only the events with these revisions, for example 3,7..9; repeatable (default: all events)',
@@ -49,7 +50,7 @@ export function addEraseCommands(stream: Command, terminal: Terminal): void {
     .option('--id <text>', 'name of this erasure; repeating it with the same id does nothing')
     .option('--delete', 'also delete the stream')
     .option('--yes', 'do not ask for confirmation')
-    .option('--wait', 'wait until the content is gone from the disks of all members, and from the archive')
+    .option('--wait', WAIT_HELP)
     .action((name: string, flags: EraseFlags, command: Command) => {
       if (flags.delete === true && flags.revisions !== undefined) {
         command.error("error: option '--delete' erases all events and cannot be used with option '--revisions'");
@@ -58,7 +59,7 @@ export function addEraseCommands(stream: Command, terminal: Terminal): void {
     });
   addServerFlags(stream.command('erasure').description('show how far the members have carried out an erasure'))
     .argument('<position>', 'the position that erase has printed', countArgument)
-    .option('--wait', 'wait until the content is gone from the disks of all members, and from the archive')
+    .option('--wait', WAIT_HELP)
     .action((position: number, flags: ServerFlags & { wait?: boolean }) => show(position, flags, terminal));
 }
 
@@ -88,9 +89,19 @@ async function erase(name: string, flags: EraseFlags, terminal: Terminal): Promi
         ? await client.eraseStream(name, options)
         : await client.eraseEvents(name, revisions, options);
     await write(terminal.stdout, `erased: ${name}, position ${position}\n`);
-    if (flags.wait === true) await wait(client, position, terminal);
-    else terminal.stderr.write(`the disks follow: graveyar stream erasure ${position} --wait\n`);
+    await followErasure(client, position, flags, terminal);
   });
+}
+
+/** Waits for the disks if the flag asks for that, and otherwise prints the command that does. */
+export async function followErasure(
+  client: GraveyarClient,
+  position: number,
+  flags: Pick<EraseFlags, 'wait'>,
+  terminal: Terminal,
+): Promise<void> {
+  if (flags.wait === true) await wait(client, position, terminal);
+  else terminal.stderr.write(`the disks follow: graveyar stream erasure ${position} --wait\n`);
 }
 
 async function show(
@@ -185,7 +196,7 @@ function describe(revisions: readonly RevisionRange[]): string {
 }
 
 /** Who runs this command; empty when the system does not know. */
-function userName(): string {
+export function userName(): string {
   try {
     return userInfo().username;
   } catch {

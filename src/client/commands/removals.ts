@@ -10,6 +10,7 @@ const COUNTERS = 4096;
 /** The removals of one client. */
 export class Removals {
   readonly #counts = new Map<number, number>();
+  #countOfAll = 0;
 
   /** Records that the stream may have lost events or their content. */
   record(streamId: string): void {
@@ -17,10 +18,16 @@ export class Removals {
     this.#counts.set(counter, (this.#counts.get(counter) ?? 0) + 1);
   }
 
+  /** Records that any stream may have lost events or their content. */
+  recordAll(): void {
+    this.#countOfAll += 1;
+  }
+
   /** Returns a function that is true once a later removal from the stream has been recorded. */
   watch(streamId: string): () => boolean {
     const counter = crc32(streamId) % COUNTERS;
     const count = this.#counts.get(counter);
-    return () => this.#counts.get(counter) !== count;
+    const countOfAll = this.#countOfAll;
+    return () => this.#counts.get(counter) !== count || this.#countOfAll !== countOfAll;
   }
 }

@@ -152,7 +152,8 @@ function queryOf({ query, types, tags }: Search): QueryInput | undefined {
   return { items: [{ types: listOf(types, 'filter.types'), tags: listOf(tags, 'filter.tags') }] };
 }
 
-function metadataMessage(match: unknown, field: string): MetadataValue {
+/** Converts a {@link MetadataMatch}. Throws InvalidArgumentError. */
+export function metadataMessage(match: unknown, field: string): MetadataValue {
   checkKeys(match, ['key', 'value'], field);
   const { key, value } = match as MetadataMatch;
   return { keys: oneOrMore(key, `${field}.key`, checkText), value: valueText(value, `${field}.value`) };

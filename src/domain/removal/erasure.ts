@@ -6,6 +6,7 @@
  * gone.
  */
 import { parseObject } from '../../lib/text/raw-members.ts';
+import type { ProposedEvent } from '../event.ts';
 
 /** The stream of all erasures. Only the calls that erase events append to it. */
 export const ERASURES_STREAM = '$erasures';
@@ -29,6 +30,17 @@ export interface Erasure {
 export interface ErasureRequest extends Omit<Erasure, 'ranges'> {
   /** Null: all events that the stream has when the erasure is decided. */
   readonly ranges: Erasure['ranges'] | null;
+}
+
+/** Returns an `$erasure` event, whose data the leader fills in. */
+export function erasureEvent(id: string, origin: { requestedBy: string; bySelection?: true }): ProposedEvent {
+  const metadata = new TextEncoder().encode(JSON.stringify(origin));
+  return { id, type: ERASURE_EVENT_TYPE, data: new Uint8Array(0), contentType: 'application/json', metadata, tags: [] };
+}
+
+/** Whether the `$erasure` event with this metadata belongs to an erasure by selection. */
+export function isBySelection(metadata: Uint8Array): boolean {
+  return parseObject(new TextDecoder().decode(metadata))?.['bySelection'] === true;
 }
 
 /** Encodes the data of an `$erasure` event. */

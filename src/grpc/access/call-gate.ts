@@ -5,10 +5,13 @@
 import { status as Code } from '@grpc/grpc-js';
 import { isStoreError, permissionDenied, unauthenticated } from '../../domain/errors.ts';
 import type { GroupSource } from '../../domain/consumer-group.ts';
-import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
+import { assert } from '../../lib/assert.ts';
+import type { Selection } from '../../pipeline/erase/find-targets.ts';
+import type { CallerPipeline, Visibility } from '../../pipeline/event-pipeline.ts';
 import type { AccessControl, CallInfo, ProjectionGuard } from '../../security/access-control.ts';
 import type { Caller } from '../../security/caller.ts';
 import type { ConsumerGroupGuard } from '../../security/consumer-group-guard.ts';
+import { GuardedPipeline } from '../../security/guarded-pipeline.ts';
 import type { Action, MethodAction } from '../../security/role.ts';
 import type { ClientConnection } from '../../security/user-limits.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
@@ -77,6 +80,13 @@ export class AdmittedCall {
     } finally {
       this.#access.audit.called({ caller, address: caller.address, method, forwarded, client, target, outcome });
     }
+  }
+
+  /** Rejects unless the caller may erase by this selection. Returns what the caller may read. */
+  checkSelection(selection: Selection, signal: AbortSignal): Promise<Visibility> {
+    const { pipeline } = this;
+    assert(pipeline instanceof GuardedPipeline, 'a method that erases is audited as a whole');
+    return pipeline.checkSelection(selection, signal);
   }
 
   /** Consumer groups as the caller may use them. Throws UNAUTHENTICATED if there is no caller. */

@@ -56,6 +56,7 @@ const eventStore: Rules<typeof EventStoreService> = {
   deleteStream: changesStreams,
   eraseEvents: changesStreams,
   eraseStream: changesStreams,
+  eraseMatching: changesStreams,
 };
 
 const cluster: Rules<typeof ClusterService> = {

@@ -4,7 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { Append, AppendResult, StreamAppend } from '../../domain/append.ts';
-import { ERASURE_EVENT_TYPE, ERASURES_STREAM, mergeRanges } from '../../domain/removal/erasure.ts';
+import { erasureEvent, ERASURES_STREAM, mergeRanges } from '../../domain/removal/erasure.ts';
 import type { ErasureRequest, RevisionRange } from '../../domain/removal/erasure.ts';
 import { limits } from '../../domain/limits.ts';
 import {
@@ -60,14 +60,7 @@ function erasurePart(
   validateUserStreamId(streamId, () => 'stream_id');
   validateText(reason, 1, limits.erasureReasonBytes, () => 'reason');
   validateText(requestedBy, 0, limits.erasureRequesterBytes, () => 'requested_by');
-  const event = {
-    id: id === '' ? randomUUID() : validateEventId(id, () => 'id'),
-    type: ERASURE_EVENT_TYPE,
-    data: new Uint8Array(0),
-    contentType: 'application/json',
-    metadata: new TextEncoder().encode(JSON.stringify({ requestedBy })),
-    tags: [],
-  };
+  const event = erasureEvent(id === '' ? randomUUID() : validateEventId(id, () => 'id'), { requestedBy });
   const erasure = { streamId, ranges, reason };
   return { streamId: ERASURES_STREAM, events: [event], expectedVersion: { kind: 'any' }, erasure };
 }

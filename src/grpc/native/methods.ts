@@ -39,6 +39,7 @@ import { IndexesService } from '../../wire/gen/graveyar/v1/indexes.ts';
 import { indexMethods } from './index-methods.ts';
 import { projectionMethods } from './projection-methods.ts';
 import { groupMethods } from './consumer-groups/group-methods.ts';
+import { eraseMatchingMethod } from './erase-matching.ts';
 import { encodeErased, readEraseEvents, readEraseStream } from './erasure-request.ts';
 import { encodeHealth, readHealthRequest } from '../health.ts';
 import type { Health } from '../health.ts';
@@ -188,6 +189,7 @@ function eventStore(
   pipeline: EventPipeline,
   pipelineOf: PipelineOf,
   forwarder: Forwarder | null,
+  { clock }: CallContext,
 ): Record<keyof typeof EventStoreService, CallFactory> {
   const acrossStreams = (run: typeof countEvents): CallFactory =>
     streaming({
@@ -218,6 +220,12 @@ function eventStore(
       endless: true,
     }),
     ...metadataMethods(pipeline, pipelineOf, forwarder),
+    eraseMatching: leaderCalls(
+      eraseMatchingMethod(pipeline, clock),
+      EventStoreService.eraseMatching.path,
+      forwarder,
+      true,
+    ),
     listStreams: unary({
       read: readListStreamsRequest,
       run: (request, signal, call) => pipelineOf(call).listStreams(request, signal),
@@ -270,7 +278,7 @@ export function directMethods(parts: ServedParts, context: CallContext, more: Mo
   const pipelineOf = pipelineForCalls(pipeline, context);
   const { eventStore: storeRules, cluster: clusterRules, access: accessRules, health: healthRules } = METHOD_RULES;
   const methods = [
-    ...bind(EventStoreService, eventStore(pipeline, pipelineOf, forwarder), storeRules, context),
+    ...bind(EventStoreService, eventStore(pipeline, pipelineOf, forwarder, context), storeRules, context),
     ...(groups === null
       ? []
       : bind(ConsumerGroupsService, groupMethods(groups, forwarder), METHOD_RULES.groups, context)),

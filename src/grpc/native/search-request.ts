@@ -92,7 +92,8 @@ function validateKeys(keys: readonly string[], path: string): void {
   for (const [at, key] of keys.entries()) validateText(key, 1, limits.searchKeyBytes, () => `${path}.keys[${at}]`);
 }
 
-function toFieldValue(kind: 'data' | 'metadata', { keys, value }: MetadataValue, path: string): SearchCondition {
+/** Returns the condition that a key has a value. Throws INVALID_ARGUMENT. */
+export function toFieldValue(kind: 'data' | 'metadata', { keys, value }: MetadataValue, path: string): SearchCondition {
   validateKeys(keys, path);
   if (value === undefined) throw invalidArgument(`${path}.value`, 'must be set');
   validateText(value, 0, limits.searchTextBytes, () => `${path}.value`);

@@ -9,7 +9,7 @@ import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { LEVEL_0_3, LEVEL_0_4, LEVEL_0_5 } from '../../domain/feature-level.ts';
 import { limits } from '../../domain/limits.ts';
-import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import { decodeErasure, ERASURES_STREAM, isBySelection } from '../../domain/removal/erasure.ts';
 import { isSystemStream, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
 import { projectionError, validateProjectionName } from '../../domain/server-projection.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
@@ -235,9 +235,9 @@ export class Directory implements JobInstance {
     for await (const [append] of this.parts.store.readAll(position, 'forwards')) {
       if (append === undefined) continue;
       if (append.streamId !== ERASURES_STREAM || append.firstPosition > position) break;
-      const { data, revision } = append.event(position - append.firstPosition);
+      const { data, metadata, revision } = append.event(position - append.firstPosition);
       const erasure = decodeErasure(data);
-      return erasure && { streamId: erasure.streamId, revision, position };
+      return erasure && { streamId: isBySelection(metadata) ? null : erasure.streamId, revision, position };
     }
     return null;
   }

@@ -64,7 +64,9 @@ export async function erasureAt(
 }
 
 /** Yields the events of a read of one stream. */
-export async function* eventsIn(batches: AsyncIterable<EventBatch>): AsyncGenerator<RecordedEvent> {
+export async function* eventsIn(
+  batches: AsyncIterable<EventBatch> | Iterable<EventBatch>,
+): AsyncGenerator<RecordedEvent> {
   for await (const { wire } of batches) {
     for (const field = new FieldCursor(wire, 0, wire.length); field.step();)
       yield readEvent(wire, field.start, field.end);

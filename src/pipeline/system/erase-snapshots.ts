@@ -8,14 +8,24 @@
  */
 import type { AppendResult, StreamAppend } from '../../domain/append.ts';
 import { isStoreError } from '../../domain/errors.ts';
+import type { ProposedEvent } from '../../domain/event.ts';
 import { NO_SNAPSHOT_TYPE } from '../../domain/removal/command-snapshot.ts';
 import { decodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM, mergeRanges } from '../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
 import { defined } from '../../lib/assert.ts';
 import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
+import type { StreamSummary } from '../../ports/store-reads.ts';
 import type { CallerPipeline } from '../event-pipeline.ts';
 import { erasureAt } from './append-erasure.ts';
 import { eventsOfHandlers, namedLikeSnapshots } from './find-snapshots.ts';
+
+interface Eraser {
+  /** The `$erasure` event from which the further erasures get their ids and their metadata. */
+  readonly cause: Pick<ProposedEvent, 'id' | 'contentType' | 'metadata'>;
+  readonly reason: string;
+  readonly system: CallerPipeline;
+  readonly signal: AbortSignal;
+}
 
 const NO_CONTENT = { data: new Uint8Array(0), metadata: new Uint8Array(0), contentType: '', tags: [] };
 
@@ -33,36 +43,48 @@ export async function eraseSnapshots(
   if (streams.length === 0) return erased;
   const cause = defined(await erasureAt(erased.lastRevision, system, signal), 'the event of an erasure');
   const erasure = defined(decodeErasure(cause.data), 'a valid erasure');
-  const append = async (part: Omit<StreamAppend, 'expectedVersion'>): Promise<AppendResult> => {
-    const parts = [{ ...part, expectedVersion: { kind: 'any' } } as const];
-    return defined((await system.append({ streams: parts, condition: null }, signal))[0], 'a result');
-  };
-  const idFor = (stream: string): string => uuidOfName(JSON.stringify(['snapshots', cause.id, stream]));
-  const erase = (stream: string, ranges: readonly RevisionRange[]): Promise<AppendResult> => {
-    const { contentType, metadata } = cause;
-    const events = [{ ...NO_CONTENT, id: idFor(stream), type: ERASURE_EVENT_TYPE, contentType, metadata }];
-    return append({ streamId: ERASURES_STREAM, events, erasure: { ...erasure, streamId: stream, ranges } });
-  };
+  const eraser = { cause, reason: erasure.reason, system, signal };
+  const older = streams.filter(({ firstPosition }) => !erased.duplicate || firstPosition <= erased.lastPosition);
+  // The status of an erasure covers all earlier ones, but names only the projections of its stream.
+  return (await eraseSnapshotsIn(older, eraser)) ? erase(streamId, erasure.ranges, eraser) : erased;
+}
+
+/** Erases what command handlers have written to these streams. Returns whether there was any. */
+export async function eraseSnapshotsIn(streams: readonly StreamSummary[], eraser: Eraser): Promise<boolean> {
+  const { system, signal } = eraser;
   let hasErased = false;
-  for (const { streamId: own, firstPosition } of streams) {
-    if (erased.duplicate && firstPosition > erased.lastPosition) continue;
+  for (const { streamId: own } of streams) {
     const { revisions, isAll } = await eventsOfHandlers(own, system, signal);
     const [newest] = revisions;
     if (newest === undefined) continue;
     hasErased = true;
     if (!isAll) {
-      await erase(own, mergeRanges(revisions.map((revision) => [revision, revision])));
+      await erase(own, mergeRanges(revisions.map((revision) => [revision, revision])), eraser);
       continue;
     }
-    const events = [{ ...NO_CONTENT, id: idFor(own), type: NO_SNAPSHOT_TYPE }];
-    const fence = await append({ streamId: own, events }).catch((error: unknown) => {
+    const events = [{ ...NO_CONTENT, id: idFor(own, eraser), type: NO_SNAPSHOT_TYPE }];
+    const fence = await append({ streamId: own, events }, eraser).catch((error: unknown) => {
       // A full disk takes no snapshot either, but it must take the erasure.
       if (isStoreError(error) && error.is('DISK_FULL')) return null;
       throw error;
     });
     // The replaced snapshots are hidden, but disks and backups may still have them.
-    await erase(own, [[0, fence === null ? newest : Math.max(0, fence.firstRevision - 1)]]);
+    await erase(own, [[0, fence === null ? newest : Math.max(0, fence.firstRevision - 1)]], eraser);
   }
-  // The status of an erasure covers all earlier ones, but names only the projections of its stream.
-  return hasErased ? erase(streamId, erasure.ranges) : erased;
+  return hasErased;
+}
+
+function erase(streamId: string, ranges: readonly RevisionRange[], eraser: Eraser): Promise<AppendResult> {
+  const { contentType, metadata } = eraser.cause;
+  const events = [{ ...NO_CONTENT, id: idFor(streamId, eraser), type: ERASURE_EVENT_TYPE, contentType, metadata }];
+  return append({ streamId: ERASURES_STREAM, events, erasure: { streamId, ranges, reason: eraser.reason } }, eraser);
+}
+
+async function append(part: Omit<StreamAppend, 'expectedVersion'>, { system, signal }: Eraser): Promise<AppendResult> {
+  const parts = [{ ...part, expectedVersion: { kind: 'any' } } as const];
+  return defined((await system.append({ streams: parts, condition: null }, signal))[0], 'a result');
+}
+
+function idFor(streamId: string, { cause }: Eraser): string {
+  return uuidOfName(JSON.stringify(['snapshots', cause.id, streamId]));
 }

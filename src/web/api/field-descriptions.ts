@@ -64,6 +64,7 @@ const BOUNDS: Readonly<Record<string, Schema>> = {
   pageSize: { maximum: limits.pageSize },
   reason: text(1, limits.erasureReasonBytes),
   requestedBy: text(0, limits.erasureRequesterBytes),
+  'EraseMatchingRequest.reason': text(0, limits.erasureReasonBytes),
   'AppendEventRequest.events': { minItems: 1, maxItems: limits.eventsPerAppend },
   'AppendTransactionRequest.appends': { maxItems: limits.streamsPerTransaction },
   'AppendTransactionRequest.deletions': { maxItems: limits.streamsPerTransaction },

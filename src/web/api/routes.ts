@@ -81,6 +81,7 @@ export const ROUTES: readonly Route[] = [
   route('PUT /streams/{streamId}/metadata', Store.setStreamMetadata, 'Replace stream metadata'),
   route('POST /streams/{streamId}/erase-events', Store.eraseEvents, 'Erase events'),
   route('POST /streams/{streamId}/erase', Store.eraseStream, 'Erase a stream'),
+  route('POST /erasures', Store.eraseMatching, 'Erase by tag, value or stream prefix'),
   route('GET /erasures/{position}', Cluster.getErasure, 'Get the progress of an erasure'),
   route('GET /events', Store.readAll, 'Read all events', { answer: 'page', short: filterAt('filter') }),
   route('GET /events/count', Store.countEvents, 'Count events', summaryPage),

@@ -45,6 +45,7 @@ const KINDS: Record<string, (client: GraveyarClient) => Step> = {
   setStreamMetadata: (client) => () => client.setStreamMetadata('a', { maxCount: 100 }),
   deleteStream: (client) => () => client.deleteStream('doomed'),
   eraseEvents: (client) => () => client.eraseEvents('doomed', 'all', WHY),
+  eraseMatching: (client) => () => client.eraseMatching({ streamPrefix: 'doomed' }, WHY),
   eraseStream: (client) => () => client.eraseStream('doomed', WHY),
   groups: (client) => () => client.groups.get('consume'),
   serverProjections: (client) => () => client.serverProjections.list(),

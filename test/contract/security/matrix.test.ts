@@ -61,6 +61,7 @@ const OF_STREAMS: Record<keyof typeof EventStoreService, string> = {
   deleteStream: /*     */ 'ddi ddi ddi ddi ddi adi ddi aai',
   eraseEvents: /*      */ 'ddi ddi ddi ddi ddi adi ddi aai',
   eraseStream: /*      */ 'ddi ddi ddi ddi ddi adi ddi aai',
+  eraseMatching: /*    */ 'ddi ddi ddi ddi ddi adi ddi aai',
 };
 
 const CLUSTER: Record<keyof typeof ClusterService, string> = {
@@ -191,6 +192,12 @@ const REQUESTS: Record<keyof typeof EventStoreService, (streamId: string) => Uin
       ...store.EraseEventsRequest.decode(NONE),
       streamId,
       all: true,
+      reason: 'r',
+    }).finish(),
+  eraseMatching: (streamPrefix) =>
+    store.EraseMatchingRequest.encode({
+      ...store.EraseMatchingRequest.decode(NONE),
+      selector: { $case: 'streamPrefix', streamPrefix },
       reason: 'r',
     }).finish(),
   eraseStream: (streamId) =>
@@ -327,6 +334,7 @@ function httpRequest(route: Route, streamId: string): [string, string | undefine
     transactions: { appends: [{ streamId, events }] },
     metadata: { metadata: {} },
     erase: { reason: 'r' },
+    erasures: { streamPrefix: streamId, reason: 'r' },
     'erase-events': { all: true, reason: 'r' },
   };
   const path = route.path.replace('{streamId}', streamId).replace(/\{\w+\}/, '1');

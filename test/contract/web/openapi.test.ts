@@ -35,6 +35,7 @@ const BODIES: Readonly<Record<string, object>> = {
   '/streams/{streamId}/metadata': { metadata: { maxCount: 1, maxAgeSeconds: 1, acl: { read: ['a'] } } },
   '/streams/{streamId}/erase-events': { ...erasure, ranges: [{ from: 0, to: 0 }] },
   '/streams/{streamId}/erase': erasure,
+  '/erasures': { ...erasure, tag: 't', dryRun: true },
   '/transactions': {
     appends: [{ streamId: 'a', events }],
     deletions: [{ streamId: 'b' }],
@@ -67,6 +68,7 @@ const BODIES: Readonly<Record<string, object>> = {
 const ALTERNATIVES = [
   'data missing',
   'ranges missing',
+  'tag missing',
   'condition query missing',
   'group source streamId missing',
   'group source missing',

@@ -1,5 +1,5 @@
 /**
- * Faults in how events are removed and erased, caught by simulations of whole nodes.
+ * Faults in how events are removed and erased. Simulations of whole nodes catch most of them.
  */
 import type { PlantedFault } from '../fault.ts';
 
@@ -33,5 +33,12 @@ export const LIFE_FAULTS: readonly PlantedFault[] = [
     find: 'await forgetLog(signal);',
     replace: 'void forgetLog;',
     caughtBy: whole(50),
+  },
+  {
+    name: 'selection-loses-snapshots',
+    mistake: 'a selection erases snapshots only after the match that leads to them',
+    find: 'await eraseSnapshotsIn(snapshots, {',
+    replace: 'await eraseSnapshotsIn([], {',
+    caughtBy: { file: 'contract/erase-matching.test.ts', test: 'repeated after a crash' },
   },
 ];

@@ -17,7 +17,8 @@ interface Subject extends Pick<StoredProjection, 'definition' | 'checkpoint'> {
 
 /** An event of `$erasures`, with the stream that it erases. */
 export interface PlacedErasure {
-  readonly streamId: string;
+  /** It is null for an erasure by selection, whose position stands for any number of streams. */
+  readonly streamId: string | null;
   readonly revision: number;
   readonly position: number;
 }
@@ -66,7 +67,7 @@ function hasReadErased({ checkpoint, feed }: Subject, { position, revision, stre
   if (imported !== null) return true;
   if (emptyAt > position || handledEvents === 0) return false;
   if (isMixed || feed === null) return true;
-  return feed.mayRead(streamId) && (!feed.isPerStream || erasuresEnd <= revision || hasEmitted);
+  return (streamId === null || feed.mayRead(streamId)) && (!feed.isPerStream || erasuresEnd <= revision || hasEmitted);
 }
 
 /** Returns the projection, and those whose output has reached it, directly or not. */

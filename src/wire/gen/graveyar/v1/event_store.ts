@@ -1123,6 +1123,68 @@ export interface EraseStreamResponse {
   position: number;
 }
 
+/** Asks for one page of an erasure by selection. */
+export interface EraseMatchingRequest {
+  /**
+   * What to erase. It must not be empty. A tag or a value also erases the removed events of each
+   * stream that has a match, and is neither stored nor logged.
+   */
+  selector:
+    | //
+    /** The events with this tag. */
+    { $case: "tag"; tag: string }
+    | //
+    /** All events of the streams whose ids begin with this, including deleted streams. */
+    { $case: "streamPrefix"; streamPrefix: string }
+    | //
+    /** The events with this value in their data. Without an index, the server scans the store. */
+    { $case: "data"; data: MetadataValue }
+    | //
+    /** The events with this value in their metadata. */
+    { $case: "metadata"; metadata: MetadataValue }
+    | undefined;
+  /** Limits a tag or a value to the streams whose ids begin with this. It must not be empty. */
+  within?:
+    | string
+    | undefined;
+  /** Why, for the audit: up to 1,024 bytes, which are kept forever. Only a dry run needs no reason. */
+  reason: string;
+  /** See EraseEventsRequest. */
+  requestedBy: string;
+  /** Erases nothing, and reports what would be erased. */
+  dryRun: boolean;
+  /** The next_page_token of the previous page of the same request. Empty for the first page. */
+  pageToken: string;
+}
+
+/** What one page has erased. */
+export interface EraseMatchingResponse {
+  /** The number of events that this page has selected, without the removed ones. */
+  events: number;
+  /** The streams of this page, as far as the caller may read them. Other pages may repeat them. */
+  streamIds: string[];
+  /** The selection is completely erased only when this is empty. */
+  nextPageToken: string;
+  /**
+   * Pass the position of the last page to Cluster.GetErasure. If nothing has matched, it stands for
+   * the earlier erasures. Not set in a dry run, or if there is no erasure to wait for.
+   */
+  position?:
+    | number
+    | undefined;
+  /**
+   * On the last page: matching events were appended after the first page began. Begin again to
+   * erase them.
+   */
+  appendedMeanwhile: boolean;
+  /** How far all pages have come, without a next_position. Not set for a stream_prefix. */
+  progress:
+    | SearchProgress
+    | undefined;
+  /** The limits and effects of this erasure, as sentences for people. */
+  warnings: string[];
+}
+
 function createBaseEvent(): Event {
   return { id: "", type: "", data: Buffer.alloc(0), contentType: "", metadata: Buffer.alloc(0), tags: [] };
 }
@@ -5914,6 +5976,262 @@ export const EraseStreamResponse: MessageFns<EraseStreamResponse> = {
   },
 };
 
+function createBaseEraseMatchingRequest(): EraseMatchingRequest {
+  return { selector: undefined, within: undefined, reason: "", requestedBy: "", dryRun: false, pageToken: "" };
+}
+
+export const EraseMatchingRequest: MessageFns<EraseMatchingRequest> = {
+  encode(message: EraseMatchingRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    switch (message.selector?.$case) {
+      case "tag":
+        writer.uint32(10).string(message.selector.tag);
+        break;
+      case "streamPrefix":
+        writer.uint32(18).string(message.selector.streamPrefix);
+        break;
+      case "data":
+        MetadataValue.encode(message.selector.data, writer.uint32(26).fork()).join();
+        break;
+      case "metadata":
+        MetadataValue.encode(message.selector.metadata, writer.uint32(34).fork()).join();
+        break;
+    }
+    if (message.within !== undefined) {
+      writer.uint32(42).string(message.within);
+    }
+    if (message.reason !== "") {
+      writer.uint32(50).string(message.reason);
+    }
+    if (message.requestedBy !== "") {
+      writer.uint32(58).string(message.requestedBy);
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(64).bool(message.dryRun);
+    }
+    if (message.pageToken !== "") {
+      writer.uint32(74).string(message.pageToken);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EraseMatchingRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEraseMatchingRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.selector = { $case: "tag", tag: reader.string() };
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.selector = { $case: "streamPrefix", streamPrefix: reader.string() };
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.selector = { $case: "data", data: MetadataValue.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.selector = { $case: "metadata", metadata: MetadataValue.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.within = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.requestedBy = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.pageToken = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseEraseMatchingResponse(): EraseMatchingResponse {
+  return {
+    events: 0,
+    streamIds: [],
+    nextPageToken: "",
+    position: undefined,
+    appendedMeanwhile: false,
+    progress: undefined,
+    warnings: [],
+  };
+}
+
+export const EraseMatchingResponse: MessageFns<EraseMatchingResponse> = {
+  encode(message: EraseMatchingResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.events !== 0) {
+      writer.uint32(8).uint64(message.events);
+    }
+    for (const v of message.streamIds) {
+      writer.uint32(18).string(v!);
+    }
+    if (message.nextPageToken !== "") {
+      writer.uint32(26).string(message.nextPageToken);
+    }
+    if (message.position !== undefined) {
+      writer.uint32(32).uint64(message.position);
+    }
+    if (message.appendedMeanwhile !== false) {
+      writer.uint32(40).bool(message.appendedMeanwhile);
+    }
+    if (message.progress !== undefined) {
+      SearchProgress.encode(message.progress, writer.uint32(50).fork()).join();
+    }
+    for (const v of message.warnings) {
+      writer.uint32(58).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EraseMatchingResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEraseMatchingResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.events = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.streamIds.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.nextPageToken = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.position = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.appendedMeanwhile = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.progress = SearchProgress.decode(reader, reader.uint32());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.warnings.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
 /** The event store. */
 export type EventStoreService = typeof EventStoreService;
 export const EventStoreService = {
@@ -6113,6 +6431,22 @@ export const EventStoreService = {
     responseSerialize: (value: EraseStreamResponse): Buffer => Buffer.from(EraseStreamResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): EraseStreamResponse => EraseStreamResponse.decode(value),
   },
+  /**
+   * Erases the events of a person or a tenant, as EraseEvents does. A call works for about a second,
+   * so repeat it with its next_page_token until that is empty. After a failure, repeat the page or
+   * begin again. Needs the action "erase" on all streams that could match, and for a tag or a value
+   * also "backup". Servers before 0.5.0 answer UNIMPLEMENTED.
+   */
+  eraseMatching: {
+    path: "/graveyar.v1.EventStore/EraseMatching" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: EraseMatchingRequest): Buffer => Buffer.from(EraseMatchingRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): EraseMatchingRequest => EraseMatchingRequest.decode(value),
+    responseSerialize: (value: EraseMatchingResponse): Buffer =>
+      Buffer.from(EraseMatchingResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): EraseMatchingResponse => EraseMatchingResponse.decode(value),
+  },
 } as const;
 
 export interface EventStoreServer extends UntypedServiceImplementation {
@@ -6175,6 +6509,13 @@ export interface EventStoreServer extends UntypedServiceImplementation {
   eraseEvents: handleUnaryCall<EraseEventsRequest, EraseEventsResponse>;
   /** Deletes a stream and erases all its events, atomically. */
   eraseStream: handleUnaryCall<EraseStreamRequest, EraseStreamResponse>;
+  /**
+   * Erases the events of a person or a tenant, as EraseEvents does. A call works for about a second,
+   * so repeat it with its next_page_token until that is empty. After a failure, repeat the page or
+   * begin again. Needs the action "erase" on all streams that could match, and for a tag or a value
+   * also "backup". Servers before 0.5.0 answer UNIMPLEMENTED.
+   */
+  eraseMatching: handleUnaryCall<EraseMatchingRequest, EraseMatchingResponse>;
 }
 
 export interface EventStoreClient extends Client {
@@ -6385,6 +6726,27 @@ export interface EventStoreClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: EraseStreamResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Erases the events of a person or a tenant, as EraseEvents does. A call works for about a second,
+   * so repeat it with its next_page_token until that is empty. After a failure, repeat the page or
+   * begin again. Needs the action "erase" on all streams that could match, and for a tag or a value
+   * also "backup". Servers before 0.5.0 answer UNIMPLEMENTED.
+   */
+  eraseMatching(
+    request: EraseMatchingRequest,
+    callback: (error: ServiceError | null, response: EraseMatchingResponse) => void,
+  ): ClientUnaryCall;
+  eraseMatching(
+    request: EraseMatchingRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: EraseMatchingResponse) => void,
+  ): ClientUnaryCall;
+  eraseMatching(
+    request: EraseMatchingRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: EraseMatchingResponse) => void,
   ): ClientUnaryCall;
 }
 

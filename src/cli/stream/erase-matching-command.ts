@@ -1,0 +1,108 @@
+/**
+ * `graveyar erase`: forgets a person or a tenant, by a tag, a value or a prefix of stream ids.
+ */
+import type { Command } from 'commander';
+import type { ErasedMatches, EraseSelector, GraveyarClient } from '../../client/index.ts';
+import { listArgument } from '../../config/warnings/flag-warnings.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import { printable } from '../../lib/text/printable.ts';
+import { counted } from '../../lib/text/quantities.ts';
+import { matchOf } from '../events/search-flags.ts';
+import { Progress } from '../progress.ts';
+import { addServerFlags, withClient } from '../server-address.ts';
+import type { ServerFlags } from '../server-address.ts';
+import { write } from '../terminal.ts';
+import type { Terminal } from '../terminal.ts';
+import { confirm } from './confirm.ts';
+import { followErasure, REASON_HELP, userName, WAIT_HELP } from './erase-command.ts';
+
+type SelectorFlags = Partial<Record<'tag' | 'streamPrefix' | 'data' | 'metadata', readonly string[]>>;
+
+interface Flags extends ServerFlags, SelectorFlags {
+  readonly within?: string;
+  readonly reason?: string;
+  readonly dryRun?: boolean;
+  readonly yes?: boolean;
+  readonly wait?: boolean;
+}
+
+/** Adds the command. */
+export function addEraseCommand(program: Command, terminal: Terminal): void {
+  addServerFlags(program.command('erase').description('erase the events of a person or a tenant for good'))
+    .option('--tag <tag>', 'erase the events with this tag', listArgument)
+    .option('--data <key=value>', 'erase the events with this value in their JSON data: customer.id=7', listArgument)
+    .option('--metadata <key=value>', 'like --data, for the metadata; commas separate alternative keys', listArgument)
+    .option('--stream-prefix <prefix>', 'erase all streams whose ids begin with this, deleted ones too', listArgument)
+    .option('--within <prefix>', 'look for the tag or value only in streams whose ids begin with this')
+    .option('--reason <text>', REASON_HELP)
+    .option('--dry-run', 'erase nothing, and list the streams that match')
+    .option('--yes', 'do not ask for confirmation')
+    .option('--wait', WAIT_HELP)
+    .action((flags: Flags) => {
+      const selector = selectorOf(flags);
+      if ((flags.reason ?? flags.dryRun) === undefined)
+        throw new CommandFailure('give --reason or --dry-run', EXIT.usage);
+      return withClient(flags, terminal, (client) => erase(client, selector, flags, terminal));
+    });
+}
+
+function selectorOf({ tag = [], streamPrefix = [], data = [], metadata = [], within }: Flags): EraseSelector {
+  const [selector, ...others] = [
+    ...tag.map((text) => ({ tag: text })),
+    ...streamPrefix.map((text) => ({ streamPrefix: text })),
+    ...data.map((text) => ({ data: matchOf('--data', text) })),
+    ...metadata.map((text) => ({ metadata: matchOf('--metadata', text) })),
+  ];
+  if (selector !== undefined && others.length === 0) return within === undefined ? selector : { ...selector, within };
+  const rule =
+    'give exactly one --tag, --data, --metadata or --stream-prefix; --within limits a tag or value to a prefix';
+  throw new CommandFailure(rule, EXIT.usage);
+}
+
+async function erase(client: GraveyarClient, selector: EraseSelector, flags: Flags, terminal: Terminal): Promise<void> {
+  if (flags.dryRun === true) {
+    const found = await run(client, selector, flags, terminal);
+    for (const streamId of found.streamIds) await write(terminal.stdout, `${printable(streamId)}\n`);
+    return write(terminal.stdout, `dry run: would erase ${describe(found)}\n`);
+  }
+  if (flags.yes !== true) {
+    const found = await run(client, selector, { ...flags, dryRun: true }, terminal);
+    await confirm(`Erase for good the content of ${describe(found)}?`, flags, terminal);
+  }
+  const erased = await run(client, selector, flags, terminal);
+  await write(terminal.stdout, `erased: ${describe(erased)}\n`);
+  if (erased.position !== null) await followErasure(client, erased.position, flags, terminal);
+  if (erased.appendedMeanwhile) {
+    throw new CommandFailure('matching events were appended meanwhile: stop their writer, and repeat the command');
+  }
+}
+
+async function run(
+  client: GraveyarClient,
+  selector: EraseSelector,
+  { reason, dryRun = false }: Flags,
+  { clock, stderr, interrupted: signal }: Terminal,
+): Promise<ErasedMatches> {
+  let remark = '';
+  const progress = new Progress({ clock, stream: stderr, unit: 'events', remark: () => printable(remark) });
+  const result = await client
+    .eraseMatching(selector, {
+      reason,
+      requestedBy: userName(),
+      dryRun,
+      signal,
+      onProgress: ({ events, fraction, advice }) => {
+        progress.update(events, fraction);
+        remark = advice ?? remark;
+      },
+    })
+    .finally(() => progress.finish());
+  for (const warning of result.warnings) stderr.write(`warning: ${printable(warning)}\n`);
+  return result;
+}
+
+function describe({ events, streamIds: { length } }: ErasedMatches): string {
+  const streams = length === 0 ? '' : ` in ${counted(length, 'stream')}, and any events that were removed there`;
+  return counted(events, 'event') + streams;
+}

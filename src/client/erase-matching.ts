@@ -1,0 +1,115 @@
+/**
+ * Erasing by selection: checks the selector, and asks for page after page.
+ */
+import { EventStoreService } from '../wire/gen/graveyar/v1/event_store.ts';
+import type { EraseMatchingRequest } from '../wire/gen/graveyar/v1/event_store.ts';
+import { checkBoolean, checkKeys, checkText, invalid } from './arguments.ts';
+import type { CallOptions } from './client-options.ts';
+import type { ErasureProgress } from './cluster-client.ts';
+import type { Removals } from './commands/removals.ts';
+import type { Caller } from './connection/caller.ts';
+import { GraveyarError } from './errors.ts';
+import { metadataMessage } from './read/search.ts';
+import type { MetadataMatch } from './read/search.ts';
+
+/** What to erase. `within` limits a tag or a value to the streams whose ids begin with it. */
+export type EraseSelector =
+  | { readonly streamPrefix: string }
+  | { readonly tag: string; readonly within?: string }
+  | { readonly data: MetadataMatch; readonly within?: string }
+  | { readonly metadata: MetadataMatch; readonly within?: string };
+
+/** Options of {@link GraveyarClient.eraseMatching}. */
+export interface EraseMatchingOptions extends CallOptions {
+  /** Only a dry run needs no reason. It is kept forever, so it must not name the person. */
+  readonly reason?: string | undefined;
+  /** Who asks, for the audit. Default: unknown. */
+  readonly requestedBy?: string;
+  /** Erases nothing, and reports what would be erased. */
+  readonly dryRun?: boolean;
+  /** Also waits like {@link GraveyarClient.untilErased}, even if nothing matches. */
+  readonly wait?: boolean;
+  /** Called about once a second. A prefix has no `fraction`. `advice` names an index that helps. */
+  readonly onProgress?: (progress: { events: number; fraction: number | null; advice: string | undefined }) => void;
+}
+
+/** The result of {@link GraveyarClient.eraseMatching}. It lacks what a failed attempt erased. */
+export interface ErasedMatches {
+  /** The number of selected events, without the removed ones. */
+  readonly events: number;
+  /** The selected streams, as far as the caller may read them. */
+  readonly streamIds: readonly string[];
+  /** The position for `untilErased`. It is null in a dry run, and in a store without erasures. */
+  readonly position: number | null;
+  /** Whether matching events were appended after the call began. Repeat the call to erase them. */
+  readonly appendedMeanwhile: boolean;
+  /** The limits and effects of this erasure, as sentences for people. */
+  readonly warnings: readonly string[];
+  /** With `wait`, this is the result of `untilErased`. */
+  readonly erasure?: ErasureProgress | undefined;
+}
+
+const SELECTORS = ['tag', 'streamPrefix', 'data', 'metadata'] as const;
+const OPTIONS = ['reason', 'requestedBy', 'dryRun', 'wait', 'onProgress', 'signal', 'deadlineMillis'];
+
+/** Erases all pages, but does not wait for the disks. `left` gives each page its deadline. */
+export async function erasePages(
+  { caller, removals, left }: { caller: Caller; removals: Removals; left: () => CallOptions },
+  selector: EraseSelector,
+  options: EraseMatchingOptions,
+): Promise<ErasedMatches> {
+  const request = requestOf(selector, options);
+  const streamIds = new Set<string>();
+  let events = 0;
+  for (;;) {
+    const page = await caller
+      .call(EventStoreService.eraseMatching, request, { ...options, ...left() }, request.dryRun ? 'read' : 'append')
+      .catch(explainOldServer)
+      .finally(() => {
+        // An attempt that failed may have erased in streams that no answer names.
+        if (!request.dryRun) removals.recordAll();
+      });
+    const { position = null, appendedMeanwhile, warnings, progress, nextPageToken } = page;
+    events += page.events;
+    for (const streamId of page.streamIds) streamIds.add(streamId);
+    const fraction = progress && 1 - progress.remaining / Math.max(1, progress.examined + progress.remaining);
+    options.onProgress?.({ events, fraction: fraction ?? null, advice: progress?.advice });
+    if (nextPageToken === '') return { events, streamIds: [...streamIds], position, appendedMeanwhile, warnings };
+    request.pageToken = nextPageToken;
+  }
+}
+
+function requestOf(selector: EraseSelector, options: EraseMatchingOptions): EraseMatchingRequest {
+  // A misspelt `dryRun` or `within`, or an undefined `within`, would erase more than is meant.
+  checkKeys(options, OPTIONS, 'options');
+  checkKeys(selector, [...SELECTORS, 'within'], 'selector');
+  checkBoolean(options.wait ?? false, 'wait');
+  return {
+    selector: selectorMessage(selector),
+    within: 'within' in selector ? checkText(selector.within, 'selector.within') : undefined,
+    reason: checkText(options.reason ?? '', 'reason'),
+    requestedBy: checkText(options.requestedBy ?? '', 'requestedBy'),
+    dryRun: checkBoolean(options.dryRun ?? false, 'dryRun'),
+    pageToken: '',
+  };
+}
+
+function selectorMessage(selector: EraseSelector): EraseMatchingRequest['selector'] {
+  const given = SELECTORS.filter((key) => key in selector);
+  if (given.length !== 1) {
+    const problem = given.length === 0 ? 'is empty' : `has ${given.join(' and ')}`;
+    throw invalid('selector', problem, `exactly one of ${SELECTORS.join(', ')}`);
+  }
+  if ('tag' in selector) return { $case: 'tag', tag: checkText(selector.tag, 'selector.tag') };
+  if ('data' in selector) return { $case: 'data', data: metadataMessage(selector.data, 'selector.data') };
+  return 'metadata' in selector
+    ? { $case: 'metadata', metadata: metadataMessage(selector.metadata, 'selector.metadata') }
+    : { $case: 'streamPrefix', streamPrefix: checkText(selector.streamPrefix, 'selector.streamPrefix') };
+}
+
+function explainOldServer(error: unknown): never {
+  if (error instanceof GraveyarError && error.code === 'UNIMPLEMENTED') {
+    error.message = `erasing by selection needs 0.5.0 or later: ${error.message}`;
+  }
+  throw error;
+}

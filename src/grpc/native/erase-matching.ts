@@ -1,0 +1,114 @@
+/**
+ * The method EraseMatching: its request, its page tokens and its answer.
+ *
+ * Invariant: the tag or value may be personal, so it is in no error, page token or audit record.
+ */
+import { limits } from '../../domain/limits.ts';
+import { keyWarning } from '../../domain/query/key-warnings.ts';
+import {
+  invalidArgument,
+  validateStreamId,
+  validateText,
+  validateUserStreamId,
+} from '../../domain/validate/validate-text.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { parseObject } from '../../lib/text/raw-members.ts';
+import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
+import { eraseMatching } from '../../pipeline/erase/erase-matching.ts';
+import type { MatchingErasure, Resumption } from '../../pipeline/erase/erase-matching.ts';
+import type { Found, Selection } from '../../pipeline/erase/find-targets.ts';
+import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
+import { EraseMatchingRequest, EraseMatchingResponse } from '../../wire/gen/graveyar/v1/event_store.ts';
+import { decodeRequest } from '../../wire/request-reader.ts';
+import type { UnaryMethod } from '../calls/unary-call.ts';
+import { toFieldValue } from './search-request.ts';
+
+type Request = MatchingErasure & { readonly pageToken: string };
+
+/** A page takes no further batch after this time, so that it ends well within a usual deadline. */
+const PAGE_MILLIS = 1000;
+const UNSEARCHED =
+  'removed events cannot be searched, so wholly removed streams, and streams whose matches are all removed, may keep content on disks and in backups: erase those by name or by prefix';
+const CONDITIONS = 'erased events lose their tags, so they no longer count in conditions on those tags';
+
+/** `system` has all rights. Each page first checks the caller's rights for the whole scope. */
+export function eraseMatchingMethod(system: CallerPipeline, clock: Clock): UnaryMethod<Request, EraseMatchingResponse> {
+  return {
+    read: readRequest,
+    target: ({ prefix, dryRun }) => `${prefix}*${dryRun ? ' (dry run)' : ''}`,
+    run: async (request, signal, { admitted }) => {
+      const { prefix, condition, dryRun, pageToken } = request;
+      const visibility = await admitted?.checkSelection(request, signal);
+      // The token of a dry run, or of another selection or store, would skip matches.
+      const key = uuidOfName(JSON.stringify([system.identity?.lineage, prefix, condition, dryRun]));
+      const lateAt = clock.monotonicMillis() + PAGE_MILLIS;
+      const finder = { system, signal, isLate: () => clock.monotonicMillis() >= lateAt };
+      const page = await eraseMatching(request, pageToken === '' ? null : readToken(pageToken, key), finder);
+      const streamIds = new Set(page.targets.map(({ streamId }) => streamId));
+      for (const hidden of (await visibility?.hidden(() => streamIds)) ?? []) streamIds.delete(hidden);
+      return { ...answerOf(request, page, key), streamIds: [...streamIds] };
+    },
+    encode: (response) => EraseMatchingResponse.encode(response).finish(),
+  };
+}
+
+function readRequest(message: Uint8Array): Request {
+  const request = decodeRequest(EraseMatchingRequest, message);
+  const { reason, requestedBy, dryRun, pageToken } = request;
+  const selection = toSelection(request);
+  validateText(reason, dryRun ? 0 : 1, limits.erasureReasonBytes, () => 'reason');
+  validateText(requestedBy, 0, limits.erasureRequesterBytes, () => 'requested_by');
+  return { ...selection, reason, requestedBy, dryRun, pageToken };
+}
+
+function toSelection({ selector, within }: EraseMatchingRequest): Selection {
+  if (selector === undefined) throw invalidArgument('selector', 'is missing', 'tag, stream_prefix, data or metadata');
+  if (selector.$case === 'streamPrefix') {
+    if (within !== undefined)
+      throw invalidArgument('within', 'is set with stream_prefix', 'only with a tag or a value');
+    validateUserStreamId(selector.streamPrefix, () => 'stream_prefix');
+    return { prefix: selector.streamPrefix, condition: null };
+  }
+  if (within !== undefined) validateStreamId(within, () => 'within');
+  const prefix = within ?? '';
+  if (selector.$case === 'tag') {
+    validateText(selector.tag, 1, limits.tagBytes, () => 'tag');
+    return { prefix, condition: { kind: 'query', query: { items: [{ types: [], tags: [selector.tag] }] } } };
+  }
+  const field = selector.$case === 'data' ? selector.data : selector.metadata;
+  validateText(field.value ?? '', 1, limits.searchTextBytes, () => `${selector.$case}.value`);
+  return { prefix, condition: toFieldValue(selector.$case, field, selector.$case) };
+}
+
+function answerOf(
+  { condition, dryRun }: Request,
+  { targets, next, position, appendedMeanwhile = false, advice }: Found & Resumption,
+  key: string,
+): Omit<EraseMatchingResponse, 'streamIds'> {
+  const isDone = next.phase === 'done';
+  const examined = isDone ? next.end : Math.min(next.from, next.end);
+  const ofSearch = condition === null ? [] : [keyWarning('keys' in condition ? condition.keys : []) ?? [], UNSEARCHED];
+  return {
+    events: targets.reduce((sum, { events }) => sum + events, 0),
+    nextPageToken: isDone ? '' : Buffer.from(JSON.stringify({ ...next, position, key })).toString('base64url'),
+    position: position ?? undefined,
+    appendedMeanwhile,
+    progress: condition === null ? undefined : { examined, remaining: next.end - examined, advice },
+    warnings: [...ofSearch.flat(), ...(dryRun ? [CONDITIONS] : [])],
+  };
+}
+
+function readToken(token: string, key: string): Resumption {
+  const fields = parseObject(Buffer.from(token, 'base64url').toString()) ?? {};
+  const { phase, after, end, from, position } = fields;
+  const isPhase = phase === 'streams' || phase === 'deleted' || phase === 'search';
+  const isCursor = isPhase && (after === null || typeof after === 'string') && isPosition(end) && isPosition(from);
+  if (fields['key'] === key && isCursor && (position === null || isPosition(position))) {
+    return { next: { phase, after, end, from }, position };
+  }
+  throw invalidArgument('page_token', 'belongs to another request or store', 'none, to begin again');
+}
+
+function isPosition(value: unknown): value is number {
+  return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
+}

@@ -1,0 +1,90 @@
+/**
+ * Erases one page of a selection, with ordinary erasures. The caller checks the rights.
+ *
+ * Invariants:
+ * - Nothing is kept between two pages, and the selection is never stored.
+ * - A match is the only trace that leads to its stream. So whatever else must go from that stream
+ *   is erased before the match or with it, and a repeat after a crash misses nothing.
+ */
+import { randomUUID } from 'node:crypto';
+import { isStoreError } from '../../domain/errors.ts';
+import { ERASURES_STREAM, erasureEvent } from '../../domain/removal/erasure.ts';
+import { parseObject } from '../../lib/text/raw-members.ts';
+import { eraseSnapshots, eraseSnapshotsIn } from '../system/erase-snapshots.ts';
+import { namedLikeSnapshots } from '../system/find-snapshots.ts';
+import { findTargets, firstCursor, fromEdge } from './find-targets.ts';
+import type { Cursor, Finder, Found, Selection, Target } from './find-targets.ts';
+
+export interface MatchingErasure extends Selection {
+  readonly reason: string;
+  readonly requestedBy: string;
+  readonly dryRun: boolean;
+}
+
+/** What one page passes on to the next. */
+export interface Resumption {
+  readonly next: Cursor;
+  /** The position of the erasure to wait for, or null if there is none. */
+  readonly position: number | null;
+}
+
+/** A page ends with the batch that reaches this many erasures, which bounds its answer. */
+const PAGE_ERASURES = 500;
+/** A selection without a match looks at this many erasures for the newest one of a caller. */
+const LOOK_BACK = 10_000;
+
+/** `earlier` is null for the first page. Rejects like a read or an append, maybe after erasing. */
+export async function eraseMatching(
+  request: MatchingErasure,
+  earlier: Resumption | null,
+  finder: Finder,
+): Promise<Found & Resumption> {
+  let { next, position } = earlier ?? { next: await firstCursor(request, finder), position: null };
+  const targets: Target[] = [];
+  let found: Found;
+  do {
+    found = await findTargets(request, next, finder);
+    next = found.next;
+    targets.push(...found.targets);
+    if (request.dryRun) continue;
+    const positions = await Promise.all(found.targets.map((target) => erase(target, request, finder)));
+    for (const own of positions) if (own !== null) position = Math.max(position ?? 0, own);
+  } while (next.phase !== 'done' && targets.length < PAGE_ERASURES && !finder.isLate());
+  if (next.phase === 'done' && !request.dryRun) position ??= await newestErasure(finder);
+  return { ...found, targets, position };
+}
+
+async function erase(
+  { streamId, ranges }: Target,
+  { reason, requestedBy, condition }: MatchingErasure,
+  { system, signal }: Finder,
+): Promise<number | null> {
+  const event = erasureEvent(randomUUID(), { requestedBy, bySelection: true });
+  if (condition !== null) {
+    const snapshots = await Array.fromAsync(namedLikeSnapshots(streamId, system, signal));
+    await eraseSnapshotsIn(snapshots, { cause: { ...event, id: randomUUID() }, reason, system, signal });
+  }
+  const erasure = { streamId, ranges, reason };
+  const part = { streamId: ERASURES_STREAM, events: [event], expectedVersion: { kind: 'any' }, erasure } as const;
+  const [erased] = await system.append({ streams: [part], condition: null }, signal).catch((error: unknown) => {
+    // A stream can get a tombstone without ever having had an event.
+    if (isStoreError(error) && error.is('STREAM_NOT_FOUND')) return [];
+    throw error;
+  });
+  if (erased === undefined) return null;
+  // A command may have stored another snapshot since the first pass.
+  return (await eraseSnapshots(streamId, erased, system, signal)).lastPosition;
+}
+
+/**
+ * Skips the erasures by which server projections follow a caller's erasure. The status of the
+ * caller's erasure covers them, and also names the projections to reset.
+ */
+async function newestErasure(finder: Finder): Promise<number | null> {
+  let newest: number | null = null;
+  for await (const { position, metadata } of fromEdge(ERASURES_STREAM, 'backwards', LOOK_BACK, finder)) {
+    if (parseObject(new TextDecoder().decode(metadata))?.['projection'] === undefined) return position;
+    newest ??= position;
+  }
+  return newest;
+}

@@ -1,0 +1,176 @@
+/**
+ * Finds what a selection erases, in bounded batches. It checks no rights, and changes nothing.
+ *
+ * Invariants:
+ * - A prefix lists the existing streams before the deleted ones. A deletion stays in the stream's
+ *   metadata, so a stream that is deleted or revived meanwhile is in at least one of the lists.
+ * - Every selection ends with a search that begins after its last erasure, and so notices the
+ *   matches that were appended meanwhile.
+ */
+import { isStoreError } from '../../domain/errors.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
+import { limits } from '../../domain/limits.ts';
+import type { SearchCondition } from '../../domain/query/search.ts';
+import { mergeRanges } from '../../domain/removal/erasure.ts';
+import type { ErasureRequest, RevisionRange } from '../../domain/removal/erasure.ts';
+import { decodeRetention } from '../../domain/removal/retention.ts';
+import { isSystemStream, metadataStreamOf, subjectOf } from '../../domain/removal/stream-metadata.ts';
+import { defined } from '../../lib/assert.ts';
+import type { ReadDirection, StreamSummary } from '../../ports/store-reads.ts';
+import type { CallerPipeline } from '../event-pipeline.ts';
+import { eventsIn } from '../system/append-erasure.ts';
+
+/** The events that meet the condition in the streams with the prefix. */
+export interface Selection {
+  readonly prefix: string;
+  /** Null selects whole streams, and needs a prefix that is not empty. */
+  readonly condition: SearchCondition | null;
+}
+
+/** Where the next batch begins. */
+export interface Cursor {
+  /** The events from this position on were appended after the selection began. */
+  readonly end: number;
+  readonly phase: 'streams' | 'deleted' | 'search' | 'done';
+  /** The listing goes on after this stream, and the search at this position. */
+  readonly after: string | null;
+  readonly from: number;
+}
+
+/** One erasure. `events` counts the selected events that are not removed. */
+export interface Target extends Omit<ErasureRequest, 'reason'> {
+  readonly events: number;
+}
+
+export interface Found {
+  readonly targets: readonly Target[];
+  readonly next: Cursor;
+  readonly appendedMeanwhile?: boolean;
+  /** Which index would make the search faster. */
+  readonly advice?: string | undefined;
+}
+
+/** The pipeline with all rights, for the duration of one call. */
+export interface Finder {
+  readonly system: CallerPipeline;
+  readonly signal: AbortSignal;
+  /** Whether the call should leave the rest to the next one. */
+  readonly isLate: () => boolean;
+}
+
+/** The streams of a batch are read and erased concurrently. */
+const STREAMS_AT_ONCE = 64;
+/** An erasure needs one of its ranges for the removed events. */
+const MATCHES_AT_ONCE = limits.erasureRanges - 1;
+const consistency = { kind: 'linearizable' } as const;
+
+/** Returns the cursor of a selection that begins now. */
+export async function firstCursor({ condition }: Selection, { system, signal }: Finder): Promise<Cursor> {
+  const from = { kind: 'time', micros: Number.MAX_SAFE_INTEGER } as const;
+  const read = { direction: 'forwards', from, limit: 1, filter: null, reportsPosition: true, consistency } as const;
+  const batches = await Array.fromAsync(system.readAll(read, signal));
+  const end = defined(batches.at(-1)?.examined, 'the last position of the store') + 1;
+  return { end, after: null, ...(condition === null ? { phase: 'streams', from: end } : { phase: 'search', from: 0 }) };
+}
+
+/** Returns the next batch, which may be empty. Rejects like a read. */
+export async function findTargets(selection: Selection, cursor: Cursor, finder: Finder): Promise<Found> {
+  if (selection.condition !== null || cursor.phase === 'search') {
+    const { matches, ...found } = await search(selection, cursor, finder);
+    const targets = await Promise.all([...matches].map(([id, revisions]) => withRemoved(id, revisions, finder)));
+    return { ...found, targets };
+  }
+  const isDeleted = cursor.phase === 'deleted';
+  const prefix = isDeleted ? metadataStreamOf(selection.prefix) : selection.prefix;
+  const listing = { prefix, after: cursor.after, limit: STREAMS_AT_ONCE, consistency };
+  const { streams, next: after } = await finder.system.listStreams(listing, finder.signal);
+  const found = await Promise.all(
+    streams.map((stream) => (isDeleted ? ifDeleted(stream, finder) : ifOlder(stream, cursor.end, finder))),
+  );
+  const targets = found.flat().filter(({ streamId }) => !isSystemStream(streamId));
+  const nextPhase = isDeleted ? 'search' : 'deleted';
+  return { targets, next: { ...cursor, after, phase: after === null ? nextPhase : cursor.phase } };
+}
+
+async function search(
+  { prefix, condition }: Selection,
+  cursor: Cursor,
+  { system, signal, isLate }: Finder,
+): Promise<Omit<Found, 'targets'> & { readonly matches: ReadonlyMap<string, readonly number[]> }> {
+  const conditions: SearchCondition[] = prefix === '' ? [] : [{ kind: 'stream-prefix', prefix }];
+  if (condition !== null) conditions.push(condition);
+  const from = { kind: 'position', position: cursor.from } as const;
+  const filter = { kind: 'search', conditions } as const;
+  const done: Cursor = { ...cursor, phase: 'done' };
+  const matches = new Map<string, number[]>();
+  let count = 0;
+  for await (const batch of system.readAll({ direction: 'forwards', from, limit: null, filter, consistency }, signal)) {
+    for await (const { streamId, revision, position } of eventsIn([batch])) {
+      if (position >= cursor.end) return { matches, next: done, appendedMeanwhile: true };
+      const revisions = matches.get(streamId) ?? [];
+      revisions.push(revision);
+      matches.set(streamId, revisions);
+      count += 1;
+      const isFull = count === MATCHES_AT_ONCE || matches.size === STREAMS_AT_ONCE;
+      if (isFull) return { matches, next: { ...cursor, from: position + 1 } };
+    }
+    const { nextPosition, advice } = defined(batch.progress, 'the progress of a search');
+    if (nextPosition !== undefined && isLate()) return { matches, next: { ...cursor, from: nextPosition }, advice };
+  }
+  return { matches, next: count === 0 ? done : { ...cursor, from: cursor.end } };
+}
+
+/** An erased match is not found again, so the removed events must be part of the same erasure. */
+async function withRemoved(streamId: string, revisions: readonly number[], finder: Finder): Promise<Target> {
+  const first = await edgeOf(streamId, 'forwards', finder);
+  // Without a first event, all events were removed after the search had found the matches.
+  const below = first?.revision ?? Math.max(await removedBelow(streamId, finder), ...revisions);
+  const ranges = revisions.map((revision): RevisionRange => [revision, revision]);
+  if (below > 0) ranges.push([0, below - 1]);
+  return { streamId, ranges: below === Infinity ? null : mergeRanges(ranges), events: revisions.length };
+}
+
+/** Leaves out new streams, because a writer could otherwise keep the listing from ending. */
+async function ifOlder(stream: StreamSummary, end: number, finder: Finder): Promise<Target[]> {
+  const { streamId, firstPosition, lastRevision } = stream;
+  if (firstPosition >= end) return [];
+  const first = (await edgeOf(streamId, 'forwards', finder))?.revision ?? Infinity;
+  return [{ streamId, ranges: null, events: Math.max(0, lastRevision + 1 - first) }];
+}
+
+async function ifDeleted(metadata: StreamSummary, finder: Finder): Promise<Target[]> {
+  const streamId = defined(subjectOf(metadata.streamId), 'the subject of a metadata stream');
+  // A tombstone hides the metadata too.
+  const newest = await edgeOf(metadata.streamId, 'backwards', finder);
+  const wasDeleted = newest === null || decodeRetention(newest.metadata).forgottenBelow > 0;
+  return wasDeleted ? [{ streamId, ranges: null, events: 0 }] : [];
+}
+
+/** Returns the revision below which the last change of metadata has removed all events. */
+async function removedBelow(streamId: string, { system, signal }: Finder): Promise<number> {
+  try {
+    return (await system.metadata(streamId, consistency, signal))?.removedBelow ?? 0;
+  } catch (error) {
+    if (isStoreError(error) && error.is('STREAM_TOMBSTONED')) return Infinity;
+    throw error;
+  }
+}
+
+async function edgeOf(streamId: string, direction: ReadDirection, finder: Finder): Promise<RecordedEvent | null> {
+  for await (const event of fromEdge(streamId, direction, 1, finder)) return event;
+  return null;
+}
+
+/** Yields the oldest or the newest events of a stream, and nothing if the stream does not exist. */
+export async function* fromEdge(
+  streamId: string,
+  direction: ReadDirection,
+  limit: number,
+  { system, signal }: Finder,
+): AsyncGenerator<RecordedEvent> {
+  try {
+    yield* eventsIn(system.readStream({ streamId, direction, fromRevision: null, limit, consistency }, signal));
+  } catch (error) {
+    if (!isStoreError(error) || !['STREAM_NOT_FOUND', 'STREAM_TOMBSTONED'].includes(error.code)) throw error;
+  }
+}

@@ -13,7 +13,7 @@ import { formatEventTime } from '../events/event-time.ts';
 
 /** The advice for an event that cannot have its time. */
 const NEEDS_NEW_STORE =
-  'event times never go back, so import into a new store before applications write to it; users and backup checkpoints are events too, so with authentication or an archive, start the new store with --await-import';
+  'event times never go back, so import into a new store before applications write to it; index definitions, consumer groups, users and backup checkpoints are events too, so if you need any before the import, start the new store with --await-import';
 
 /** An event cannot have its time, so repeating the import into this store does not help. */
 export class NeedsNewStore extends CommandFailure {

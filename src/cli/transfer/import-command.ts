@@ -22,7 +22,7 @@ interface ImportFlags extends StoreImportFlags, FileImportFlags {
   readonly json?: boolean;
 }
 
-const FILE_FLAGS = ['name', 'format', 'column', 'ignoreOtherColumns', 'timeZone'];
+const FILE_FLAGS = ['name', 'format', 'column', 'ignoreOtherColumns', 'dataFrom', 'type', 'timeZone'];
 
 const HELP = `
 The file has one JSON object per line, or is a JSON array of them. It may be compressed with gzip:
@@ -56,6 +56,7 @@ Examples:
   GRAVEYAR_SOURCE_PASSWORD=changeit graveyar import --from 'kurrentdb://admin@old-store:2113?tlsCaFile=ca.crt'
   graveyar import events.ndjson
   graveyar import events.csv --column stream=stream_id --column data=payload --ignore-other-columns --dry-run
+  graveyar import activity.json.gz --column stream=repo.name --data-from row
   graveyar import events.ndjson --keep-times --address new-store:4000`;
 
 /** Adds the command. */
@@ -85,8 +86,18 @@ export function addImportCommand(program: Command, terminal: Terminal): void {
     .option('--keep-revisions', 'give each event the "revision" of its line, and leave links as they are')
     .option('--original-times', 'add the time of each event in the source to its metadata, as "originalCreatedAt"')
     .option('--time-zone <zone>', 'time zone for times that have no zone, such as UTC or Europe/Berlin')
-    .option('--column <field=column>', 'the column of a table that holds a field; repeatable', listArgument)
+    .option(
+      '--column <field=column>',
+      'the column of a table that holds a field; dots lead into JSON, as in repo.name; repeatable',
+      listArgument,
+    )
     .option('--ignore-other-columns', 'leave out the columns of a table that are not mapped to a field')
+    .addOption(
+      new Option('--data-from <columns>', 'make the data a JSON object of the unmapped columns, or of the whole row')
+        .choices(['others', 'row'])
+        .conflicts('ignoreOtherColumns'),
+    )
+    .option('--type <type>', 'the type of all events, for a table that has no column for it')
     .addOption(
       new Option(
         '--format <format>',

@@ -15,20 +15,18 @@ import type { Terminal } from '../terminal.ts';
 import { importEvents } from './import-events.ts';
 import type { ImportResult } from './import-events.ts';
 import { Columns } from './input/columns.ts';
-import type { InputOptions } from './input/columns.ts';
+import type { ColumnFlags, InputOptions } from './input/columns.ts';
 import { openInput } from './input/input-format.ts';
 import { LineParser } from './input/line-parser.ts';
 
 /** The flags, as commander passes them. */
-export interface FileImportFlags extends ServerFlags {
+export interface FileImportFlags extends ServerFlags, ColumnFlags {
   readonly name?: string;
   readonly keepTimes?: boolean;
   readonly keepRevisions?: boolean;
   readonly originalTimes?: boolean;
   readonly dryRun?: boolean;
   readonly format?: InputOptions['format'];
-  readonly column?: readonly string[];
-  readonly ignoreOtherColumns?: boolean;
   readonly timeZone?: string;
 }
 
@@ -42,7 +40,7 @@ export async function runFileImport(
 ): Promise<ImportResult & { readonly seconds: number }> {
   const { keepTimes = false, keepRevisions = false, originalTimes = false, dryRun = false, format } = flags;
   const { clock, interrupted } = terminal;
-  const columns = new Columns(flags.column ?? [], flags.ignoreOtherColumns ?? false);
+  const columns = new Columns(flags);
   const zone = flags.timeZone === undefined ? null : timeZoneOf('--time-zone', flags.timeZone);
   const { source, bytes } = open(file, terminal);
   const progress = new Progress({ clock, stream: terminal.stderr, unit: 'events' });

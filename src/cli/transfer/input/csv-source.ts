@@ -23,16 +23,19 @@ const MAY_BE_CUT =
 const QUOTE = 0x22;
 const END_OF_COPY = '\\.';
 
-/** `head` is the beginning of the source. Throws where the rows can no longer be told apart. */
+/**
+ * `head` is the beginning of the source. `declared` is the delimiter, if the first line names it.
+ * Throws where the rows can no longer be told apart.
+ */
 export async function* readTable(
   source: AsyncIterable<Uint8Array>,
-  head: string,
+  { head, declared }: { readonly head: string; readonly declared: string | undefined },
   options: InputOptions,
 ): AsyncGenerator<LineBatch, void, undefined> {
   const isCopy = options.format === 'copy-text';
-  const delimiter = /[,;\t|]/.exec(head.replaceAll(/"[^"]*"/g, ''))?.[0] ?? ',';
-  const mayBeCopy = delimiter === '\t' && options.format === undefined;
-  const table = new Table(options, mayBeCopy);
+  const delimiter = declared ?? /[,;\t|]/.exec(head.replaceAll(/"[^"]*"/g, ''))?.[0] ?? ',';
+  const mayBeCopy = delimiter === '\t' && (options.format ?? declared) === undefined;
+  const table = new Table(options, mayBeCopy, declared !== undefined);
   const rows: Row[] = [];
   let hasQuotes = false;
   const parser = parse({
@@ -82,13 +85,16 @@ export async function* readTable(
 class Table {
   readonly #options: InputOptions;
   readonly #mayBeCopy: boolean;
+  /** Whether the next row is the line that names the delimiter. */
+  #skipsRow: boolean;
   #header: readonly string[] | null = null;
   /** The line on which the next row begins. */
   line = 1;
   /** The first line with an escape of COPY. False after a backslash that COPY would not write. */
   escapedAt: number | null | false = null;
 
-  constructor(options: InputOptions, mayBeCopy: boolean) {
+  constructor(options: InputOptions, mayBeCopy: boolean, skipsRow: boolean) {
+    this.#skipsRow = skipsRow;
     this.#options = options;
     this.#mayBeCopy = mayBeCopy;
   }
@@ -117,16 +123,20 @@ class Table {
   }
 
   #convert(cells: Row): string {
+    if (this.#skipsRow) {
+      this.#skipsRow = false;
+      return '';
+    }
     const header = this.#header;
     if (header === null) {
       const names = cells.map((name) => name ?? '');
       const padded = names.find((name) => name !== name.trim());
-      if (padded !== undefined) {
+      if (padded !== undefined && !this.#options.columns.keepsAll) {
         throw new EventLineError(
           `"${padded}" has spaces around it, which count in CSV: remove them in all rows; ${NO_HEADER}`,
         );
       }
-      this.#options.columns.fieldsOf(names.filter(Boolean), `; ${NO_HEADER}`);
+      this.#options.columns.layoutOf(names.filter(Boolean), `; ${NO_HEADER}`);
       this.#header = names;
       return '';
     }
@@ -136,8 +146,9 @@ class Table {
       throw new EventLineError(`the row has ${counted(cells.length, 'column')}, but the header has ${header.length}`);
     }
     if (header.every((name, at) => name === (cells[at] ?? ''))) throw new EventLineError('the row repeats the header');
-    const members = header.map((name, at) => [name, cells[at]] as const);
-    return JSON.stringify(Object.fromEntries(members.filter((member) => member.some(Boolean))));
+    const members = header.map((name, at) => [name, cells[at]]).filter((member) => member.some(Boolean));
+    // An object would reorder columns that are named by numbers, and merge those without a name.
+    return `{${members.map((member) => member.map((text) => JSON.stringify(text)).join(':')).join(',')}}`;
   }
 
   readonly #decode = (cell: string | null): string | null => {

@@ -24,6 +24,8 @@ export interface Input {
 
 const HEAD_BYTES = 1024;
 const CHUNK_BYTES = 1024 * 1024;
+/** Excel reads the delimiter from such a first line. */
+const SEP_LINE = /^("?)sep=([\t -!#-~])\1\2*[\r\n]/i;
 /** Other compressed formats, by their first bytes. */
 const PACKED = { '504b0304': 'a ZIP archive', '28b52ffd': 'zstd', '425a68': 'bzip2', fd377a585a: 'xz' };
 
@@ -40,10 +42,11 @@ export async function openInput(source: Bytes, options: InputOptions): Promise<I
   const text = head.toString('utf8', 0, HEAD_BYTES).trimStart();
   const isPlain = !isGzip && !isUtf16;
   const isCopy = options.format === 'copy-text';
+  const declared = SEP_LINE.exec(text)?.[2];
   // A delimiter before any JSON belongs to a header, which may have a title above it.
-  if (options.format === 'csv' || /^(?!\/)[^[{]*[,;\t|]/.test(text)) {
+  if (options.format === 'csv' || declared !== undefined || /^(?!\/)[^[{]*[,;\t|]/.test(text)) {
     const { readTable } = await import('./csv-source.ts');
-    return { batches: readTable(bytes, text, options), isGzip, isPlain };
+    return { batches: readTable(bytes, { head: text, declared }, options), isGzip, isPlain };
   }
   if (isCopy || options.columns.isGiven) {
     const read = isCopy || text.startsWith('[') ? readElements : readRows;

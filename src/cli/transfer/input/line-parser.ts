@@ -13,6 +13,7 @@ import type { EmptyStream } from '../empty-streams.ts';
 import { LineIds } from '../line-ids.ts';
 import { parseMetadataLine } from '../metadata-line.ts';
 import type { MetadataLine } from '../metadata-line.ts';
+import { TABLE_FLAGS } from './columns.ts';
 import type { Columns, InputOptions } from './columns.ts';
 import { DOUBLED_BACKSLASHES, GarbledLineError, unescapeCopy } from './copy-text.ts';
 import type { LineBatch } from './line-source.ts';
@@ -27,7 +28,9 @@ export interface ParsedEvent extends EventLine {
 const JITTER_MICROS = 60_000_000;
 const JSON_IN_TEXT =
   'a text that holds a JSON object is stored as one JSON string; to store the object, cast its column with ::json';
-const FOR_TABLES = 'for the rows of a table, use --column or --ignore-other-columns';
+const FOR_TABLES = `for the rows of a table, use ${TABLE_FLAGS}`;
+const JSON_AS_NAME =
+  'a stream id or type is a piece of JSON, which no erasure removes; --column stream=COLUMN.KEY takes one key of an object';
 
 export class LineParser {
   readonly #ids: LineIds;
@@ -55,6 +58,7 @@ export class LineParser {
     const { ignored } = this.#columns;
     const notes = ignored === '' ? [] : [`these columns are ignored: ${ignored}`];
     if (this.#columns.hasJsonInText) notes.push(JSON_IN_TEXT);
+    if (this.#columns.hasJsonAsName) notes.push(JSON_AS_NAME);
     if (typeof this.#doubledAt === 'number') {
       notes.push(`all backslashes come in pairs, as in ${this.place(this.#doubledAt)}: ${DOUBLED_BACKSLASHES}`);
     }

@@ -80,7 +80,6 @@ export async function openMemberAt(
       ...files,
       noteDamage: places.noteDamage,
       disk,
-      healsItself: options.healsItself ?? false,
       discard: places.discard,
       hasOldData: places.hasOldData ?? (() => false),
       log,
@@ -88,13 +87,8 @@ export async function openMemberAt(
       configuration,
       settings,
       clock,
-      random: options.random ?? randomFraction,
-      nextTurn: options.nextTurn ?? yieldToEventLoop,
-      observer: options.observer ?? SILENT_CLUSTER,
       self,
-      fallback: options.fallback ?? null,
-      beginning: options.beginning ?? { kind: 'alone' },
-      featureLevel: options.featureLevel ?? FEATURE_LEVEL,
+      ...behaviourOf(options),
       ownClusterId: born ? places.clusterId : null,
       transport,
       logger,
@@ -123,4 +117,21 @@ export async function openMemberAt(
 export function selfOf({ memberId }: Pick<MemberPlaces, 'memberId'>, options: OpenReplicatedStoreOptions): MemberInfo {
   const { name = 'node-1', peerAddress = '', clientAddress = '' } = options;
   return { id: memberId, name, peerAddress, clientAddress };
+}
+
+type Behaviour = 'healsItself' | 'random' | 'nextTurn' | 'observer' | 'fallback' | 'beginning' | 'featureLevel';
+
+/** Returns the options that go to the member as they are, with their defaults. */
+function behaviourOf(
+  options: OpenReplicatedStoreOptions,
+): Pick<ConstructorParameters<typeof ReplicatedMember>[0], Behaviour> {
+  return {
+    healsItself: options.healsItself ?? false,
+    random: options.random ?? randomFraction,
+    nextTurn: options.nextTurn ?? yieldToEventLoop,
+    observer: options.observer ?? SILENT_CLUSTER,
+    fallback: options.fallback ?? null,
+    beginning: options.beginning ?? { kind: 'alone' },
+    featureLevel: options.featureLevel ?? FEATURE_LEVEL,
+  };
 }

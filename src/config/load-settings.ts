@@ -149,6 +149,25 @@ function checkRelations(settings: Settings, problems: string[]): void {
   if (settings.tlsClientAuthority !== null && settings.tlsCertificate === null) {
     problems.push('--tls-client-authority: needs --tls-certificate and --tls-key');
   }
+  checkPorts(settings, problems);
+  if (settings.kubernetesPodIp !== null && settings.advertiseClient === null) {
+    problems.push('--kubernetes-pod-ip: needs --advertise-client with the name of a headless Service');
+  }
+  if (settings.archiveTo === null && (settings.archiveKeyFile !== null || settings.archiveKeep !== null)) {
+    problems.push('--archive-key-file and --archive-keep: need --archive-to');
+  }
+  if (settings.webhookAllow !== null && settings.webhookKeyFile === null) {
+    problems.push('--webhook-allow: needs --webhook-key-file; create that file with "openssl rand -hex 32"');
+  }
+  checkCluster(settings, problems);
+  checkStorage(settings, problems);
+  checkAccess(settings, problems);
+  if (settings.logSize < settings.segmentSize) {
+    problems.push('--log-size: must be at least --segment-size, because only whole segment files are removed');
+  }
+}
+
+function checkPorts(settings: Settings, problems: string[]): void {
   if (settings.port === settings.kurrentPort) {
     problems.push(
       `--port and --kurrent-port: both are ${settings.port}; leave --kurrent-port out, --port serves all SDKs`,
@@ -162,17 +181,9 @@ function checkRelations(settings: Settings, problems: string[]): void {
       problems.push(`--web-port and ${flagOf(other)}: both are ${settings.webPort}; they must differ`);
     }
   }
-  if (settings.kubernetesPodIp !== null && settings.advertiseClient === null) {
-    problems.push('--kubernetes-pod-ip: needs --advertise-client with the name of a headless Service');
-  }
-  if (settings.archiveTo === null && (settings.archiveKeyFile !== null || settings.archiveKeep !== null)) {
-    problems.push('--archive-key-file and --archive-keep: need --archive-to');
-  }
-  if (settings.webhookAllow !== null && settings.webhookKeyFile === null) {
-    problems.push('--webhook-allow: needs --webhook-key-file; create that file with "openssl rand -hex 32"');
-  }
-  checkCluster(settings, problems);
-  checkStorage(settings, problems);
+}
+
+function checkAccess(settings: Settings, problems: string[]): void {
   const exposure = exposureProblem(settings);
   if (exposure !== null) problems.push(exposure);
   const { userAppendRate, userAppendBytes, userCalls, userConnections } = settings;
@@ -184,9 +195,6 @@ function checkRelations(settings: Settings, problems: string[]): void {
   problems.push(...jwtProblems(settings));
   if (settings.adminPassword !== null && settings.adminPasswordFile !== null) {
     problems.push(`${variableOf('adminPassword')} and --admin-password-file: cannot be combined`);
-  }
-  if (settings.logSize < settings.segmentSize) {
-    problems.push('--log-size: must be at least --segment-size, because only whole segment files are removed');
   }
 }
 
@@ -224,28 +232,9 @@ function checkStorage(settings: Settings, problems: string[]): void {
 }
 
 function checkCluster(settings: Settings, problems: string[]): void {
-  const { name, initialMembers, join, waitForCluster, peerPort, port, electionTimeout, heartbeatInterval } = settings;
+  const { name, peerPort, port, electionTimeout, heartbeatInterval } = settings;
   if (Buffer.byteLength(name) > LONGEST_NAME) problems.push(`--name: must be at most ${LONGEST_NAME} bytes long`);
-  if (initialMembers !== null && join !== null) {
-    problems.push(
-      '--initial-members and --join: cannot be combined; --initial-members creates a cluster, --join joins one',
-    );
-  }
-  if (settings.joinToken !== null && join === null) {
-    problems.push('GRAVEYAR_JOIN_TOKEN: needs --join with the addresses of members');
-  }
-  if (settings.joinTokenFile !== null && join === null) {
-    problems.push('--join-token-file: needs --join with the addresses of members');
-  }
-  if (settings.joinToken !== null && settings.joinTokenFile !== null) {
-    problems.push('GRAVEYAR_JOIN_TOKEN and --join-token-file: cannot be combined');
-  }
-  if (waitForCluster && (initialMembers !== null || join !== null)) {
-    problems.push('--wait-for-cluster: cannot be combined with --initial-members or --join');
-  }
-  if (initialMembers !== null && !initialMembers.some((member) => member.name === name)) {
-    problems.push(`--initial-members: must include this member, --name ${name}`);
-  }
+  checkJoining(settings, problems);
   const others = hasPeerPort(settings);
   if (others && ((port === 0 && settings.advertiseClient === null) || peerPort === 0)) {
     problems.push('--port and --peer-port: must not be 0 in a cluster, because members advertise their ports');
@@ -266,5 +255,29 @@ function checkCluster(settings: Settings, problems: string[]): void {
   }
   if (others && settings.tlsCertificate !== null && settings.tlsAuthority === null) {
     problems.push('--tls-authority: required with --tls-certificate in a cluster, to forward calls to the leader');
+  }
+}
+
+function checkJoining(settings: Settings, problems: string[]): void {
+  const { name, initialMembers, join, waitForCluster } = settings;
+  if (initialMembers !== null && join !== null) {
+    problems.push(
+      '--initial-members and --join: cannot be combined; --initial-members creates a cluster, --join joins one',
+    );
+  }
+  if (settings.joinToken !== null && join === null) {
+    problems.push('GRAVEYAR_JOIN_TOKEN: needs --join with the addresses of members');
+  }
+  if (settings.joinTokenFile !== null && join === null) {
+    problems.push('--join-token-file: needs --join with the addresses of members');
+  }
+  if (settings.joinToken !== null && settings.joinTokenFile !== null) {
+    problems.push('GRAVEYAR_JOIN_TOKEN and --join-token-file: cannot be combined');
+  }
+  if (waitForCluster && (initialMembers !== null || join !== null)) {
+    problems.push('--wait-for-cluster: cannot be combined with --initial-members or --join');
+  }
+  if (initialMembers !== null && !initialMembers.some((member) => member.name === name)) {
+    problems.push(`--initial-members: must include this member, --name ${name}`);
   }
 }

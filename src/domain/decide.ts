@@ -82,25 +82,9 @@ export function decide(append: Append, view: DecisionView, place: DecisionPlace)
       return { kind: 'rejected', error: streamTombstoned(subject) };
     }
   }
-  const duplicates: DuplicatePart[] = [];
-  let fresh: StreamAppend | null = null;
   const streams = append.streams.map((part) => view.stream(part.streamId));
-  const whole = wholeStreams(append.streams);
-  for (const [index, part] of whole.entries()) {
-    const stream = whole === append.streams ? streams[index] : view.stream(part.streamId);
-    const found = findRepetition(part, stream, view.retention(part.streamId).forgottenBelow);
-    if (found instanceof StoreError) return { kind: 'rejected', error: found };
-    if (found === null) fresh ??= part;
-    else duplicates.push(found);
-  }
-  const repeated = duplicates[0];
-  if (repeated !== undefined) {
-    if (fresh === null) return { kind: 'duplicate', parts: duplicates };
-    const conflict = partlyRepeated(append, repeated, fresh);
-    const count = whole.findLastIndex((part) => !isDeletion(part)) + 1;
-    if (count === 0 || whole.indexOf(fresh) < count) return { kind: 'rejected', error: conflict };
-    return { kind: 'duplicate', parts: duplicates.slice(0, count), deletions: { parts: whole.slice(count), conflict } };
-  }
+  const retry = decideRetry(append, streams, view);
+  if (retry !== null) return retry;
   for (const [index, part] of append.streams.entries()) {
     const error = checkPart(part, streams[index], view) ?? checkFirstRevision(part, view);
     if (error !== null) return { kind: 'rejected', error };
@@ -122,6 +106,31 @@ export function decide(append: Append, view: DecisionView, place: DecisionPlace)
     if (position !== null) return { kind: 'rejected', error: conditionFailed(append.condition, position) };
   }
   return { kind: 'accepted', parts: accept(append, streams, view, place) };
+}
+
+/** Decides an append that repeats stored events. Returns null if all its events are new. */
+function decideRetry(
+  append: Append,
+  streams: readonly (StreamView | undefined)[],
+  view: DecisionView,
+): Decision | null {
+  const duplicates: DuplicatePart[] = [];
+  let fresh: StreamAppend | null = null;
+  const whole = wholeStreams(append.streams);
+  for (const [index, part] of whole.entries()) {
+    const stream = whole === append.streams ? streams[index] : view.stream(part.streamId);
+    const found = findRepetition(part, stream, view.retention(part.streamId).forgottenBelow);
+    if (found instanceof StoreError) return { kind: 'rejected', error: found };
+    if (found === null) fresh ??= part;
+    else duplicates.push(found);
+  }
+  const repeated = duplicates[0];
+  if (repeated === undefined) return null;
+  if (fresh === null) return { kind: 'duplicate', parts: duplicates };
+  const conflict = partlyRepeated(append, repeated, fresh);
+  const count = whole.findLastIndex((part) => !isDeletion(part)) + 1;
+  if (count === 0 || whole.indexOf(fresh) < count) return { kind: 'rejected', error: conflict };
+  return { kind: 'duplicate', parts: duplicates.slice(0, count), deletions: { parts: whole.slice(count), conflict } };
 }
 
 function isDeletion({ change }: StreamAppend): boolean {

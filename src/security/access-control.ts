@@ -144,7 +144,7 @@ export class AccessControl {
   readonly #operations: OpenOperations;
   readonly #first: FirstAdministrator;
   /** Resolves when this member no longer tries to create the first administrator. */
-  readonly #firstCreated: Promise<void>;
+  #firstCreated = Promise.resolve();
   readonly #mayBootstrap: boolean;
   readonly #isCopying: () => boolean;
   /** Why streams cannot be followed. */
@@ -203,11 +203,14 @@ export class AccessControl {
     this.#operatorToken = operatorToken;
     const version = (): number => directory.version + pipeline.acls.version + this.#problemChanges;
     this.#operations = new OpenOperations(clock, version, this.#catchUp);
-    // Without authentication too, so that it can be turned on later.
-    this.#firstCreated =
-      required || adminPassword !== null ? this.#first.create(this.#streams.$users) : Promise.resolve();
-    if (!required) return;
-    pipeline.move.onChange(() => this.#operations.checkNow());
+    this.#start(adminPassword !== null);
+  }
+
+  /** A password creates the administrator without authentication too, which may come later. */
+  #start(hasPassword: boolean): void {
+    if (this.required || hasPassword) this.#firstCreated = this.#first.create(this.#streams.$users);
+    if (!this.required) return;
+    this.#pipeline.move.onChange(() => this.#operations.checkNow());
     this.#reading = this.#settled().then(() => {
       this.#reading = null;
     });

@@ -46,23 +46,12 @@ export function whyClosedAt(address: string, { whyOnlyLoopback, grpcHost }: WebP
 export function guardRequest({ socket, headers }: Arrival, isApi: boolean, policy: WebPolicy): Refusal | null {
   const { host = '' } = headers;
   const forbidden = (message: string): Refusal => ({ status: 403, code: 'PERMISSION_DENIED', message });
-  // Both ends count: a sidecar connects from a loopback address on behalf of other machines.
-  const [own = '', other = ''] = [socket.localAddress, socket.remoteAddress].map((end) => end?.replace(/^::ffff:/, ''));
-  const isLocal = isLoopback(own) && isLoopback(other);
-  const whyClosed = isLocal ? null : whyClosedAt(own, policy);
-  if (whyClosed !== null) return forbidden(whyClosed);
+  const { own, isLocal } = endsOf(socket);
   const isProxied = PROXY_HEADERS.some((name) => name in headers);
-  // The proxy may have been set up for scrapers alone.
-  if (policy.whyOnlyLoopback !== null && policy.webHosts.size === 0 && isProxied) {
-    return forbidden('the request came through a proxy; to serve its clients, add its name to --web-hosts');
-  }
+  const whyClosed = (isLocal ? null : whyClosedAt(own, policy)) ?? whyClosedToProxy(isProxied, policy);
+  if (whyClosed !== null) return forbidden(whyClosed);
   const name = parseHostPort(host.toLowerCase(), 80)?.host ?? '';
-  const isOurs =
-    isLoopback(name) ||
-    name.endsWith('.localhost') ||
-    policy.ownHosts.has(name) ||
-    policy.webHosts.has(name) ||
-    (!isLocal && isIP(name) !== 0);
+  const isOurs = isOwnName(name, isLocal, policy);
   // With TLS, a browser has checked the name against the certificate.
   const isEncrypted = 'encrypted' in socket;
   if (!isOurs && !policy.authentication && !isEncrypted && !policy.needsTls) {
@@ -81,6 +70,28 @@ export function guardRequest({ socket, headers }: Arrival, isApi: boolean, polic
   return isApi && !isOwnOrigin(headers, name, policy)
     ? forbidden('requests from other web sites are refused; behind a proxy, add its name to --web-hosts')
     : null;
+}
+
+/** A proxy may have been set up for scrapers alone. */
+function whyClosedToProxy(isProxied: boolean, policy: WebPolicy): string | null {
+  if (!isProxied || policy.whyOnlyLoopback === null || policy.webHosts.size > 0) return null;
+  return 'the request came through a proxy; to serve its clients, add its name to --web-hosts';
+}
+
+/** Both ends must be local: a sidecar connects from loopback on behalf of other machines. */
+function endsOf(socket: Arrival['socket']): { readonly own: string; readonly isLocal: boolean } {
+  const [own = '', other = ''] = [socket.localAddress, socket.remoteAddress].map((end) => end?.replace(/^::ffff:/, ''));
+  return { own, isLocal: isLoopback(own) && isLoopback(other) };
+}
+
+function isOwnName(name: string, isLocal: boolean, policy: WebPolicy): boolean {
+  return (
+    isLoopback(name) ||
+    name.endsWith('.localhost') ||
+    policy.ownHosts.has(name) ||
+    policy.webHosts.has(name) ||
+    (!isLocal && isIP(name) !== 0)
+  );
 }
 
 /**

@@ -80,18 +80,8 @@ async function report([path = '', ...others]: readonly string[], file: string): 
 async function fork(paths: readonly string[], flags: ForkFlags, terminal: Terminal): Promise<void> {
   const { stdout } = terminal;
   const { name, owner = null, clusterId, into } = flags;
-  // Opening a missing directory would create it.
-  const missing = paths.find((path) => !existsSync(`${path}/identity.json`));
-  if (missing !== undefined && (into === undefined || !existsSync(`${into}/identity.json`))) {
-    throw new CommandFailure(`${missing} is not a data directory: it has no identity.json`, EXIT.usage);
-  }
-  const [path = '', ...others] = paths;
-  if (others.length > 0 && into === undefined) {
-    throw new CommandFailure('several copies need --into, the directory of the new cluster', EXIT.usage);
-  }
-  if (flags.dropSnapshot === true && (others.length > 0 || into === undefined)) {
-    throw new CommandFailure('--drop-snapshot needs --into, and takes one copy', EXIT.usage);
-  }
+  checkPaths(paths, flags);
+  const [path = ''] = paths;
   // Loads RocksDB, so only the commands that need it import it.
   const { forkDirectory, summariseDirectory } = await import('../../transfer/fork/fork-directory.ts');
   const { forkCopies, hasCluster } = await import('../../transfer/fork/fork-copies.ts');
@@ -117,6 +107,20 @@ async function fork(paths: readonly string[], flags: ForkFlags, terminal: Termin
   }
   if (flags.json === true) await writeJson(stdout, made);
   else await write(stdout, `${into ?? path} is now cluster ${made.clusterId} with ${counted(made.events, 'event')}\n`);
+}
+
+function checkPaths(paths: readonly string[], { into, dropSnapshot: drops }: ForkFlags): void {
+  // Opening a missing directory would create it.
+  const missing = paths.find((path) => !existsSync(`${path}/identity.json`));
+  if (missing !== undefined && (into === undefined || !existsSync(`${into}/identity.json`))) {
+    throw new CommandFailure(`${missing} is not a data directory: it has no identity.json`, EXIT.usage);
+  }
+  if (paths.length > 1 && into === undefined) {
+    throw new CommandFailure('several copies need --into, the directory of the new cluster', EXIT.usage);
+  }
+  if (drops === true && (paths.length > 1 || into === undefined)) {
+    throw new CommandFailure('--drop-snapshot needs --into, and takes one copy', EXIT.usage);
+  }
 }
 
 async function dropSnapshot(path: string, into: string, options: ForkOptions, terminal: Terminal): Promise<Fork> {

@@ -147,8 +147,7 @@ async function attempt<State, Command, E extends DomainEvent>(
   } catch (error) {
     // Reading again would not show a hidden event.
     if (error instanceof AppendConditionFailedError && error.hidden) throw error;
-    if (error instanceof WrongExpectedVersionError || error instanceof AppendConditionFailedError) return error;
-    if (error instanceof StoreChangedError) return error;
+    if (isConflict(error)) return error;
     revision = trace.revisionIn(error);
     if (revision === null) throw error;
   }
@@ -184,4 +183,11 @@ async function appliedAt<State, Command, E extends DomainEvent>(
   const events = stored.filter(({ erased }) => !erased).map((event) => rules.contentOf(event));
   const position = stored.at(-1)?.position ?? folded.last?.position ?? null;
   return { ...loadedOf(rules, boundary, folded), events, position, duplicate: hasId };
+}
+
+/** Whether the command was decided on a state that is outdated. */
+function isConflict(error: unknown): error is Error {
+  return [WrongExpectedVersionError, AppendConditionFailedError, StoreChangedError].some(
+    (kind) => error instanceof kind,
+  );
 }

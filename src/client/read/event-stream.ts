@@ -97,7 +97,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
     const time = new ReadTimer(settings, this.#limits);
     const signal = time.isLimited ? time.signal : undefined;
     const backoff = new Backoff(settings.backoff);
-    const progress = { last: null as RecordedEvent | null, count: 0, next: null as number | null, examined: 0 };
+    const progress: Received = { last: null, count: 0, next: null, examined: 0 };
     this.#store = null;
     this.#examined = null;
     try {
@@ -121,19 +121,10 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
           for await (const message of this.#caller.stream(this.#method.path, request, options, reader)) {
             time.answered();
             backoff.reset();
-            const events = decodeEvents(message);
-            // Only a search has progress, in each of its messages.
-            const searched = isFirst || progress.next !== null ? decodeProgress(message) : null;
-            const reported = events.length === 0 ? decodeExamined(message) : null;
-            // The newest position counts: a backwards read may resume in a store that has lost it.
-            const place = searched?.nextPosition ?? events[0]?.position ?? reported ?? -1;
-            const isNewer = place > (progress.next ?? progress.last?.position ?? -Infinity);
-            if (isFirst && isNewer) this.#store = decodeStore(message) ?? this.#store;
+            const { events, searched, position } = this.#receive(message, progress, isFirst);
             isFirst = false;
-            progress.last = events.at(-1) ?? progress.last;
-            progress.count += events.length;
             if (events.length > 0) yield events;
-            if (this.#method.reportsPosition?.() === true) this.#examined = reported ?? progress.last?.position ?? null;
+            this.#examined = position;
             if (searched !== null)
               await this.#report(progress, { ...searched, examined: examined + searched.examined });
             time.waitsAgain();
@@ -149,6 +140,24 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
     } finally {
       time.end();
     }
+  }
+
+  /** Decodes a message, and adds its events to `progress`. `isFirst` refers to the current call. */
+  #receive(message: Buffer, progress: Received, isFirst: boolean): DecodedMessage {
+    const events = decodeEvents(message);
+    // Only a search has progress, in each of its messages.
+    const searched = isFirst || progress.next !== null ? decodeProgress(message) : null;
+    const reported = events.length === 0 ? decodeExamined(message) : null;
+    if (isFirst) this.#learnStore(message, searched?.nextPosition ?? events[0]?.position ?? reported ?? -1, progress);
+    progress.last = events.at(-1) ?? progress.last;
+    progress.count += events.length;
+    const position = this.#method.reportsPosition?.() === true ? (reported ?? progress.last?.position ?? null) : null;
+    return { events, searched, position };
+  }
+
+  /** The newest position counts: a backwards read may resume in a store that has lost it. */
+  #learnStore(message: Buffer, position: number, { next, last }: Received): void {
+    if (position > (next ?? last?.position ?? -Infinity)) this.#store = decodeStore(message) ?? this.#store;
   }
 
   async #report(progress: { next: number | null; examined: number }, message: ProgressMessage): Promise<void> {
@@ -173,4 +182,19 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
     for await (const batch of this.batches()) events.push(...batch);
     return events;
   }
+}
+
+/** What a read has received so far, over all its calls. */
+interface Received {
+  last: RecordedEvent | null;
+  count: number;
+  next: number | null;
+  examined: number;
+}
+
+interface DecodedMessage {
+  readonly events: readonly RecordedEvent[];
+  readonly searched: ReturnType<typeof decodeProgress>;
+  /** How far the server has looked, if the caller has asked for that. */
+  readonly position: number | null;
 }

@@ -159,7 +159,7 @@ function refuseTerm(message: Message, { term: own, leaderId, leading }: Receivin
 }
 
 function refuseContent(message: Message, member: ReceivingMember): Refusal | null {
-  const { type, term, logTerm, index, commit, rejectHint, context, entries, snapshot, reject } = message;
+  const { type, term, logTerm, index, commit, rejectHint, context, entries, snapshot } = message;
   if (snapshot !== null) return refusal('malformed', message, 'has a snapshot');
   if (entries.length > 0 && !WITH_ENTRIES.has(type)) return refusal('malformed', message, 'has entries');
   if (context.length > CONTEXT_MAX) return refusal('malformed', message, `has a context of ${context.length} bytes`);
@@ -169,6 +169,11 @@ function refuseContent(message: Message, member: ReceivingMember): Refusal | nul
   if (!isCount(logTerm, type === MessageType.MsgAppResp || term === 0 ? TERM_MAX : term)) {
     return refusal('term', message, `has a log of term ${logTerm} in term ${term}`);
   }
+  return refuseByType(message, member);
+}
+
+function refuseByType(message: Message, member: ReceivingMember): Refusal | null {
+  const { type, term, index, commit, rejectHint, reject } = message;
   switch (type) {
     case MessageType.MsgApp:
       return refuseEntries(message);

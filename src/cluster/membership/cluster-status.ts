@@ -42,8 +42,7 @@ export function clusterStatus({ driver, reports, quarantine }: StatusParts, remo
     const self = member.id === driver.id;
     const active = seen === undefined ? null : driver.isActive(member.id, status.progress);
     const caughtUp = seen === undefined ? null : self || hasCaughtUp(seen, status.lastIndex);
-    const report = reports.of(member.id);
-    const { quarantine: kind = null, disk = null, stuck = null, version, priority, snapshot } = report ?? {};
+    const reported = reportedStatus(reports.of(member.id));
     const role = member.id === driver.leaderId ? 'leader' : voting.has(member.id) ? 'voter' : 'learner';
     return {
       ...member,
@@ -53,15 +52,8 @@ export function clusterStatus({ driver, reports, quarantine }: StatusParts, remo
       matchIndex: self ? (seen?.match ?? status.lastIndex) : knownMatch(seen),
       snapshotting: seen === undefined ? null : seen.state === ProgressState.Snapshot,
       caughtUp,
-      quarantine: kind,
-      reclaimRemaining: report?.reclaimRemaining ?? 0,
-      disk: disk === null ? null : shownDisk(disk),
-      version,
-      stuck,
-      priority,
-      snapshot,
-      cannotRun: report === null ? [] : featuresAbove(report.featureLevel),
-      healthy: active === null ? null : active && caughtUp === true && kind === null && stuck === null,
+      ...reported,
+      healthy: active && caughtUp === true && reported.quarantine === null && reported.stuck === null,
     };
   });
   return {
@@ -139,4 +131,21 @@ export function erasureStatus(
 /** Orders members by name, then by id. */
 export function byName(a: MemberName, b: MemberName): number {
   return a.name < b.name ? -1 : a.name > b.name ? 1 : a.id - b.id;
+}
+
+type ReportedField = 'quarantine' | 'reclaimRemaining' | 'disk' | 'version' | 'stuck' | 'priority' | 'snapshot';
+
+/** Returns the part of a member's status that comes from its own report. */
+function reportedStatus(report: ReturnType<MemberReports['of']>): Pick<MemberStatus, ReportedField | 'cannotRun'> {
+  const { quarantine = null, disk = null, stuck = null, version, priority, snapshot } = report ?? {};
+  return {
+    quarantine,
+    reclaimRemaining: report?.reclaimRemaining ?? 0,
+    disk: disk === null ? null : shownDisk(disk),
+    version,
+    stuck,
+    priority,
+    snapshot,
+    cannotRun: report === null ? [] : featuresAbove(report.featureLevel),
+  };
 }

@@ -87,9 +87,7 @@ export class ArchiveWatch {
     const archivedEvents = checkpoint?.archived ?? 0;
     const age =
       this.#oldest === null ? 0 : Math.max(1, Math.round((clock.nowMicros() - this.#oldest.createdAt) / 1000));
-    const isSilent = Math.min(age, clock.monotonicMillis() - this.#newestSince) >= SILENCE_MILLIS;
-    const silence = isSilent && (checkpoint?.isOn === true || this.#archivesItself()) ? SILENT_LEADER : null;
-    const failure = (checkpoint?.isOn === true ? checkpoint.error : null) ?? silence;
+    const failure = this.#failure(checkpoint, age);
     // The archiver finds the same loss when it gets there, but its target may be unreachable until
     // then.
     const overrun = this.#parts.leadership.leader().self ? this.#parts.overrun() : null;
@@ -105,6 +103,13 @@ export class ArchiveWatch {
       lost: [...(checkpoint?.lost ?? []), ...doomed],
       error: failure ?? this.#difference(),
     };
+  }
+
+  /** `age` is that of the oldest event that is not archived, in milliseconds. */
+  #failure(checkpoint: ArchiveCheckpoint | null, age: number): string | null {
+    const isSilent = Math.min(age, this.#parts.clock.monotonicMillis() - this.#newestSince) >= SILENCE_MILLIS;
+    const silence = isSilent && (checkpoint?.isOn === true || this.#archivesItself()) ? SILENT_LEADER : null;
+    return (checkpoint?.isOn === true ? checkpoint.error : null) ?? silence;
   }
 
   /** See `Backups.erasure`. The position must be applied. */

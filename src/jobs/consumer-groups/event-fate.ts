@@ -76,7 +76,7 @@ export async function fateIn(
   signal: AbortSignal,
 ): Promise<Fate> {
   const { source, startsAfter, startsAt = 0 } = group.definition;
-  if (!selects(source, event) && !(event.erased && testsTags(source))) return { state: 'not-selected' };
+  if (!maySelect(source, event)) return { state: 'not-selected' };
   const place = source.kind === 'stream' ? event.revision : event.position;
   if (place <= (startsAfter ?? -1) || event.createdAt < startsAt) return { state: 'before-start' };
 
@@ -166,4 +166,9 @@ function waiting({ stalls, runner }: ServedGroup, attempts: number): Fate {
 
 function unknown(doubt: keyof typeof DOUBTS): Fate {
   return { state: 'unknown', reason: DOUBTS[doubt] };
+}
+
+/** An erased event has lost its tags, so a source that tests tags may have selected it. */
+function maySelect(source: ServedGroup['definition']['source'], event: TracedEvent): boolean {
+  return selects(source, event) || (event.erased === true && testsTags(source));
 }

@@ -187,17 +187,12 @@ export class ReceiverHealth {
     outcome: Outcome,
     { wasAlone, isStale }: { readonly wasAlone: boolean; readonly isStale: boolean },
   ): { readonly refusal: Refusal; readonly isInDoubt: boolean } {
-    const before = this.#failures.get(position);
-    const isSingledOut = before !== undefined && this.#lastAccepted > before.begun;
-    const wasSuspect = before?.isSuspect === true;
-    const count = (before?.count ?? 0) + 1;
-    const isSuspect = wasSuspect || isSingledOut || outcome !== 'unavailable';
-    const mayHang = outcome === 'unavailable' && this.#settings.strategy !== 'single' && !(isStale && count === 1);
-    const isSlow = mayHang && wasAlone;
-    const isAlone = isSuspect || isSlow || (mayHang && !this.isDown);
-    this.#failures.set(position, { count, begun: this.#begun, isSuspect, isAlone, isSlow });
-    dropOldest(this.#failures, REMEMBERED_MAX);
-    if (outcome === 'failed' && !wasSuspect) this.#failedInARow += 1;
+    const { count, isSingledOut, wasSuspect, mayHang, isSlow } = this.#recordFailure(
+      position,
+      outcome,
+      wasAlone,
+      isStale,
+    );
     const later = { kind: 'defer', delayMillis: this.#delay(count) } as const;
     // During an outage, the lane's pause is enough, and it ends with the outage.
     if (isSlow)
@@ -214,7 +209,33 @@ export class ReceiverHealth {
     return { refusal: { kind: 'park' }, isInDoubt: false };
   }
 
+  #recordFailure(position: number, outcome: Outcome, wasAlone: boolean, isStale: boolean): Evidence {
+    const before = this.#failures.get(position);
+    const isSingledOut = before !== undefined && this.#lastAccepted > before.begun;
+    const wasSuspect = before?.isSuspect === true;
+    const count = (before?.count ?? 0) + 1;
+    const isSuspect = wasSuspect || isSingledOut || outcome !== 'unavailable';
+    const mayHang = outcome === 'unavailable' && this.#settings.strategy !== 'single' && !(isStale && count === 1);
+    const isSlow = mayHang && wasAlone;
+    const isAlone = isSuspect || isSlow || (mayHang && !this.isDown);
+    this.#failures.set(position, { count, begun: this.#begun, isSuspect, isAlone, isSlow });
+    dropOldest(this.#failures, REMEMBERED_MAX);
+    if (outcome === 'failed' && !wasSuspect) this.#failedInARow += 1;
+    return { count, isSingledOut, wasSuspect, mayHang, isSlow };
+  }
+
   #delay(failures: number): number {
     return Math.max(PAUSE_MILLIS_MIN, retryDelay(this.#settings, failures));
   }
+}
+
+/** What the failures of one event say about their cause. */
+interface Evidence {
+  readonly count: number;
+  /** Whether the receiver has accepted another event since this event last failed. */
+  readonly isSingledOut: boolean;
+  readonly wasSuspect: boolean;
+  /** Whether the event may be one that the receiver never answers. */
+  readonly mayHang: boolean;
+  readonly isSlow: boolean;
 }

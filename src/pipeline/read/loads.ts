@@ -73,7 +73,7 @@ export class Loads {
     this.#operations.enter(signal);
     try {
       await this.#consistent(read, signal);
-      const { direction, limit, includeSystem = false, visibility } = read;
+      const { direction, visibility } = read;
       if (read.from?.kind === 'time') return null;
       const from = read.from?.position ?? (direction === 'forwards' ? 0 : Number.MAX_SAFE_INTEGER);
       if (direction === 'forwards' && from > store.appliedEnd) return null;
@@ -84,12 +84,7 @@ export class Loads {
       signal.throwIfAborted();
       if (found === null) return null;
       const shown = found.filter(({ streamId }) => hidden?.has(streamId) !== true);
-      const plan = { ...wholeScan, direction, from, includeSystem };
-      if (filter?.kind !== 'search')
-        return { batch: scanChunk({ ...plan, limit, filter: filter && compileFilter(filter) }, shown) };
-      const search = new BatchFilter(filter, () => Promise.resolve());
-      const candidates = scanChunk(plan, shown);
-      return { batch: candidates && (await search.matching(candidates, limit ?? Infinity)) };
+      return await select(read, from, shown);
     } finally {
       this.#operations.leave();
     }
@@ -119,4 +114,15 @@ export class Loads {
       await awaitConsistency(parts, consistency, own);
     });
   }
+}
+
+/** Applies the read's filter and limit to the appends that an index has found. */
+async function select(read: AllRead, from: number, shown: readonly StoredAppend[]): Promise<Loaded> {
+  const { direction, limit, includeSystem = false, filter } = read;
+  const plan = { ...wholeScan, direction, from, includeSystem };
+  if (filter?.kind !== 'search')
+    return { batch: scanChunk({ ...plan, limit, filter: filter && compileFilter(filter) }, shown) };
+  const search = new BatchFilter(filter, () => Promise.resolve());
+  const candidates = scanChunk(plan, shown);
+  return { batch: candidates && (await search.matching(candidates, limit ?? Infinity)) };
 }

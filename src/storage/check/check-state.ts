@@ -54,7 +54,8 @@ const PAGES_AT_ONCE = 64;
 export async function checkState(keyValue: KeyValue, options: CheckStateOptions = {}): Promise<StateReport> {
   const problems = new ProblemList(options.keepProblems ?? 100);
   const meta = await problems.guard(() => readMeta(keyValue, 'the event state'));
-  const total = meta?.applied.nextPosition ?? 0;
+  const applied = meta?.applied;
+  const { nextPosition: total, index, term } = applied ?? { nextPosition: 0, index: 0, term: 0 };
   const retentions = await problems.guard(() => Retentions.open(keyValue));
   // If not, a snapshot was arriving, and the events that explain its gaps are still to come.
   const isConsistent = !meta || meta.applied.index >= meta.consistentFrom;
@@ -87,17 +88,7 @@ export async function checkState(keyValue: KeyValue, options: CheckStateOptions 
   await records.finish();
   await eventIds?.finish();
   const { counts } = records;
-  if (complete) {
-    if (counts.end !== total) {
-      problems.add('meta', `the applied state ends at position ${total}, the records end at ${counts.end}`);
-    }
-    if (meta && counts.lastCreatedAt !== meta.applied.lastCreatedAt) {
-      problems.add(
-        'meta',
-        `the applied state has ${meta.applied.lastCreatedAt} as the time of the last append, the records have ${counts.lastCreatedAt}`,
-      );
-    }
-  }
+  if (complete) checkApplied(applied, counts, problems);
   const { entries = checkEntries, indexes = localIndexStore(keyValue) } = options;
   // Damaged events say nothing about the indexes.
   if (problems.count === 0) await problems.guard(() => checkIndexes(view, indexes, problems, counts.erasures > 0));
@@ -107,9 +98,27 @@ export async function checkState(keyValue: KeyValue, options: CheckStateOptions 
     records: counts.records,
     removedEvents: counts.removedEvents,
     streams,
-    appliedIndex: meta?.applied.index ?? 0,
-    appliedTerm: meta?.applied.term ?? 0,
+    appliedIndex: index,
+    appliedTerm: term,
     problems: problems.kept,
     problemCount: problems.count,
   };
+}
+
+/** Compares where the state says that it ends with where its records end. */
+function checkApplied(
+  applied: { readonly nextPosition: number; readonly lastCreatedAt: number } | undefined,
+  counts: RecordCheck['counts'],
+  problems: ProblemList,
+): void {
+  const total = applied?.nextPosition ?? 0;
+  if (counts.end !== total) {
+    problems.add('meta', `the applied state ends at position ${total}, the records end at ${counts.end}`);
+  }
+  if (applied && counts.lastCreatedAt !== applied.lastCreatedAt) {
+    problems.add(
+      'meta',
+      `the applied state has ${applied.lastCreatedAt} as the time of the last append, the records have ${counts.lastCreatedAt}`,
+    );
+  }
 }

@@ -44,23 +44,7 @@ export async function runAppend(
   // Reading needs a permission that appending does not. What the caller learns here, it would also
   // learn from a wrong expected version.
   const last = (): Promise<number | null> => headRevision(parts.pipeline, streamId, signal);
-  if (events.length === 0) {
-    validateStreamId(streamId, () => 'stream_identifier');
-    const revision = (await lastRevision(pipeline, streamId, signal)) ?? (await last());
-    if (holdsForReadable(expectedVersion, revision)) return { kind: 'appended', revision, position: null };
-    await refuseDeleted(parts, { streamId, expectedVersion }, signal);
-    const document = await parts.pipeline.metadata(streamId, LOCAL, signal);
-    if (expectedVersion.kind === 'stream-exists' && document !== null)
-      return { kind: 'appended', revision: null, position: null };
-    // A deleted stream still matches its last revision.
-    const holds =
-      document?.deleted === true &&
-      expectedVersion.kind === 'revision' &&
-      expectedVersion.revision === document.removedBelow - 1;
-    return holds
-      ? { kind: 'appended', revision: expectedVersion.revision, position: null }
-      : { kind: 'conflict', revision };
-  }
+  if (events.length === 0) return checkOnly(parts, pipeline, { streamId, expectedVersion }, signal);
   try {
     const part = streamPart(streamId, expectedVersion, events);
     const results = await (setsDefaultAcl(streamId)
@@ -85,6 +69,31 @@ export async function runAppend(
     parts.warn('metadata was not stored, because its stream is tombstoned', error.details);
     return { kind: 'appended', revision: null, position: null };
   }
+}
+
+/** An append without events only checks the expected version. */
+async function checkOnly(
+  parts: StoreParts,
+  pipeline: CallerPipeline,
+  { streamId, expectedVersion }: StreamCheck,
+  signal: AbortSignal,
+): Promise<AppendOutcome> {
+  validateStreamId(streamId, () => 'stream_identifier');
+  const revision =
+    (await lastRevision(pipeline, streamId, signal)) ?? (await headRevision(parts.pipeline, streamId, signal));
+  if (holdsForReadable(expectedVersion, revision)) return { kind: 'appended', revision, position: null };
+  await refuseDeleted(parts, { streamId, expectedVersion }, signal);
+  const document = await parts.pipeline.metadata(streamId, LOCAL, signal);
+  if (expectedVersion.kind === 'stream-exists' && document !== null)
+    return { kind: 'appended', revision: null, position: null };
+  // A deleted stream still matches its last revision.
+  const holds =
+    document?.deleted === true &&
+    expectedVersion.kind === 'revision' &&
+    expectedVersion.revision === document.removedBelow - 1;
+  return holds
+    ? { kind: 'appended', revision: expectedVersion.revision, position: null }
+    : { kind: 'conflict', revision };
 }
 
 /**

@@ -76,10 +76,16 @@ export function readReadRequest(message: Uint8Array): ReadRequest {
     const read = { streamId, direction, fromRevision: fromRevision(revision, direction), limit, consistency } as const;
     return derived === null ? { ...form, kind: 'stream', read } : { ...form, kind: 'derived', read, filter: derived };
   }
+  return { ...form, kind: 'all', read: allRead(options, streamOption.all, limit, index) };
+}
+
+/** Returns null if the read begins where it would end. */
+function allRead(options: Options, all: AllOption, limit: number, index: ReadForm['index']): AllRead | null {
+  const direction = directionOf(options);
   const filter = filterOf(options, index);
   const read = { direction, limit, filter, includeSystem: index === null, consistency } as const;
-  const isEmpty = positionOf(streamOption.all) === (direction === 'forwards' ? 'end' : 'start');
-  return { ...form, kind: 'all', read: isEmpty ? null : { ...read, from: null } };
+  const isEmpty = positionOf(all) === (direction === 'forwards' ? 'end' : 'start');
+  return isEmpty ? null : { ...read, from: null };
 }
 
 function directionOf({ readDirection }: Options): StreamRead['direction'] {

@@ -109,6 +109,12 @@ export function decodeProgress(value: Uint8Array): { readonly shape: IndexShape;
     merged.push(readU64(value, at + 8));
   }
   const progress = { made, merged, empty: decodeEmptyRuns(value) };
+  checkProgress(shape, progress);
+  return { shape, progress };
+}
+
+function checkProgress(shape: IndexShape, progress: IndexProgress): void {
+  const { made, merged } = progress;
   for (let level = 0; level < LEVELS; level += 1) {
     const waiting = (made[level] ?? 0) - firstRun(shape, progress, level);
     const buckets = merged[level] ?? 0;
@@ -122,7 +128,6 @@ export function decodeProgress(value: Uint8Array): { readonly shape: IndexShape;
       end = to;
     }
   }
-  return { shape, progress };
 }
 
 function decodeEmptyRuns(value: Uint8Array): readonly (readonly RunRange[])[] {

@@ -24,6 +24,7 @@ const BACKOFF = { first: 100, longest: 3_000 };
 /** These errors have the status 400, but they arise in transit, so a retry may help. */
 const PASSING = /^(BadDigest|InvalidDigest|IncompleteBody|RequestTimeout|\w*SHA256Mismatch|ExpiredToken)$/;
 const WRONG_KEYS = /^(InvalidAccessKeyId|SignatureDoesNotMatch|InvalidSecurity|InvalidToken)$/;
+const KEYS = 'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY';
 
 /** `code` is that of the system, and `Code` that of the provider. */
 interface SdkError extends Error {
@@ -54,19 +55,25 @@ export function s3Requests(url: string, bucket: string, options: TargetOptions):
 }
 
 function explain(error: unknown, bucket: string): readonly [BackupError['code'], string] {
-  const { name, code, Code, $metadata } = error as SdkError;
+  const { name, code, $metadata } = error as SdkError;
   const status = $metadata?.httpStatusCode ?? 0;
   const message = errorMessage(error) || (code ?? name);
-  const keys = 'AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY';
   if (name === 'NoSuchBucket') {
     return ['INVALID_ARGUMENT', `the bucket ${bucket} does not exist; check its name and the endpoint, or create it`];
   }
   if (name === 'CredentialsProviderError') {
-    return ['PERMISSION_DENIED', `no credentials were found (${message}); set ${keys}, AWS_PROFILE, or a role`];
+    return ['PERMISSION_DENIED', `no credentials were found (${message}); set ${KEYS}, AWS_PROFILE, or a role`];
   }
   if (message === 'Region is missing') return ['INVALID_ARGUMENT', 'no region is set; add ?region= or set AWS_REGION'];
   if (name === 'RequestTimeTooSkewed') return ['UNAVAILABLE', "this machine's clock differs from the provider's"];
-  if (status < 300) return ['UNAVAILABLE', message];
+  return status < 300 ? ['UNAVAILABLE', message] : explainAnswer(error as SdkError, status, message);
+}
+
+function explainAnswer(
+  { name, Code }: SdkError,
+  status: number,
+  message: string,
+): readonly [BackupError['code'], string] {
   // The SDK keeps the provider's code. Without one, its message is about parsing the answer.
   const answer =
     Code === undefined
@@ -77,7 +84,7 @@ function explain(error: unknown, bucket: string): readonly [BackupError['code'],
     return ['PERMISSION_DENIED', `the object is in cold storage: ${answer}; ${advice}`];
   }
   if (WRONG_KEYS.test(name)) {
-    return ['PERMISSION_DENIED', `the credentials were refused: ${answer}; check ${keys} or the role`];
+    return ['PERMISSION_DENIED', `the credentials were refused: ${answer}; check ${KEYS} or the role`];
   }
   if ([401, 403, 407].includes(status)) {
     const rights = /\bkms\b/i.test(message) ? "use the bucket's KMS key" : 'list, get, put and delete objects';

@@ -2,7 +2,7 @@
  * Slots of a cluster. A slot is a StatefulSet, its pod, its volume claim and the process that
  * answers there, joined by member name. Each part can be missing.
  */
-import { describeStuck } from '../../src/domain/member/stuck.ts';
+import { describeStuck } from '../../src/domain/stuck-member.ts';
 import { memberNumber } from '../resources/names.ts';
 import type { PodFlag } from '../resources/names.ts';
 import type { Answer, MemberAnswer, Observed, ObservedClaim, ObservedPod, ObservedStatefulSet } from './observed.ts';

@@ -9,7 +9,7 @@ import type { MemberInfo } from '../ports/cluster-admin.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { SILENT_CLUSTER } from '../telemetry/cluster-observer.ts';
 import { silentLogger } from '../telemetry/logger.ts';
-import type { MemberStart } from './attestation/attestation.ts';
+import type { MemberStart } from './rollback-detection/attestation.ts';
 import { ENDLESS_DISK } from './disk/member-disk.ts';
 import type { MemberDisk } from './disk/member-disk.ts';
 import { DEFAULT_DRIVER_SETTINGS } from './driver/settings.ts';

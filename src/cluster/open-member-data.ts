@@ -17,7 +17,7 @@ import { MemoryKeyValue } from '../storage/key-value/memory-key-value.ts';
 import { MemoryFileSystem } from '../storage/files/memory-file-system.ts';
 import type { RaftLogStore } from '../storage/log/raft-log/raft-log-store.ts';
 import type { Logger } from '../telemetry/logger.ts';
-import { PeerRecords } from './attestation/peer-records.ts';
+import { PeerRecords } from './rollback-detection/peer-records.ts';
 import type { Configuration } from './membership/configuration.ts';
 import { encodeConfiguration } from './membership/configuration.ts';
 import { CONFIGURATION_FILE, ConfigurationCopy } from './membership/configuration-copy.ts';

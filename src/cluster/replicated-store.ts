@@ -9,9 +9,9 @@
  */
 import type { DecisionFacts, DecisionNeed } from '../domain/append.ts';
 import { notLeader, notServing, StoreError } from '../domain/errors.ts';
-import type { StuckCause } from '../domain/member/stuck.ts';
+import type { StuckCause } from '../domain/stuck-member.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
-import { STUCK_CAUSES } from '../domain/member/stuck.ts';
+import { STUCK_CAUSES } from '../domain/stuck-member.ts';
 import { assert } from '../lib/assert.ts';
 import type { Clock } from '../lib/clock.ts';
 import { waitAtMost, withAnySignal, withDeadline } from '../lib/flow/deadline.ts';
@@ -27,12 +27,12 @@ import type { CommitOutcome, DecisionGrant, Store, StoreTail } from '../ports/st
 import { refuseErasure } from './checks/erasure-check.ts';
 import { knownMatch } from './membership/cluster-status.ts';
 import type { MemberReports } from './membership/member-report.ts';
-import type { PeerRecords } from './attestation/peer-records.ts';
+import type { PeerRecords } from './rollback-detection/peer-records.ts';
 import type { AppendRoom } from './disk/append-room.ts';
 import type { Leadership } from './leadership/leadership.ts';
 import type { Failure } from './driver/failure.ts';
 import { refusalAtLevel } from './membership/feature-support.ts';
-import type { ProgressWatch } from './progress/progress-watch.ts';
+import type { StuckDetector } from './stuck-detector.ts';
 import type { Quarantine } from './quarantine.ts';
 import type { RaftDriver } from './driver/raft-driver.ts';
 
@@ -53,7 +53,7 @@ export interface ReplicatedStoreParts {
   readonly featureLevel: number;
   readonly reclaimer: Pick<Reclaimer, 'gauges'>;
   readonly room: AppendRoom;
-  readonly progress: Pick<ProgressWatch, 'stuck' | 'lagMillis'>;
+  readonly progress: Pick<StuckDetector, 'stuck' | 'lagMillis'>;
   /** The core's limit on uncommitted entries, quoted in the OVERLOADED error. */
   readonly uncommittedBytesMax: number;
   /** How long a grant waits for a leader. */

@@ -155,7 +155,7 @@ export interface AdoptionService {
   adopt(offer: ClusterCredentials): Promise<void>;
 }
 
-/** Answers the attestations of other members; see src/cluster/attestation. */
+/** Answers the attestations of other members; see src/cluster/rollback-detection. */
 export interface AttestationService {
   /**
    * Takes the attestation of the member `from` and returns this member's own. Rejects with

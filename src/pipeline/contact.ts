@@ -3,7 +3,7 @@
  * the state depends on how long this member has known no leader, and on whether it is stuck.
  */
 import { StoreError } from '../domain/errors.ts';
-import { describeStuck } from '../domain/member/stuck.ts';
+import { describeStuck } from '../domain/stuck-member.ts';
 
 /**
  * - `in-touch`: a leader is known, or an election may still be going on.

@@ -1,7 +1,7 @@
 /**
  * The store port: what the pipeline needs from storage, independent of the engine. Implementations:
  * a Raft log with the state in RocksDB (`src/cluster`), and a CQL database
- * (`src/storage/cql/node`). Neither this file nor the layers above it may assume RocksDB or Raft.
+ * (`src/storage/cql/server`). Neither this file nor the layers above it may assume RocksDB or Raft.
  *
  * The pipeline always works in the same way. It loads the facts for a decision, decides (a pure
  * function) and commits the decided group. After a commit that ends with `lost-race`, it loads and

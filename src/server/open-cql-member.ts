@@ -1,7 +1,7 @@
 /**
  * Opens the node that a server runs over a CQL database.
  */
-import { openCqlNode } from '../storage/cql/node/open-cql-node.ts';
+import { openCqlNode } from '../storage/cql/server/open-cql-node.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { clientAddressOf } from '../config/advertised.ts';
 import type { Settings } from '../config/settings.ts';

@@ -4,7 +4,7 @@
  * unready, because clients need not go elsewhere then. The callers report the result to gRPC health
  * checks and /readyz.
  */
-import { describeStuck } from '../domain/member/stuck.ts';
+import { describeStuck } from '../domain/stuck-member.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import { counted } from '../lib/text/quantities.ts';

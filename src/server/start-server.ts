@@ -38,7 +38,7 @@ import { createProjectionMetrics } from '../telemetry/metrics/projection-metrics
 import { createSubscriptionMetrics } from '../telemetry/metrics/subscription-metrics.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure, listenFailure } from '../exit/failure.ts';
-import { keepIdleTime } from './resources/idle-time.ts';
+import { keepIdleTime } from './clock/idle-time.ts';
 import { LeaderLabel, priorityOf } from './kubernetes/leader-label.ts';
 import { PodApi } from './kubernetes/pod-api.ts';
 import { apiServerAddress } from './kubernetes/service-account.ts';

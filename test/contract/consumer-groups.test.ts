@@ -1,5 +1,5 @@
 // Runs the contract of consumer groups on every store.
-import { openCqlStore } from '../../src/storage/cql/node/open-cql-store.ts';
+import { openCqlStore } from '../../src/storage/cql/server/open-cql-store.ts';
 import { EventState } from '../../src/storage/state/event-state.ts';
 import { MemoryStore } from '../support/store/memory-store.ts';
 import { openState } from '../../src/storage/rocks/open-state.ts';

@@ -12,7 +12,7 @@ import { SegmentLog } from '../../src/storage/log/segment-log/segment-log.ts';
 import { compactRanges, PIECE_BYTES_MAX } from '../../src/storage/reclaim/compact-ranges.ts';
 import { PagePass } from '../../src/storage/reclaim/page-pass.ts';
 import { writeRewrite } from '../../src/storage/reclaim/rewrite-pages.ts';
-import { localIndexStore } from '../../src/storage/state/indexes/local-index-store.ts';
+import { localIndexStore } from '../../src/storage/indexes/local-index-store.ts';
 import { indexBlockKey, pageKey, positionOfKey } from '../../src/storage/state/keys.ts';
 import type { KeyRange } from '../../src/storage/state/keys.ts';
 import { proveSameHistory } from '../../src/transfer/backup/same-history.ts';

@@ -6,7 +6,7 @@ import type { NewEvent } from '../../src/client/index.ts';
 import { copyStore } from '../../src/transfer/copy/copy-store.ts';
 import { openCqlTarget } from '../../src/transfer/copy/cql-target.ts';
 import { openDirectorySource } from '../../src/transfer/copy/directory-source.ts';
-import { openCqlStore } from '../../src/storage/cql/node/open-cql-store.ts';
+import { openCqlStore } from '../../src/storage/cql/server/open-cql-store.ts';
 import { memoryTables } from '../support/cql/memory-tables.ts';
 import { ManualClock } from '../support/manual-clock.ts';
 import { freePorts } from '../support/processes/free-ports.ts';

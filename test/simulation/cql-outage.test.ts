@@ -1,6 +1,6 @@
 // Nodes over a CQL database that stops answering, in whole or in part. Runs on virtual time.
 import { expect, it } from 'vitest';
-import { openCqlNode } from '../../src/storage/cql/node/open-cql-node.ts';
+import { openCqlNode } from '../../src/storage/cql/server/open-cql-node.ts';
 import { delay } from '../../src/lib/clock.ts';
 import type { Clock } from '../../src/lib/clock.ts';
 import { createPipeline } from '../../src/pipeline/create-pipeline.ts';

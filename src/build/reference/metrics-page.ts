@@ -13,7 +13,7 @@ import { OperatorMetrics } from '../../../operator/operator-metrics.ts';
 import { loadSettings } from '../../config/load-settings.ts';
 import { keepProcessAlive, systemClock } from '../../lib/clock.ts';
 import { startServer } from '../../server/start-server.ts';
-import type { CqlGauge } from '../../storage/cql/node/cql-store.ts';
+import type { CqlGauge } from '../../storage/cql/server/cql-store.ts';
 import { silentLogger } from '../../telemetry/logger.ts';
 import { ROOT } from '../checkout.ts';
 import { code, page, plain } from './markdown.ts';

@@ -5,7 +5,7 @@
  */
 import type { ArchiveState, ClusterMember, ClusterState, Moments } from '../../client/index.ts';
 import { describeRisks, UNSYNCED } from '../../config/exposure.ts';
-import { describeStuck } from '../../domain/member/stuck.ts';
+import { describeStuck } from '../../domain/stuck-member.ts';
 import { grouped, renderTable } from '../table.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { printable } from '../../lib/text/printable.ts';

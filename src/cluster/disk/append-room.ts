@@ -12,7 +12,7 @@ import { diskFull } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { DiskLevel, DiskReport } from '../../ports/member-health.ts';
 import type { ConfState } from '../../raft/messages.ts';
-import { isMajority } from '../attestation/judge-start.ts';
+import { isMajority } from '../rollback-detection/judge-start.ts';
 import type { MemberReport, MemberReports } from '../membership/member-report.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { ROOM_AGAIN, WRITE_AMPLIFICATION } from './disk-limits.ts';

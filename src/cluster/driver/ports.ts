@@ -7,8 +7,8 @@ import type { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts'
 import type { ClusterObserver } from '../../telemetry/cluster-observer.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { MemberReports } from '../membership/member-report.ts';
-import type { PeerRecords } from '../attestation/peer-records.ts';
-import type { VotePermission } from '../attestation/vote-permission.ts';
+import type { PeerRecords } from '../rollback-detection/peer-records.ts';
+import type { VotePermission } from '../rollback-detection/vote-permission.ts';
 import type { MemberDisk } from '../disk/member-disk.ts';
 import type { Configuration } from '../membership/configuration.ts';
 import type { Quarantine } from '../quarantine.ts';

@@ -7,8 +7,8 @@ import { DEFAULT_ERASURE_BYTES_MAX } from '../../domain/removal/erasure-limit.ts
 import { assert } from '../../lib/assert.ts';
 import { MiB } from '../../lib/sizes.ts';
 import type { RaftConfig } from '../../raft/config.ts';
-import { RUN_SHAPE } from '../../storage/indexing/index-builder.ts';
-import type { RunShape } from '../../storage/indexing/index-builder.ts';
+import { RUN_SHAPE } from '../../storage/indexes/index-builder.ts';
+import type { RunShape } from '../../storage/indexes/index-builder.ts';
 import { DEFAULT_RECLAIM_RATE } from '../../storage/reclaim/reclaimer.ts';
 
 export interface DriverSettings {
@@ -60,7 +60,7 @@ export interface DriverSettings {
   readonly leaderWaitTimeouts: number;
   /**
    * How long a member waits after its start for voters that do not answer, in election timeouts.
-   * Then it takes part without them; see ../attestation/README.md.
+   * Then it takes part without them; see ../rollback-detection/README.md.
    */
   readonly absentVoterTimeouts: number;
   /** The member's priority for leadership at its start; see ../leadership/handover.ts. */

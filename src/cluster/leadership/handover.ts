@@ -9,12 +9,12 @@
 import { errorMessage } from '../../lib/error-message.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { isBug } from '../../telemetry/keep-trying.ts';
-import type { Attester } from '../attestation/attester.ts';
+import type { Attester } from '../rollback-detection/attester.ts';
 import type { DriverParts } from '../driver/ports.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { clusterStatus } from '../membership/cluster-status.ts';
-import { SLOWER_FACTOR } from '../progress/progress-watch.ts';
-import type { ProgressWatch } from '../progress/progress-watch.ts';
+import { SLOWER_FACTOR } from '../stuck-detector.ts';
+import type { StuckDetector } from '../stuck-detector.ts';
 import type { Leadership } from './leadership.ts';
 import { betterConnected, isFitToLead } from './successor.ts';
 import { transferLeadershipTo } from './transfer.ts';
@@ -34,7 +34,7 @@ const FORGIVEN_TIMEOUTS = 1_800;
 export interface HandoverParts extends Pick<DriverParts, 'reports' | 'quarantine' | 'clock' | 'logger' | 'failure'> {
   readonly driver: RaftDriver;
   readonly leadership: Leadership;
-  readonly progress: ProgressWatch;
+  readonly progress: StuckDetector;
   readonly attester: Pick<Attester, 'refresh' | 'hurry'>;
   readonly signal: AbortSignal;
 }

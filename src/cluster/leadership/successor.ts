@@ -1,8 +1,8 @@
 /**
  * Ranks the voters that could lead next, by what they report about themselves. Pure.
  */
-import { isMajority } from '../attestation/judge-start.ts';
-import type { Voters } from '../attestation/told-voters.ts';
+import { isMajority } from '../rollback-detection/judge-start.ts';
+import type { Voters } from '../rollback-detection/told-voters.ts';
 import type { MemberReport, MemberReports } from '../membership/member-report.ts';
 
 /** The lowest priority. A member that is stopping has it, so that no leader hands over to it. */

@@ -4,9 +4,9 @@
  *
  * Invariant: the text has no secrets, because /readyz shows it without authentication.
  */
-import { isMajority } from '../attestation/judge-start.ts';
-import type { MemberContacts } from '../attestation/member-contacts.ts';
-import type { VotePermission } from '../attestation/vote-permission.ts';
+import { isMajority } from '../rollback-detection/judge-start.ts';
+import type { MemberContacts } from '../rollback-detection/member-contacts.ts';
+import type { VotePermission } from '../rollback-detection/vote-permission.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { Discovery } from '../membership/joining/discovery.ts';
 import type { MemberReports } from '../membership/member-report.ts';

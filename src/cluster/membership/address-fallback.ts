@@ -7,7 +7,7 @@
  * member that knows a leader keeps its address.
  */
 import type { Logger } from '../../telemetry/logger.ts';
-import type { MemberContacts } from '../attestation/member-contacts.ts';
+import type { MemberContacts } from '../rollback-detection/member-contacts.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import type { MemberAddresses } from '../member-options.ts';
 import type { Discovery } from './joining/discovery.ts';

@@ -9,7 +9,7 @@
 import { notServing } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
 import { memberOutdated } from '../../domain/feature-level.ts';
-import type { PeerRecords } from '../attestation/peer-records.ts';
+import type { PeerRecords } from '../rollback-detection/peer-records.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { memberIds } from './configuration.ts';
 

@@ -46,7 +46,7 @@ export const MEMBER_REPORT = {
   keyStep: z.int().nonnegative().optional(),
   /** Why the member is stuck; see `STUCK_CAUSES`. Null: it is not. */
   stuck: z.string().max(64).nullable().default(null),
-  /** See `ProgressWatch.storageLagMillis`. */
+  /** See `StuckDetector.storageLagMillis`. */
   storageLagMillis: z.int().nonnegative().default(0),
   /** See `MemberContacts.reached`. */
   reached: z.array(z.int().nonnegative()).default([]),

@@ -8,16 +8,16 @@
  */
 import { membershipRefused, notLeader } from '../../domain/errors.ts';
 import { watchStatus } from '../../ports/watch-status.ts';
-import type { Attester } from '../attestation/attester.ts';
+import type { Attester } from '../rollback-detection/attester.ts';
 import { beyondEnd } from '../../domain/beyond-end.ts';
 import { assert } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { ConfChangeType } from '../../raft/conf-change/conf-change.ts';
-import type { PeerRecords } from '../attestation/peer-records.ts';
+import type { PeerRecords } from '../rollback-detection/peer-records.ts';
 import type { Handover } from '../leadership/handover.ts';
 import { transferLeadershipTo } from '../leadership/transfer.ts';
-import type { ProgressWatch } from '../progress/progress-watch.ts';
+import type { StuckDetector } from '../stuck-detector.ts';
 import type { Bootstrap } from './joining/bootstrap.ts';
 import type {
   ClusterAdmin,
@@ -52,7 +52,7 @@ export interface RaftAdminParts extends StatusParts {
   /** What this member can apply. */
   readonly featureLevel: number;
   readonly leadership: Leadership;
-  readonly progress: Pick<ProgressWatch, 'stuck' | 'lagMillis'>;
+  readonly progress: Pick<StuckDetector, 'stuck' | 'lagMillis'>;
   readonly handover: Pick<Handover, 'priority'>;
   readonly clock: Clock;
   readonly discovery: Discovery;

@@ -1,5 +1,5 @@
 /**
- * Verifies the indexes of `../state/indexes`. It indexes all events again, and compares a sum over
+ * Verifies the indexes of `../indexes`. It indexes all events again, and compares a sum over
  * their entries with the same sum over each stored run. It needs two bits for each event, where
  * events were removed.
  *
@@ -13,13 +13,13 @@ import { hashNumbers } from '../../record/event-id-hash.ts';
 import { ForgottenPositions } from '../reclaim/forgotten-positions.ts';
 import { noteReclaimed, noteWithoutContent } from '../reclaim/index-removal.ts';
 import type { Positions } from '../reclaim/index-removal.ts';
-import type { Entries } from '../state/indexes/entries.ts';
-import { readManifest } from '../state/indexes/index-store.ts';
-import type { IndexReader, Run } from '../state/indexes/index-store.ts';
-import { pagesFrom } from '../state/indexes/page-feed.ts';
-import { leavesOf, RunWriter } from '../state/indexes/run-blocks.ts';
-import { isOfContent } from '../state/indexes/value-hashes.ts';
-import { ValueIndex } from '../state/indexes/value-index.ts';
+import type { Entries } from '../indexes/entries.ts';
+import { readManifest } from '../indexes/index-store.ts';
+import type { IndexReader, Run } from '../indexes/index-store.ts';
+import { pagesFrom } from '../indexes/page-feed.ts';
+import { leavesOf, RunWriter } from '../indexes/run-blocks.ts';
+import { isOfContent } from '../indexes/value-hashes.ts';
+import { ValueIndex } from '../indexes/value-index.ts';
 import type { StateView } from '../state/state-view.ts';
 import type { ProblemList } from './problem-list.ts';
 

@@ -4,8 +4,8 @@
  */
 import { readIdsKeptFrom } from '../state/forgotten-records.ts';
 import { readHeads } from '../state/state-view.ts';
-import type { IndexReader } from '../state/indexes/index-store.ts';
-import { localIndexStore } from '../state/indexes/local-index-store.ts';
+import type { IndexReader } from '../indexes/index-store.ts';
+import { localIndexStore } from '../indexes/local-index-store.ts';
 import { readMeta } from '../state/state-meta.ts';
 import { Retentions } from '../state/retentions.ts';
 import type { StateView } from '../state/state-view.ts';

@@ -1,5 +1,5 @@
 /**
- * Keeps the indexes of `../state/indexes` in the table of the state. The leader builds them, and
+ * Keeps the indexes of `../indexes` in the table of the state. The leader builds them, and
  * all servers read them. Layout: src/storage/cql/FORMAT.md.
  *
  * Invariants: the stamps of a term are above those of all earlier terms, so a deleted run stays
@@ -10,7 +10,7 @@ import { notServing } from '../../domain/errors.ts';
 import { FIRST_LEVEL, LEVEL_0_4 } from '../../domain/feature-level.ts';
 import { writeU32, writeU64 } from '../../lib/big-endian.ts';
 import { delay } from '../../lib/clock.ts';
-import type { IndexReader, IndexStore } from '../state/indexes/index-store.ts';
+import type { IndexReader, IndexStore } from '../indexes/index-store.ts';
 import type { NodeRecord } from './control-table.ts';
 import { START_LOOKS } from './removal/older-servers.ts';
 import type { OlderServersParts } from './removal/older-servers.ts';

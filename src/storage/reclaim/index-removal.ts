@@ -1,5 +1,5 @@
 /**
- * Finds the events whose entries must leave the indexes (`../indexing`). Entries are removed by
+ * Finds the events whose entries must leave the indexes (`../indexes`). Entries are removed by
  * their positions, so the pages are rewritten first, and a repetition does not need the erased
  * values.
  */

@@ -24,7 +24,7 @@ import { corruption } from '../../record/corruption.ts';
 import { BatchingReader } from '../key-value/batching-reader.ts';
 import type { KeyValue, KeyValueReader } from '../key-value/key-value.ts';
 import { LimitedReader } from '../key-value/limited-reader.ts';
-import { localIndexStore } from './indexes/local-index-store.ts';
+import { localIndexStore } from '../indexes/local-index-store.ts';
 import { kindRange, metaKeys, retentionKey } from './keys.ts';
 import { recordsIn } from '../../record/removed-records.ts';
 import type { PageItem } from '../../record/removed-records.ts';

@@ -3,7 +3,7 @@
  * whose pod is gone.
  */
 import { Gauge } from 'prom-client';
-import { STUCK_CAUSES } from '../../domain/member/stuck.ts';
+import { STUCK_CAUSES } from '../../domain/stuck-member.ts';
 import { METRIC_PREFIX } from './metrics-registry.ts';
 import type { MetricsRegistry } from './metrics-registry.ts';
 

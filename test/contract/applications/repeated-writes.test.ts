@@ -7,7 +7,7 @@ import type { GraveyarClient, NewEvent, TransactionOptions } from '../../../src/
 import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { Store } from '../../../src/ports/store.ts';
-import { openCqlStore } from '../../../src/storage/cql/node/open-cql-store.ts';
+import { openCqlStore } from '../../../src/storage/cql/server/open-cql-store.ts';
 import type { StreamsClient } from '../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
 import { account, moved } from '../../support/client/accounts.ts';
 import type { Moved } from '../../support/client/accounts.ts';

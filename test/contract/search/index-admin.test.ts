@@ -11,7 +11,7 @@ import type { Clock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { IndexCatalog } from '../../../src/pipeline/system/index-catalog.ts';
 import type { Store } from '../../../src/ports/store.ts';
-import { openCqlNode } from '../../../src/storage/cql/node/open-cql-node.ts';
+import { openCqlNode } from '../../../src/storage/cql/server/open-cql-node.ts';
 import { createIndexMetrics } from '../../../src/telemetry/metrics/index-metrics.ts';
 import { MetricsRegistry } from '../../../src/telemetry/metrics/metrics-registry.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';

@@ -1,6 +1,6 @@
 // Runs the store contract on the store over a CQL database, with the database in memory.
-import { openCqlStore } from '../../../src/storage/cql/node/open-cql-store.ts';
-import type { CqlStore } from '../../../src/storage/cql/node/cql-store.ts';
+import { openCqlStore } from '../../../src/storage/cql/server/open-cql-store.ts';
+import type { CqlStore } from '../../../src/storage/cql/server/cql-store.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';
 import { storeContract } from './store.contract.ts';
 

@@ -6,7 +6,7 @@ import { APPEND_MILLIS } from '../../../src/jobs/archive/archive-feed.ts';
 import { ArchiveWatch } from '../../../src/jobs/archive/archive-watch.ts';
 import { delay, systemClock } from '../../../src/lib/clock.ts';
 import { storeTime } from '../../../src/pipeline/store-time.ts';
-import { openCqlNode } from '../../../src/storage/cql/node/open-cql-node.ts';
+import { openCqlNode } from '../../../src/storage/cql/server/open-cql-node.ts';
 import { readArchiveCheckpoint } from '../../../src/storage/reclaim/read-archive-checkpoint.ts';
 import { appendRecords } from '../../../src/transfer/backup/append-records.ts';
 import { gapsOf, resolveMoment } from '../../../src/transfer/backup/moments.ts';

@@ -1,7 +1,7 @@
 // Indexed reads equal a scan during builds, removals, erasures, restarts, failovers and snapshots.
 import { randomInt } from 'node:crypto';
 import { expect, it, vi } from 'vitest';
-import { RunSearch } from '../../../src/storage/state/indexes/run-search.ts';
+import { RunSearch } from '../../../src/storage/indexes/run-search.ts';
 import { runIndexedReads, steppingNode } from '../../support/indexes/index-runs.ts';
 import { cqlNodes, raftMembers } from '../../support/pipeline/load-subjects.ts';
 import { runs } from '../../support/runs.ts';

@@ -1,6 +1,6 @@
 // Server projections on both engines, through changes of the leader, a reset and removals.
 import { expect, it, onTestFinished } from 'vitest';
-import { openCqlStore } from '../../../src/storage/cql/node/open-cql-store.ts';
+import { openCqlStore } from '../../../src/storage/cql/server/open-cql-store.ts';
 import type { GroupsSubject } from '../../contract/consumer-groups.contract.ts';
 import { clusterOfThree, singleServer } from '../../support/consumer-groups/groups-subjects.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';

@@ -8,7 +8,7 @@ import type { KeyspaceReport } from '../../../src/storage/cql/check/check-keyspa
 import type { CqlTables } from '../../../src/storage/cql/control-table.ts';
 import { KeyWriter } from '../../../src/storage/cql/keys/key-writer.ts';
 import { idTreeOf } from '../../../src/storage/cql/keys/layout.ts';
-import type { CqlStore } from '../../../src/storage/cql/node/cql-store.ts';
+import type { CqlStore } from '../../../src/storage/cql/server/cql-store.ts';
 import { writeProgress } from '../../../src/storage/cql/progress.ts';
 import type { Ask } from '../../../src/storage/cql/until-answered.ts';
 import * as keys from '../../../src/storage/state/keys.ts';

@@ -5,9 +5,9 @@
  * Invariant: a killed process does nothing more, except for calls that are on the way to the
  * database.
  */
-import { CqlAdmin } from '../../../src/storage/cql/node/cql-admin.ts';
-import type { CqlStore } from '../../../src/storage/cql/node/cql-store.ts';
-import { openCqlStore } from '../../../src/storage/cql/node/open-cql-store.ts';
+import { CqlAdmin } from '../../../src/storage/cql/server/cql-admin.ts';
+import type { CqlStore } from '../../../src/storage/cql/server/cql-store.ts';
+import { openCqlStore } from '../../../src/storage/cql/server/open-cql-store.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';

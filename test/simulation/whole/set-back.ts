@@ -6,7 +6,7 @@
  *
  * Causes only losses that Raft survives. Until it has caught up, a member that was set back counts
  * as one without a disk. Its copy is never older than the current set of voters, because no store
- * could detect that (src/cluster/attestation/README.md).
+ * could detect that (src/cluster/rollback-detection/README.md).
  */
 import type { SeededRandom } from '../../support/seeded-random.ts';
 import { Violation } from '../virtual/violation.ts';

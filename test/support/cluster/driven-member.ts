@@ -3,8 +3,8 @@
  * the disk. `events` records what the driver does, in order.
  */
 import { MemberReports } from '../../../src/cluster/membership/member-report.ts';
-import { PeerRecords } from '../../../src/cluster/attestation/peer-records.ts';
-import { VotePermission } from '../../../src/cluster/attestation/vote-permission.ts';
+import { PeerRecords } from '../../../src/cluster/rollback-detection/peer-records.ts';
+import { VotePermission } from '../../../src/cluster/rollback-detection/vote-permission.ts';
 import { RaftDriver } from '../../../src/cluster/driver/raft-driver.ts';
 import { Failure } from '../../../src/cluster/driver/failure.ts';
 import { DEFAULT_DRIVER_SETTINGS } from '../../../src/cluster/driver/settings.ts';

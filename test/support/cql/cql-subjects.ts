@@ -1,9 +1,9 @@
 /**
  * Stores over the tables of a CQL database, as the subjects of the contract suites.
  */
-import type { CqlStore } from '../../../src/storage/cql/node/cql-store.ts';
-import { openCqlStore } from '../../../src/storage/cql/node/open-cql-store.ts';
-import type { CqlStoreOptions } from '../../../src/storage/cql/node/open-cql-store.ts';
+import type { CqlStore } from '../../../src/storage/cql/server/cql-store.ts';
+import { openCqlStore } from '../../../src/storage/cql/server/open-cql-store.ts';
+import type { CqlStoreOptions } from '../../../src/storage/cql/server/open-cql-store.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';

@@ -12,7 +12,7 @@ import type { AllRead } from '../../../src/pipeline/event-pipeline.ts';
 import { INLINE_PAGE_BYTES } from '../../../src/record/page.ts';
 import { checkState } from '../../../src/storage/check/check-state.ts';
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
-import { VALUES_MAX } from '../../../src/storage/state/indexes/value-hashes.ts';
+import { VALUES_MAX } from '../../../src/storage/indexes/value-hashes.ts';
 import { ReadResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import type { RecordedEvent } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { eventId, proposed } from '../events.ts';

@@ -5,12 +5,12 @@ import { INDEXES_EVENT_TYPE, INDEXES_STREAM } from '../../../src/domain/query/in
 import type { IndexChoices, IndexDefinition } from '../../../src/domain/query/index-definition.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
-import { IndexBuilder } from '../../../src/storage/indexing/index-builder.ts';
-import type { IndexBuilderParts, RunShape } from '../../../src/storage/indexing/index-builder.ts';
+import { IndexBuilder } from '../../../src/storage/indexes/index-builder.ts';
+import type { IndexBuilderParts, RunShape } from '../../../src/storage/indexes/index-builder.ts';
 import type { KeyValue } from '../../../src/storage/key-value/key-value.ts';
 import { Reclaimer } from '../../../src/storage/reclaim/reclaimer.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
-import { localIndexStore } from '../../../src/storage/state/indexes/local-index-store.ts';
+import { localIndexStore } from '../../../src/storage/indexes/local-index-store.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { ANY, proposed, transaction } from '../events.ts';
 import { MemoryStore } from '../store/memory-store.ts';

@@ -18,7 +18,7 @@ import type { Beginning } from '../../member-options.ts';
 import type { DiscoveryService, Introduced, Peer, Transport, TransportSelf } from '../../transport.ts';
 import { ANSWER_MILLIS } from '../../transport.ts';
 import type { Adoption } from './adoption.ts';
-import type { MemberStart } from '../../attestation/attestation.ts';
+import type { MemberStart } from '../../rollback-detection/attestation.ts';
 import { memberIds } from '../configuration.ts';
 import type { Introduction } from '../member.ts';
 

@@ -8,7 +8,7 @@
 import { membershipRefused } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { ConfChangeType } from '../../../raft/conf-change/conf-change.ts';
-import type { PeerRecords } from '../../attestation/peer-records.ts';
+import type { PeerRecords } from '../../rollback-detection/peer-records.ts';
 import type { InvitationToken, MemberInfo } from '../../../ports/cluster-admin.ts';
 import type { RaftDriver } from '../../driver/raft-driver.ts';
 import type { Leadership } from '../../leadership/leadership.ts';

@@ -23,7 +23,7 @@ import { cqlIndexReader } from '../index-tables.ts';
 import { newestTail } from '../log/buckets.ts';
 import { readGroups } from '../log/log-groups.ts';
 import { LogPages } from '../log/log-pages.ts';
-import { SHAPE } from '../node/leader-term.ts';
+import { SHAPE } from '../server/leader-term.ts';
 import { readProgress } from '../progress.ts';
 import { readErased } from '../removal/notes.ts';
 import type { Ask } from '../until-answered.ts';

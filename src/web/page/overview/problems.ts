@@ -2,7 +2,7 @@
  * What is wrong with a store, in plain words, and what to do about it. Pure, and independent of the
  * DOM.
  */
-import { describeStuck } from '../../../domain/member/stuck.ts';
+import { describeStuck } from '../../../domain/stuck-member.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import type { Command } from '../core/command.ts';
 import { age, size } from '../core/format.ts';

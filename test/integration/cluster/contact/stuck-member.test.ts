@@ -1,8 +1,8 @@
 // A member that cannot keep up says so and lets its clients go. Slowness of all members does not.
 import { describe, expect, it } from 'vitest';
-import { HUNG_MILLIS, RELAPSE_MILLIS, STUCK_MILLIS } from '../../../../src/cluster/progress/progress-watch.ts';
-import { STUCK_CAUSES } from '../../../../src/domain/member/stuck.ts';
-import type { StuckCause } from '../../../../src/domain/member/stuck.ts';
+import { HUNG_MILLIS, RELAPSE_MILLIS, STUCK_MILLIS } from '../../../../src/cluster/stuck-detector.ts';
+import { STUCK_CAUSES } from '../../../../src/domain/stuck-member.ts';
+import type { StuckCause } from '../../../../src/domain/stuck-member.ts';
 import { MessageType } from '../../../../src/raft/messages.ts';
 import { SIGNAL, startTimedCluster } from '../../../support/cluster/timed-cluster.ts';
 import type { TimedMember } from '../../../support/cluster/timed-cluster.ts';

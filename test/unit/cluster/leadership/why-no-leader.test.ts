@@ -1,6 +1,6 @@
 // The causes that a member gives for knowing no leader.
 import { expect, it } from 'vitest';
-import { MemberContacts } from '../../../../src/cluster/attestation/member-contacts.ts';
+import { MemberContacts } from '../../../../src/cluster/rollback-detection/member-contacts.ts';
 import { whyNoLeader } from '../../../../src/cluster/leadership/why-no-leader.ts';
 import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configuration.ts';
 import { MemberReports } from '../../../../src/cluster/membership/member-report.ts';

@@ -1,6 +1,6 @@
 // When a member gives up its address in --initial-members, and when it returns to it.
 import { expect, it } from 'vitest';
-import { MemberContacts, ROUND_MILLIS } from '../../../../src/cluster/attestation/member-contacts.ts';
+import { MemberContacts, ROUND_MILLIS } from '../../../../src/cluster/rollback-detection/member-contacts.ts';
 import { useAddressFallback } from '../../../../src/cluster/membership/address-fallback.ts';
 import { NO_CONFIGURATION } from '../../../../src/cluster/membership/configuration.ts';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';

@@ -1,6 +1,6 @@
 // A stuck member keeps its pod, its vote and its volume, and the status names the cause.
 import { describe, expect, it } from 'vitest';
-import { STUCK_CAUSES } from '../../../../../src/domain/member/stuck.ts';
+import { STUCK_CAUSES } from '../../../../../src/domain/stuck-member.ts';
 import { member, planned, stepOf, three } from '../../../../simulation/operator/plan-rows.ts';
 import type { Scene } from '../../../../simulation/operator/scene.ts';
 

@@ -1,0 +1,219 @@
+/**
+ * Finds out whether this member is stuck: it cannot keep up with a cluster that goes on without it.
+ * It keeps probing as a linearizable read does: it asks for the commit index, and waits until that
+ * is applied. So any fault between the leader and this member's state shows, whatever its kind.
+ *
+ * Invariants: a member is measured against its leader's storage, so slowness that all members share
+ * makes none stuck. Time counts in ticks, so a pause of this process does not. No vote and no
+ * commit depends on the result.
+ */
+import { isStoreError } from '../domain/errors.ts';
+import type { StuckCause } from '../domain/stuck-member.ts';
+import type { DriverParts } from './driver/ports.ts';
+import type { RaftDriver } from './driver/raft-driver.ts';
+
+/** A member is stuck after so many election timeouts, but not before {@link STUCK_MILLIS}. */
+const STUCK_TIMEOUTS = 4;
+export const STUCK_MILLIS = 4_000;
+/** Storage is at fault only if it takes this many times as long as that of another member. */
+export const SLOWER_FACTOR = 4;
+/** One operation that takes this long hangs, however slow the other members are. */
+export const HUNG_MILLIS = 60_000;
+/** A wait that is over counts as at most this long. */
+const REMEMBERED_MILLIS = HUNG_MILLIS / SLOWER_FACTOR;
+const PROBE_MILLIS = 500;
+/** After each relapse, a member must keep up for this much longer before it serves again. */
+export const RELAPSE_MILLIS = 5_000;
+const RELAPSES_MAX = 6;
+/** Relapses are forgotten when the member has served for this long. */
+const FORGIVEN_MILLIS = 60_000;
+
+export interface StuckDetectorParts extends Pick<
+  DriverParts,
+  'settings' | 'clock' | 'reports' | 'quarantine' | 'disk' | 'failure'
+> {
+  readonly driver: RaftDriver;
+  /** Has the members exchange their reports now. */
+  readonly hurry: () => void;
+  /** Called when {@link StuckDetector.stuck} has changed. */
+  readonly changed: () => void;
+  readonly signal: AbortSignal;
+}
+
+interface Probe {
+  readonly startedAt: number;
+  /** The index to apply. Null: the leader has not answered yet. */
+  index: number | null;
+  millis: number;
+  /** The part of `millis` in which all entries were here, and waited only for the storage. */
+  storageMillis: number;
+}
+
+export class StuckDetector {
+  readonly #parts: StuckDetectorParts;
+  readonly #limitMillis: number;
+  #stuck: StuckCause | null = null;
+  #probe: Probe | null = null;
+  /** The newest finished probe. Before the first, it has no index. */
+  #finished: Probe;
+  #ledTerm = 0;
+  #tickedAt = -Infinity;
+  #stalledMillis = 0;
+  #storageLagMillis = 0;
+  /** The highest storage lag that the leader has reported since this member began to wait. */
+  #leaderLagMillis = 0;
+  #hurriedAt = -Infinity;
+  #calmMillis = 0;
+  #relapses = 0;
+  #recoveredAt = -Infinity;
+
+  constructor(parts: StuckDetectorParts) {
+    this.#parts = parts;
+    this.#limitMillis = Math.max(STUCK_MILLIS, STUCK_TIMEOUTS * parts.driver.electionMillis);
+    this.#finished = { startedAt: this.#now, index: null, millis: 0, storageMillis: 0 };
+  }
+
+  /** Why this member is stuck, or null if it is not. */
+  get stuck(): StuckCause | null {
+    return this.#stuck;
+  }
+
+  /** How long the oldest operation of the log or the state has been waiting. */
+  get stalledMillis(): number {
+    return this.#stalledMillis;
+  }
+
+  /** How long the storage has lately kept this member waiting. It fades after each wait. */
+  get storageLagMillis(): number {
+    return Math.round(this.#storageLagMillis);
+  }
+
+  /** The state has everything that was committed this long ago. */
+  get lagMillis(): number {
+    const { driver, clock } = this.#parts;
+    const { startedAt, index } = this.#finished;
+    // Until a probe has finished, only the newest event tells how long this member has been away.
+    const newest = index === null && !driver.leading ? driver.applier.newestEventAt : null;
+    return Math.max(this.#now - startedAt, newest === null ? 0 : (clock.nowMicros() - newest) / 1000);
+  }
+
+  /** To be called with each tick. */
+  tick(): void {
+    const { driver, settings, quarantine, reports } = this.#parts;
+    // These members have their own reasons not to serve.
+    if (quarantine.reason !== null || (driver.configuration.clusterId === null && driver.leaderId === 0)) {
+      this.#become(null);
+      return;
+    }
+    const { tickMillis } = settings;
+    // Ticks that come together make up for a busy event loop, which is no fault of the storage.
+    if (this.#now - this.#tickedAt < tickMillis / 10) return;
+    this.#tickedAt = this.#now;
+    this.#advanceProbe();
+    this.#stalledMillis = Math.min(driver.storageStalledMillis, this.#stalledMillis + tickMillis);
+    const storageMillis = Math.max(this.#stalledMillis, this.#probe?.storageMillis ?? 0);
+    const remembered = Math.min(this.#storageLagMillis - tickMillis / SLOWER_FACTOR, REMEMBERED_MILLIS);
+    this.#storageLagMillis = Math.max(storageMillis, remembered);
+    const waitMillis = Math.max(storageMillis, this.#probe?.millis ?? 0);
+    const isSuspect = storageMillis > driver.electionMillis / 2 || waitMillis > this.#limitMillis / 3;
+    const leaderLag = driver.leading ? 0 : (reports.of(driver.leaderId)?.storageLagMillis ?? 0);
+    this.#leaderLagMillis = Math.max(leaderLag, isSuspect ? this.#leaderLagMillis : 0);
+    if (isSuspect && this.#stuck === null && this.#now - this.#hurriedAt >= PROBE_MILLIS) {
+      this.#hurriedAt = this.#now;
+      this.#parts.hurry();
+    }
+    // Noticing that the leader is gone takes up to two election timeouts.
+    const excusedMillis = driver.leaderId === 0 ? 2 * driver.electionMillis : 0;
+    this.#judge(Math.max(storageMillis, waitMillis - excusedMillis));
+  }
+
+  #advanceProbe(): void {
+    const { driver, settings } = this.#parts;
+    if (this.#probe === null && this.#now - this.#finished.startedAt < PROBE_MILLIS) return;
+    const probe = (this.#probe ??= this.#beginProbe());
+    if (driver.leading) probe.index ??= driver.commitIndex;
+    // An election is no fault of this member, which gets half of its time to reach the new leader.
+    if (driver.leaderId !== 0 && driver.term !== this.#ledTerm) {
+      this.#ledTerm = driver.term;
+      this.#recoveredAt = -Infinity;
+      this.#relapses = 0;
+      this.#leaderLagMillis = 0;
+      if (probe.index === null) probe.millis = Math.min(probe.millis, this.#limitMillis / 2);
+    }
+    if (probe.index !== null && driver.applier.appliedIndex >= probe.index) {
+      this.#finished = probe;
+      this.#probe = null;
+      return;
+    }
+    probe.millis += settings.tickMillis;
+    if (probe.index !== null && driver.commitIndex >= probe.index) probe.storageMillis += settings.tickMillis;
+  }
+
+  #beginProbe(): Probe {
+    const { driver, signal, failure } = this.#parts;
+    const probe: Probe = { startedAt: this.#now, index: null, millis: 0, storageMillis: 0 };
+    if (driver.leading) return probe;
+    driver.readIndex(signal).then(
+      (index) => (probe.index ??= index),
+      (error: unknown) => {
+        if (!isStoreError(error)) failure.raise(error);
+        // The member is stopping, or too many reads wait. The next tick asks again.
+        if (this.#probe === probe) this.#probe = null;
+      },
+    );
+    return probe;
+  }
+
+  #judge(waitMillis: number): void {
+    const { settings } = this.#parts;
+    const limit = this.#allowedMillis;
+    if (waitMillis > limit || this.#stalledMillis > HUNG_MILLIS) {
+      if (this.#stuck === null) {
+        const isRelapse = this.#now - this.#recoveredAt < FORGIVEN_MILLIS;
+        this.#relapses = isRelapse ? Math.min(this.#relapses + 1, RELAPSES_MAX) : 0;
+      }
+      this.#calmMillis = 0;
+      this.#become(this.#cause);
+      return;
+    }
+    if (this.#stuck === null) return;
+    const isCalm = Math.max(waitMillis, this.#finished.millis) <= limit / 2;
+    this.#calmMillis = isCalm ? this.#calmMillis + settings.tickMillis : 0;
+    if (this.#probe !== null || this.#calmMillis <= this.#relapses * RELAPSE_MILLIS) return;
+    this.#recoveredAt = this.#now;
+    // A stall that is over must not excuse the other members if this one leads soon.
+    this.#storageLagMillis = this.#stalledMillis;
+    this.#become(null);
+  }
+
+  /** How long this member may wait for a probe or for its storage. */
+  get #allowedMillis(): number {
+    const { driver } = this.#parts;
+    // A leader stays ready, and hands over if another voter does better.
+    if (driver.leading) return Infinity;
+    return Math.max(this.#limitMillis, SLOWER_FACTOR * this.#leaderLagMillis);
+  }
+
+  get #cause(): StuckCause {
+    const { driver, disk } = this.#parts;
+    if (driver.leaderId === 0 && this.#storageLagMillis <= this.#limitMillis) return 'leader';
+    if (driver.diskStalled) return 'log';
+    if (this.#stalledMillis > driver.electionMillis) return 'state';
+    if (driver.leaderId === 0 || this.#probe?.index === null) return 'leader';
+    if (disk.level === 'exhausted') return 'log';
+    // Between two operations, a slow disk looks like any other cause.
+    if (this.#stuck !== null && this.#stuck !== 'leader') return this.#stuck;
+    return (this.#probe?.storageMillis ?? 0) > driver.electionMillis ? 'state' : 'behind';
+  }
+
+  #become(stuck: StuckCause | null): void {
+    if (stuck === this.#stuck) return;
+    this.#stuck = stuck;
+    this.#parts.hurry();
+    this.#parts.changed();
+  }
+
+  get #now(): number {
+    return this.#parts.clock.monotonicMillis();
+  }
+}

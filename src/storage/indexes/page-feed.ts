@@ -1,0 +1,67 @@
+/**
+ * Gets pages to the indexes. The newest writes of the state are passed on from memory, because
+ * reading them back would cost more than indexing them. An index that lags reads the engine.
+ */
+import { MiB } from '../../lib/sizes.ts';
+import type { Page } from '../../record/page.ts';
+import { RemovedRange } from '../../record/removed-records.ts';
+import { upToLargeRecord } from '../reclaim/rewrite-pages.ts';
+import type { IndexedPage, ValueIndex } from './value-index.ts';
+import { pageKey, positionOfKey } from '../state/keys.ts';
+import { bytesOf } from '../state/load/load-records.ts';
+import { assertRemoved, currentItems, pageWith } from '../state/state-view.ts';
+import type { StateView } from '../state/state-view.ts';
+
+/**
+ * These writes wait for an index that is catching up. Without them, it would never reach the end.
+ */
+const RECENT = { writesMax: 64, bytesMax: 2 * MiB };
+const PAGES_AT_ONCE = 128;
+
+interface Write {
+  readonly pages: readonly Page[];
+  readonly bytes: number;
+  readonly end: number;
+}
+
+/** The newest writes that some index still lacks. */
+export class RecentWrites {
+  #writes: Write[] = [];
+
+  /** Adds a write, which may be empty, and passes all writes to the indexes that they continue. */
+  feed(indexes: readonly ValueIndex[], pages: readonly Page[] = []): void {
+    const last = pages.at(-1)?.appends.at(-1);
+    if (last !== undefined) this.#writes.push({ pages, bytes: bytesOf(pages), end: last.firstPosition + last.count });
+    for (const write of this.#writes) for (const index of indexes) if (index.end < write.end) index.add(write.pages);
+    let bytes = 0;
+    const isSurplus = (write: Write): boolean =>
+      (bytes += write.bytes) > RECENT.bytesMax || indexes.every((index) => index.end >= write.end);
+    this.#writes = this.#writes.slice(this.#writes.findLastIndex(isSurplus) + 1).slice(-RECENT.writesMax);
+  }
+
+  clear(): void {
+    this.#writes = [];
+  }
+}
+
+/**
+ * Returns some pages without a gap, from the one with this position on, which must be below the
+ * view's end. Throws STORAGE_CORRUPT.
+ */
+export async function pagesFrom(view: StateView, from: number): Promise<IndexedPage[]> {
+  const range = { gte: pageKey(await pageWith(view, from)), lt: pageKey(view.end) };
+  const pages: IndexedPage[] = [];
+  let next = from;
+  for (const { key, value } of upToLargeRecord(await view.keyValue.scan(range, { limit: PAGES_AT_ONCE }))) {
+    const position = positionOfKey(key);
+    const appends = position > next ? [] : await currentItems(view, position, value);
+    const last = appends.at(-1);
+    if (last === undefined) break;
+    pages.push({ position, appends });
+    next = Math.max(next, last.firstPosition + last.count);
+  }
+  if (next > from) return pages;
+  // The page has just become part of a removed range, which the next call finds.
+  await assertRemoved(view, from, from + 1);
+  return [{ position: from, appends: [RemovedRange.of(from, 1, 0)] }];
+}

@@ -1,0 +1,127 @@
+/**
+ * Keeps the manifest and the stored runs in step with the indexes in memory.
+ *
+ * Invariant: a run that no index has is deleted only after a manifest that says so is stored.
+ */
+import { Buffer } from 'node:buffer';
+import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
+import { MiB } from '../../lib/sizes.ts';
+import { readManifest } from './index-store.ts';
+import type { IndexStore, Manifest, Run, RunSize } from './index-store.ts';
+import type { Indexes } from './indexes.ts';
+import { blockNumbers, levelSizes, RunWriter } from './run-blocks.ts';
+import { isOfContent } from './value-hashes.ts';
+import { ValueIndex } from './value-index.ts';
+
+/** A run of this size has files of its own. Compacting around it is cheaper than compacting it. */
+export const LARGE_RUN_BYTES = 64 * MiB;
+const FIRST_RUN = 1;
+const DELETES_AT_ONCE = 512;
+
+export class StoredRuns {
+  /** See `Manifest`. */
+  erasedBelow = 0;
+  readonly #store: IndexStore;
+  readonly #indexes: Indexes;
+  /** All runs that may have blocks, by their ids. */
+  readonly #known = new Map<number, RunSize>();
+  readonly #writing = new Set<number>();
+  readonly #saving = new ConcurrencyLimit(1);
+  #nextRun = FIRST_RUN;
+  #saved = '';
+  /** Counts the deleted runs. All runs that an earlier process has deleted count as one. */
+  #deletions = 1;
+  #compactedDeletions = 0;
+
+  constructor(store: IndexStore, indexes: Indexes) {
+    this.#store = store;
+    this.#indexes = indexes;
+  }
+
+  /** Gives the indexes their stored runs. All erasures below `erasedBelow` count as done. */
+  async open(erasedBelow: number): Promise<void> {
+    const manifest = await readManifest(this.#store);
+    this.erasedBelow = erasedBelow;
+    if (manifest === null) return this.#store.clear?.();
+    this.#nextRun = manifest.nextRun;
+    for (const run of [...manifest.unused, ...manifest.indexes.flatMap(({ runs }) => runs)])
+      this.#known.set(run.id, run);
+    // An erasure that the manifest lacks was carried out by a release without indexes.
+    const isStale = manifest.erasedBelow < erasedBelow;
+    this.#indexes.list = manifest.indexes.map(
+      ({ definition, runs }) => new ValueIndex(definition, isStale && isOfContent(definition) ? [] : runs),
+    );
+    await this.#save();
+  }
+
+  /**
+   * Has `fill` write a run of at most the planned entries. An index must have it when `fill` ends.
+   */
+  async write(
+    plan: Pick<Run, 'first' | 'end' | 'entries' | 'width'>,
+    fill: (writer: RunWriter) => Promise<void>,
+  ): Promise<void> {
+    const run = { id: this.#nextRun++, ...plan };
+    this.#known.set(run.id, run);
+    this.#writing.add(run.id);
+    try {
+      await this.#save();
+      await fill(new RunWriter(this.#store, run));
+    } finally {
+      this.#writing.delete(run.id);
+    }
+    await this.#save();
+  }
+
+  /** Deletes the runs that no index has. Returns whether there were any. */
+  async sweep(signal: AbortSignal): Promise<boolean> {
+    const dead = this.#unused().filter(({ id }) => !this.#writing.has(id));
+    await this.#save();
+    for (const run of dead) {
+      for (const blocks of blockNumbers(levelSizes(run), DELETES_AT_ONCE)) {
+        signal.throwIfAborted();
+        await this.#store.delete(run.id, blocks);
+      }
+      this.#known.delete(run.id);
+      this.#deletions += 1;
+    }
+    return dead.length > 0;
+  }
+
+  /** Removes all deleted runs from the files of the engine. */
+  async compact(signal: AbortSignal): Promise<void> {
+    const deletions = this.#deletions;
+    if (deletions === this.#compactedDeletions) return;
+    const large = this.#used().flatMap(({ id, bytes }) => (bytes >= LARGE_RUN_BYTES ? id : []));
+    let from = FIRST_RUN;
+    for (const to of [...large.sort((a, b) => a - b), this.#nextRun]) {
+      signal.throwIfAborted();
+      if (from < to) await this.#store.compact?.(from, to, signal);
+      from = to + 1;
+    }
+    this.#compactedDeletions = deletions;
+  }
+
+  #used(): Run[] {
+    return this.#indexes.list.flatMap(({ runs }) => runs);
+  }
+
+  #unused(): RunSize[] {
+    const used = new Set(this.#used().map(({ id }) => id));
+    return [...this.#known.values()].flatMap(({ id, entries, width }) => (used.has(id) ? [] : { id, entries, width }));
+  }
+
+  #save(): Promise<void> {
+    return this.#saving.run(async () => {
+      if (this.#nextRun === FIRST_RUN) return;
+      const text = JSON.stringify({
+        nextRun: this.#nextRun,
+        erasedBelow: this.erasedBelow,
+        indexes: this.#indexes.list.map(({ definition, runs }) => ({ definition, runs })),
+        unused: this.#unused(),
+      } satisfies Manifest);
+      if (text !== this.#saved) await this.#store.writeManifest(Buffer.from(text));
+      this.#saved = text;
+    });
+  }
+}

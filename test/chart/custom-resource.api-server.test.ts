@@ -388,7 +388,7 @@ describe('the status', () => {
         ],
         conditions: [
           condition('Available', 'True', 'Serving'),
-          condition('Progressing', 'True', 'RollingUpdate'),
+          condition('Ready', 'False', 'RollingUpdate'),
           condition('Degraded', 'True', 'MemberUnhealthy'),
         ],
       },

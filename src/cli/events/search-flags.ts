@@ -155,7 +155,7 @@ export function matchOf(flag: string, text: string): MetadataMatch {
   const equals = text.indexOf('=');
   if (equals < 1)
     throw new CommandFailure(
-      `${flag}: "${text}" is not like customer.id=7; --where takes other conditions`,
+      `${flag}: "${text}" is not like customer.id=7; to compare, search with --where`,
       EXIT.usage,
     );
   return { key: text.slice(0, equals).split(/, */u), value: text.slice(equals + 1) };

@@ -255,9 +255,9 @@ function assembleIndexBuilder({ state, disk, settings, clock, logger }: MemberPa
     store: localIndexStore(reclaimable.keyValue, reclaimable.view().keyValue),
     view: () => reclaimable.view(),
     erasedBelow: () => Promise.resolve(reclaimable.erasures.through),
-    obstacle: (bytes) => {
+    pauseReason: (bytes) => {
       const { freeBytes = Infinity, reserveBytes = 0 } = disk.report ?? {};
-      return freeBytes - bytes < 2 * reserveBytes ? 'the free space of the disk is below twice its reserve' : '';
+      return freeBytes - bytes < 2 * reserveBytes ? 'the free space of the disk is below twice its reserve' : null;
     },
     isOnByDefault: true,
     shape: settings.runShape,

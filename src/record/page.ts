@@ -9,6 +9,7 @@ import { Buffer } from 'node:buffer';
 import { readU32, readU64 } from '../lib/big-endian.ts';
 import type { EncodedGroup, ItemGroup } from './group.ts';
 import { RECORD_LENGTH_SIZE, splitItems } from './group.ts';
+import { StoredRecord } from './record.ts';
 import { decodeItem } from './removed-records.ts';
 import type { PageItem } from './removed-records.ts';
 import type { StoredAppend } from './stored-append.ts';
@@ -81,6 +82,21 @@ export function itemOfPage(bytes: Uint8Array, position: number): PageItem | null
     start = end + RECORD_LENGTH_SIZE;
   }
   return null;
+}
+
+/**
+ * Returns copies of the records that `isWanted` accepts, without decoding the others. `isWanted`
+ * gets the offsets of each item in the page. Throws STORAGE_CORRUPT.
+ */
+export function recordsOfPage(page: Uint8Array, isWanted: (start: number, end: number) => boolean): StoredRecord[] {
+  const records: StoredRecord[] = [];
+  for (let start = RECORD_LENGTH_SIZE; start < page.length;) {
+    const end = start + readU32(page, start - RECORD_LENGTH_SIZE);
+    const item = isWanted(start, end) ? decodeItem(copyOf(page.subarray(start, end))) : null;
+    if (item instanceof StoredRecord) records.push(item);
+    start = end + RECORD_LENGTH_SIZE;
+  }
+  return records;
 }
 
 /** Copies an item, because a view would keep its whole page in memory. */

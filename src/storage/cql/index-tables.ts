@@ -33,10 +33,10 @@ export function cqlIndexReader(table: StateTable, ask: Ask): IndexReader {
   };
 }
 
-/** Returns which servers keep indexes from being built, as a sentence, or the empty text. */
-export function olderServersObstacle(nodes: readonly NodeRecord[]): string {
+/** Returns which servers keep indexes from being built, as a sentence, or null if none do. */
+export function indexPauseReason(nodes: readonly NodeRecord[]): string | null {
   const names = nodes.flatMap(({ name, level = FIRST_LEVEL }) => (level < LEVEL_0_4 ? name : []));
-  return names.length === 0 ? '' : `these servers must be upgraded first: ${names.join(', ')}`;
+  return names.length === 0 ? null : `these servers must be upgraded first: ${names.join(', ')}`;
 }
 
 /** Returns the store of one term. */
@@ -80,8 +80,8 @@ async function excludeOlder({ term, tables, clock, logger, nodes, lookMillis }: 
   await term.ask(() => tables.control.excludeOlder('indexes'));
   logger.info('servers older than 0.4.0 can no longer start on this keyspace');
   await delay(clock, START_LOOKS * lookMillis, term.over);
-  const obstacle = olderServersObstacle(nodes());
-  if (obstacle !== '') throw notServing(obstacle);
+  const pauseReason = indexPauseReason(nodes());
+  if (pauseReason !== null) throw notServing(pauseReason);
 }
 
 function placeOf(run: number, block: number): RowPlace {

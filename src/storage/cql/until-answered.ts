@@ -6,7 +6,7 @@ import { backoffMillis } from '../../lib/flow/backoff.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { delay } from '../../lib/clock.ts';
 import { notServing } from '../../domain/errors.ts';
-import { withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
+import { unlessAborted, withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import { CqlFailure } from './log/log-table.ts';
 
@@ -44,11 +44,10 @@ export async function untilAnswered<T>(
   let begun = false;
   let last: unknown = signal.reason;
   for (let failures = 0; !signal.aborted;) {
-    const attempt = ask();
     try {
-      return await answerOrAbort(attempt, signal);
+      return await unlessAborted(signal, ask);
     } catch (error) {
-      if (error === ABORTED) {
+      if (error === signal.reason) {
         begun = true;
         break;
       }
@@ -78,20 +77,6 @@ export async function giveUpAfter<T>(
   } finally {
     cancel();
   }
-}
-
-const ABORTED = new Error('aborted');
-
-function answerOrAbort<T>(attempt: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => {
-      reject(ABORTED);
-    };
-    signal.addEventListener('abort', abort, { once: true });
-    attempt.then(resolve, reject).finally(() => {
-      signal.removeEventListener('abort', abort);
-    });
-  });
 }
 
 /** Asks the database until it answers. */

@@ -14,9 +14,10 @@ import { allEnded } from '../../lib/flow/all-ended.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { isDamage } from '../../record/corruption.ts';
+import type { Page } from '../../record/page.ts';
 import { FailureLog } from '../../telemetry/keep-trying.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import { Pace } from '../reclaim/pace.ts';
+import { Pace } from '../../lib/flow/pace.ts';
 import type { IndexRemoval, Positions } from '../reclaim/index-removal.ts';
 import type { Entries } from './entries.ts';
 import type { IndexStore, Run } from './index-store.ts';
@@ -48,11 +49,11 @@ export interface IndexBuilderParts {
   readonly view: () => StateView;
   /** Reads the position below which all erasures count as done. */
   readonly erasedBelow: () => Promise<number>;
-  /** Returns why this many bytes cannot be written now, or the empty text. */
-  readonly obstacle: (bytes: number) => string;
+  /** Returns why this many bytes cannot be written now, or null if they can. */
+  readonly pauseReason: (bytes: number) => string | null;
   readonly isOnByDefault: boolean;
   readonly shape: RunShape;
-  /** How often to check whether an obstacle is gone. */
+  /** How often to check whether paused work can continue. */
   readonly checkMillis: number;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -91,27 +92,29 @@ export class IndexBuilder implements IndexRemoval {
 
   /** Works until the signal is aborted. It never rejects, because no index may end a member. */
   async run(signal: AbortSignal): Promise<void> {
-    const { indexes, obstacle, clock, logger } = this.#parts;
+    const { indexes, clock, logger } = this.#parts;
     const failures = new FailureLog('build indexes', { clock, logger });
-    indexes.obstacle = () => obstacle(0) || [...this.#failures.values()].join('; ');
-    indexes.onPages = (pages) => {
+    const pauseReason = (): string | null =>
+      this.#parts.pauseReason(0) ?? ([...this.#failures.values()].join('; ') || null);
+    const onPages = (pages: readonly Page[]): void => {
       try {
         this.#recent.feed(indexes.list, pages);
       } catch (error) {
         failures.failed(error);
       }
     };
+    indexes.attach({ pauseReason, onPages });
     await Promise.all([
       this.#keepWorking('build indexes', this.#canExtend, () => this.extend(signal), signal),
       this.#keepWorking('merge indexes', this.#canRewrite, () => this.rewrite(signal), signal),
     ]);
-    indexes.onPages = null;
+    indexes.attach({ pauseReason });
   }
 
-  /** Takes a step in extending the indexes. Returns false if there is no work, or an obstacle. */
+  /** Takes a step in extending the indexes. Returns false if there is no work, or a pause. */
   extend(signal: AbortSignal): Promise<boolean> {
     return this.#extending.run(async () => {
-      const { indexes, obstacle, view } = this.#parts;
+      const { indexes, pauseReason, view } = this.#parts;
       await this.#open();
       const hadWork = this.#canExtend();
       await this.#followChoices();
@@ -124,7 +127,7 @@ export class IndexBuilder implements IndexRemoval {
       if (from < 0) return true;
       this.#pagePace.begin();
       const pages = await pagesFrom(view(), from);
-      while (obstacle(0) === '' && indexes.list.filter((index) => index.add(pages)).length > 0) {
+      while (pauseReason(0) === null && indexes.list.filter((index) => index.add(pages)).length > 0) {
         this.#recent.feed(indexes.list);
         await this.#storeTails();
         await this.#pagePace.spend(0, signal);
@@ -147,7 +150,7 @@ export class IndexBuilder implements IndexRemoval {
         .sort((a, b) => b.index.runs.length - a.index.runs.length);
       if (merge === undefined) return false;
       const bytes = merge.runs.reduce((sum, run) => sum + run.bytes, 0);
-      if (this.#parts.obstacle(bytes) !== '') return false;
+      if (this.#parts.pauseReason(bytes) !== null) return false;
       await this.#replace(merge.index, merge.runs, null, signal);
       if (bytes >= LARGE_RUN_BYTES) await this.#runs.compact(signal);
       return true;
@@ -178,10 +181,10 @@ export class IndexBuilder implements IndexRemoval {
         for (const run of index.runs.filter(({ first, end }) => first < gone.end && end > gone.first)) {
           if (!index.runs.includes(run) || !(await this.#mayHave(run, gone, signal))) continue;
           hasChanged = true;
-          const obstacle = this.#parts.obstacle(run.bytes);
-          if (obstacle === '') await this.#replace(index, [run], gone, signal);
+          const reason = this.#parts.pauseReason(run.bytes);
+          if (reason === null) await this.#replace(index, [run], gone, signal);
           // An erasure cannot wait for space. Other entries can wait for a later pass.
-          else if (what === 'content') this.#rebuild(index, run, `an erasure cannot rewrite it, because ${obstacle}`);
+          else if (what === 'content') this.#rebuild(index, run, `an erasure cannot rewrite it, because ${reason}`);
         }
       }
       if (hasChanged && what === 'events') await this.#runs.compact(signal);
@@ -235,13 +238,14 @@ export class IndexBuilder implements IndexRemoval {
     }
   }
 
-  /** Returns whether there is an obstacle, and logs when that changes. */
+  /** Returns whether building is paused, and logs when that changes. */
   #pauses(): boolean {
-    const { indexes, obstacle, logger } = this.#parts;
-    const reason = indexes.list.length === 0 ? '' : obstacle(0);
-    if (reason !== '' && !this.#isPaused) logger.warn('indexes are paused, so reads scan the newer events', { reason });
-    if (reason === '' && this.#isPaused) logger.info('indexes are being built again');
-    this.#isPaused = reason !== '';
+    const { indexes, pauseReason, logger } = this.#parts;
+    const reason = indexes.list.length === 0 ? null : pauseReason(0);
+    if (reason !== null && !this.#isPaused)
+      logger.warn('indexes are paused, so reads scan the newer events', { reason });
+    if (reason === null && this.#isPaused) logger.info('indexes are being built again');
+    this.#isPaused = reason !== null;
     return this.#isPaused;
   }
 

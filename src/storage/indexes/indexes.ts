@@ -32,16 +32,21 @@ const READY_LAG = 4096;
 /** A followed manifest is read again when it is this old. */
 const MANIFEST_MILLIS = 1000;
 
-export class Indexes {
-  /** It is told whenever the builder may have new work. */
-  readonly changes = new ConditionWaiters();
-  list: readonly ValueIndex[] = [];
-  /** Returns why no index is built now, or the empty text. */
-  obstacle = (): string => '';
+/** What the indexes need from their builder, which may run in another process. */
+interface BuilderHooks {
+  /** Returns why building is paused, or null if it is not. */
+  readonly pauseReason: () => string | null;
   /** Receives the pages of each write of the state, when they become visible. It must not throw. */
-  onPages: ((pages: readonly Page[]) => void) | null = null;
-  /** It increases when administrators have changed their choices. */
-  choicesVersion = 0;
+  readonly onPages?: (pages: readonly Page[]) => void;
+}
+
+export class Indexes {
+  /** Wakes the builder whenever it may have new work. */
+  readonly changes = new ConditionWaiters();
+  /** The indexes that are switched on. The builder or {@link follow} replaces the whole list. */
+  list: readonly ValueIndex[] = [];
+  #builder: BuilderHooks = { pauseReason: () => null };
+  #choicesVersion = 0;
   readonly #view: () => StateView;
   readonly #reader: IndexReader;
   readonly #search: RunSearch;
@@ -56,10 +61,20 @@ export class Indexes {
     this.#followClock = followClock;
   }
 
+  /** A counter that increases whenever an administrator creates, drops or switches an index. */
+  get choicesVersion(): number {
+    return this.#choicesVersion;
+  }
+
+  /** Connects a builder, in place of any earlier one. */
+  attach(builder: BuilderHooks): void {
+    this.#builder = builder;
+  }
+
   /** Call this with each write, when it becomes visible. */
   take(appends: readonly StoredAppend[], pages: readonly Page[]): void {
-    if (appends.some((append) => append.isSystem && append.streamId === INDEXES_STREAM)) this.choicesVersion += 1;
-    this.onPages?.(pages);
+    if (appends.some((append) => append.isSystem && append.streamId === INDEXES_STREAM)) this.#choicesVersion += 1;
+    this.#builder.onPages?.(pages);
     this.changes.changed();
   }
 
@@ -87,7 +102,14 @@ export class Indexes {
       const state = chosen.includes(definition) ? this.#stateOf(end) : 'off';
       const entries = runs.reduce((sum, run) => sum + run.entries, tail?.length ?? 0);
       const bytes = runs.reduce((sum, run) => sum + run.bytes, 0);
-      return { ...definition, state, reason: state === 'paused' ? this.obstacle() : '', end, entries, bytes };
+      return {
+        ...definition,
+        state,
+        reason: state === 'paused' ? (this.#builder.pauseReason() ?? '') : '',
+        end,
+        entries,
+        bytes,
+      };
     });
   }
 
@@ -131,7 +153,7 @@ export class Indexes {
 
   #stateOf(end: number): IndexStatus['state'] {
     const lag = this.#view().end - end;
-    if (lag > 0 && this.obstacle() !== '') return 'paused';
+    if (lag > 0 && this.#builder.pauseReason() !== null) return 'paused';
     return lag > READY_LAG ? 'building' : 'ready';
   }
 }

@@ -6,16 +6,13 @@
  * a reader where a hidden event has the value.
  */
 import type { Lookup } from '../../domain/query/lookup.ts';
-import { readU32 } from '../../lib/big-endian.ts';
 import { partitionPoint } from '../../lib/collections/partition-point.ts';
 import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../ports/store-reads.ts';
 import type { ReadDirection } from '../../ports/store-reads.ts';
-import { RECORD_LENGTH_SIZE } from '../../record/group.ts';
-import { copyOf } from '../../record/page.ts';
+import { recordsOfPage } from '../../record/page.ts';
 import { positionsAt } from '../../record/record.ts';
 import type { StoredRecord } from '../../record/record.ts';
-import { decodeItem, recordsIn } from '../../record/removed-records.ts';
-import type { PageItem } from '../../record/removed-records.ts';
+import { recordsIn } from '../../record/removed-records.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import { pageKey } from '../state/keys.ts';
 import { bytesOf } from '../state/load/load-records.ts';
@@ -148,13 +145,6 @@ class HitSieve {
   };
 
   /** See `QuerySieve.select`. */
-  readonly select = (page: Uint8Array): StoredRecord[] => {
-    const items: PageItem[] = [];
-    for (let start = RECORD_LENGTH_SIZE; start < page.length;) {
-      const end = start + readU32(page, start - RECORD_LENGTH_SIZE);
-      if (this.has(positionsAt(page, start))) items.push(decodeItem(copyOf(page.subarray(start, end))));
-      start = end + RECORD_LENGTH_SIZE;
-    }
-    return [...recordsIn(items)];
-  };
+  readonly select = (page: Uint8Array): StoredRecord[] =>
+    recordsOfPage(page, (start) => this.has(positionsAt(page, start)));
 }

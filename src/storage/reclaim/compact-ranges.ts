@@ -3,7 +3,7 @@
  * rewrites the files of a piece at once.
  */
 import type { KeyValue } from '../key-value/key-value.ts';
-import type { Pace } from './pace.ts';
+import type { Pace } from '../../lib/flow/pace.ts';
 
 /** Largest piece, as the engine estimates it. */
 export const PIECE_BYTES_MAX = 256 * 1024 * 1024;

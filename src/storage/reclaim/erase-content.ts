@@ -15,7 +15,7 @@ import type { ConsistencyWait } from './consistent-work.ts';
 import { ForgottenPositions } from './forgotten-positions.ts';
 import { noteWithoutContent } from './index-removal.ts';
 import type { IndexRemoval } from './index-removal.ts';
-import type { Pace } from './pace.ts';
+import type { Pace } from '../../lib/flow/pace.ts';
 import { planErasure, sizeOf, upToLargeRecord, writeRewrite } from './rewrite-pages.ts';
 
 const ENTRIES_AT_ONCE = 1024;

@@ -14,7 +14,7 @@ import { eventIdBucketKey } from '../state/keys.ts';
 import { checkedBucket, withoutForgotten } from '../state/event-id-index/id-bucket.ts';
 import { compactRange } from './compact-ranges.ts';
 import type { ForgottenPositions } from './forgotten-positions.ts';
-import type { Pace } from './pace.ts';
+import type { Pace } from '../../lib/flow/pace.ts';
 
 const BUCKETS_AT_ONCE = 64;
 /** Buckets in a sample. */

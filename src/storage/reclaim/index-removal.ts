@@ -9,7 +9,7 @@ import type { PageItem } from '../../record/removed-records.ts';
 import { readRecords } from '../state/read/read-records.ts';
 import type { StateView } from '../state/state-view.ts';
 import { ForgottenPositions } from './forgotten-positions.ts';
-import type { Pace } from './pace.ts';
+import type { Pace } from '../../lib/flow/pace.ts';
 import { sizeOf } from './rewrite-pages.ts';
 
 export type Positions = Pick<ForgottenPositions, 'first' | 'end' | 'has'>;

@@ -24,7 +24,7 @@ import { ForgottenPositions } from './forgotten-positions.ts';
 import { hashSomeTags } from './hash-tags.ts';
 import { noteReclaimed, removeReclaimedContent } from './index-removal.ts';
 import type { IndexRemoval } from './index-removal.ts';
-import { Pace } from './pace.ts';
+import { Pace } from '../../lib/flow/pace.ts';
 import { PAGE_BYTES } from '../../record/page.ts';
 import { PagePass } from './page-pass.ts';
 import { decodeProgress, NOTHING_RECLAIMED } from './progress.ts';

@@ -3,6 +3,7 @@
  * that are added twice take no more memory. Counts that memory.
  */
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
+import { partitionPoint } from '../../lib/collections/partition-point.ts';
 
 /** Approximate memory of a range, of a stream besides its id, and of an addition. */
 const RANGE_BYTES = 16;
@@ -63,14 +64,8 @@ export class ErasedRevisions {
 /** Whether one of the ranges contains the revision. */
 function contains(bounds: readonly number[], revision: number): boolean {
   // Finds the first range that ends at or after the revision.
-  let low = 0;
-  let high = bounds.length / 2;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((bounds[2 * middle + 1] ?? 0) < revision) low = middle + 1;
-    else high = middle;
-  }
-  return (bounds[2 * low] ?? Infinity) <= revision;
+  const range = partitionPoint(bounds.length / 2, (at) => (bounds[2 * at + 1] ?? 0) < revision);
+  return (bounds[2 * range] ?? Infinity) <= revision;
 }
 
 /** Merges two ascending lists of ranges. */

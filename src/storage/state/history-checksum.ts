@@ -9,6 +9,7 @@
  *
  * Invariant: all samples start from the same position. Must not know who compares.
  */
+import { partitionPoint } from '../../lib/collections/partition-point.ts';
 import { checksumOfFixedFrom } from '../../record/checksum.ts';
 import { GROUP_HEADER_BYTES } from '../../record/group.ts';
 
@@ -70,14 +71,9 @@ export class HistoryChecksum {
 
   /** The checksum up to `end`. Null if no group ends there or its sample was overwritten. */
   at(end: number): HistorySum | null {
-    let low = Math.max(0, this.#samples - SAMPLES_MAX);
-    let high = this.#samples - 1;
-    while (low < high) {
-      const middle = Math.floor((low + high) / 2);
-      if ((this.#ends[middle % SAMPLES_MAX] ?? 0) < end) low = middle + 1;
-      else high = middle;
-    }
-    const slot = low % SAMPLES_MAX;
+    const oldest = Math.max(0, this.#samples - SAMPLES_MAX);
+    const isBefore = (at: number): boolean => (this.#ends[(oldest + at) % SAMPLES_MAX] ?? 0) < end;
+    const slot = (oldest + partitionPoint(this.#samples - 1 - oldest, isBefore)) % SAMPLES_MAX;
     return this.#ends[slot] === end ? { from: this.#from, end, sum: this.#sums[slot] ?? 0 } : null;
   }
 

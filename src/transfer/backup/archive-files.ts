@@ -1,6 +1,7 @@
 /**
  * Reads and writes single files of one lineage. Nothing that it returns is unchecked.
  */
+import { fnv1a } from '../../lib/fnv.ts';
 import type { PageItem } from '../../record/removed-records.ts';
 import { ArchiveDamage, MissingFile } from './backup-error.ts';
 import { sealOf } from './format/encryption.ts';
@@ -14,7 +15,6 @@ import {
   decodeStreamIndex,
   encodeRecordFile,
   indexEndOf,
-  streamHash,
   unpackRecordFile,
 } from './format/record-file.ts';
 import type { Provenance, Sealing } from './format/record-file.ts';
@@ -102,7 +102,7 @@ export class ArchiveFiles {
 
   /** Returns a filter that accepts the files that may have records of these streams. */
   hasAnyOf(streamIds: Iterable<string>): (file: RecordFile) => Promise<boolean> {
-    const hashes = new Set([...streamIds].map((streamId) => streamHash(Buffer.from(streamId))));
+    const hashes = new Set([...streamIds].map((streamId) => fnv1a(Buffer.from(streamId))));
     return async (file) => (await this.streams(file)).some((hash) => hashes.has(hash));
   }
 

@@ -73,8 +73,8 @@ export const CQL_FAULTS: readonly PlantedFault[] = [
   {
     name: 'cql-driver-retries',
     mistake: 'the driver repeats a failed statement, and reports only how the last attempt ended',
-    find: 'const attempt = ask();',
-    replace: 'const attempt = ask().catch(() => ask());',
+    find: 'unlessAborted(signal, ask)',
+    replace: 'unlessAborted(signal, () => ask().catch(() => ask()))',
     caughtBy: { scenario: 'an unanswered commit stays unknown' },
   },
   {

@@ -195,11 +195,11 @@ it('reclaiming removes the entries of deleted events, and dropping removes all',
 
 it('without space, the build pauses, answers stay complete, and an erasure still works', async () => {
   const keyValue = new CountingKeyValue();
-  let obstacle = '';
+  let pauseReason: string | null = null;
   const warnings: unknown[] = [];
   const logger = { ...silentLogger, warn: (...line: unknown[]) => warnings.push(line) };
-  const node = await filled(30, keyValue, { obstacle: () => obstacle, logger });
-  obstacle = 'the disk is full';
+  const node = await filled(30, keyValue, { pauseReason: () => pauseReason, logger });
+  pauseReason = 'the disk is full';
   await node.change(ERASE);
   await node.reclaimer.erase(signal);
   expect((await blocksOf(keyValue)).filter(hasSecret)).toEqual([]);
@@ -209,9 +209,9 @@ it('without space, the build pauses, answers stay complete, and an erasure still
   void node.builder.run(stop.signal);
   const status = async () => (await node.store.indexes()).at(-1);
   expect(await node.find(byCustomer('7'))).toEqual([10]);
-  expect(await status()).toMatchObject({ state: 'paused', reason: obstacle, end: 0 });
-  await expect.poll(() => warnings).toContainEqual([expect.stringContaining('paused'), { reason: obstacle }]);
-  obstacle = '';
+  expect(await status()).toMatchObject({ state: 'paused', reason: pauseReason, end: 0 });
+  await expect.poll(() => warnings).toContainEqual([expect.stringContaining('paused'), { reason: pauseReason }]);
+  pauseReason = null;
   await expect.poll(status).toMatchObject({ state: 'ready', end: node.store.appliedEnd });
 });
 

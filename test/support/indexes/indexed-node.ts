@@ -35,7 +35,7 @@ export async function openIndexedNode(keyValue: KeyValue, parts: Partial<IndexBu
     store: localIndexStore(keyValue),
     view: () => state.reclaimable.view(),
     erasedBelow: () => Promise.resolve(state.reclaimable.erasures.through),
-    obstacle: () => '',
+    pauseReason: () => null,
     isOnByDefault: true,
     shape: TINY_RUNS,
     checkMillis: 5,

@@ -14,6 +14,7 @@
  */
 import { assert } from '../../../lib/assert.ts';
 import { readU64, writeU32 } from '../../../lib/big-endian.ts';
+import { fnv1a } from '../../../lib/fnv.ts';
 import { keyKinds } from '../../state/keys.ts';
 import type { KeyRange } from '../../state/keys.ts';
 import type { Layout, PartRange, RowPlace } from '../state-table.ts';
@@ -130,7 +131,6 @@ function textEnd(key: Uint8Array): number {
 }
 
 function shardOf(id: Uint8Array): number {
-  let hash = 0x811c9dc5;
-  for (const byte of id) hash = Math.imul(hash ^ byte, 0x01000193);
+  const hash = fnv1a(id);
   return ((hash ^ (hash >>> 15)) >>> 0) % SHARDS;
 }

@@ -10,7 +10,7 @@ import { delay } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
-import type { Pace } from '../../reclaim/pace.ts';
+import type { Pace } from '../../../lib/flow/pace.ts';
 import type { NodeRecord } from '../control-table.ts';
 import { CHUNK_BYTES } from '../log/group-rows.ts';
 import { emptyUnused } from './leftovers.ts';

@@ -15,7 +15,7 @@ import { isDamage } from '../../../record/corruption.ts';
 import { keepTrying } from '../../../telemetry/keep-trying.ts';
 import { IndexBuilder, RUN_SHAPE } from '../../indexes/index-builder.ts';
 import type { RunShape } from '../../indexes/index-builder.ts';
-import { Pace } from '../../reclaim/pace.ts';
+import { Pace } from '../../../lib/flow/pace.ts';
 import { readArchiveCheckpoint } from '../../reclaim/read-archive-checkpoint.ts';
 import { CHECK_MILLIS, DEFAULT_RECLAIM_RATE, Reclaimer } from '../../reclaim/reclaimer.ts';
 import type { EventState } from '../../state/event-state.ts';
@@ -23,7 +23,7 @@ import type { ReclaimableState } from '../../state/reclaimable-state.ts';
 import type { CqlTables, NodeRecord } from '../control-table.ts';
 import { CqlReader } from '../cql-reader.ts';
 import { withDatabaseAdvice } from '../database-damage.ts';
-import { cqlIndexStore, olderServersObstacle } from '../index-tables.ts';
+import { cqlIndexStore, indexPauseReason } from '../index-tables.ts';
 import { chunkPlaces } from '../log/group-rows.ts';
 import { LogPages } from '../log/log-pages.ts';
 import type { Retries } from '../until-answered.ts';
@@ -113,7 +113,7 @@ export class Remover {
       store: cqlIndexStore(withNodes),
       view: () => this.#state.view(),
       erasedBelow: () => term.ask(() => readErased(tables.state)),
-      obstacle: () => olderServersObstacle(election.nodes),
+      pauseReason: () => indexPauseReason(election.nodes),
       isOnByDefault: false,
       shape: runShape,
       checkMillis: this.#checkMillis,

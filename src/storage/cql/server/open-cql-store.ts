@@ -12,7 +12,7 @@ import type { CqlTables, NodeRecord } from '../control-table.ts';
 import { copyNoteIn } from '../copy-claim.ts';
 import { CqlReader } from '../cql-reader.ts';
 import { FollowedState } from '../followed-state.ts';
-import { olderServersObstacle } from '../index-tables.ts';
+import { indexPauseReason } from '../index-tables.ts';
 import { newestTail } from '../log/buckets.ts';
 import { LogPages } from '../log/log-pages.ts';
 import { readProgress } from '../progress.ts';
@@ -91,7 +91,7 @@ export async function openCqlStore(tables: CqlTables, options: CqlStoreOptions):
     { control: tables.control, retries, node, leaseMillis, shown: () => followed.end },
     record,
   );
-  followed.reads.indexes.obstacle = () => olderServersObstacle(election.nodes);
+  followed.reads.indexes.attach({ pauseReason: () => indexPauseReason(election.nodes) });
   const store = new CqlStore({
     tables,
     pages,

@@ -4,6 +4,7 @@
  * Lookups return the events with a given hash; the caller verifies that they have the id.
  */
 import { assert } from '../../../lib/assert.ts';
+import { partitionPoint } from '../../../lib/collections/partition-point.ts';
 import type { HashedEvents } from './id-bucket.ts';
 
 const FIRST_CAPACITY = 1024;
@@ -93,14 +94,7 @@ export class RecentIds {
 
   /** How many entries are below the position. */
   #numberFrom(position: number): number {
-    let low = 0;
-    let high = this.#count;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#positions[middle] ?? 0) < position) low = middle + 1;
-      else high = middle;
-    }
-    return low;
+    return partitionPoint(this.#count, (at) => (this.#positions[at] ?? 0) < position);
   }
 
   #enter(number: number, low: number): void {

@@ -6,13 +6,11 @@
  */
 import { Buffer } from 'node:buffer';
 import type { Query } from '../../../domain/query/query.ts';
-import { readU32 } from '../../../lib/big-endian.ts';
 import { readVarint, varintEnd } from '../../../lib/varint.ts';
 import { EVENT_TAG, ID, TAGS, TYPE } from '../../../record/event-fields.ts';
-import { RECORD_LENGTH_SIZE } from '../../../record/group.ts';
-import { copyOf } from '../../../record/page.ts';
-import { eventsStartAt, RECORD_VERSION, StoredRecord } from '../../../record/record.ts';
-import { decodeItem } from '../../../record/removed-records.ts';
+import { recordsOfPage } from '../../../record/page.ts';
+import { eventsStartAt, RECORD_VERSION } from '../../../record/record.ts';
+import type { StoredRecord } from '../../../record/record.ts';
 
 export class QuerySieve {
   readonly #hashes = new Set<number>();
@@ -31,18 +29,8 @@ export class QuerySieve {
   }
 
   /** Returns copies of the records. Throws STORAGE_CORRUPT. */
-  readonly select = (page: Uint8Array): StoredRecord[] => {
-    const records: StoredRecord[] = [];
-    for (let start = RECORD_LENGTH_SIZE; start < page.length;) {
-      const end = start + readU32(page, start - RECORD_LENGTH_SIZE);
-      if (page[start] !== RECORD_VERSION || this.#mayMatch(page, start, end)) {
-        const item = decodeItem(copyOf(page.subarray(start, end)));
-        if (item instanceof StoredRecord) records.push(item);
-      }
-      start = end + RECORD_LENGTH_SIZE;
-    }
-    return records;
-  };
+  readonly select = (page: Uint8Array): StoredRecord[] =>
+    recordsOfPage(page, (start, end) => page[start] !== RECORD_VERSION || this.#mayMatch(page, start, end));
 
   #mayMatch(page: Uint8Array, start: number, end: number): boolean {
     let at = eventsStartAt(page, start);

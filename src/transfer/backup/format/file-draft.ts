@@ -3,6 +3,7 @@
  * that their objects die young.
  */
 import { assert, defined } from '../../../lib/assert.ts';
+import { fnv1a } from '../../../lib/fnv.ts';
 import { endOf } from '../../../ports/record-source.ts';
 import { readU16, writeU32 } from '../../../lib/big-endian.ts';
 import { RECORD_LENGTH_SIZE } from '../../../record/group.ts';
@@ -14,7 +15,7 @@ import { needsFormat5 } from '../../../storage/state/state-meta.ts';
 import type { Gap } from './gaps.ts';
 import { ARCHIVE_FORMAT, IMPORTS_FORMAT } from './manifest.ts';
 import type { FileFacts } from './names.ts';
-import { endsTransaction, streamHash } from './record-file.ts';
+import { endsTransaction } from './record-file.ts';
 import type { Provenance } from './record-file.ts';
 
 /** Where an item begins. */
@@ -100,7 +101,7 @@ export class FileDraft {
     this.#opening = endsTransaction(item) ? null : (this.#opening ?? startOf(item));
     if (item instanceof RemovedRange) return;
     this.#distinct = null;
-    this.#hashes.push(streamHash(bytes, RECORD_HEADER_BYTES, RECORD_HEADER_BYTES + readU16(bytes, 2)) | 0);
+    this.#hashes.push(fnv1a(bytes, RECORD_HEADER_BYTES, RECORD_HEADER_BYTES + readU16(bytes, 2)) | 0);
   }
 
   facts({ generation, erasedBelow, consistentFrom, gaps = [] }: Provenance): FileFacts {

@@ -44,13 +44,6 @@ export function endsTransaction(item: PageItem): boolean {
   return !(item instanceof StoredRecord && item.continues);
 }
 
-/** Returns the entry of a stream in the index: 32-bit FNV-1a of its id in UTF-8. */
-export function streamHash(bytes: Uint8Array, from = 0, to = bytes.length): number {
-  let hash = 0x811c9dc5;
-  for (let at = from; at < to; at += 1) hash = Math.imul(hash ^ (bytes[at] ?? 0), 0x01000193);
-  return hash >>> 0;
-}
-
 /** Encodes a `FileDraft`. */
 export async function encodeRecordFile(
   { lineage, seal }: Sealing,

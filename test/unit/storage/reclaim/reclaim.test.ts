@@ -11,7 +11,7 @@ import { joinGroup } from '../../../../src/record/group.ts';
 import { keyKinds, pageKey } from '../../../../src/storage/state/keys.ts';
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import { eraseContent } from '../../../../src/storage/reclaim/erase-content.ts';
-import type { Pace } from '../../../../src/storage/reclaim/pace.ts';
+import type { Pace } from '../../../../src/lib/flow/pace.ts';
 import { PagePass } from '../../../../src/storage/reclaim/page-pass.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 import { runs } from '../../../support/runs.ts';

@@ -16,7 +16,7 @@ import { MemoryKeyValue } from '../../../../../src/storage/key-value/memory-key-
 import { kindRange } from '../../../../../src/storage/state/keys.ts';
 import { forgetIds } from '../../../../../src/storage/reclaim/forget-ids.ts';
 import { ForgottenPositions } from '../../../../../src/storage/reclaim/forgotten-positions.ts';
-import { Pace } from '../../../../../src/storage/reclaim/pace.ts';
+import { Pace } from '../../../../../src/lib/flow/pace.ts';
 import { RemovedRange } from '../../../../../src/record/removed-records.ts';
 import type { PageItem } from '../../../../../src/record/removed-records.ts';
 import { proposed } from '../../../../support/events.ts';

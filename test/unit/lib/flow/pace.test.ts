@@ -1,7 +1,7 @@
 // Background work that frees disk space keeps to its rate, and yields to appends.
 import { describe, expect, it } from 'vitest';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
-import { Pace } from '../../../../src/storage/reclaim/pace.ts';
+import { Pace } from '../../../../src/lib/flow/pace.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 const SIGNAL = new AbortController().signal;

@@ -2,8 +2,8 @@
  * Throttles background work, so that it does not hold up appends and reads: limits its I/O to a
  * rate and, while events are appended, its time to a share.
  */
-import { delay, yieldToEventLoop } from '../../lib/clock.ts';
-import type { Clock } from '../../lib/clock.ts';
+import { delay, yieldToEventLoop } from '../clock.ts';
+import type { Clock } from '../clock.ts';
 
 /** Shorter waits are saved up. */
 const WAIT_MIN_MILLIS = 10;

@@ -132,7 +132,7 @@ describe.each([
 
   it('goes on from page to page, and takes no token of another request', async () => {
     const { client: connect, pipeline } = await serviceOfTest();
-    const client = connect();
+    const client = connect({ deadlineMillis: 120_000 });
     await Promise.all(Array.from({ length: 600 }, (_, n) => client.append(`ann-${n}`, [ANN])));
     const { read, run } = eraseMatchingMethod(pipeline, systemClock);
     const page = (dryRun: boolean, pageToken: string) => {

@@ -12,7 +12,7 @@ import { ERASURES_STREAM, erasureEvent } from '../../domain/removal/erasure.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
 import { eraseSnapshots, eraseSnapshotsIn } from '../system/erase-snapshots.ts';
 import { namedLikeSnapshots } from '../system/find-snapshots.ts';
-import { findTargets, firstCursor, fromEdge } from './find-targets.ts';
+import { findTargets, firstCursor, forStreams, fromEdge } from './find-targets.ts';
 import type { Cursor, Finder, Found, Selection, Target } from './find-targets.ts';
 
 export interface MatchingErasure extends Selection {
@@ -47,7 +47,7 @@ export async function eraseMatching(
     next = found.next;
     targets.push(...found.targets);
     if (request.dryRun) continue;
-    const positions = await Promise.all(found.targets.map((target) => erase(target, request, finder)));
+    const positions = await forStreams(found.targets, (target) => erase(target, request, finder));
     for (const own of positions) if (own !== null) position = Math.max(position ?? 0, own);
   } while (next.phase !== 'done' && targets.length < PAGE_ERASURES && !finder.isLate());
   if (next.phase === 'done' && !request.dryRun) position ??= await newestErasure(finder);

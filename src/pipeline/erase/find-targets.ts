@@ -58,7 +58,9 @@ export interface Finder {
   readonly isLate: () => boolean;
 }
 
-/** The streams of a batch are read and erased concurrently. */
+/** Smaller batches begin too many searches. Larger ones could miss the deadline of their call. */
+const BATCH_STREAMS = 256;
+/** This many streams are listed, read or erased concurrently. */
 const STREAMS_AT_ONCE = 64;
 /** An erasure needs one of its ranges for the removed events. */
 const MATCHES_AT_ONCE = limits.erasureRanges - 1;
@@ -77,7 +79,7 @@ export async function firstCursor({ condition }: Selection, { system, signal }: 
 export async function findTargets(selection: Selection, cursor: Cursor, finder: Finder): Promise<Found> {
   if (selection.condition !== null || cursor.phase === 'search') {
     const { matches, ...found } = await search(selection, cursor, finder);
-    const targets = await Promise.all([...matches].map(([id, revisions]) => withRemoved(id, revisions, finder)));
+    const targets = await forStreams([...matches], ([id, revisions]) => withRemoved(id, revisions, finder));
     return { ...found, targets };
   }
   const isDeleted = cursor.phase === 'deleted';
@@ -90,6 +92,18 @@ export async function findTargets(selection: Selection, cursor: Cursor, finder: 
   const targets = found.flat().filter(({ streamId }) => !isSystemStream(streamId));
   const nextPhase = isDeleted ? 'search' : 'deleted';
   return { targets, next: { ...cursor, after, phase: after === null ? nextPhase : cursor.phase } };
+}
+
+/** Runs `work` for the streams of a batch, a few at once. It begins no more after a failure. */
+export async function forStreams<T, Result>(
+  streams: readonly T[],
+  work: (stream: T) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = [];
+  for (let at = 0; at < streams.length; at += STREAMS_AT_ONCE) {
+    results.push(...(await Promise.all(streams.slice(at, at + STREAMS_AT_ONCE).map(work))));
+  }
+  return results;
 }
 
 async function search(
@@ -111,7 +125,7 @@ async function search(
       revisions.push(revision);
       matches.set(streamId, revisions);
       count += 1;
-      const isFull = count === MATCHES_AT_ONCE || matches.size === STREAMS_AT_ONCE;
+      const isFull = count === MATCHES_AT_ONCE || matches.size === BATCH_STREAMS;
       if (isFull) return { matches, next: { ...cursor, from: position + 1 } };
     }
     const { nextPosition, advice } = defined(batch.progress, 'the progress of a search');

@@ -27,6 +27,14 @@ autoscaling:
 # bootstrap: { fromVolumes: [copy-of-data-shop-1-0] }
 # bootstrap: { fromBackup: { target: 's3://backups/shop', region: eu-west-1, time: '2026-03-01T09:14:00Z' } }
 
+# hibernate: true
+
+# peerDomain: east.example.com
+# At the primary:
+# standbyHost: shop-0-0.west.example.com
+# At the standby:
+# standby: { primaryDomain: east.example.com }
+
 # backup: { target: 's3://backups/shop', region: eu-west-1, credentialsSecretName: s3, retention: 30d }
 # serviceAccount: { annotations: { eks.amazonaws.com/role-arn: 'arn:aws:iam::123456789012:role/backups' } }
 

@@ -65,7 +65,7 @@ export const inStatus = (field: string): string => `(has(self.status) && has(sel
 const SAME_BACKUP = ['target', 'time', 'lineage', 'salvage'].map((field) => same(`fromBackup.${field}`)).join(' && ');
 /** Helm repeats the field in a rollback. */
 const IS_RECORDED = `${inStatus('bootstrap')} && ${same('fromVolumes')} && (!has(self.spec.bootstrap.fromBackup) || has(self.status.bootstrap.fromBackup) && ${SAME_BACKUP})`;
-/** The CEL condition that the cluster exists, or that its first member is being made from a copy. */
+/** The CEL condition that the cluster exists, or that it is being made from a copy. */
 export const HAS_BEGUN = `(${inStatus('forkMember')} || ${inStatus('clusterId')})`;
 const IS_CORRECTION = `${inStatus('restoreFailed')} && has(self.spec.bootstrap.fromBackup)`;
 

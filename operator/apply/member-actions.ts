@@ -6,17 +6,28 @@ import type { ClusterClient } from '../../src/client/cluster-client.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { unreachable } from '../../src/lib/assert.ts';
 import type { Step } from '../plan/action.ts';
-import { peerAddress } from '../resources/names.ts';
+import { peerAddress, PORTS } from '../resources/names.ts';
 
 /** Steps that a member carries out. */
 export type MemberStep = Extract<
   Step,
-  { readonly kind: 'bootstrap' | 'add-learner' | 'promote' | 'replace' | 'remove' | 'transfer-leadership' }
+  {
+    readonly kind:
+      | 'bootstrap'
+      | 'add-learner'
+      | 'add-standby'
+      | 'promote'
+      | 'replace'
+      | 'remove'
+      | 'transfer-leadership';
+  }
 >;
 
 /** Whether a member carries it out. */
 export function isMemberStep(step: Step): step is MemberStep {
-  return ['bootstrap', 'add-learner', 'promote', 'replace', 'remove', 'transfer-leadership'].includes(step.kind);
+  return ['bootstrap', 'add-learner', 'add-standby', 'promote', 'replace', 'remove', 'transfer-leadership'].includes(
+    step.kind,
+  );
 }
 
 /** The member to call: the leader, or the one that bootstraps the cluster. */
@@ -34,12 +45,12 @@ export async function applyMemberStep(
   switch (step.kind) {
     case 'bootstrap':
       return client.bootstrap(step.clusterId, step.memberId, limits);
-    case 'add-learner': {
-      const { name, namespace } = cluster.metadata;
-      const address = peerAddress(name, namespace, step.member);
-      await client.addLearner(address, { ...limits, memberId: step.memberId });
+    case 'add-learner':
+      await client.addLearner(peerAddress(cluster, step.member), { ...limits, memberId: step.memberId });
       return;
-    }
+    case 'add-standby':
+      await client.addLearner(`${step.member}:${PORTS.peers}`, limits);
+      return;
     case 'promote':
       return client.promote(step.memberId, limits);
     case 'replace':

@@ -318,6 +318,7 @@ export class Reconciler {
   }
 }
 
-function withoutProgress({ members = [], ...status }: ClusterStatus): object {
-  return { ...status, members: members.map((member) => ({ ...member, matchIndex: null })) };
+function withoutProgress({ members = [], standby, ...status }: ClusterStatus): object {
+  const volume = standby && { ...standby, lagSeconds: null, completeUntil: null };
+  return { ...status, volume, members: members.map((member) => ({ ...member, matchIndex: null })) };
 }

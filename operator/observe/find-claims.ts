@@ -13,7 +13,15 @@ import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import type { CallLimits, KubernetesApi } from '../kubernetes/kubernetes-api.ts';
 import type { OwnerReference } from '../kubernetes/object.ts';
 import type { ObservedUnlabelled } from '../plan/observed.ts';
-import { claimName, clusterSelector, DATA_VOLUME, LABEL, memberNames, memberSelector } from '../resources/names.ts';
+import {
+  claimName,
+  clusterSelector,
+  DATA_VOLUME,
+  LABEL,
+  memberNames,
+  memberSelector,
+  standbyName,
+} from '../resources/names.ts';
 import { listAll } from './cluster-objects.ts';
 import { claimKind } from './kinds.ts';
 import type { Claim, StatefulSet } from './kinds.ts';
@@ -47,6 +55,8 @@ export function sortClaims(
 ): FoundClaims {
   const { name: clusterName } = cluster.metadata;
   const members = memberNames(clusterName);
+  // Without spec.standby, the claim of a standby is a stray one, which prevents an empty cluster.
+  if (cluster.spec.standby !== undefined) members.push(standbyName(clusterName));
   const extra = new Set(extraClaims(cluster, all, statefulSets));
   const unlabelled: ObservedUnlabelled[] = [];
   const stray: string[] = [];

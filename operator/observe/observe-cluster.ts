@@ -7,7 +7,7 @@ import { isPaused, volumeSizeOf } from '../api/graveyar-cluster.ts';
 import type { KubernetesObject } from '../kubernetes/object.ts';
 import type { Answer, Observed, ObservedFailure, ObservedUnlabelled } from '../plan/observed.ts';
 import { inWordsOfValues } from '../resources/archive-advice.ts';
-import { claimName, memberNames } from '../resources/names.ts';
+import { claimName, memberNames, peerHost, standbyName } from '../resources/names.ts';
 import { templateHash } from '../resources/pod-template.ts';
 import type { ClusterObjects } from './cluster-objects.ts';
 import { observeInspections } from './fork/inspections.ts';
@@ -53,7 +53,6 @@ export function observeCluster(
     ...read
   }: Circumstances,
 ): Observed {
-  const { metadata, spec, status = {} } = cluster;
   const statefulSets = ownStatefulSets(cluster, objects.statefulSets);
   const pods = memberPods(objects.pods);
   const ofMember = <T extends KubernetesObject>(list: readonly T[], member: string): T | undefined =>
@@ -61,24 +60,7 @@ export function observeCluster(
   return {
     now,
     freshClusterId,
-    resource: {
-      name: metadata.name,
-      generation: metadata.generation,
-      deleting: metadata.deletionTimestamp !== undefined,
-      paused: isPaused(cluster),
-      replicas: spec.replicas,
-      storageBytes: bytesOf(volumeSizeOf(cluster)),
-      storageSize: volumeSizeOf(cluster),
-      reachedBytes: status.volumeSize === undefined ? null : bytesOf(status.volumeSize),
-      whenDeleted: spec.storage.whenDeleted,
-      whenQuarantined: spec.storage.whenQuarantined,
-      ...(spec.bootstrap === undefined ? {} : { bootstrap: bootstrapSource.parse(spec.bootstrap) }),
-      archives: spec.backup !== undefined,
-      copies: copiesOf(cluster),
-      security: spec.security.mode,
-      ...(specError === null ? {} : { specError }),
-      status,
-    },
+    resource: observeResource(cluster, specError),
     templateHash: templateHash(cluster),
     sharedObjectsCurrent: areCurrent(cluster, objects),
     statefulSets: statefulSets.map((set) => observeStatefulSet(cluster, set, podErrors.get(memberOf(set)) ?? null)),
@@ -102,6 +84,32 @@ export function observeCluster(
     ...observeSecurity(cluster, objects, { ...read, now }),
     secretError,
     lastFailures,
+  };
+}
+
+function observeResource(cluster: GraveyarCluster, specError: string | null): Observed['resource'] {
+  const { metadata, spec, status = {} } = cluster;
+  return {
+    name: metadata.name,
+    generation: metadata.generation,
+    deleting: metadata.deletionTimestamp !== undefined,
+    paused: isPaused(cluster),
+    replicas: spec.replicas,
+    storageBytes: bytesOf(volumeSizeOf(cluster)),
+    storageSize: volumeSizeOf(cluster),
+    reachedBytes: status.volumeSize === undefined ? null : bytesOf(status.volumeSize),
+    whenDeleted: spec.storage.whenDeleted,
+    whenQuarantined: spec.storage.whenQuarantined,
+    ...(spec.bootstrap === undefined ? {} : { bootstrap: bootstrapSource.parse(spec.bootstrap) }),
+    hibernate: spec.hibernate,
+    standby: spec.standby && { ...spec.standby, host: peerHost(cluster, standbyName(metadata.name)) },
+    standbyHost: spec.standbyHost,
+    peerDomain: spec.peerDomain,
+    archives: spec.backup !== undefined,
+    copies: copiesOf(cluster),
+    security: spec.security.mode,
+    ...(specError === null ? {} : { specError }),
+    status,
   };
 }
 

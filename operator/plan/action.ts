@@ -93,6 +93,8 @@ export type Step =
    * this id.
    */
   | { readonly kind: 'add-learner'; readonly leader: string; readonly member: string; readonly memberId: number }
+  /** `Cluster.AddLearner` at the leader, for the standby whose host is in `member`. */
+  | { readonly kind: 'add-standby'; readonly leader: string; readonly member: string }
   /** `Cluster.Promote` at the leader. */
   | { readonly kind: 'promote'; readonly leader: string; readonly member: string; readonly memberId: number }
   /**
@@ -150,6 +152,10 @@ export interface Plan {
   /** The longest wait until the next plan. */
   readonly requeueAfterMillis: number;
 }
+
+/** How often members are queried while something is in progress, and otherwise. */
+export const BUSY_MILLIS = 2_000;
+export const SETTLED_MILLIS = 15_000;
 
 type ConditionType = (typeof CONDITION_TYPES)[number];
 /** A condition before it has its type and its times. */

@@ -20,6 +20,8 @@ export type Work =
   | 'ReplacingMember'
   | 'RollingUpdate'
   | 'FullStop'
+  | 'Hibernating'
+  | 'Promoting'
   | 'GrowingVolumes'
   | 'UpdatingRetention'
   | 'ApplyingObjects'

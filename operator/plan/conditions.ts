@@ -18,6 +18,7 @@ import { hasFailed } from './concern.ts';
 import type { Intent, Situation } from './concern.ts';
 import { mayHaveLeader } from './report/quorum-lost.ts';
 import { readinessVerdicts, summaryOf } from './report/readiness.ts';
+import { primaryVerdicts } from './standby/primary.ts';
 
 /** The limit of the API server. */
 const MESSAGE_LENGTH_MAX = 32_768;
@@ -38,6 +39,7 @@ export function conditionsOf(
     ['Progressing', progressing(situation, view, intent)],
     ['Degraded', degraded(view, intent, problems)],
     ...readinessVerdicts(situation.observed, { available: availability, pending, advances, problems }),
+    ...primaryVerdicts(situation.observed, view),
     ...archivingVerdicts(situation.observed, view?.leader.slot?.answer, availability),
     ...zoneVerdicts(situation, view),
   ]);

@@ -5,7 +5,7 @@
 import type { ClusterCondition, ClusterStatus } from '../api/cluster-status.ts';
 import type { Plan } from './action.ts';
 import { transitionEvents } from './conditions.ts';
-import { SETTLED_MILLIS } from './plan.ts';
+import { SETTLED_MILLIS } from './action.ts';
 
 /** The object as the API server returned it. */
 interface UnreadObject {

@@ -12,6 +12,7 @@
 import type { BootstrapSource } from '../api/bootstrap.ts';
 import type { ClusterStatus } from '../api/cluster-status.ts';
 import type { SecurityMode } from '../api/security.ts';
+import type { StandbySpec } from '../api/standby.ts';
 import type { PodFlag } from '../resources/names.ts';
 import type { ObservedInspection } from './fork/inspection.ts';
 import type { SecretTask } from './secrets.ts';
@@ -47,6 +48,11 @@ export interface ObservedResource {
    * another.
    */
   readonly bootstrap?: BootstrapSource;
+  readonly hibernate?: boolean | undefined;
+  /** `spec.standby`, and the host at which the primary reaches this standby. */
+  readonly standby?: (StandbySpec & { readonly host: string }) | undefined;
+  readonly standbyHost?: string | undefined;
+  readonly peerDomain?: string | undefined;
   /** Whether `spec.backup` is set. */
   readonly archives: boolean;
   /**
@@ -189,6 +195,7 @@ export interface ObservedClaim {
 export interface ConfiguredMember {
   readonly id: number;
   readonly name: string;
+  readonly peerAddress?: string;
   readonly role: 'leader' | 'voter' | 'learner';
   /** It leaves with the joint configuration. */
   readonly outgoing: boolean;
@@ -252,6 +259,8 @@ export interface MemberAnswer {
   /** Why it is not ready, for messages. This is not set if it is ready, or too old to say why. */
   readonly notReady?: string;
   readonly members: readonly ConfiguredMember[];
+  /** How far it is behind the leader. Only a learner reports that. */
+  readonly lagSeconds?: number | undefined;
   /** This is not set if the member knows of no archive. */
   readonly archive?: ObservedArchive;
 }

@@ -6,6 +6,7 @@
  * volumes, finish the learner; then scale down, replace and scale up; then clean up and update
  * healthy members. The first concern with a step determines the plan's step.
  */
+import { BUSY_MILLIS, SETTLED_MILLIS } from './action.ts';
 import type { Plan, PlannedEvent, Upkeep } from './action.ts';
 import type { ClusterView } from './cluster-view.ts';
 import type { Concern, Intent, LedSituation, Situation } from './concern.ts';
@@ -20,8 +21,13 @@ import { cleanUp } from './steps/clean-up.ts';
 import { releaseLostVolumes, replaceLost } from './steps/lost-volume.ts';
 import { awaitConfChange, createMissing } from './steps/missing-stateful-sets.ts';
 import type { Observed } from './observed.ts';
-import { slotsOf } from './slot.ts';
-import { problemsOf } from './problem.ts';
+import { restingPlan } from './report/resting-plan.ts';
+import { keepStandby, localView } from './standby/primary.ts';
+import { discardStandby, stopStandby } from './standby/promotion.ts';
+import { isFollowing, planStandby } from './standby/standby-plan.ts';
+import { hibernate, HIBERNATED, whileResuming } from './steps/hibernation.ts';
+import { slotsOf, standbySlot } from './slot.ts';
+import { hungPods, problemsOf } from './problem.ts';
 import { correctRestore, endFork } from './steps/restore.ts';
 import { updateUnhealthy, updateHealthy } from './steps/rolling-update.ts';
 import type { Rules } from './rules.ts';
@@ -47,27 +53,23 @@ const CONCERNS: readonly Concern[] = [
   scaleUp,
   cleanUp,
   updateHealthy,
+  discardStandby,
+  keepStandby,
 ];
-
-/** How often members are queried while something is in progress, and otherwise. */
-export const BUSY_MILLIS = 2_000;
-export const SETTLED_MILLIS = 15_000;
 
 /** `rules` are replaced in tests only. */
 export function plan(observed: Observed, rules: Rules = RULES): Plan {
   const situation: Situation = { observed, slots: slotsOf(observed), rules };
   const { resource } = observed;
   if (resource.deleting) return nothing(observed);
+  if (resource.hibernate === true) return planHibernation(situation);
+  if (isFollowing(situation)) return planStandby(situation);
   const clusterId = resource.status.clusterId ?? null;
-  const view = clusterId === null ? null : rules.viewCluster(clusterId, situation.slots);
+  const view = clusterId === null ? null : localView(observed, rules.viewCluster(clusterId, situation.slots));
   const { intent, decided } = decide(situation, clusterId, view);
   const held = resource.paused;
-  // Until spec.bootstrap begins, what an earlier cluster has left must not go with this object.
-  const due = upkeepOf(situation, clusterId, view).filter(
-    ({ kind }) => !isPreparingFork(observed) || kind === 'apply-shared-objects',
-  );
-  const upkeep = held ? [] : [...due, ...inspectionUpkeep(situation)];
-  const problems = problemsOf(situation, clusterId, view, { intent, upkeep });
+  const upkeep = held ? [] : dueUpkeep(situation, view);
+  const problems = whileResuming(observed, problemsOf(situation, clusterId, view, { intent, upkeep }));
   const status = statusOf(situation, view, intent, problems, held ? null : decided);
   const events = eventsOf(situation, status.conditions ?? [], intent, upkeep);
   const settled = intent === null && problems.length === 0;
@@ -80,11 +82,34 @@ export function plan(observed: Observed, rules: Rules = RULES): Plan {
   };
 }
 
+function dueUpkeep(situation: Situation, view: ClusterView | null): Upkeep[] {
+  const { observed } = situation;
+  // Until spec.bootstrap begins, what an earlier cluster has left must not go with this object.
+  const due = upkeepOf(situation, observed.resource.status.clusterId ?? null, view).filter(
+    ({ kind }) => !isPreparingFork(observed) || kind === 'apply-shared-objects',
+  );
+  return [...due, ...inspectionUpkeep(situation)];
+}
+
+function planHibernation({ observed, slots, rules }: Situation): Plan {
+  const standby = standbySlot(observed);
+  const all = observed.resource.standby === undefined ? slots : new Map([...slots, [standby.name, standby]]);
+  const situation = { observed, rules, slots: all };
+  return restingPlan(observed, {
+    state: HIBERNATED,
+    status: statusOf(situation, null, null, [], null),
+    intent: hibernate(situation) ?? awaitUpkeep(situation),
+    upkeep: dueUpkeep(situation, null),
+    problems: [hungPods(observed.pods)],
+  });
+}
+
 type Decision = Pick<ReturnType<typeof bootstrap>, 'decided'> & { readonly intent: Intent | null };
 
 function decide(situation: Situation, clusterId: string | null, view: ClusterView | null): Decision {
   if (isPreparingFork(situation.observed)) return prepareFork(situation);
-  const waiting = awaitSecrets(situation) ?? fullStop(situation);
+  const waiting =
+    awaitSecrets(situation) ?? fullStop(situation) ?? (clusterId === null ? stopStandby(situation) : null);
   if (waiting !== null) return { intent: waiting, decided: null };
   if (clusterId === null) return correctRestore(situation) ?? bootstrap(situation);
   const ending = endFork(situation);

@@ -168,7 +168,8 @@ export function hungPods(pods: readonly Pick<ObservedPod, 'hung'>[]): Problem | 
   return hung.length === 0 ? null : { reason: 'PodStuckTerminating', message: hung.join('; ') };
 }
 
-function failedStep({ observed: { lastFailures } }: Situation, intent: Intent | null): Problem | null {
+/** Returns null unless the step of this intent failed the last time. */
+export function failedStep({ observed: { lastFailures } }: Failures, intent: Intent | null): Problem | null {
   const failure = lastFailures.find(({ action }) => action === intent?.step?.kind);
   if (failure === undefined || intent === null) return null;
   return { reason: 'StepFailed', message: `${intent.message}: ${failure.message}` };

@@ -5,6 +5,7 @@
  * This is upkeep because it must be in effect before somebody deletes the cluster, whatever state
  * the members are in.
  */
+import { STANDBY_NUMBER } from '../resources/names.ts';
 import type { Upkeep } from './action.ts';
 import type { Intent, Situation } from './concern.ts';
 import { wait } from './concern.ts';
@@ -47,8 +48,8 @@ function isTied({ statefulSet }: Slot): boolean {
  * Whether Kubernetes should delete the volume with the GraveyarCluster. Never if it has the data of
  * another cluster, or if it was kept and its content is unknown.
  */
-function shouldGo({ resource }: Observed, { answer }: Slot, { kept, goesWithCluster }: ObservedClaim): boolean {
+function shouldGo({ resource }: Observed, { answer, number }: Slot, { kept, goesWithCluster }: ObservedClaim): boolean {
   if (resource.whenDeleted === 'Retain') return false;
-  if (answer.kind === 'member') return answer.clusterId === resource.status.clusterId;
+  if (answer.kind === 'member') return number === STANDBY_NUMBER || answer.clusterId === resource.status.clusterId;
   return answer.kind === 'waiting' || goesWithCluster || !kept;
 }

@@ -3,7 +3,7 @@
  * answers there, joined by member name. Each part can be missing.
  */
 import { describeStuck } from '../../src/domain/stuck-member.ts';
-import { memberNumber } from '../resources/names.ts';
+import { memberNumber, STANDBY_NUMBER, standbyName } from '../resources/names.ts';
 import type { PodFlag } from '../resources/names.ts';
 import type { Answer, MemberAnswer, Observed, ObservedClaim, ObservedPod, ObservedStatefulSet } from './observed.ts';
 
@@ -27,23 +27,30 @@ const NOT_ASKED: Answer = { kind: 'unreachable', reason: 'it was not queried' };
  * copied volumes, are ignored.
  */
 export function slotsOf(observed: Observed): Slots {
-  const { statefulSets, pods, claims, answers, resource } = observed;
+  const { statefulSets, pods, claims, resource } = observed;
   const names = new Set([...statefulSets, ...pods, ...claims].map(({ member }) => member));
   const slots = [...names].flatMap((name): Slot[] => {
     const number = memberNumber(resource.name, name);
     if (number === null || resource.copies.includes(name)) return [];
-    return [
-      {
-        name,
-        number,
-        statefulSet: statefulSets.find(({ member }) => member === name) ?? null,
-        pod: pods.find(({ member }) => member === name) ?? null,
-        claim: claims.find(({ member }) => member === name) ?? null,
-        answer: answers.get(name) ?? NOT_ASKED,
-      },
-    ];
+    return [slotOf(observed, name, number)];
   });
   return new Map(slots.sort((a, b) => a.number - b.number).map((slot) => [slot.name, slot]));
+}
+
+/** Returns the slot of the standby, which {@link slotsOf} leaves out. It may have no objects. */
+export function standbySlot(observed: Observed): Slot {
+  return slotOf(observed, standbyName(observed.resource.name), STANDBY_NUMBER);
+}
+
+function slotOf({ statefulSets, pods, claims, answers }: Observed, name: string, number: number): Slot {
+  return {
+    name,
+    number,
+    statefulSet: statefulSets.find(({ member }) => member === name) ?? null,
+    pod: pods.find(({ member }) => member === name) ?? null,
+    claim: claims.find(({ member }) => member === name) ?? null,
+    answer: answers.get(name) ?? NOT_ASKED,
+  };
 }
 
 /** The answer as a member of this cluster; null: unreachable, waiting, or of another cluster. */

@@ -4,7 +4,7 @@
  */
 import { isFormed } from '../api/cluster-status.ts';
 import type { ClusterStatus, MemberStatus } from '../api/cluster-status.ts';
-import { clusterSelectorText } from '../resources/names.ts';
+import { clusterSelectorText, STANDBY_NUMBER } from '../resources/names.ts';
 import type { Problem } from './action.ts';
 import { backupStatus } from './archiving.ts';
 import type { ClusterView, ViewedMember } from './cluster-view.ts';
@@ -12,6 +12,7 @@ import type { Decided } from './steps/bootstrap.ts';
 import { conditionsOf } from './conditions.ts';
 import type { Intent, Situation } from './concern.ts';
 import type { Slots } from './slot.ts';
+import { peerDomainsOf } from './standby/primary.ts';
 import { isCorrectable } from './steps/restore.ts';
 import { reachedSize } from './volume-size.ts';
 
@@ -41,6 +42,8 @@ export function statusOf(
     ...(isForking ? { forkMember, ...(forkVolume === undefined ? {} : { forkVolume }) } : {}),
     ...(bootstrap === undefined ? {} : { bootstrap }),
     ...(isCorrectable(situation) ? { restoreFailed: true } : {}),
+    ...standbyOf(resource.status),
+    ...peerDomainsOf(situation.observed, view),
     ...(decided ?? {}),
     ...(view === null ? {} : { leader: view.leader.name }),
     replicas: view?.voters.length ?? replicas ?? 0,
@@ -87,12 +90,20 @@ function reportsData({ observed, slots }: Situation, view: ClusterView | null): 
   const { clusterId } = observed.resource.status;
   return (
     view !== null ||
-    [...slots.values()].some(({ answer, statefulSet, claim }) => {
-      if (answer.kind !== 'member') return false;
+    [...slots.values()].some(({ answer, statefulSet, claim, number }) => {
+      if (answer.kind !== 'member' || number === STANDBY_NUMBER) return false;
       if (clusterId !== undefined) return answer.clusterId === clusterId;
       return statefulSet !== null && claim?.deleting !== true;
     })
   );
+}
+
+/** The lag is only true while the standby reports it. */
+function standbyOf({ standby }: ClusterStatus): Pick<ClusterStatus, 'standby'> {
+  if (standby === undefined) return {};
+  const lasting = { ...standby };
+  delete lasting.lagSeconds;
+  return { standby: lasting };
 }
 
 function membersOf({ observed, slots }: Situation, view: ClusterView | null): MemberStatus[] {

@@ -33,7 +33,7 @@ export function cqlDeployment(cluster: GraveyarCluster, cql: CqlStorage): Built<
     kind: 'Deployment',
     metadata: ownedMetadata(cluster.metadata, name),
     spec: {
-      replicas: cluster.spec.replicas,
+      replicas: cluster.spec.hibernate === true ? 0 : cluster.spec.replicas,
       selector: { matchLabels: clusterSelector(name) },
       revisionHistoryLimit: 1,
       strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } },

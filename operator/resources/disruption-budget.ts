@@ -11,6 +11,7 @@
  * as unavailable, and a second one could be evicted.
  */
 import type { V1PodDisruptionBudget } from '@kubernetes/client-node';
+import { isStandby } from '../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { ownedMetadata } from './built-object.ts';
 import type { Built } from './built-object.ts';
@@ -21,7 +22,8 @@ export function disruptionBudget(cluster: GraveyarCluster): Built<V1PodDisruptio
   const { name } = cluster.metadata;
   // Learners have ready pods too. A replacement has the name of the member that it replaces.
   const names = new Set(cluster.status?.members?.map((member) => member.name));
-  const pods = Math.max(cluster.spec.replicas, names.size);
+  const hasNoVoters = isStandby(cluster) || cluster.spec.hibernate === true;
+  const pods = hasNoVoters ? 1 : Math.max(cluster.spec.replicas, names.size);
   // IfHealthyBudget never counts a minimum of 0 as met.
   const policy = pods === 1 ? 'AlwaysAllow' : 'IfHealthyBudget';
   return {

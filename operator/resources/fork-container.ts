@@ -64,6 +64,8 @@ export function forkVolumes(cluster: GraveyarCluster): readonly Plain<V1Volume>[
 function fork(cluster: GraveyarCluster, into: readonly string[]): Task {
   const copies = copiedVolumes(cluster).map(({ name }) => ({ name, mountPath: `${COPIES}/${name}` }));
   const args = ['cluster', 'fork', ...copies.map(({ mountPath }) => mountPath), ...into];
+  // The primary may have been lost while it sent a snapshot.
+  if (cluster.spec.standby !== undefined) args.push('--drop-snapshot');
   return { name: INIT_CONTAINER.fork, args, volumeMounts: copies };
 }
 

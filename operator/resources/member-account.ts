@@ -5,10 +5,11 @@
  * namespace's default account.
  */
 import type { V1PolicyRule, V1Role, V1RoleBinding, V1ServiceAccount } from '@kubernetes/client-node';
+import { isStandby } from '../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { ownedMetadata } from './built-object.ts';
 import type { Built, Plain } from './built-object.ts';
-import { accountName, memberNames, podName } from './names.ts';
+import { accountName, memberNames, podName, standbyName } from './names.ts';
 
 /** Its token is not mounted by default; the pods of members request it. */
 export function memberServiceAccount(cluster: GraveyarCluster): Built<V1ServiceAccount> {
@@ -27,7 +28,7 @@ export function memberServiceAccount(cluster: GraveyarCluster): Built<V1ServiceA
  */
 export function memberRole(cluster: GraveyarCluster): Built<V1Role> {
   const { name } = cluster.metadata;
-  const pods = memberNames(name).map(podName);
+  const pods = [...memberNames(name), ...(isStandby(cluster) ? [standbyName(name)] : [])].map(podName);
   const rules: Plain<V1PolicyRule>[] = [
     { apiGroups: [''], resources: ['pods'], verbs: ['list'] },
     { apiGroups: [''], resources: ['pods'], resourceNames: pods, verbs: ['get', 'patch'] },

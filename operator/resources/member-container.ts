@@ -107,7 +107,7 @@ function flags(cluster: GraveyarCluster, member: string): Flag[] {
     ['--metrics-port', PORTS.metrics],
     ['--peer-host', EVERYWHERE],
     ['--peer-port', PORTS.peers],
-    ['--advertise-peer', peerAddress(name, namespace, member)],
+    ['--advertise-peer', peerAddress(cluster, member)],
     ['--advertise-client', clientAddress(name, namespace, member)],
     ['--wait-for-cluster', null],
     ['--kubernetes-pod', '$(POD_NAME)'],

@@ -65,6 +65,14 @@ export function memberName(cluster: string, number: number): string {
   return `${cluster}-${number}`;
 }
 
+/** The number of a standby. No voter has it, so the names at both sites never collide. */
+export const STANDBY_NUMBER = 0;
+
+/** `foo-0`: the only member of a standby. */
+export function standbyName(cluster: string): string {
+  return memberName(cluster, STANDBY_NUMBER);
+}
+
 /** Names of all members that a cluster can have. */
 export function memberNames(cluster: string): string[] {
   return Array.from({ length: MEMBER_NUMBER_MAX }, (_, index) => memberName(cluster, index + 1));
@@ -119,9 +127,19 @@ export function memberHost(cluster: string, namespace: string, member: string): 
   return `${podName(member)}.${peersDomain(cluster, namespace)}`;
 }
 
+interface Site {
+  readonly metadata: { readonly name: string; readonly namespace: string };
+  readonly spec: { readonly peerDomain?: string };
+}
+
+/** The DNS name of a member for other members, which may be at another site. */
+export function peerHost({ metadata: { name, namespace }, spec }: Site, member: string): string {
+  return `${podName(member)}.${spec.peerDomain ?? peersDomain(name, namespace)}`;
+}
+
 /** `host:port` for other members. */
-export function peerAddress(cluster: string, namespace: string, member: string): string {
-  return `${memberHost(cluster, namespace, member)}:${PORTS.peers}`;
+export function peerAddress(cluster: Site, member: string): string {
+  return `${peerHost(cluster, member)}:${PORTS.peers}`;
 }
 
 /** `host:port` for clients and the operator. */

@@ -2,6 +2,7 @@
  * What `spec.security` means for members: which Secrets they use, which of them the operator makes,
  * and for which hosts its certificates are valid.
  */
+import { isStandby } from '../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import type { TlsSecrets, TrustedPart } from '../api/security.ts';
 import { peersServiceName, readServiceName, readWriteServiceName } from './names.ts';
@@ -105,8 +106,9 @@ export function canonicalHost(host: string): string {
 }
 
 /** The hosts for which the operator's certificates must be valid. */
-export function certificateHosts({ metadata: { name, namespace }, spec }: GraveyarCluster): string[] {
-  const { security, clusterDomain = 'cluster.local' } = spec;
+export function certificateHosts(cluster: GraveyarCluster): string[] {
+  const { name, namespace } = cluster.metadata;
+  const { security, clusterDomain = 'cluster.local' } = cluster.spec;
   const services = [readWriteServiceName(name), readServiceName(name), peersServiceName(name)];
   return [
     // These names make the certificate valid through port forwarding.
@@ -116,6 +118,20 @@ export function certificateHosts({ metadata: { name, namespace }, spec }: Gravey
     ...services.flatMap((service) =>
       ['', `.${namespace}`, `.${namespace}.svc`, `.${namespace}.svc.${clusterDomain}`].map((end) => service + end),
     ),
+    ...siteHosts(cluster),
     ...security.hosts.map(canonicalHost),
   ].filter((host, at, all) => all.indexOf(host) === at);
+}
+
+/**
+ * A member accepts only callers with a name in its own domain. So each site gets one name in the
+ * domain of the other. No pod has that name, so neither site can pose as a member of the other.
+ */
+function siteHosts(cluster: GraveyarCluster): string[] {
+  const { peerDomain = [], standbyHost, standby } = cluster.spec;
+  return [
+    ...(cluster.status?.peerDomains ?? []).concat(peerDomain).map((domain) => `*.${domain}`),
+    ...(standbyHost === undefined ? [] : [standbyHost.replace(/^[^.]+/, 'primary')]),
+    ...(standby !== undefined && isStandby(cluster) ? [`standby.${standby.primaryDomain}`] : []),
+  ];
 }

@@ -137,7 +137,7 @@ export class UserReconciler {
     const { cluster } = validCluster(object);
     const barrier = writeBarrier(cluster);
     if (barrier !== null) {
-      const message = `nothing is saved, renewed or revoked while ${barrier.message}`;
+      const message = `nothing is saved, renewed or revoked while ${barrier}`;
       this.#progressOf(key, cluster).pendingSince = null;
       for (const resource of own) results.set(resource, { reason: 'ClusterInactive', message });
       return;

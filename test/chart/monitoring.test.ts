@@ -216,8 +216,33 @@ describe('the chart', () => {
       const { panels, templating } = JSON.parse(Object.values(map['data'] as object).join()) as Dashboard;
       expect(panels).toEqual(dashboard.panels);
       expect(templating.list.at(-1)).toMatchObject({ name: 'job', current: { value: job } });
+      const asleep = await helm.template(CHART.cluster, { ...values, hibernate: true });
+      expect(asleep.map(({ kind }) => kind)).not.toContain('PrometheusRule');
       await expect(helm.template(CHART.cluster, { alerts })).rejects.toThrow('needs serviceMonitor.enabled');
     },
     45 * 60_000,
   );
+});
+
+describe('the chart of a standby', () => {
+  const standby = { primaryDomain: 'east.example.com' };
+  const otherSite = [{ ipBlock: { cidr: '192.0.2.0/24' } }];
+
+  it('alerts only on a lag of more than a minute, and opens the peer port', { timeout: 45 * 60_000 }, async () => {
+    const helm = await Helm.find();
+    onTestFinished(() => helm.close());
+    const values = { standby, alerts: { enabled: true }, serviceMonitor: { enabled: true } };
+    await expect(helm.template(CHART.cluster, values)).rejects.toThrow('need networkPolicy.otherSite');
+    const objects = await helm.template(CHART.cluster, { ...values, networkPolicy: { otherSite } });
+    expect(one(objects, 'NetworkPolicy')).toHaveProperty('spec.ingress.1.from', otherSite);
+    const tests = ['60x20', '61x20'].map((lag, count) => ({
+      interval: '1m',
+      input_series: [{ series: 'graveyar_store_lag_seconds{namespace="shop",job="store-peers"}', values: lag }],
+      promql_expr_test: [
+        { expr: 'count(ALERTS) or vector(0)', eval_time: '15m', exp_samples: [{ labels: '{}', value: count }] },
+      ],
+    }));
+    const file = written('standby.json', one(objects, 'PrometheusRule')['spec']);
+    promtool(['test', 'rules', written('standby-tests.json', { rule_files: [file], tests })]);
+  });
 });

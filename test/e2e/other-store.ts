@@ -38,6 +38,22 @@ export class OtherStore {
     await this.#cluster.helm(...chart, ...[...small, `replicas=${replicas}`].flatMap((value) => ['--set', value]));
   }
 
+  /** Changes these values, which are given as for `helm --set`. */
+  async upgrade(values: string): Promise<void> {
+    const release = [STORE, 'charts/graveyar-db', '--namespace', this.namespace];
+    await this.#cluster.helm('upgrade', ...release, '--reset-then-reuse-values', '--set', values);
+  }
+
+  /** Resolves when the condition has this reason for the current spec. */
+  async reaches(type: string, reason: string): Promise<void> {
+    await this.#cluster.until(`${type} to be ${reason} in ${this.namespace}`, async () => {
+      const { metadata, status } = (await this.resource()) ?? {};
+      const found = status?.conditions?.find((one) => one.type === type);
+      const isReached = found?.reason === reason && found.observedGeneration === metadata?.generation;
+      return isReached ? null : JSON.stringify(found ?? 'no condition');
+    });
+  }
+
   /** Resolves when all pods are gone. Volumes stay. */
   async uninstall(): Promise<void> {
     await this.#cluster.helm('uninstall', STORE, '--namespace', this.namespace, '--wait', '--timeout', '2m');

@@ -50,3 +50,8 @@ lists joined; in a conflict, the usual name wins.
 {{- end -}}
 {{- toYaml $values -}}
 {{- end -}}
+
+{{/* Not empty if the cluster is a standby that is not to be promoted. */}}
+{{- define "graveyar-db.follows" -}}
+{{- if and .Values.standby (not (.Values.standby).promote) }}true{{ end -}}
+{{- end -}}

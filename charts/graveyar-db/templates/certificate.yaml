@@ -26,6 +26,15 @@ spec:
     - localhost
     - '*.{{ $cluster }}-peers.{{ $namespace }}.svc'
     - '*.{{ $cluster }}-peers.{{ $namespace }}.svc.{{ $domain }}'
+    {{- with $.Values.peerDomain }}
+    - '*.{{ . }}'
+    {{- end }}
+    {{- with $.Values.standbyHost }}
+    - {{ regexReplaceAll "^[^.]+" . "primary" }}
+    {{- end }}
+    {{- if include "graveyar-db.follows" $ }}
+    - standby.{{ $.Values.standby.primaryDomain }}
+    {{- end }}
     {{- range $service := list "rw" "r" "peers" }}
     {{- range $end := list "" (printf ".%s" $namespace) (printf ".%s.svc" $namespace) (printf ".%s.svc.%s" $namespace $domain) }}
     - {{ printf "%s-%s%s" $cluster $service $end }}

@@ -1,4 +1,11 @@
 {{- if .Values.networkPolicy.enabled }}
+{{- $otherSite := list }}
+{{- if or .Values.standbyHost (include "graveyar-db.follows" .) }}
+{{- $otherSite = .Values.networkPolicy.otherSite }}
+{{- if not $otherSite }}
+{{- fail "standby and standbyHost need networkPolicy.otherSite: without it, the policy keeps the other site away from the peer port" }}
+{{- end }}
+{{- end }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -17,6 +24,11 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "graveyar-db.selector" $ | nindent 14 }}
+    {{- with $otherSite }}
+    - ports: [{ port: 4002, protocol: TCP }]
+      to:
+        {{- toYaml . | nindent 8 }}
+    {{- end }}
     # DNS. The name servers of OpenShift listen on port 5353.
     - ports:
         - { port: 53, protocol: UDP }
@@ -39,6 +51,11 @@ spec:
         - podSelector:
             matchLabels:
               {{- include "graveyar-db.selector" . | nindent 14 }}
+    {{- with $otherSite }}
+    - ports: [{ port: peers, protocol: TCP }]
+      from:
+        {{- toYaml . | nindent 8 }}
+    {{- end }}
     # The operator, in any namespace.
     - ports:
         - port: grpc

@@ -95,6 +95,7 @@ export function answerOf(state: ClusterState, member: string): Answer {
     lastIndex: state.lastIndex,
     commitIndex: state.commitIndex,
     appliedIndex: state.appliedIndex,
+    lagSeconds: state.lagSeconds,
     changing: state.changing,
     quarantine: quarantine === null ? null : { kind: quarantineKind ?? 'unknown', text: quarantine },
     ...(stuck === null ? {} : { stuck }),
@@ -115,6 +116,6 @@ function observedArchive(archive: ArchiveState, lineage: string): ObservedArchiv
 }
 
 function configuredMember(member: ClusterMember): ConfiguredMember {
-  const { id, name, role, outgoing, active, matchIndex, disk, healthy, stuck = null } = member;
-  return { id, name, role, outgoing, active, matchIndex, disk, healthy, stuck };
+  const { id, name, peerAddress, role, outgoing, active, matchIndex, disk, healthy, stuck = null } = member;
+  return { id, name, peerAddress, role, outgoing, active, matchIndex, disk, healthy, stuck };
 }

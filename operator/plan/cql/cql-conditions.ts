@@ -8,6 +8,7 @@ import { bestAnswer, isServing, leaderOf } from './cql-observed.ts';
 import type { ObservedCql, ObservedServer } from './cql-observed.ts';
 import { failedUpkeep, featureProblems, hungPods, invalidSpec, secretUnreadable } from '../problem.ts';
 import { readinessVerdicts, summaryOf } from '../report/readiness.ts';
+import { whileResuming } from '../steps/hibernation.ts';
 import { awaitSecurity } from '../upkeep.ts';
 
 const PAUSED: Verdict = { status: 'False', reason: 'Paused', message: 'paused by the annotation graveyar.dev/paused' };
@@ -16,7 +17,7 @@ const PAUSED: Verdict = { status: 'False', reason: 'Paused', message: 'paused by
 export function cqlVerdicts(observed: ObservedCql, upkeep: readonly Upkeep[]): Verdicts {
   const work = progressing(observed);
   const pending = work.status === 'True' ? work : null;
-  const problems = problemsOf(observed, upkeep);
+  const problems = whileResuming(observed, problemsOf(observed, upkeep));
   const summary = summaryOf(problems);
   const healthy = pending === null ? `every server is healthy${restartNotes(observed.servers)}` : pending.message;
   return [

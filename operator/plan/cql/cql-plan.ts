@@ -10,7 +10,11 @@ import { datedConditions, transitionEvents } from '../conditions.ts';
 import { cqlVerdicts } from './cql-conditions.ts';
 import { bestAnswer, isServing, leaderOf } from './cql-observed.ts';
 import type { ObservedCql, ObservedServer } from './cql-observed.ts';
-import { BUSY_MILLIS, SETTLED_MILLIS } from '../plan.ts';
+import { BUSY_MILLIS, SETTLED_MILLIS } from '../action.ts';
+import { hold } from '../concern.ts';
+import { hungPods } from '../problem.ts';
+import { restingPlan } from '../report/resting-plan.ts';
+import { HIBERNATED } from '../steps/hibernation.ts';
 import { MEMBERS_MAX } from '../status.ts';
 
 /** What to do now. */
@@ -18,10 +22,16 @@ export function planCql(observed: ObservedCql): Plan {
   const { status: before, deleting, paused } = observed.resource;
   if (deleting) return { status: before, upkeep: [], step: null, events: [], requeueAfterMillis: SETTLED_MILLIS };
   const upkeep = paused ? [] : upkeepOf(observed);
+  const status = { ...statusOf(observed), ...backupStatus(observed, bestAnswer(observed.servers)) };
+  if (observed.resource.hibernate === true) {
+    const isStopped = observed.sharedObjectsCurrent && observed.servers.length === 0;
+    const intent = isStopped ? null : hold('Hibernating', 'waiting until all servers have stopped');
+    return restingPlan(observed, { state: HIBERNATED, status, intent, upkeep, problems: [hungPods(observed.servers)] });
+  }
   const conditions = datedConditions(observed, cqlVerdicts(observed, upkeep));
   const isBusy = conditions.some(({ type, status }) => ['Progressing', 'Degraded'].includes(type) && status === 'True');
   return {
-    status: { ...statusOf(observed), ...backupStatus(observed, bestAnswer(observed.servers)), conditions },
+    status: { ...status, conditions },
     upkeep,
     step: null,
     events: paused ? [] : transitionEvents(before.conditions, conditions),
@@ -30,9 +40,11 @@ export function planCql(observed: ObservedCql): Plan {
 }
 
 /** The Deployment is one of the shared objects. Its pods could not start without the Secrets. */
-function upkeepOf({ secretTasks, lacksSecrets, sharedObjectsCurrent }: ObservedCql): Upkeep[] {
+function upkeepOf({ resource, secretTasks, lacksSecrets, sharedObjectsCurrent }: ObservedCql): Upkeep[] {
   const secrets: Upkeep[] = secretTasks.length === 0 ? [] : [{ kind: 'write-secrets' }];
-  return sharedObjectsCurrent || lacksSecrets ? secrets : [...secrets, { kind: 'apply-shared-objects' }];
+  return sharedObjectsCurrent || (lacksSecrets && resource.hibernate !== true)
+    ? secrets
+    : [...secrets, { kind: 'apply-shared-objects' }];
 }
 
 function statusOf({ resource, servers, rolledOut, certificates }: ObservedCql): ClusterStatus {

@@ -62,7 +62,7 @@ export function prepareFork(situation: Situation): BootstrapDecision {
 export function inspectionUpkeep({ observed, slots }: Situation): Upkeep[] {
   const { resource, inspections = [] } = observed;
   const kept = [...slots.values()].filter(needsInspector).map(({ name }) => claimName(name));
-  const isDue = isPreparingFork(observed) && earlierPods(observed).length === 0;
+  const isDue = isPreparingFork(observed) && resource.hibernate !== true && earlierPods(observed).length === 0;
   const wanted = new Set(isDue ? [...(resource.bootstrap?.fromVolumes ?? []), ...kept] : []);
   const useless = inspections.filter(({ claim, current }) => !current || !wanted.has(claim));
   const missing = [...wanted].filter((claim) => !inspections.some((one) => one.claim === claim));

@@ -36,7 +36,10 @@ export interface BootstrapDecision {
 }
 
 /** What the status records before a step relies on it. */
-export type Decided = Pick<ClusterStatus, 'clusterId' | 'bootstrapMember' | 'forkMember' | 'forkVolume' | 'bootstrap'>;
+export type Decided = Pick<
+  ClusterStatus,
+  'clusterId' | 'bootstrapMember' | 'forkMember' | 'forkVolume' | 'bootstrap' | 'standby'
+>;
 
 /** The next action while the status has no cluster id. */
 export function bootstrap(situation: Situation): BootstrapDecision {
@@ -90,10 +93,10 @@ function chooseBootstrapMember({ observed }: Situation, all: readonly Slot[]): B
   if (hidden.length > 0) {
     return undecided(hold('Bootstrapping', `volume claims without a member may hold data: ${hidden.join(', ')}`));
   }
-  if (observed.resource.bootstrap !== undefined) {
+  const source = (['bootstrap', 'standby'] as const).find((field) => observed.resource[field] !== undefined);
+  if (source !== undefined) {
     // A cluster without events must never replace the one in the copies or the archive.
-    const message =
-      'the volumes are empty, although spec.bootstrap is set: delete the GraveyarCluster and create it again';
+    const message = `the volumes are empty, although spec.${source} is set: delete the GraveyarCluster and create it again`;
     return undecided({ ...hold('Bootstrapping', message), problem: { reason: 'BootstrapRefused', message } });
   }
   const bootstrapMember = all[0];

@@ -11,6 +11,7 @@ import { machineDirectory } from '../../tooling/kubernetes/machine.ts';
 import { NODE_ADDRESS } from '../../tooling/kubernetes/node/node.ts';
 import { startDatabase, SUPERUSER } from '../cql-database.ts';
 import type { CqlDatabase } from '../cql-database.ts';
+import { hibernate } from './hibernation.ts';
 import type { Phase } from './phases.ts';
 import { appendsGoOn, MEMBERS } from '../scene.ts';
 import type { Scene } from '../scene.ts';
@@ -40,6 +41,7 @@ export function cqlPhases(): readonly Phase[] {
     { name: 'rolling upgrade', run: (scene) => upgrade(scene, MEMBERS, `image.tag=${scene.images[1].tag}`) },
     { name: "kill the leader's pod", run: killLeader },
     { name: 'pause the database', run: (scene) => pauseDatabase(scene, defined(database, 'the database')) },
+    { name: 'hibernate and resume', run: hibernate, needs: 1 },
     // Without a metrics server, an autoscaler only enforces its bounds.
     {
       name: 'autoscale 3 to 2',

@@ -6,12 +6,14 @@ import { Application } from './application.ts';
 import { useCompatibleClient } from './compatible-client.ts';
 import { evictMembers } from './evict-members.ts';
 import { deleteCopies, startCopies } from './copied-volumes.ts';
+import { hibernate } from './hibernation.ts';
 import { labelMillis } from './leader-label.ts';
 import { RELEASE, RELEASED, upgradeRelease } from './release-upgrade.ts';
 import { replaceAuthority } from './replaced-authority.ts';
 import { restoreBackup } from './restored-backup.ts';
 import { upgrade } from './rolling-upgrade.ts';
 import { replaceOwnAuthority, turnOnSecurity } from './secured-store.ts';
+import { promoteStandby } from './standby.ts';
 import { sameStatus } from '../same-status.ts';
 import { appendsGoOn, MEMBERS } from '../scene.ts';
 import type { Scene } from '../scene.ts';
@@ -60,6 +62,9 @@ export function phases(form: 'short' | 'full'): readonly Phase[] {
     { name: 'application: no failure since; revoke', run: application.end },
     { name: 'lose the leader without an operator', run: withoutOperator },
     { name: 'restart all pods', run: restartAll, short: true },
+    { name: 'hibernate and resume', run: hibernate, needs: 1 },
+    // This phase has clients of its own.
+    { name: 'promote a standby', run: (scene) => scene.quietly(() => promoteStandby(scene)), needs: 1 },
     { name: 'uninstall, install on kept volumes', run: reinstall },
     { name: 'restore a backup after a mistake', run: restoreBackup, needs: 1 },
   ];

@@ -3,6 +3,7 @@
 import type { ClusterStatus } from '../../../operator/api/cluster-status.ts';
 import type { Observed } from '../../../operator/plan/observed.ts';
 import type { Step, Upkeep } from '../../../operator/plan/action.ts';
+import { STANDBY } from './objects.ts';
 import type { World, WorldPod } from './objects.ts';
 import { Refused, Store } from './store.ts';
 
@@ -73,7 +74,8 @@ function setClaimOwner(world: World, { member, claimUid, owned }: Extract<Upkeep
   const claim = world.api.claims.get(member);
   if (claim?.uid !== claimUid) return;
   const { clusterId } = claim.volume;
-  if (owned && clusterId !== null && clusterId !== world.api.resource.status.clusterId) {
+  const isOwnCopy = member === STANDBY || member === world.api.resource.status.forkMember;
+  if (owned && !isOwnCopy && clusterId !== null && clusterId !== world.api.resource.status.clusterId) {
     world.violate(`deletes the volume of ${member}, which holds another cluster, with this one`);
   }
   claim.goesWithCluster = owned;
@@ -109,6 +111,9 @@ export function carryOut(world: World, step: Step, { templateHash, resource }: O
         const made = { member, uid, templateHash, storageBytes, deletesVolume: false, memberId: null };
         statefulSets.set(member, { ...made, replicas: 1, edit: null, restarts: 0 });
       }
+      const { forkMember, clusterId } = resource.status;
+      const forks = (forkMember === step.member && clusterId === undefined) || undefined;
+      Object.assign(statefulSets.get(step.member) ?? {}, { forks });
       return;
     }
     case 'delete-pod': {
@@ -137,7 +142,7 @@ export function carryOut(world: World, step: Step, { templateHash, resource }: O
   }
 }
 
-type MemberStep = Extract<Step, { memberId: number }>;
+type MemberStep = Extract<Step, { memberId: number } | { kind: 'add-standby' }>;
 
 function changeMembers(world: World, step: MemberStep): void {
   if (step.kind === 'bootstrap') {
@@ -149,6 +154,9 @@ function changeMembers(world: World, step: MemberStep): void {
   switch (step.kind) {
     case 'add-learner':
       store.addLearner(step.member, step.memberId);
+      return;
+    case 'add-standby':
+      store.addStandby();
       return;
     case 'promote':
       store.promote(step.memberId);

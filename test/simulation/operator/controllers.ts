@@ -1,7 +1,8 @@
 // What Kubernetes does by itself, tick by tick: StatefulSets create claims and pods; pods start,
 // fail, become ready and end; volumes grow; members start with what their volumes hold.
-import { isFull, revisionOf } from './objects.ts';
-import type { World, WorldPod } from './objects.ts';
+import { isFull, revisionOf, STANDBY } from './objects.ts';
+import type { Volume, World, WorldPod } from './objects.ts';
+import { Store } from './store.ts';
 
 /** Advances everything by one tick. */
 export function tick(world: World): void {
@@ -44,6 +45,7 @@ function makePods(world: World): void {
       state: 'unscheduled',
       templateHash,
       revision: revisionOf(set),
+      forks: set.forks === true,
       unlabelled: false,
       leaderLabel: false,
       flags: [],
@@ -76,7 +78,7 @@ function start(world: World, pod: WorldPod): void {
   const claim = world.api.claims.get(pod.member);
   const edit = pod.revision.split('/')[2] ?? '';
   const isBroken = [pod.templateHash, edit].some((part) => world.brokenTemplates.has(part));
-  if (isBroken || claim === undefined || isFull(claim)) {
+  if (isBroken || claim === undefined || isFull(claim) || (pod.forks && !fork(world, pod, claim.volume))) {
     pod.state = 'failing';
     return;
   }
@@ -85,6 +87,18 @@ function start(world: World, pod: WorldPod): void {
   const term = volume.clusterId === null ? 0 : (world.stores.get(volume.clusterId)?.term ?? 0);
   pod.state = 'running';
   pod.process = { term, leaderId: null, configurationIndex: volume.match };
+}
+
+/** Returns whether the volume has a cluster afterwards. A running standby locks its volume. */
+function fork(world: World, { member }: WorldPod, volume: Volume): boolean {
+  if (volume.clusterId !== null) return true;
+  const source = world.volumeOf(STANDBY);
+  if (source?.clusterId == null || world.api.pods.get(STANDBY)?.process) return false;
+  world.bootstraps += 1;
+  if (world.bootstraps > 1) world.violate('forks a second time');
+  Object.assign(volume, { id: world.serial() + 1000, clusterId: 'fork', match: source.match });
+  new Store(world, 'fork', [{ id: volume.id, name: member }]);
+  return true;
 }
 
 function showReadiness(world: World, pod: WorldPod): void {

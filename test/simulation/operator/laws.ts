@@ -2,6 +2,7 @@
 // the operator observed the cluster, because it could not know of later changes.
 import type { Plan, Step } from '../../../operator/plan/action.ts';
 import type { Observed } from '../../../operator/plan/observed.ts';
+import { STANDBY } from './objects.ts';
 import type { World } from './objects.ts';
 
 /** The real state of the cluster at one time. */
@@ -30,7 +31,7 @@ export function truthOf(world: World): Truth {
     clusterId: store?.clusterId ?? null,
     leader: store?.leader ?? null,
     voters,
-    learners: configuration?.learners.map(({ id }) => id) ?? [],
+    learners: configuration?.learners.filter(({ name }) => name !== STANDBY).map(({ id }) => id) ?? [],
     healthy: new Set(voters.filter((id) => (store?.seemsHealthy(id) === true || alone(id)) && !leaving(id))),
     ids: new Map([...world.api.claims.values()].map(({ member, volume }) => [member, volume.id])),
   };
@@ -43,6 +44,12 @@ const most = (count: number): number => Math.floor(count / 2) + 1;
  * as they were at `truth`.
  */
 export function checkStep(world: World, step: Step, observed: Observed, truth: Truth, fresh: boolean): void {
+  checkSites(world, step, observed);
+  if (observed.resource.hibernate === true) {
+    checkHibernation(world, step, observed);
+    return;
+  }
+  if (step.member === STANDBY) return;
   checkForeign(world, step, observed);
   if (step.kind === 'bootstrap') checkBootstrap(world, step);
   if (step.kind === 'delete-claim') checkVolume(world, step.member, step.claimUid);
@@ -70,6 +77,28 @@ export function checkPlan(world: World, { status, upkeep }: Plan, observed: Obse
     const isNeeded = healthy.has(ids.get(action.member) ?? 0) && healthy.size === most(voters.length);
     if (isNeeded) world.violate(`lets a drain evict ${action.member}, which the quorum needs`);
   }
+}
+
+/** A standby changes no store and keeps its data, and its primary leaves it alone. */
+function checkSites(world: World, step: Step, { resource }: Observed): void {
+  const isStandby = resource.standby !== undefined && resource.status.clusterId === undefined;
+  if (isStandby && ('memberId' in step || 'leader' in step)) world.violate(`a standby asks for ${step.kind}`);
+  if (step.member !== STANDBY) return;
+  if (resource.standbyHost !== undefined) world.violate(`${step.kind} at the wanted standby`);
+  const claim = world.api.claims.get(STANDBY);
+  if (isStandby && step.kind === 'delete-claim' && claim?.uid === step.claimUid && claim.volume.clusterId !== null) {
+    world.violate('deletes the volume of the standby');
+  }
+}
+
+/** A hibernation only stops members, and no voter's volume goes with them. */
+function checkHibernation(world: World, step: Step, observed: Observed): void {
+  if (step.kind !== 'delete-pod' && step.kind !== 'delete-stateful-set') world.violate(`${step.kind} in hibernation`);
+  const claim = observed.claims.find(({ member }) => member === step.member);
+  const runs = observed.pods.some(({ member, deleting }) => member === step.member && !deleting);
+  const votes = world.store()?.configuration.voters.some(({ name }) => name === step.member) === true;
+  if (claim?.deleting === true && runs && votes) checkVolume(world, step.member, claim.uid);
+  checkTied(world, step, observed);
 }
 
 /** The volume of a member must not be deleted with its StatefulSet. */

@@ -12,7 +12,7 @@ import type { Disturbance } from './disturbance.ts';
 import { disturb, endDisturbances } from './disturbance.ts';
 import type { Truth } from './laws.ts';
 import { checkPlan, checkStep, truthOf } from './laws.ts';
-import { revisionOf, zoneOf } from './objects.ts';
+import { revisionOf, STANDBY, zoneOf } from './objects.ts';
 import type { ApiObjects, World, WorldClaim } from './objects.ts';
 import { copyObjects, observe } from './observation.ts';
 import { Refused } from './store.ts';
@@ -170,7 +170,8 @@ export function deviations(world: World): string[] {
   };
   const voters = store?.configuration.voters ?? [];
   expect(voters.length === resource.replicas, `${voters.length} voters instead of ${resource.replicas}`);
-  expect(store?.configuration.learners.length === 0, 'there is a learner');
+  const learners = store?.configuration.learners.map(({ name }) => name).join();
+  expect(learners === (resource.standbyHost === undefined ? '' : STANDBY), `the learners are [${learners}]`);
   expect(
     voters.every(({ id }) => store?.isHealthy(id) === true),
     'a voter is not healthy',

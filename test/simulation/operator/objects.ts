@@ -1,16 +1,22 @@
 // The state of a simulated cluster: the objects of Kubernetes, and the data on volumes.
 // `controllers.ts` and `store.ts` change it.
 import type { ClusterStatus } from '../../../operator/api/cluster-status.ts';
-import type { PodState, Retention } from '../../../operator/plan/observed.ts';
+import type { ObservedResource, PodState, Retention } from '../../../operator/plan/observed.ts';
 import type { PodFlag } from '../../../operator/resources/names.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import type { Store } from './store.ts';
+
+/** The member of a standby, at either site. */
+export const STANDBY = 'foo-0';
 
 export interface WorldResource {
   readonly name: string;
   generation: number;
   resourceVersion: number;
   paused: boolean;
+  hibernate?: boolean;
+  standby?: ObservedResource['standby'];
+  standbyHost?: string | undefined;
   replicas: number;
   templateHash: string;
   storageBytes: number;
@@ -33,6 +39,8 @@ export interface WorldStatefulSet {
   edit: string | null;
   /** How often `kubectl rollout restart` was called. */
   restarts: number;
+  /** Its pods fork the volume of the standby before they start. */
+  forks?: true;
 }
 
 /** The revision of its next pod: the template with its restarts and manual edit. */
@@ -60,6 +68,7 @@ export interface WorldPod {
   state: PodState;
   readonly templateHash: string;
   readonly revision: string;
+  readonly forks: boolean;
   /** A user has removed its labels. */
   unlabelled: boolean;
   leaderLabel: boolean;

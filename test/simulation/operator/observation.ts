@@ -143,6 +143,7 @@ function memberAnswer(world: World, store: Store, volume: Volume, process: Proce
     lastIndex: leads ? store.lastIndex : volume.match,
     commitIndex: Math.min(volume.match, store.committed),
     appliedIndex: Math.min(volume.match, store.committed),
+    lagSeconds: learner ? 1 : undefined,
     changing: outgoing.length > 0,
     quarantine: volume.quarantined ? { kind: 'damaged', text: 'damaged: a flipped bit' } : null,
     members: [

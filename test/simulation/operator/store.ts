@@ -2,6 +2,7 @@
 // granted: one history, commits by majorities, one leader per term. It rejects what the service
 // rejects, by the same rules (src/cluster/membership/raft-admin.ts).
 import { BEHIND_MAX } from '../../../src/cluster/membership/cluster-status.ts';
+import { STANDBY } from './objects.ts';
 import type { World } from './objects.ts';
 
 export interface Identity {
@@ -214,6 +215,15 @@ export class Store {
     if (this.configuration.learners.some((one) => one.name === name)) throw new Refused('a learner has that name');
     this.#assertSimple();
     this.#commit({ ...this.configuration, learners: [...this.configuration.learners, { id, name }] });
+  }
+
+  /** Adds a learner at another site, which never answers afterwards. */
+  addStandby(): void {
+    const { learners } = this.configuration;
+    if (learners.some(({ name }) => name === STANDBY)) return;
+    if (this.#world.random.below(2) === 0) throw new Refused('no member runs there');
+    this.#assertSimple();
+    this.#commit({ ...this.configuration, learners: [...learners, { id: this.#world.serial(), name: STANDBY }] });
   }
 
   promote(id: number): void {

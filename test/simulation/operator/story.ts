@@ -115,6 +115,7 @@ function judgeConflict(world: World): number {
   return 1;
 }
 
-function failure(world: World, what: string): Error {
+/** Returns an error with the end of the history. */
+export function failure(world: World, what: string): Error {
   return new Error(`${what}\n${world.history.slice(-60).join('\n')}`);
 }

@@ -2,7 +2,7 @@
 Appends an event to a new stream through the Service of the leader, and reads it back through the
 Service of all members.
 */}}
-{{- if .Values.test.enabled }}
+{{- if and .Values.test.enabled (not .Values.hibernate) (not (include "graveyar-db.follows" .)) }}
 {{- $values := include "graveyar-db.values" . | fromYaml }}
 {{- $cluster := include "graveyar-db.cluster" . }}
 {{- $authority := include "graveyar-db.authority-secret" . }}

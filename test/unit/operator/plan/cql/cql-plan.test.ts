@@ -128,3 +128,14 @@ it('applies the Deployment after its Secrets, and nothing while paused or delete
     expect(planCql({ ...fresh, resource: { ...fresh.resource, ...held } }).upkeep).toEqual([]);
   }
 });
+
+it('hibernates with a Deployment of no pods, and is Ready once they are gone', () => {
+  const objects = sharedObjects({ ...cluster, spec: { ...cluster.spec, hibernate: true } });
+  expect(objects.find(({ kind }) => kind === 'Deployment')).toHaveProperty('spec.replicas', 0);
+  const trueTypes = (observed: ObservedCql): string[] => {
+    const { conditions = [] } = planCql({ ...observed, resource: { ...observed.resource, hibernate: true } }).status;
+    return conditions.filter(({ status }) => status === 'True').map(({ type }) => type);
+  };
+  expect(trueTypes(observe([CRASHING]))).toEqual(['Progressing', 'Reconciling']);
+  expect(trueTypes(observe([]))).toEqual(['Ready']);
+});

@@ -1,0 +1,77 @@
+/**
+ * The primary's part: it adds the standby in `spec.standbyHost`, and drops every other learner that
+ * is not a member of its own.
+ *
+ * Invariant: no other concern sees these learners, so a lost standby holds up no repair or update.
+ */
+import type { ClusterStatus } from '../../api/cluster-status.ts';
+import { memberNumber, podName, PORTS } from '../../resources/names.ts';
+import type { Verdict, Verdicts } from '../action.ts';
+import type { ClusterView } from '../cluster-view.ts';
+import type { Concern } from '../concern.ts';
+import { doStep } from '../concern.ts';
+import type { ConfiguredMember, Observed } from '../observed.ts';
+
+/** Returns the view without the learners of other sites. */
+export function localView({ resource }: Observed, view: ClusterView | null): ClusterView | null {
+  return view && { ...view, learners: view.learners.filter(({ name }) => memberNumber(resource.name, name) !== null) };
+}
+
+function remoteLearners({ resource }: Observed, { leader }: ClusterView): ConfiguredMember[] {
+  const members = leader.slot?.answer.kind === 'member' ? leader.slot.answer.members : [];
+  return members.filter(({ name, role }) => role === 'learner' && memberNumber(resource.name, name) === null);
+}
+
+/** Only the name counts, because a standby that moves to another domain must not be dropped. */
+function isAt(host: string | undefined, { name }: ConfiguredMember): boolean {
+  return host?.startsWith(`${podName(name)}.`) === true;
+}
+
+/** Adds or drops the standby. */
+export const keepStandby: Concern = ({ observed, view }) => {
+  const { standbyHost: host } = observed.resource;
+  const leader = view.leader.name;
+  const learners = remoteLearners(observed, view);
+  const unwanted = learners.find((learner) => !isAt(host, learner));
+  if (unwanted !== undefined) {
+    const step = { kind: 'remove', leader, member: unwanted.name, memberId: unwanted.id } as const;
+    const message = `removing learner ${unwanted.name} (${unwanted.id}), which spec.standbyHost does not name`;
+    return doStep('ChangingMembers', step, 'RemovingMember', message);
+  }
+  // A step that fails slows the reconciliation down, so the cluster's own members come first.
+  const isComplete = view.voters.filter(({ healthy }) => healthy).length === observed.resource.replicas;
+  if (host === undefined || learners.length > 0 || !isComplete) return null;
+  const step = { kind: 'add-standby', leader, member: host } as const;
+  return doStep('ChangingMembers', step, 'AddingStandby', `adding the standby at ${host}`);
+};
+
+/** Returns the condition Replicating of a primary. It has no effect on Ready. */
+export function primaryVerdicts(observed: Observed, view: ClusterView | null): Verdicts {
+  const { standbyHost: host } = observed.resource;
+  if (host === undefined) return [];
+  const verdict = (status: Verdict['status'], reason: string, finding: string): Verdicts => [
+    ['Replicating', { status, reason, message: `the standby at ${host} ${finding}` }],
+  ];
+  if (view === null) return verdict('Unknown', 'NoLeader', 'is only known to a leader');
+  const standby = remoteLearners(observed, view).find((learner) => isAt(host, learner));
+  if (standby === undefined) return verdict('False', 'StandbyMissing', 'has not been added');
+  if (standby.peerAddress !== `${host}:${PORTS.peers}`) {
+    const advice = 'correct spec.standbyHost, or remove it to drop that learner';
+    return verdict('False', 'StandbyElsewhere', `is known as ${standby.peerAddress ?? ''}: ${advice}`);
+  }
+  if (standby.active !== true) return verdict('False', 'StandbyUnreachable', 'does not answer the leader');
+  return standby.healthy === true
+    ? verdict('True', 'StandbyCurrent', 'has caught up')
+    : verdict('False', 'StandbyBehind', 'has not caught up');
+}
+
+/** An earlier domain stays in the certificates until no member is reached in it any more. */
+export function peerDomainsOf({ resource }: Observed, view: ClusterView | null): Pick<ClusterStatus, 'peerDomains'> {
+  const { peerDomain = [], status } = resource;
+  const isUsed = (domain: string): boolean =>
+    view === null
+      ? status.clusterId !== undefined
+      : [...view.voters, ...view.learners].some((one) => one.peerAddress?.endsWith(`.${domain}:${PORTS.peers}`));
+  const peerDomains = [...new Set((status.peerDomains ?? []).filter(isUsed).concat(peerDomain))];
+  return peerDomains.length === 0 ? {} : { peerDomains };
+}

@@ -74,6 +74,9 @@ export function investigates(arrive: () => Promise<Visitor>): void {
     await page.getByRole('group', { name: 'Timelines' }).getByRole('link').click();
     await expect.poll(steps).toEqual(['begun', 'ended']);
     await page.unrouteAll({ behavior: 'ignoreErrors' });
+    await site.client.append('order-9', [{ type: 'noted', metadata: { correlationId: 'Trip' } }]);
+    await visitor.open('timeline', { name: 'tRIP' });
+    await expect.poll(steps).toEqual(['noted']);
     await visitor.open('events');
     await visitor.fill({ 'Data meets': `other,about.id in 7,${id}` });
     await visitor.press('Filter');

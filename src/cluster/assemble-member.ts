@@ -269,7 +269,7 @@ function assembleIndexBuilder({ state, disk, settings, clock, logger }: MemberPa
 
 /**
  * Whether the applied configuration has other voters. Also true without a configuration: a disk
- * that was set back may lack the one that the cluster has.
+ * that was rolled back may lack the one that the cluster has.
  */
 function hasOtherVoters({ confState }: EventState, id: number): boolean {
   return confState === null || hasOther(decodeConfiguration(confState).confState.voters, id);

@@ -37,7 +37,9 @@ import type { Quarantine } from './quarantine.ts';
 import type { RaftDriver } from './driver/raft-driver.ts';
 
 const CLOSED = 'the store is closed';
-/** How long the metrics wait for those of the state, which need a thread that may hang. */
+/**
+ * How long a scrape waits for the gauges of the state. Reading them needs a thread that may hang.
+ */
 const GAUGES_MILLIS = 1_000;
 
 export interface ReplicatedStoreParts {
@@ -83,7 +85,10 @@ export class ReplicatedStore extends StateReads implements Store {
   #caughtUp = false;
   /** Aborted when this member no longer decides in the last granted epoch. */
   #epochEnd = new AbortController();
-  /** When that happened. It is null again at a change of the leader that comes much later. */
+  /**
+   * When this member lost its leadership. It is reset to null when the member leads again, or when
+   * the leader changes much later.
+   */
   #deposedAt: number | null = null;
   readonly #reads: PendingWork;
   /** The waits for entries to be applied. */
@@ -120,7 +125,7 @@ export class ReplicatedStore extends StateReads implements Store {
   async grant(signal: AbortSignal): Promise<DecisionGrant> {
     this.#assertServing();
     const { leadership, leaderWaitMillis, clock } = this.#parts;
-    // All appends that a deposed leader still has share one wait.
+    // All pending appends of a deposed leader share one deadline for learning their outcome.
     const millis = leaderWaitMillis - (this.#deposedAt === null ? 0 : clock.monotonicMillis() - this.#deposedAt);
     const hint = await withAnySignal([signal, this.#closed.signal], (either) =>
       leadership.knownWithin(Math.max(0, millis), either),
@@ -299,7 +304,7 @@ export class ReplicatedStore extends StateReads implements Store {
       this.#deposedAt = clock.monotonicMillis();
       this.#epochEnd.abort(notLeader(leadership.hint));
     }
-    // A leader that is heard only for a moment must not renew the wait.
+    // A leader that appears only briefly must not extend the deadline of the pending appends.
     const isLongAgo = clock.monotonicMillis() - (this.#deposedAt ?? 0) > 2 * this.#parts.leaderWaitMillis;
     if (this.#driver.leading || isLongAgo) this.#deposedAt = null;
   }

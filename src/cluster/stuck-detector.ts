@@ -12,20 +12,26 @@ import type { StuckCause } from '../domain/stuck-member.ts';
 import type { DriverParts } from './driver/ports.ts';
 import type { RaftDriver } from './driver/raft-driver.ts';
 
-/** A member is stuck after so many election timeouts, but not before {@link STUCK_MILLIS}. */
+/**
+ * A member is stuck after it has waited for this many election timeouts, and at least for
+ * {@link STUCK_MILLIS}.
+ */
 const STUCK_TIMEOUTS = 4;
 export const STUCK_MILLIS = 4_000;
 /** Storage is at fault only if it takes this many times as long as that of another member. */
 export const SLOWER_FACTOR = 4;
-/** One operation that takes this long hangs, however slow the other members are. */
+/** A storage operation that takes this long counts as hung, however slow the other members are. */
 export const HUNG_MILLIS = 60_000;
-/** A wait that is over counts as at most this long. */
+/** A finished wait adds at most this time to the storage lag that the member reports. */
 const REMEMBERED_MILLIS = HUNG_MILLIS / SLOWER_FACTOR;
 const PROBE_MILLIS = 500;
-/** After each relapse, a member must keep up for this much longer before it serves again. */
+/**
+ * Each time a member gets stuck again soon after it has recovered (a relapse), it must keep up for
+ * this much longer before it serves again.
+ */
 export const RELAPSE_MILLIS = 5_000;
 const RELAPSES_MAX = 6;
-/** Relapses are forgotten when the member has served for this long. */
+/** The count of relapses is reset when the member has served for this long. */
 const FORGIVEN_MILLIS = 60_000;
 
 export interface StuckDetectorParts extends Pick<
@@ -88,7 +94,7 @@ export class StuckDetector {
     return Math.round(this.#storageLagMillis);
   }
 
-  /** The state has everything that was committed this long ago. */
+  /** The replication lag: the state has everything that was committed this long ago. */
   get lagMillis(): number {
     const { driver, clock } = this.#parts;
     const { startedAt, index } = this.#finished;
@@ -100,13 +106,14 @@ export class StuckDetector {
   /** To be called with each tick. */
   tick(): void {
     const { driver, settings, quarantine, reports } = this.#parts;
-    // These members have their own reasons not to serve.
+    // A member that is quarantined or has no cluster yet already reports why it does not serve.
     if (quarantine.reason !== null || (driver.configuration.clusterId === null && driver.leaderId === 0)) {
       this.#become(null);
       return;
     }
     const { tickMillis } = settings;
-    // Ticks that come together make up for a busy event loop, which is no fault of the storage.
+    // After a busy event loop, the missed ticks arrive in a burst. They must not count as storage
+    // lag.
     if (this.#now - this.#tickedAt < tickMillis / 10) return;
     this.#tickedAt = this.#now;
     this.#advanceProbe();
@@ -181,7 +188,7 @@ export class StuckDetector {
     this.#calmMillis = isCalm ? this.#calmMillis + settings.tickMillis : 0;
     if (this.#probe !== null || this.#calmMillis <= this.#relapses * RELAPSE_MILLIS) return;
     this.#recoveredAt = this.#now;
-    // A stall that is over must not excuse the other members if this one leads soon.
+    // If this member leads soon, its past stall must not raise the limit of its followers.
     this.#storageLagMillis = this.#stalledMillis;
     this.#become(null);
   }
@@ -201,7 +208,7 @@ export class StuckDetector {
     if (this.#stalledMillis > driver.electionMillis) return 'state';
     if (driver.leaderId === 0 || this.#probe?.index === null) return 'leader';
     if (disk.level === 'exhausted') return 'log';
-    // Between two operations, a slow disk looks like any other cause.
+    // The cause stays as it is, because a slow disk cannot be recognized between two operations.
     if (this.#stuck !== null && this.#stuck !== 'leader') return this.#stuck;
     return (this.#probe?.storageMillis ?? 0) > driver.electionMillis ? 'state' : 'behind';
   }

@@ -46,7 +46,9 @@ export interface ComposedPipeline extends EventPipeline {
   readonly subscriptions: Subscriptions;
   /** The access control lists of streams. Followed from the first use on. */
   readonly acls: StreamAcls;
-  /** Followed from the first use on. */
+  /**
+   * The state of a move from another store. The pipeline begins to follow it at the first access.
+   */
   readonly move: Move;
   /** Folds a system stream into memory until it is stopped; see {@link SystemStream}. */
   follow(streamId: string, fold: (event: RecordedEvent) => void, onProblem?: FoldReports['onProblem']): SystemStream;

@@ -56,7 +56,10 @@ export interface AllRead {
   readonly filter: Filter | Search | null;
   /** Whether to include events of system streams. Default: false. */
   readonly includeSystem?: boolean;
-  /** Below it, system events and those of a move's take-over are left out, except by loads. */
+  /**
+   * The read leaves out the system events, and the events of a move's take-over, below this
+   * position. Loads ignore it.
+   */
   readonly importedEnd?: number;
   /** Whether to include removal notices (`read/removal-notices.ts`). Default: false. */
   readonly includeRemovals?: boolean | undefined;
@@ -83,7 +86,7 @@ export interface EventBatch {
   /** Revision and position of the batch's last event. */
   readonly lastRevision: number;
   readonly lastPosition: number;
-  /** Each batch of a read with a search has it. See the message SearchProgress. */
+  /** How far the search has come, in each batch of a search. See the message SearchProgress. */
   readonly progress?: {
     readonly nextPosition: number | undefined;
     readonly examined: number;

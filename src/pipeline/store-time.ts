@@ -9,7 +9,7 @@ import type { ClusterAdmin } from '../ports/cluster-admin.ts';
 import type { Store } from '../ports/store.ts';
 import type { ComposedPipeline } from './create-pipeline.ts';
 
-/** New events are not archived during this wait. */
+/** How long to wait for the confirmation of leadership. No new events are archived meanwhile. */
 const CONFIRM_MILLIS = 3_000;
 
 export interface StoreTimeParts {
@@ -37,7 +37,7 @@ export async function storeTime(
       return leadership.leader().self ? Math.max(0, next - 1) : 0;
     });
   } catch (error) {
-    // The member reports a lost majority itself, and the archive only claims less.
+    // The member reports a lost majority elsewhere. Here it only shortens the restorable window.
     if (isStoreError(error)) return 0;
     throw error;
   }

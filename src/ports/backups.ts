@@ -25,7 +25,7 @@ export interface RecordRead {
 /** A part of a {@link RecordRead}. The first batch has no items. */
 export interface RecordBatch {
   readonly store: StoreIdentity;
-  /** Only the first batch has this field. */
+  /** The lineages from which the store descends. Only the first batch has this field. */
   readonly ancestors?: readonly Ancestor[];
   readonly end: number;
   /** Only the first batch has this field. See `current_at` in cluster.proto. */

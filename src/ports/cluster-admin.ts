@@ -45,7 +45,10 @@ export interface MemberStatus extends MemberInfo {
    * member does not lead.
    */
   readonly caughtUp: boolean | null;
-  /** It is active, has caught up and is not quarantined or stuck. Null: this one does not lead. */
+  /**
+   * Whether the member is active, has caught up, and is neither quarantined nor stuck. It is null
+   * unless the answering member leads.
+   */
   readonly healthy: boolean | null;
   /** Why it is quarantined, as it reports. Null: it is not, or it has not reported yet. */
   readonly quarantine: QuarantineKind | null;
@@ -55,13 +58,13 @@ export interface MemberStatus extends MemberInfo {
   readonly disk: Pick<DiskReport, 'level' | 'freeBytes' | 'reserveBytes'> | null;
   /** The version and commit that the member reports. */
   readonly version?: string | undefined;
-  /** Why it is stuck, as it reports; see `STUCK_CAUSES`. */
+  /** Why the member is stuck, by its own report; see `STUCK_CAUSES`. */
   readonly stuck?: string | null;
-  /** Its priority for leadership, as it reports. */
+  /** The member's priority for leadership, by its own report. */
   readonly priority?: number | undefined;
-  /** The snapshot that it receives, as it reports. */
+  /** The progress of the snapshot that the member receives, by its own report. */
   readonly snapshot?: SnapshotProgress | null | undefined;
-  /** The features that its version lacks. */
+  /** The features that the member's version lacks. */
   readonly cannotRun?: readonly Feature[];
 }
 

@@ -6,14 +6,17 @@ import type { Overrun } from './backups.ts';
 import type { ClusterAdmin } from './cluster-admin.ts';
 import type { Store } from './store.ts';
 
-/** A short text with the last time that was trusted. It outlives the process, and is no event. */
+/** Durable storage, outside the event log, for the last time at which the clock was trusted. */
 export interface ClockNote {
   /** Resolves with null if nothing was written yet. */
   read(): Promise<string | null>;
   write(text: string): Promise<void>;
 }
 
-/** Texts that wait for the leader. They outlive their sender and any leader, and are no events. */
+/**
+ * A durable queue of messages to the leader, outside the event log. Messages outlive their sender
+ * and any leader.
+ */
 export interface Mailbox {
   /** Resolves when the text is durable. Rejects if too many wait. Post one text at a time. */
   post(text: string): Promise<void>;

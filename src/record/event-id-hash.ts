@@ -40,13 +40,13 @@ export function hashIdBytes(streamNumber: number, bytes: Uint8Array, at: number,
   hash.low = mixAll(LOW_SEED, streamHigh, streamLow, a, b, c, d);
 }
 
-/** The same for an id as a string. */
+/** Writes the hash of a stream number and an event id into `hash`. */
 export function hashId(streamNumber: number, id: EventId, hash: EventIdHash): void {
   for (let i = 0; i < TEXT_LENGTH; i += 1) text[i] = id.charCodeAt(i);
   hashIdBytes(streamNumber, text, 0, hash);
 }
 
-/** The same for the id of an event. A canonical event keeps its hash, for the next call. */
+/** Like {@link hashId}, for an event. A canonical event keeps its hash, for the next call. */
 export function hashIdOf(streamNumber: number, event: Pick<ProposedEvent, 'id'>, hash: EventIdHash): void {
   if (!(event instanceof CanonicalEvent)) {
     hashId(streamNumber, event.id, hash);

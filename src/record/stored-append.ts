@@ -58,7 +58,10 @@ export function eventsOf(append: StoredAppend): RecordedEvent[] {
   return Array.from({ length: append.count }, (_, ordinal) => append.event(ordinal));
 }
 
-/** Whether the jump before the append has removed it. Live readers must pass over such a record. */
+/**
+ * Whether the append only holds the place of a revision jump, which has already removed it. Live
+ * readers must skip such a record.
+ */
 export function isPlaceholder(append: StoredAppend, before: StoredAppend | undefined): boolean {
   if (before?.continues !== true || !before.isSystem || subjectOf(before.streamId) !== append.streamId) return false;
   return append.firstRevision < decodeRetention(before.event(0).metadata).removedBelow;

@@ -92,8 +92,9 @@ export async function openMember(settings: Settings, context: MemberContext): Pr
       settings: {
         inflightBytesMax: context.memory.replication,
         unappliedBytesMax: context.memory.replication,
-        // A cut flushes the state, which keeps the disk busy. With different sizes, members seldom
-        // flush together. Cutting early also saves the flush of a full write buffer just before.
+        // Truncating the log flushes the state, which keeps the disk busy. With different sizes,
+        // members seldom flush together. Truncating early also saves the flush of a full write
+        // buffer just before.
         trimBytes: Math.floor(settings.logSize * (0.5 + randomFraction() / 4)),
         keepBytes: settings.logSize,
         reclaimBytesPerSecond: settings.reclaimRate,

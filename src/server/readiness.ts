@@ -17,7 +17,7 @@ import type { Logger } from '../telemetry/logger.ts';
 import type { LeaderContact } from './leader-contact.ts';
 
 const NO_LEADER = 'no leader is known';
-/** The log gets at most one new cause in this time. */
+/** The least time between two log lines about why the member is not ready. */
 const LOG_MILLIS = 2_000;
 /** After its start, a member waits this long for the other members without a warning. */
 export const START_MILLIS = 30_000;

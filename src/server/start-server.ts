@@ -73,7 +73,7 @@ import { stopParts } from './stop-parts.ts';
 import type { StartedParts } from './stop-parts.ts';
 import { countWorkers, planWorkers } from './worker-plan.ts';
 
-/** Enough for a round trip of 400 ms, and half of Raft's window of messages. */
+/** This many more groups in flight cover a round trip of 400 ms, and fill half of Raft's window. */
 const EXTRA_GROUPS_MAX = 128;
 
 /** The process-wide parts that a server uses. */
@@ -358,7 +358,10 @@ function shareMemory(settings: Settings): MemoryPlan {
   throw new CommandFailure(`--event-cache-size: ${problem}; use at most ${largest}, or more memory`, EXIT.usage);
 }
 
-/** The advice keeps the workers and the cache that the settings ask for, and the archive. */
+/**
+ * Returns the memory of projections, and a function that advises a larger memory limit. The advice
+ * allows for the configured workers, cache and archive.
+ */
 function memoryOfProjections(settings: Settings, plan: MemoryPlan): Pick<ProjectionsOptions, 'memory' | 'memoryFor'> {
   const planFor = (total: number): MemoryPlan =>
     planMemory(total, ...fixedParts(settings, total), settings.eventCacheSize ?? 'modest');

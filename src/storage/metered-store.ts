@@ -55,7 +55,7 @@ export function meterReads(store: StoreReads, budget: ByteBudget, clock: Clock):
     records: (from) => metered(store.records(from)),
     isShortOfMemory: () => budget.waiting > 0,
 
-    // The other members return no chunks.
+    // The other properties and methods return no chunks, so they are not metered.
     get identity() {
       return store.identity;
     },

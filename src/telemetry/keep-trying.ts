@@ -14,7 +14,7 @@ import type { LogFields, Logger } from './logger.ts';
 export const REMINDER_MILLIS = 60_000;
 /** Limits the lines between two reminders, because each failure may have a different message. */
 export const REASONS_MAX = 5;
-/** For this long, failures that a start or a change of the leader explains are no warnings. */
+/** For this long, failures that a start or a change of the leader explains are logged as `info`. */
 export const HANDOVER_MILLIS = 10_000;
 const HANDOVER_CODES = ['NOT_LEADER', 'NOT_SERVING', 'OUTCOME_UNKNOWN'] as const;
 const BUGS = [InvariantViolation, TypeError, RangeError, ReferenceError];

@@ -15,7 +15,10 @@ import type { Clock } from '../../lib/clock.ts';
 const RAISES_MAX = 8;
 /** Election timeouts after which a member may cause another raise. */
 const REFILL_TIMEOUTS = 10;
-/** The same for a needed candidacy. In between, the timeouts of the other members can run out. */
+/**
+ * While no leader is known, a member that has used up its raises may still campaign once in this
+ * many election timeouts. In between, the other members get their turn to campaign.
+ */
 const CANDIDACY_TIMEOUTS = 3;
 /** More members than any cluster has. When there are more, all claims are forgotten. */
 const MEMBERS_MAX = 1000;
@@ -26,7 +29,7 @@ interface Claim {
   /** Raises that it may still cause alone, as of `at`. */
   left: number;
   at: number;
-  /** When it last used the allowance for a candidacy. */
+  /** When the member last campaigned beyond its limit, in monotonic milliseconds. */
   candidacyAt: number;
 }
 

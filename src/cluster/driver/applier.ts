@@ -122,7 +122,7 @@ export class Applier {
     return this.#stepSince === null ? 0 : this.#clock.monotonicMillis() - this.#stepSince;
   }
 
-  /** The size of the entries in that batch. */
+  /** The size in bytes of the entries in the batch that is being applied. */
   get stalledBytes(): number {
     return this.#stepSince === null ? 0 : this.#stepBytes;
   }

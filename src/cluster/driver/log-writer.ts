@@ -27,10 +27,13 @@ interface PendingTask {
   bytes: number;
 }
 
-/** Far more than a leader's window. Only its probes add tasks without end, while the disk hangs. */
+/**
+ * The most writes that may wait for the disk. This is far more than a leader has in flight, so only
+ * its repeated probes reach the limit, while the disk hangs.
+ */
 const TASKS_MAX = 4096;
 
-/** Other members may need this many times as long to store a vote, up to a limit. */
+/** Other members are given this many times as long to store a vote as this member has needed. */
 const VOTE_FACTOR = 4;
 const VOTE_MILLIS_MAX = 20_000;
 

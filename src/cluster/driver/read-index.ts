@@ -23,9 +23,9 @@ const ROUND_TICKS = 3;
 
 export class ReadIndex {
   readonly #id: number;
-  /** In the order of their arrival. */
+  /** The waiting reads, in the order of their arrival. */
   #readers = new Set<Reader>();
-  /** Whether the next round waits for the answer to the newest. */
+  /** Whether the newest round is still unanswered, so that the next round must wait. */
   #isUnderWay = false;
   #hasNewReads = false;
   #lastRound: number;

@@ -279,7 +279,7 @@ export class ReadyLoop {
     await joinCluster(clusterId);
     const configuration = { clusterId, lineage, secrets, confState, members };
     await applier.install({ index, term, confState: encodeConfiguration(configuration), nextPosition });
-    // A new single server installs its first configuration in the same way, which is no news.
+    // A new single server installs its first configuration in the same way. That needs no log line.
     if (members.length > 1) this.#parts.logger.info('installed a snapshot', { index, endPosition: nextPosition });
     proposals.giveUp('a snapshot replaced its log entry', index);
     this.#setConfiguration(configuration);

@@ -11,8 +11,8 @@ import type { RawNode } from '../../raft/raw-node.ts';
 import { StateType } from '../../raft/ready.ts';
 
 /**
- * For how many election timeouts bulk data may stand in for heartbeats. The data of a former leader
- * can go on arriving for minutes.
+ * Bulk data from the leader counts as a heartbeat for at most this many election timeouts. The data
+ * of a former leader can go on arriving for minutes.
  */
 const STAND_IN_TIMEOUTS = 3;
 
@@ -22,7 +22,7 @@ export class SlowLinks {
   readonly #electionMillis: number;
   #heartbeatAt = -Infinity;
   #repeatedAt = -Infinity;
-  /** The pre-candidate to which this one gives way, and until when. */
+  /** The pre-candidate to which this member yields the election, and until when. */
   #rival = { id: 0, until: 0 };
 
   constructor(node: RawNode, clock: Clock, electionMillis: number) {
@@ -48,8 +48,8 @@ export class SlowLinks {
   }
 
   /**
-   * Bulk data arrives from `sender`. If it crowds out the leader's heartbeats, returns one in their
-   * place, which commits nothing and confirms no read.
+   * Call this when bulk data arrives from `sender`. If the data delays the leader's heartbeats, the
+   * result is a synthetic heartbeat, which commits nothing and confirms no read.
    */
   standIn(sender: number): Message | null {
     const { id, term, leaderId } = this.#node;

@@ -21,14 +21,22 @@ import { transferLeadershipTo } from './transfer.ts';
 
 /** A leader hands over when its storage has stalled for this many election timeouts. */
 const STALL_TIMEOUTS = 2;
-/** A write gets one more for so many bytes. The followers may not have begun a large one yet. */
+/**
+ * The stall limit grows by one election timeout for each 16 MiB of the pending write, because the
+ * followers may not have begun a large write yet.
+ */
 const BYTES_PER_TIMEOUT = 16 * MiB;
-/** How long it waits for the successor's report before that, in election timeouts. */
+/**
+ * Before a stalled leader hands over, it waits this many election timeouts for the successor's
+ * report.
+ */
 const REPORT_TIMEOUTS = 3;
 /** How long a voter of higher priority must have been healthy, in election timeouts. */
 const PROBATION_TIMEOUTS = 10;
 const DOUBLINGS_MAX = 6;
-/** The doublings are forgotten after this many election timeouts without a handover. */
+/**
+ * The probation returns to its first length after this many election timeouts without a handover.
+ */
 const FORGIVEN_TIMEOUTS = 1_800;
 
 export interface HandoverParts extends Pick<DriverParts, 'reports' | 'quarantine' | 'clock' | 'logger' | 'failure'> {
@@ -43,9 +51,11 @@ export class Handover {
   readonly #parts: HandoverParts;
   #priority: number;
   #nextLookAt = 0;
-  /** The healthy voter with the highest priority above this leader's, and since when it is that. */
+  /**
+   * The healthy voter with the highest priority above this leader's, and when its probation began.
+   */
   #preferred: { readonly id: number; readonly since: number } | null = null;
-  /** The newest handover by priority. */
+  /** The last handover by priority: to whom, when, and how often the probation has doubled. */
   #last = { id: 0, at: -Infinity, doublings: 0 };
 
   constructor(parts: HandoverParts, priority: number) {
@@ -99,7 +109,8 @@ export class Handover {
     const { driver, attester, progress, reports } = this.#parts;
     const asked = driver.successor();
     if (asked === null) return;
-    // All disks may have become slow just now.
+    // The decision needs a fresh report, because the successor's disk may have just become slow
+    // too.
     await attester.refresh([asked], REPORT_TIMEOUTS);
     const id = driver.successor();
     if (id === null) return;

@@ -8,12 +8,12 @@ import type { MemberReport, MemberReports } from '../membership/member-report.ts
 /** The lowest priority. A member that is stopping has it, so that no leader hands over to it. */
 export const LOWEST_PRIORITY = -(2 ** 31);
 
-/** Whether the member has no flaw that would soon make it lose the leadership again. */
+/** Whether the member reports no problem that would soon make it lose the leadership again. */
 export function isFitToLead(reports: MemberReports, id: number, electionMillis: number): boolean {
   return flawOf(reports.of(id), reports.own, electionMillis) === 0;
 }
 
-/** Orders members: those with the least flaw come first, and then those of higher priority. */
+/** Orders members by their penalty, lowest first, and then by their priority, highest first. */
 export function bySuitability(reports: MemberReports, electionMillis: number): (a: number, b: number) => number {
   const flaw = (id: number): number => flawOf(reports.of(id), reports.own, electionMillis);
   const priority = (id: number): number => reports.of(id)?.priority ?? 0;
@@ -30,7 +30,7 @@ export function betterConnected(
   leaderId: number,
   active: readonly number[],
 ): number | null {
-  // A member that lacks only a leader would work under another one.
+  // A member that is stuck only because it cannot reach the leader would work under another leader.
   const works = (id: number): boolean => (reports.of(id)?.stuck ?? 'leader') === 'leader';
   const canCommit = (ids: readonly number[]): boolean => isMajority(confState, new Set(ids.filter(works)));
   if (active.every(works) || canCommit(active)) return null;
@@ -41,7 +41,7 @@ export function betterConnected(
   return active.find((id) => id !== leaderId && confState.voters.includes(id) && isBetter(id)) ?? null;
 }
 
-/** The weight of the member's worst flaw, or 0 if none is known. */
+/** Returns the penalty for the member's worst problem, or 0 if no problem is known. */
 function flawOf(report: MemberReport | null, own: MemberReport, electionMillis: number): number {
   if (report === null) return 0;
   if (report.stuck !== null) return 4;

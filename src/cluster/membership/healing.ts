@@ -169,7 +169,7 @@ export class Healing {
     await keepTrying({ task, clock, logger, signal, pauseMillis: PAUSE_MILLIS }, async () => {
       for (let next = this.#unfinished()[0]; next !== undefined; next = this.#unfinished()[0]) {
         const { from, to } = next;
-        // This is refused until the learner has caught up.
+        // The leader refuses the replacement until the learner has caught up.
         await admin.replace(from, to, signal);
         this.#tokens.delete(from);
         observer.healed('completed');

@@ -106,7 +106,7 @@ export class RaftAdmin implements ClusterAdmin {
 
   discard(memberId: number): Promise<void> {
     const { driver, quarantine, discard } = this.#parts;
-    // Once the only voter, a member that was set back leads only itself, for ever.
+    // Once the only voter, a member that was rolled back leads only itself, for ever.
     const isNeeded = driver.leading && quarantine.hasSoundLog;
     const reason =
       memberId !== driver.id

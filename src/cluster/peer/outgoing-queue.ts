@@ -32,7 +32,8 @@ export class OutgoingQueue {
   push(message: Message): number {
     const size = messageSize(message);
     const last = this.#messages.at(-1);
-    // An empty append follows each heartbeat. They would fill the queue behind a large append.
+    // An empty append follows each heartbeat. These appends would fill the queue behind a large
+    // one.
     if (last !== undefined && isEmptyAppend(last.message) && isEmptyAppend(message)) {
       this.#messages.pop();
       this.#bytes -= last.size;

@@ -46,7 +46,7 @@ export class PeerLink {
   #reportedAt = -Infinity;
   /** The state that was last logged: each change is logged once. */
   #state = '';
-  /** Since when each stream that has no connection has been without one. */
+  /** When each disconnected stream lost its connection. */
   readonly #lostAt = new Map<Purpose, number>();
 
   /** Starts to connect. */

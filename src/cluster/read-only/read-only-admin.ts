@@ -52,7 +52,7 @@ export function readOnlyAdmin(parts: ReadOnlyAdminParts): ClusterAdmin {
     remove: refuse,
     replace: refuse,
     transferLeadership: refuse,
-    // The only voter leads whatever it is asked.
+    // The only voter already leads, so there is nothing to request.
     requestLeadership: () => undefined,
     setPriority: () => undefined,
     reclaim: () => {

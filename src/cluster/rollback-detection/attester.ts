@@ -178,7 +178,7 @@ export class Attester {
       // A member that answered before this start was recognised has not remembered it yet.
       const isSound = votes.attested && quarantine.reason === null;
       const isSettled = answer !== null && wasRecognised && isSound && driver.leaderId !== 0;
-      // A write that hangs would take one of the few threads that local reads need.
+      // A hung write would occupy one of the few pool threads, which local reads need.
       if (isSettled && !records.isSaving && !driver.diskStalled)
         records.save().catch((error: unknown) => {
           // The next round writes it. A peer whose start is not remembered yet asks again.

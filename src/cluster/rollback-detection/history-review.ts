@@ -5,7 +5,7 @@
  * after a while, and an only voter believes any other member.
  *
  * The reason for the latter: an only voter has every committed entry. If another member has
- * committed an entry that this one lacks, this one was set back to a time when it was alone.
+ * committed an entry that this one lacks, this one was rolled back to a time when it was alone.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { EventState } from '../../storage/state/event-state.ts';
@@ -88,7 +88,7 @@ export class HistoryReview {
     this.#wasAlone(finding, other);
   }
 
-  /** This member was set back to the time when it was the only voter. */
+  /** This member was rolled back to the time when it was the only voter. */
   #wasAlone(finding: string, { voters }: Attestation): void {
     const { driver, quarantine } = this.#parts;
     // This member may have committed more since, so its configuration may seem the newer one.

@@ -1,6 +1,6 @@
 /**
  * What this member remembers of the others: their starts, and the votes and entries they confirmed
- * to it. A member whose disk was set back has forgotten these, and learns them from the others'
+ * to it. A member whose disk was rolled back has forgotten these, and learns them from the others'
  * records.
  *
  * Invariants: a start is durable before any member is told that it is remembered. Acknowledged
@@ -47,7 +47,10 @@ export class PeerRecords {
   #writing: Promise<void> = Promise.resolve();
   #written = '';
   #saves = 0;
-  /** Settles when all starts are durable. Other changes need not be, and their write may hang. */
+  /**
+   * Settles when the recorded starts of other members are durable. Nobody waits for the other
+   * changes, whose write may hang.
+   */
   #startsSaved: Promise<void> = Promise.resolve();
 
   private constructor(file: TextFile) {

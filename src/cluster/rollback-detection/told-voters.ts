@@ -1,5 +1,5 @@
 /**
- * The newest set of voters that other members have reported. If the disk was set back, the
+ * The newest set of voters that other members have reported. If the disk was rolled back, the
  * configuration on it may lack voters that know what this member has forgotten.
  */
 import type { ConfState } from '../../raft/messages.ts';

@@ -1,6 +1,6 @@
 /**
  * Whether this member may follow, vote and lead. After a start it may do none of them until other
- * members have attested it, because a disk that was set back has forgotten votes and entries. Doing
+ * members have attested it, because a disk that was rolled back has forgotten votes and entries. Doing
  * nothing is always safe.
  *
  * After that, two bounds remain, because the disk may still lack promises:

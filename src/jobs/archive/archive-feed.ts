@@ -19,11 +19,11 @@ import { Unarchived } from './unarchived.ts';
 
 /** New events are batched for this long, because each file costs a request. */
 export const APPEND_MILLIS = 3_000;
-/** A quiet store notes this often that its archive is still complete. That costs two requests. */
+/** An idle store records this often that its archive is still complete. That costs two requests. */
 export const QUIET_MILLIS = 10_000;
 
 export interface FeedParts extends StoreTimeParts {
-  /** Gets a time after the last event, once the archive can restore it. */
+  /** Called with a time after the last event, once the archive can be restored to that time. */
   readonly onCurrent?: (time: number) => void;
   readonly fileBytes: number;
 }

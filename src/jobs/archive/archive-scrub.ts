@@ -13,7 +13,7 @@ import { folderOf, MARKS, RECORDS } from '../../transfer/backup/format/names.ts'
 import type { RecordFile } from '../../transfer/backup/format/names.ts';
 import { manifestIn } from '../../transfer/backup/open-archive.ts';
 
-/** How often the manifest and the marks are read. */
+/** How often the archive's manifest and marker files are verified. */
 export const SCRUB_MILLIS = 60_000;
 /** A batch ends with the file that reaches one of these limits, so erasures need not wait long. */
 const BATCH_BYTES = MiB;
@@ -24,7 +24,10 @@ export class ArchiveScrub {
   #nextAt = -Infinity;
   /** When each file was modified, as of the last round. Null means that there was no round yet. */
   #modifiedAt: ReadonlyMap<string, number | undefined> | null = null;
-  /** The files to read soon, and those that wait for their turn. The last one is next. */
+  /**
+   * The files to verify soon (`#due`), and those that are verified in rotation (`#waiting`). Both
+   * queues are taken from their end.
+   */
   #due: RecordFile[] = [];
   #waiting: RecordFile[] = [];
 

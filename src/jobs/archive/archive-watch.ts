@@ -73,7 +73,10 @@ export class ArchiveWatch {
     if (parts.own !== null) void this.#run();
   }
 
-  /** Takes a restorable time from this member's archiver. No checkpoint carries a quiet time. */
+  /**
+   * Records a restorable time from this member's archiver. An idle store writes no checkpoint, so
+   * the checkpoints do not have this time.
+   */
   noteCurrent(time: number): void {
     this.#currentAt = time;
   }
@@ -132,7 +135,10 @@ export class ArchiveWatch {
     this.#stopped.abort(notServing('the server is stopping'));
   }
 
-  /** Returns null if the checkpoint says nothing about an archive that this member cares for. */
+  /**
+   * Returns the checkpoint, or null if archiving is off and the checkpoint names another target
+   * than this member's.
+   */
   #relevant({ checkpoint }: StoredCheckpoint): ArchiveCheckpoint | null {
     return checkpoint?.isOn === true || checkpoint?.target === this.#parts.own?.target ? checkpoint : null;
   }

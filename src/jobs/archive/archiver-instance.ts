@@ -203,7 +203,8 @@ export class ArchiverInstance implements JobInstance {
           });
     if (progress !== null) this.#moments.succeeded();
     this.#checkpoint = { ...before, ...progress, error: this.#appends.text ?? this.#upkeep.text ?? this.#moments.text };
-    // The instance remembers the window, to tell after the repair which of its moments are lost.
+    // A damaged archive is published as not restorable. The instance keeps the former window, to
+    // report after the repair which restore points are lost.
     const isSound = this.#damaged === null && !isBackupError(this.#upkeep.error, 'IDENTITY_CONFLICT');
     const checkpoint = isSound ? this.#checkpoint : { ...this.#checkpoint, restorable: null };
     for (const { from, to } of checkpoint.lost.filter((one) => !before.lost.some(({ from }) => from === one.from))) {

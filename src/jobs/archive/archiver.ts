@@ -22,7 +22,9 @@ import type { InstanceParts } from './archiver-instance.ts';
 
 export interface ArchiverParts extends Omit<InstanceParts, 'open' | 'recordFailures' | 'fileBytes'> {
   readonly leadership: Leadership;
-  /** Both functions are called for each attempt, so that a repaired key file needs no restart. */
+  /**
+   * Each attempt calls `openTarget` and `readKey` again, so a repaired key file needs no restart.
+   */
   readonly openTarget: (signal: AbortSignal) => Promise<BackupTarget>;
   readonly readKey: () => Promise<Uint8Array | null>;
 }
@@ -79,7 +81,7 @@ function settingsOf({ target, keepMillis }: ArchiveSettings): ArchiveSettings {
   return { target, keepMillis };
 }
 
-/** Returns what a new leader says before it has seen the target. */
+/** Returns the checkpoint that a new leader publishes before it has opened the target. */
 function firstCheckpoint(
   last: ArchiveCheckpoint | null,
   own: ArchiveSettings,
@@ -107,7 +109,10 @@ async function openArchiveOf(parts: ArchiverParts, mayCreate: boolean, signal: A
   return openOrCreateArchive(target, { ...identity, ancestors }, key);
 }
 
-/** Later files do not count, because a leader writes on for a moment after a bucket was emptied. */
+/**
+ * Returns whether the archive has lost its manifest and its first file of records. Later files do
+ * not count, because a leader keeps writing for a moment after a bucket was emptied.
+ */
 async function isMissing(target: BackupTarget, folder: string): Promise<boolean> {
   if ((await target.list(folder)).files.length > 0) return false;
   return !(await recordFilesIn(target, folder)).some(({ from }) => from === 0);

@@ -21,7 +21,9 @@ export class Trouble {
   /** The last failure, while it lasts. */
   error: unknown = null;
 
-  /** `task` completes "cannot ...". `text` is what an earlier leader has said. */
+  /**
+   * `task` completes "cannot ...". `text` is the error in the checkpoint of the previous leader.
+   */
   constructor(task: string, parts: { readonly clock: Clock; readonly logger: Logger }, text: string | null) {
     this.#task = task;
     this.#log = new FailureLog(task, parts);

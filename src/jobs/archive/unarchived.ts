@@ -24,8 +24,8 @@ export class Unarchived {
   }
 
   /**
-   * Returns the first such event at or after `archived`, or null if there is none. Rejects like a
-   * read.
+   * Returns the oldest event from position `archived` on that must be archived, or null if there is
+   * none. Rejects like a read.
    */
   async oldest(archived: number): Promise<UnarchivedEvent | null> {
     const search = this.#last.archived === archived ? this.#last : { archived, next: archived, found: null };

@@ -45,7 +45,10 @@ export class ByteBudget {
     return this.limit - this.#setAside;
   }
 
-  /** Keeps this much of the limit free for another budget, in place of what it kept before. */
+  /**
+   * Lends this many bytes of the limit to another budget. The amount replaces that of the last
+   * call.
+   */
   setAside(bytes: number): void {
     this.#setAside = bytes;
     this.release(0);

@@ -31,7 +31,7 @@ export class Pace {
     this.#eventCount = eventCount;
   }
 
-  /** The time of the clock, without what finished steps took beyond their limit. */
+  /** The monotonic time, minus what finished steps took beyond {@link STEP_MILLIS_MAX}. */
   get activeMillis(): number {
     return this.#clock.monotonicMillis() - this.#stalledMillis;
   }

@@ -15,7 +15,10 @@ const ESCAPE = /["\\/bfnrt]|u[\da-fA-F]{4}/y;
 const WORD = /(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)(?![\w.+-])/y;
 const PLAIN_RUN = String.raw`[^"\\\0-\x1f]*`;
 const STRING = String.raw`"${PLAIN_RUN}(?:\\(?:${ESCAPE.source})${PLAIN_RUN})*"`;
-/** One match is faster than a scan. The length is limited, because matching needs a stack. */
+/**
+ * Matching this pattern is faster than a scan. It is used only for short texts, because matching
+ * needs a stack.
+ */
 const COMPACT = new RegExp(`^${compactValue(4)}$`);
 const COMPACT_LENGTH_MAX = 8192;
 

@@ -24,7 +24,7 @@ export interface AppendOptions {
    * ready while the current one is synced.
    */
   readonly groupsInFlightMax: number;
-  /** Up to this many more groups are in flight while commits take long, as with far members. */
+  /** While commits are slow, as with distant members, this many more groups may be in flight. */
   readonly extraGroupsMax: number;
   /**
    * The next group waits while the groups that are decided but not applied exceed this size, in

@@ -34,7 +34,9 @@ import { RoomForRemovals } from './room-for-removals.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 
 export class AppendPipeline {
-  /** Reads fill this, so that the conditions of later appends can use their results. */
+  /**
+   * The ranges in which recent reads found no match. Append conditions need not search them again.
+   */
   readonly gaps: QueryGaps;
   readonly #store: Store;
   readonly #options: AppendOptions;

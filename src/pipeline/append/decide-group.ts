@@ -39,7 +39,10 @@ type Answer = AppendDecision['answer'];
 /** The time 0 stands for a store without events. */
 const EARLIEST_MICROS = 1;
 
-/** A jump copies its stream's metadata, which the size of the request does not account for. */
+/**
+ * A revision jump copies its stream's metadata, which the size of the request does not account for.
+ * This limits the bytes that one group copies.
+ */
 const COPIED_BYTES_MAX = 4 * MiB;
 
 /**
@@ -59,7 +62,7 @@ export interface DecidedGroup {
 
 /** The time that the events of a group get. */
 export interface GroupTime {
-  /** The time of events that bring none. */
+  /** The time for events whose append gives none. */
   readonly now: number;
   readonly clock: Pick<EventClock, 'kept' | 'isHeld'>;
   /** Whether the store awaits an import when the group begins. */

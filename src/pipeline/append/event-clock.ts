@@ -93,7 +93,7 @@ export class EventClock {
     return now.micros;
   }
 
-  /** Takes a result of {@link trusted} from before this process started. */
+  /** Restores a result of {@link trusted} that an earlier process has saved. */
   recall(micros: number): void {
     this.#trusted = { ...this.#read(), micros };
   }

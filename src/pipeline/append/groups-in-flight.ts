@@ -29,9 +29,12 @@ const NOTHING_DONE: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['NOT_LEADER', '
 /** `empty`: there was nothing to commit, so the outcome depends on the groups before it. */
 type Outcome = CommitOutcome | 'empty' | StoreError;
 
-/** Faster commits are limited by work and not by distance, so more groups would only cost more. */
+/**
+ * Commits that take less than this time are limited by work and not by network latency, so more
+ * groups in flight would only cost more.
+ */
 const NEAR_MILLIS = 10;
-/** Beyond that, each such time allows one more group in flight. */
+/** Each 3 ms that a commit takes beyond {@link NEAR_MILLIS} allow one more group in flight. */
 const GROUP_MILLIS = 3;
 /** How fast the estimate of the shortest commit follows slower commits. */
 const RISE = 1 / 64;
@@ -42,7 +45,7 @@ export class GroupsInFlight {
   readonly #onSettled: (wasLarge: boolean) => void;
   #count = 0;
   #large = 0;
-  /** About how long a commit takes that waits for no other. */
+  /** An estimate of the latency of a commit that does not queue behind another. */
   #shortestMillis = Infinity;
   /** Settles when the newest group has settled. */
   #newest: Promise<void> = Promise.resolve();

@@ -49,7 +49,7 @@ export class Loads {
     this.#operations.enter(signal);
     try {
       await this.#consistent(read, signal);
-      // Clients read reserved streams in one way only, which has all their rules.
+      // Reserved streams take the streaming read, which alone implements their special rules.
       const part = read.streamId.startsWith(SYSTEM_PREFIX) ? null : await store.loadStream(read);
       signal.throwIfAborted();
       if (part === null) return null;

@@ -157,7 +157,7 @@ function planAfter(plan: ScanPlan, { lastPosition, lastRevision }: EventBatch, g
 /** Events that a cheap filter tests between two readings of the clock. */
 const TESTS_AT_ONCE = 256;
 
-/** The same for any filter; Infinity when there is none. */
+/** Returns how many events to test between two readings of the clock; Infinity without a filter. */
 function testsAtOnce(filter: CompiledFilter | null): number {
   if (filter === null) return Infinity;
   // Every 16 instructions of a regular expression cost as much as a cheap filter.

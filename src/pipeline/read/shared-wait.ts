@@ -30,8 +30,8 @@ export class SharedWait {
   #next: Round | null = null;
 
   /**
-   * A round is shared by the loads of one callback of the event loop. Each call arrives in a
-   * callback of its own, so costly work should also wait for the others that are ready.
+   * The loads of one callback of the event loop share a round. Each RPC arrives in a callback of
+   * its own, so a costly round should also wait for the other callbacks that are ready.
    */
   constructor(work: (signal: AbortSignal) => Promise<void>, scope: 'callback' | 'turn') {
     this.#loadsMax = scope === 'turn' ? ROUND_LOADS_MAX : 1;

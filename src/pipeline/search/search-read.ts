@@ -34,7 +34,7 @@ export interface SearchParts extends ConsistencyParts {
 }
 
 interface SearchPlan {
-  /** It is null if there is nothing to read. */
+  /** The scan to run, or null if there is nothing to read. */
   readonly scan: ScanPlan | null;
   /** The positions that are scanned, and those that the progress counts. */
   readonly span: Span;

@@ -1,10 +1,10 @@
 /**
- * Limits how many searches run at once, and makes them give way to appends. An ordinary read waits
- * for its client after each batch. A search that finds nothing never does, so it would take its
- * whole time slice in every turn of the event loop.
+ * Limits how many searches run at once, and throttles them in favour of appends. An ordinary read
+ * waits for its client after each batch. A search that finds nothing never does, so it would take
+ * its whole time slice in every turn of the event loop.
  *
- * Invariant: searches rest only while events are appended and no read waits for memory. Each gets a
- * step in every second.
+ * Invariant: searches are throttled only while events are appended and no read waits for memory.
+ * Each search gets a step in every second.
  */
 import { limits } from '../../domain/limits.ts';
 import { lookupsOf } from '../../domain/query/lookup.ts';
@@ -17,21 +17,21 @@ import { Operations } from '../read/operation.ts';
 import { BatchFilter } from './batch-filter.ts';
 
 /**
- * Each appended event justifies some rest, up to `factor` times as long as the steps take. So a few
- * appends hardly slow a search. The rule that asks for the longer rest decides.
+ * Each appended event justifies a pause of `millisPerEvent`, up to `factor` times as long as the
+ * search's steps take. So a few appends hardly slow a search. The rule with the longer pause wins.
  */
 const REST_RULES = [
   // An append takes several turns of the event loop, and may wait for a time slice in each. If the
-  // rest is as long as these waits, a writer keeps most of its rate, however slow its disk is.
+  // pause is as long as these waits, a writer keeps most of its rate, however slow its disk is.
   { millisPerEvent: 30, factor: 6 },
   // A busy server also needs the processor time that the engine and the collector spend on a
   // search between its steps.
   { millisPerEvent: 3, factor: 24 },
 ] as const;
 const REST_MILLIS_MAX = 1000;
-/** A resting search checks this often whether others wait for the memory of its chunk. */
+/** A paused search checks this often whether other reads wait for the memory of its chunk. */
 const CHECK_MILLIS = 10;
-/** A lookup in an index ends within this many steps, which do not wait for the rest of others. */
+/** An index lookup ends within this many steps, so these first steps are not throttled. */
 const LOOKUP_STEPS = 5;
 
 type WatchedStore = Pick<StoreReads, 'appliedEnd' | 'isShortOfMemory'>;
@@ -39,7 +39,7 @@ type WatchedStore = Pick<StoreReads, 'appliedEnd' | 'isShortOfMemory'>;
 /** One search in progress. */
 export interface RunningSearch {
   readonly filter: BatchFilter;
-  /** Runs a step over stored events, after the rest that is due. */
+  /** Runs a step over stored events, after the pause that is due. */
   paced<T>(step: () => Promise<T>): Promise<T>;
   /** Frees the place of the search, as the abort of its signal does. */
   end(): void;
@@ -52,7 +52,7 @@ export class Searches {
   readonly #slices: WorkSlices;
   readonly #operations = new Operations('searches', limits.searches);
   readonly #rules = REST_RULES.map((rule) => ({ ...rule, justifiedMillis: 0 }));
-  /** The appends below this position have been added to the rest that is justified. */
+  /** The events below this position have been counted in `justifiedMillis`. */
   #countedEnd = 0;
   #restUntil = 0;
 

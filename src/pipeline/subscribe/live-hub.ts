@@ -29,7 +29,10 @@ export class LiveHub {
   readonly #observer: SubscriptionObserver;
   readonly #routes = new RouteTable();
   readonly #parts: readonly Set<LiveConsumer>[] = Array.from({ length: ROUND_PARTS }, () => new Set<LiveConsumer>());
-  /** The consumers that wait for an `end`, and a lower bound of those ends. */
+  /**
+   * The consumers to wake when the store reaches a position. `#nextTurnAt` is a lower bound of
+   * these positions.
+   */
   readonly #turnsAt = new Map<LiveConsumer, number>();
   #nextTurnAt = Infinity;
   readonly #stopListening: () => void;

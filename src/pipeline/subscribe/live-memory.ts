@@ -59,7 +59,10 @@ export class LiveMemory {
     return { reserved, cancel };
   }
 
-  /** Counts a batch and its copies during a search, which may take many turns. */
+  /**
+   * Charges a batch and its copies to the budget while a search tests it, which may take many turns
+   * of the event loop.
+   */
   async holding<T>(batchBytes: number, search: () => Promise<T>): Promise<T> {
     const bytes = COPIES * batchBytes;
     this.#budget.charge(bytes);

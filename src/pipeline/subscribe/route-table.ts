@@ -24,7 +24,7 @@ export class RouteTable {
   readonly #streams = new Map<string, Route>();
   readonly #byStream = new TextIndex();
   readonly #byType = new TextIndex();
-  /** The same for filters that show tombstones. */
+  /** The routes by stream and by type, for filters that show tombstones. */
   readonly #byShownStream = new TextIndex();
   readonly #byShownType = new TextIndex();
   readonly #queries = new QueryIndex();

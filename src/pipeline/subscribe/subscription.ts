@@ -216,7 +216,7 @@ export class Subscription implements LiveConsumer {
       const message = await this.#step();
       if (message?.kind !== 'events') return message;
       const match = (): Promise<EventBatch | null> => search.filter.matching(message.batch);
-      // The store counts the batches of a pass.
+      // The batches of a catch-up pass are already charged to the store's memory budget.
       const memory = this.#pass === null ? this.#context.memory : null;
       const batch = await (memory?.holding(message.batch.wire.length, match) ?? match());
       if (batch !== null) return this.#events(batch);
@@ -224,7 +224,7 @@ export class Subscription implements LiveConsumer {
       this.#progress.reported = reported;
       return this.#checkpoint(this.#context.settings.checkpointPositions);
     };
-    // A search that also rested among newer events might never catch up.
+    // Only the history is throttled. Otherwise the subscription might never catch up.
     return this.#progress.position < this.#historyEnd ? search.paced(step) : step();
   }
 

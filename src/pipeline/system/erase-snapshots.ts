@@ -64,7 +64,7 @@ export async function eraseSnapshotsIn(streams: readonly StreamSummary[], eraser
     }
     const events = [{ ...NO_CONTENT, id: idFor(own, eraser), type: NO_SNAPSHOT_TYPE }];
     const fence = await append({ streamId: own, events }, eraser).catch((error: unknown) => {
-      // A full disk takes no snapshot either, but it must take the erasure.
+      // A full disk refuses new snapshots too, so this failure need not stop the erasure.
       if (isStoreError(error) && error.is('DISK_FULL')) return null;
       throw error;
     });

@@ -45,7 +45,7 @@ export function sourcePlaces(reads: MoveParts['reads'], signal: AbortSignal): So
   const direction = 'backwards';
   return new SourcePlaces({
     async lastOf(streamId, revision) {
-      // Each search begins with the end of a stream, and so brings this member up to date.
+      // Each search first reads the end of a stream, and that read brings this member up to date.
       const consistency: ReadConsistency = { kind: revision === undefined ? 'linearizable' : 'local' };
       const read = { streamId, direction, fromRevision: revision ?? null, limit: 1, consistency } as const;
       try {

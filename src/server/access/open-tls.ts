@@ -175,7 +175,7 @@ function openFiles(
   options: Required<TlsFilesOptions>,
 ): TlsFiles {
   const files = readFiles(paths, flags, options);
-  // Its issuers are left out, because released versions started with any issuer.
+  // The certificate's issuers are not checked, because released versions started with any issuer.
   const problem = options.problemOf(new X509Certificate(files.forMembers.current.cert), []);
   if (problem === null) return files;
   files.close();

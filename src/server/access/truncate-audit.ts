@@ -23,7 +23,10 @@ import { keepRepeating } from '../../telemetry/keep-trying.ts';
 /** The pause between two truncations is as long as the retention, within these limits. */
 const PAUSE_MILLIS_MIN = 10_000;
 const PAUSE_MILLIS_MAX = 3_600_000;
-/** A start, a handover or a new retention causes these. The next truncation makes up for them. */
+/**
+ * These errors are transient: a start, a handover or a new retention causes them. The next
+ * truncation does the missed work.
+ */
 const PASSING = new Set(['NOT_SERVING', 'NOT_LEADER', 'WRONG_EXPECTED_VERSION']);
 
 /** Truncates the stream from time to time while this member leads. Returns a function to stop. */

@@ -27,8 +27,8 @@ export interface IdleTimeParts {
 }
 
 /**
- * Recalls the note, keeps it current, and watches the clock. Await it before anything appends.
- * Resolves with a function that stops this, and waits for the write in progress.
+ * Loads the saved time, keeps it current, and watches the clock. Await this before anything
+ * appends. Resolves with a function that stops the work, and waits for the write in progress.
  */
 export async function keepIdleTime(
   { dataDirectory, maxClockStep }: Pick<Settings, 'dataDirectory' | 'maxClockStep'>,
@@ -44,7 +44,7 @@ export async function keepIdleTime(
   }
   const stopped = new AbortController();
   void watchClock(node.admin, { clock, logger, signal: stopped.signal });
-  // Most of the allowed step must be left for the restart.
+  // The time is saved often, so that most of the allowed clock step remains for the downtime.
   const pauseMillis = Math.min(PAUSE_MILLIS_MAX, maxClockStep / 8);
   const task = { task: 'note the time of an idle store', clock, logger, signal: stopped.signal, pauseMillis };
   const running = keepRepeating(task, async () => {

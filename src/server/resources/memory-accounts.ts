@@ -22,8 +22,8 @@ export interface MemoryAccounts {
   readonly snapshots: ByteBudget;
   readonly consumerGroups: ByteBudget;
   /**
-   * Its limit decides how many projections the store can have. It has no share of its own: what it
-   * uses is set aside in `requests` and `responses`.
+   * The memory of server projections, whose limit decides how many the store can have. It has no
+   * share of its own, and borrows what it uses from `requests` and `responses`.
    */
   readonly projections: ByteBudget;
 }
@@ -60,11 +60,14 @@ export function reportMemory(
 }
 
 const LOG_PAUSE_MILLIS = 60_000;
-/** Requests and responses keep the rest of their memory, however many projections there are. */
+/** Projections may borrow at most this fraction of the memory of requests and responses. */
 const PROJECTIONS_PART = 3 / 4;
 
 const ADVICE_STEP = 32 * MiB;
-/** With this much more memory, the shares from which projections borrow are at their maximum. */
+/**
+ * The advice searches this far above the current limit. By then, the shares from which projections
+ * borrow are at their maximum.
+ */
 const ADVICE_RANGE = 16 * GiB;
 
 /** Returns the next memory limit above `total` that leaves `bytes` for scripts, or null. */

@@ -103,11 +103,14 @@ const CALL_BYTES = 16 * 1024;
 /** The young generation has this part of the memory. */
 const YOUNG_PART = 1 / 32;
 const SEMI_SPACE_MAX = 64 * MiB;
-/** The cache leaves this part to what no account counts, such as the allocator's waste. */
+/**
+ * The event cache leaves this fraction of the memory to what no account counts, such as allocator
+ * overhead.
+ */
 const UNPLANNED_PART = 0.05;
-/** The operating system needs memory too, to cache the indexes. */
+/** The event cache's largest fraction of the memory. The page cache needs room for the indexes. */
 const CACHE_PART_MAX = 1 / 2;
-/** A busy server needs this much, however small its accounts are. */
+/** A busy server needs this much memory beside the event cache, however small its accounts are. */
 const WITHOUT_CACHE = 512 * MiB;
 
 /**
@@ -124,9 +127,10 @@ export function isMemoryLimited(setting: number | null): boolean {
 }
 
 /**
- * Divides `total` bytes. From about 4 GiB on, most parts have as much as they can use. The cache of
- * events gets a modest share, or the rest, or a number of bytes. If these exceed the rest, the
- * other parts shrink. The plan has a smaller cache than that if they would get too little.
+ * Divides `total` bytes. From about 4 GiB on, most parts have as much as they can use. The event
+ * cache gets a modest share, or all unused memory, or a given size. If that size exceeds the unused
+ * memory, the other parts shrink. If they would get too little, the cache is smaller than
+ * requested.
  */
 export function planMemory(
   total: number,

@@ -90,7 +90,7 @@ export async function checkState(keyValue: KeyValue, options: CheckStateOptions 
   const { counts } = records;
   if (complete) checkApplied(applied, counts, problems);
   const { entries = checkEntries, indexes = localIndexStore(keyValue) } = options;
-  // Damaged events say nothing about the indexes.
+  // The indexes can be verified only against undamaged events.
   if (problems.count === 0) await problems.guard(() => checkIndexes(view, indexes, problems, counts.erasures > 0));
   const streams = await entries(view, problems, { ...counts, buckets: eventIds?.buckets ?? 0, isConsistent });
   return {

@@ -143,8 +143,8 @@ export class FollowedState {
   }
 
   /**
-   * Yields what the log has left from this state's end up to `end`, to be taken chunk by chunk. The
-   * state is not consistent until it has the events that explain what is missing.
+   * Yields the items of a partly reclaimed log, from this state's end up to `end`. The state is not
+   * consistent until it has applied the removals that explain the missing records.
    */
   async *remains(end: number): AsyncGenerator<readonly PageItem[]> {
     // Chunks may end within a transaction.

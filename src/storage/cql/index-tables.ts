@@ -25,7 +25,7 @@ const PART_BLOCKS = 256;
 const TERM_STAMPS = 2 ** 28;
 const MANIFEST = placeOf(0, 0);
 
-/** Its calls reject like `ask`. */
+/** Returns the reader of the stored indexes. Its calls reject like `ask`. */
 export function cqlIndexReader(table: StateTable, ask: Ask): IndexReader {
   return {
     readManifest: async () => (await ask(() => table.get([MANIFEST])))[0] ?? null,
@@ -39,7 +39,7 @@ export function indexPauseReason(nodes: readonly NodeRecord[]): string | null {
   return names.length === 0 ? null : `these servers must be upgraded first: ${names.join(', ')}`;
 }
 
-/** Returns the store of one term. */
+/** Returns the index store through which the leader of one term writes. */
 export function cqlIndexStore(parts: OlderServersParts): IndexStore {
   const { term, tables } = parts;
   const reader = cqlIndexReader(tables.state, term.ask);

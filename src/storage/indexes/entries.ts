@@ -7,9 +7,11 @@ import { Buffer } from 'node:buffer';
 import { partitionPoint } from '../../lib/collections/partition-point.ts';
 import { writeVarint } from '../../lib/varint.ts';
 
-/** The three numbers of an entry take at most this much. */
+/** An encoded entry, which has three numbers, takes at most this many bytes. */
 const ENTRY_BYTES_MAX = 21;
-/** A hash and a place in a list of this length fit into one number. */
+/**
+ * The longest list that can be sorted, so that a hash and a list index fit into one safe integer.
+ */
 const SORTED_MAX = 2 ** 22;
 
 export class Entries {

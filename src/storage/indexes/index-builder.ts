@@ -30,13 +30,13 @@ import type { StateView } from '../state/state-view.ts';
 import { mergeRuns, runsToMerge } from './merge-runs.ts';
 import { LARGE_RUN_BYTES, StoredRuns } from './stored-runs.ts';
 
-/** Readers do not depend on these sizes. */
+/** The sizes with which new runs are written. Readers do not depend on them. */
 export interface RunShape {
   /** The number of entries in a block. */
   readonly width: number;
-  /** A tail with this many entries becomes a run. */
+  /** A memtable with this many entries is flushed as a run. */
   readonly tailEntries: number;
-  /** So does one over this many events, if the index has caught up. */
+  /** A memtable that covers this many events is flushed too, once the index has caught up. */
   readonly tailEvents: number;
 }
 
@@ -59,13 +59,15 @@ export interface IndexBuilderParts {
   readonly logger: Logger;
 }
 
-/** A restart reads about this many bytes of events again, at most. */
+/**
+ * A memtable is flushed when it covers this many bytes of events, which a restart would read again.
+ */
 const TAIL_EVENT_BYTES = 32 * MiB;
 /** At this rate, rewriting runs takes about a fifth of a core. */
 const ENTRIES_PER_SECOND = 4_000_000;
 const PACED_ENTRIES = 16_384;
 const DAMAGED = 'a block is missing or damaged';
-/** After a failure, a task waits for this many checks. */
+/** After a failure, a task waits for this many times `checkMillis`. */
 const RETRY_CHECKS = 10;
 
 export class IndexBuilder implements IndexRemoval {

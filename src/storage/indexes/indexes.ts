@@ -29,7 +29,7 @@ import { ValueIndex } from './value-index.ts';
  * An index is ready if it lacks at most this many events. A busy builder may be that far behind.
  */
 const READY_LAG = 4096;
-/** A followed manifest is read again when it is this old. */
+/** Without a local builder, the manifest is read again when the copy in memory is this old. */
 const MANIFEST_MILLIS = 1000;
 
 /** What the indexes need from their builder, which may run in another process. */
@@ -53,7 +53,10 @@ export class Indexes {
   readonly #followClock: Clock | null;
   #followedAt = -Infinity;
 
-  /** With a clock, the indexes follow the manifest, and the built-in ones are off by default. */
+  /**
+   * Pass `followClock` if another process may build the indexes. They then follow the stored
+   * manifest, and the built-in indexes are off by default.
+   */
   constructor(view: () => StateView, reader: IndexReader, followClock: Clock | null = null) {
     this.#view = view;
     this.#reader = reader;
@@ -113,7 +116,10 @@ export class Indexes {
     });
   }
 
-  /** Reads a followed manifest again, if it is that old. An old one only covers fewer events. */
+  /**
+   * Reloads the manifest of a remote builder, if the copy is `ageMillis` old. A stale copy is safe,
+   * because it only covers fewer events.
+   */
   async follow(ageMillis = MANIFEST_MILLIS): Promise<void> {
     const now = this.#followClock?.monotonicMillis();
     if (now === undefined || now - this.#followedAt < ageMillis) return;

@@ -5,7 +5,10 @@ import type { Entries } from './entries.ts';
 import type { Run } from './index-store.ts';
 import type { RunWriter } from './run-blocks.ts';
 
-/** An erasure rewrites whole runs, and waits for the merge in progress. So runs stop growing. */
+/**
+ * Runs stop growing at this size, because an erasure rewrites whole runs, and waits for the merge
+ * in progress.
+ */
 const RUN_ENTRIES_MAX = 100_000_000;
 const RUNS_AT_ONCE = 16;
 /** A merge makes its first run at least this much larger. That takes four runs of similar size. */

@@ -13,7 +13,8 @@ import { assertRemoved, currentItems, pageWith } from '../state/state-view.ts';
 import type { StateView } from '../state/state-view.ts';
 
 /**
- * These writes wait for an index that is catching up. Without them, it would never reach the end.
+ * The limits of the writes that are buffered for an index that is catching up. Without the buffer,
+ * the index would never reach the end of a busy store.
  */
 const RECENT = { writesMax: 64, bytesMax: 2 * MiB };
 const PAGES_AT_ONCE = 128;

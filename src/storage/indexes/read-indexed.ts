@@ -1,9 +1,9 @@
 /**
- * Reads the appends that may answer some lookups. It uses an index where one is complete and pays,
- * and scans elsewhere. The caller tests the events.
+ * Reads the appends that may answer some lookups. It uses an index where the index is complete and
+ * faster, and scans elsewhere. The caller tests the events.
  *
- * Invariant: from an index come only the records of its hits. Their neighbours in a page would tell
- * a reader where a hidden event has the value.
+ * Invariant: an index read yields only the records with a hit. Their neighbours in a page would
+ * tell a reader where a hidden event has the value.
  */
 import type { Lookup } from '../../domain/query/lookup.ts';
 import { partitionPoint } from '../../lib/collections/partition-point.ts';
@@ -39,9 +39,11 @@ export interface IndexedRead {
 /** One step searches this many runs, but only one after a step with many hits. */
 const RUNS_AT_ONCE = 64;
 const MANY_HITS = 256;
-/** Fetching so few hits costs about as much as an estimate for the scan. */
+/** Fetching up to this many hits costs no more than estimating the cost of a scan. */
 const FEW_HITS = 16;
-/** If one of so few events is a hit, nearly all pages have one, and a scan reads them faster. */
+/**
+ * If more than one in this many events is a hit, nearly all pages have a hit, and a scan is faster.
+ */
 const DENSE = 4;
 /** A scan over indexed events tries the index again after this many positions. */
 const SCAN_POSITIONS = 32_768;

@@ -80,7 +80,7 @@ export class RunWriter {
     if (blocks.size > 0) await this.#store.put(this.#run.id, blocks);
   }
 
-  /** Stores the rest. */
+  /** Stores the remaining blocks, and returns the finished run. */
   async finish(): Promise<Run> {
     for (let level = 0; level < this.#levels.length; level += 1) this.#close(level, level < this.#levels.length - 1);
     await this.store();

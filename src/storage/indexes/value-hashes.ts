@@ -16,7 +16,10 @@ import type { StoredRecord } from '../../record/record.ts';
 
 /** No value has this hash. Every lookup finds the events that have it. */
 export const ANY_VALUE = 0;
-/** These limits bound the time and the entries of one event. Beyond them, it has any value. */
+/**
+ * These limits bound the time and the entries of one event. An event beyond them is indexed under
+ * {@link ANY_VALUE}.
+ */
 export const DOCUMENT_BYTES_MAX = MiB;
 export const VALUES_MAX = 1024;
 
@@ -37,7 +40,7 @@ export function isOfContent({ source }: IndexedValues): boolean {
   return source === 'data' || source === 'metadata';
 }
 
-/** The hasher throws STORAGE_CORRUPT. */
+/** Returns the function that hashes an event's values for the index. It throws STORAGE_CORRUPT. */
 export function hasherOf({ source, paths, types }: IndexedValues): Hasher {
   if (source === 'category') return hashCategory;
   if (source === 'event-id') return hashEventId;

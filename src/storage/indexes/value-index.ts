@@ -30,7 +30,7 @@ const TAIL_HITS_MAX = 512;
 
 export class ValueIndex {
   readonly definition: IndexDefinition;
-  /** It is in the order of positions. */
+  /** The entries that are in no stored run yet, in the order of positions. */
   readonly tail = new Entries();
   runs: readonly Run[];
   end: number;
@@ -64,7 +64,8 @@ export class ValueIndex {
   }
 
   /**
-   * Adds the events of the pages that follow `end`, or the first of them. Returns whether any did.
+   * Indexes the events of these pages from `end` on, as many as the limits allow. Returns whether
+   * `end` has advanced.
    */
   add(pages: readonly IndexedPage[]): boolean {
     const before = this.end;

@@ -21,7 +21,7 @@ export interface ScanOptions {
   /** Start at the end of the range. */
   readonly reverse?: boolean;
   readonly keysOnly?: boolean;
-  /** As the form `packed` of {@link KeyValueReader.getMany}. */
+  /** Has the same meaning as the form `packed` of {@link KeyValueReader.getMany}. */
   readonly packed?: boolean;
 }
 

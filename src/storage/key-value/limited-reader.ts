@@ -16,7 +16,7 @@ export class LimitedReader implements KeyValueReader {
   readonly #limit = new ConcurrencyLimit(READS_AT_ONCE);
   readonly #running: PendingWork;
 
-  /** `running` tracks the reads that the engine has. */
+  /** `running` tracks the reads that are in progress in the engine. */
   constructor(inner: KeyValueReader, running: PendingWork) {
     this.#running = running;
     this.#inner = inner;

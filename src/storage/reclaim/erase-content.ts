@@ -20,7 +20,10 @@ import { planErasure, sizeOf, upToLargeRecord, writeRewrite } from './rewrite-pa
 
 const ENTRIES_AT_ONCE = 1024;
 const PAGES_AT_ONCE = 64;
-/** Each lookup waits for a turn of the event loop, which takes long on a busy member. */
+/**
+ * This many streams are looked up concurrently, because each lookup waits for a turn of the event
+ * loop, which takes long on a busy member.
+ */
 const STREAMS_AT_ONCE = 32;
 
 /** Pages found before they are rewritten: a stream may have more than fit into memory. */

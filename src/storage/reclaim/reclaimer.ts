@@ -32,7 +32,7 @@ import type { ReclaimProgress } from './progress.ts';
 
 export interface ReclaimerParts {
   readonly state: ReclaimableState;
-  /** A state that has no builder of indexes has no indexes. */
+  /** Removes index entries. It is absent if the state has no indexes. */
   readonly indexes?: IndexRemoval;
   readonly clock: Clock;
   /** Receives a line for the log when work begins and ends. */
@@ -81,6 +81,7 @@ export const CHECK_MILLIS = 1000;
 export const CHECKS_MAX = 30;
 const EVERYTHING_MILLIS = 3_600_000;
 const DISK_FULL_MILLIS = 30_000;
+/** The pause after a full pass is at least this many times as long as the pass. */
 const FULL_PASS_REST = 10;
 /** Space is given back after so many bytes were read, if at least a tenth of them is gone. */
 const COMPACTION_BYTES = 256 * 1024 * 1024;
@@ -107,7 +108,7 @@ export class Reclaimer {
   #caughtUpAt: number;
   /** The next round of erasures does not begin before this time. */
   #roundAt = 0;
-  /** The active time of the pace that all rounds of erasures have taken. */
+  /** The total time of all rounds of erasures, measured by `Pace.activeMillis`. */
   #erasingMillis = 0;
   /** The pages whose reclaimed content may still be in the engine's files, or in an index. */
   #unpurged: readonly PositionRange[] = ALL_PAGES;
@@ -257,7 +258,10 @@ export class Reclaimer {
     });
   }
 
-  /** Whole runs are rewritten for this, so it waits for the end of the pass if it can. */
+  /**
+   * Removing index entries rewrites whole runs, so it is deferred to the end of the pass if
+   * possible.
+   */
   async #removeIndexEntries(pass: PagePass, signal: AbortSignal): Promise<void> {
     noteReclaimed(this.#reclaimed, pass.left);
     if (!pass.done && !this.#reclaimed.isFull) return;

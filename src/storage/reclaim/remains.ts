@@ -17,7 +17,10 @@ export interface StreamState {
   readonly retention: Retention;
   /** See `Retentions.forgottenBelow`. */
   readonly forgottenBelow: number;
-  /** The first revision of a record that is forgotten for its age. A newer one frees more. */
+  /**
+   * The first revision of any record that is forgotten for its age. The newer that record is, the
+   * more space can be freed.
+   */
   readonly expiredRevision?: number | undefined;
   /** See `ReclaimableState.hasOlderMembers`. */
   readonly hasOlderMembers?: boolean | undefined;

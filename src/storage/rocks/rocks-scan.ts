@@ -12,8 +12,8 @@ import type { RocksSession } from './binding.ts';
 const NOTHING = new Uint8Array(0);
 const FIRST_KEY: ScanOptions = { limit: 1, keysOnly: true };
 /**
- * A scan is repeated, because the two directions also disagree after a transient error, or after a
- * write between them.
+ * A scan is tried up to this many times, because its two directions also disagree after a transient
+ * error, or after a write between them.
  */
 const ATTEMPTS_MAX = 4;
 

@@ -158,7 +158,7 @@ const tagHash = { high: 0, low: 0 };
 /** Releases without indexes replace all {@link INDEX_BLOCKS} by this one key. No tag is empty. */
 export const FORMER_INDEXES = tagKey('', 0);
 
-/** The same key in states of format 1, with the text of the tag. */
+/** The key of a tag in states of format 1, which has the text of the tag. */
 export function textTagKey(tag: string, pagePosition: number): Uint8Array {
   return textKey(keyKinds.textTag, tag, pagePosition);
 }

@@ -134,7 +134,10 @@ export function writeInconsistency(batch: WriteBatch, from: number, end: number 
   else batch.put(metaKeys.consistentEnd, Buffer.concat([from, end].map(encodePosition)));
 }
 
-/** Returns that `end`. Null: the state is consistent, or an older release has changed `from`. */
+/**
+ * Returns the `end` that {@link writeInconsistency} has stored. Returns null if the state is
+ * consistent, or if an older release has changed `from`.
+ */
 export async function readConsistentEnd(reader: KeyValueReader, from: number): Promise<number | null> {
   const [value = null] = from === 0 ? [] : await reader.getMany([metaKeys.consistentEnd]);
   return value !== null && decodePosition(value.subarray(0, 8)) === from ? decodePosition(value.subarray(8)) : null;

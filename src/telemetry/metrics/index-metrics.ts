@@ -22,7 +22,10 @@ const GAUGES: Readonly<Record<string, readonly [help: string, value: (index: Ind
   ],
   paused: ['1 while the build of the index is paused, else 0.', ({ state }) => Number(state === 'paused')],
 };
-/** A scrape must answer while the database of the CQL engine does not. */
+/**
+ * How long a scrape waits for the status of the indexes. It must answer even if the CQL database
+ * hangs.
+ */
 const WAIT_MILLIS = 500;
 
 /** Registers the metrics. They are missing while the store cannot be read. */

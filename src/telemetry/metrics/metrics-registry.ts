@@ -57,7 +57,7 @@ export class MetricsRegistry {
     return metric;
   }
 
-  /** The same for a histogram. By default its buckets are for seconds. */
+  /** Like {@link fastNumber}, for a histogram. By default its buckets are for seconds. */
   fastHistogram(name: string, help: string, buckets: readonly number[] = SECONDS_BUCKETS): FastMetric<HistogramSeries> {
     const metric = new FastMetric('histogram', METRIC_PREFIX + name, help, () => new HistogramSeries(buckets));
     this.#fast.set(name, metric);

@@ -225,7 +225,8 @@ export class Archive {
     try {
       return [{ ...file, gaps: known.length > 1 ? known : await this.io.gaps(file) }];
     } catch (error) {
-      // The gap in the name is safe, and whoever needs the records finds the damage.
+      // The single gap in the file's name is a safe bound. A later read of the records reports the
+      // damage.
       if (!isBackupError(error, 'STORAGE_CORRUPT')) throw error;
       return error instanceof MissingFile ? [] : [file];
     }

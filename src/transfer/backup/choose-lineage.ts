@@ -18,7 +18,10 @@ import type { UnusableFolder } from './open-archive.ts';
 import { recordsOfStreams } from './read-archive.ts';
 import type { BackupTarget } from './target/target.ts';
 
-/** Two lineages that ran side by side are told apart once one has run alone for this long. */
+/**
+ * If two lineages took events at the same time, one is chosen only after it has run alone for a
+ * day.
+ */
 const ALONE_MICROS = 86_400_000_000;
 
 /** The lineage and the key that a command names. Each is null if it was not given. */

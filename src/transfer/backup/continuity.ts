@@ -19,7 +19,7 @@ import { MixedHistories } from './backup-error.ts';
 const STREAMS_MAX = 250_000;
 
 interface Followed {
-  /** Null means that only a deletion has told of the stream so far. */
+  /** The stream's number, or null if only its deletion has been seen so far. */
   number: number | null;
   nextRevision: number;
   /** Where the stream first lacked a revision since its last retention, and how many it lacks. */

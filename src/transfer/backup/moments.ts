@@ -14,7 +14,10 @@ import type { Gap } from './format/gaps.ts';
 import type { RecordFile } from './format/names.ts';
 import { endsTransaction } from './format/record-file.ts';
 
-/** `time` is the time of the last event below the position, in microseconds. */
+/**
+ * A state to which the archive can be restored: the events below `position`. `time` is the time of
+ * the last of them, in microseconds.
+ */
 export interface Moment {
   readonly position: number;
   readonly time: number;

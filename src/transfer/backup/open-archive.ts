@@ -10,7 +10,7 @@ import { folderOf, parseRecordFile, RECORDS } from './format/names.ts';
 import type { RecordFile } from './format/names.ts';
 import type { BackupTarget } from './target/target.ts';
 
-/** A few files are tried, because one may be damaged. */
+/** The key is tried on up to this many files, because one file may be damaged. */
 const KEY_TRIALS_MAX = 4;
 const RANDOM_LINEAGE = /^[\da-f-]{36}$/;
 

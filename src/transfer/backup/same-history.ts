@@ -20,7 +20,7 @@ import type { Archive } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { itemsWithin } from './chain.ts';
 
-/** The deletions of this many streams are proof enough, without an equal record. */
+/** If the store shows the deletions of this many forgotten streams, no equal record is needed. */
 const FORGOTTEN_MAX = 10_000;
 
 type Placed = StoredRecord | RecordStub;

@@ -136,7 +136,7 @@ export function assertForkable(
   const advice = "fork a copy of another member's data directory";
   const refuse = (problem: string): StoreError =>
     new StoreError('STORAGE_CORRUPT', `${path} is ${problem}; ${advice}`, { path, advice });
-  // A directory that was set back may be the newest one that is left, and its data is intact.
+  // A directory that was rolled back may be the newest one that is left, and its data is intact.
   const kind = damage === null ? null : decodeReason(damage).kind;
   if (kind === 'damaged' || kind === 'diverged-state') throw refuse(`damaged: ${damage ?? ''}`);
   if (!complete)

@@ -11,7 +11,7 @@ import { StateType } from '../../../raft/ready.ts';
 
 /** How long a leader applies without delay after a reader. */
 export const AFTER_READER_MILLIS = 1_000;
-/** The longest wait of a follower in that time. */
+/** A follower that has had a recent read delays applying by at most this time. */
 export const READ_FOLLOWER_MILLIS = 10;
 
 export class ApplyBatching {

@@ -18,7 +18,10 @@ import type { Frame } from './frame.ts';
 const PING_MILLIS = 1_000;
 /** After this long without a byte, the other side or the network has failed. */
 const SILENCE_MILLIS = 3_000;
-/** The same within a large frame: a full link loses packets, and the frame would begin again. */
+/**
+ * The limit on silence while a large frame is in transit. It is longer, because a saturated link
+ * loses packets, and a new connection would have to send the whole frame again.
+ */
 const BULK_SILENCE_MILLIS = 8_000;
 
 /**

@@ -15,7 +15,10 @@ import { idTreeOf } from './layout.ts';
 import { linkedChild } from './spill-tree.ts';
 import type { AskedTable, TreeNode } from './spill-tree.ts';
 
-/** With one byte for each id, 1 in 40 missing keys passes. A larger tree is not read to its end. */
+/**
+ * The number of hash functions. With one byte for each id, the false positive rate is 1 in 40. A
+ * tree with more ids than that is not read to its end.
+ */
 const PROBES = 4;
 /** Scanning this many rows costs the database about as much as reading one partition. */
 const ROWS_PER_READ = 16;
@@ -34,7 +37,9 @@ export class IdFilter {
   readonly #bits: Uint8Array;
   readonly #unread: Unread[];
   #rowsRead = 0;
-  /** How many rows the lookups have paid for, beyond those that are read. */
+  /**
+   * How many rows of the tree may be read now. Each lookup that finds nothing adds to this credit.
+   */
   #credit = 0;
   #isReading = false;
 
@@ -56,7 +61,10 @@ export class IdFilter {
     return this.#bitsOf(key.subarray(1)).every((bit) => ((this.#bits[bit >>> 3] ?? 0) & (1 << (bit & 7))) !== 0);
   }
 
-  /** Notes that so many lookups found nothing, and reads what they pay for. Rejects like `ask`. */
+  /**
+   * Adds credit for lookups that found nothing, and reads that much of the tree. Rejects like
+   * `ask`.
+   */
   async missed(lookups: number): Promise<void> {
     this.#credit += lookups * ROWS_PER_READ;
     if (this.#isReading) return;

@@ -44,7 +44,10 @@ const PAGES_MAX = 64;
  */
 const RETRY_CHECKS = { failure: 5, damage: 60 };
 
-/** Servers see only the stored runs of an index, and scan the rest. So the tail stays short. */
+/**
+ * Other servers see only the stored runs of an index, and scan the newer events. So the leader
+ * flushes its memtable early.
+ */
 const SHORT_TAIL: RunShape = { ...RUN_SHAPE, tailEvents: 1024 };
 
 /** See `ReclaimerParts`. */

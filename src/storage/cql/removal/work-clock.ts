@@ -1,6 +1,6 @@
 /**
- * The clock of the reclaimer, which rests several times as long as it has worked. Its monotonic
- * time leaves out the waits for other servers: an upgrade may take days, and is no work.
+ * The reclaimer's clock, whose monotonic time leaves out the waits for other servers. `Pace` would
+ * otherwise count each wait as up to two seconds of work, and pause four times as long after it.
  */
 import type { Clock } from '../../../lib/clock.ts';
 

@@ -55,7 +55,7 @@ export class CqlLeadership {
     return this.#term?.isOver === false;
   }
 
-  /** It is null unless this node leads. */
+  /** The reclaimer of the current term, or null unless this server leads. */
   get reclaimer(): Pick<Reclaimer, 'remaining' | 'request'> | null {
     return this.leads ? this.#reclaimer : null;
   }

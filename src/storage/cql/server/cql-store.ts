@@ -208,7 +208,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     return Math.max(await ask(() => readErased(tables.state)), this.#leadership.term?.state.erasedThrough ?? 0);
   }
 
-  /** It is null unless this node leads. */
+  /** The reclaimer of the current term, or null unless this server leads. */
   get reclaimer(): CqlLeadership['reclaimer'] {
     return this.#leadership.reclaimer;
   }

@@ -15,8 +15,8 @@ export class Freshness {
   /** The time at which the last successful call of {@link look} began. */
   #lookedAt: number;
   /**
-   * These count the silences that have ended, and the silences after which this node has followed
-   * the log.
+   * `#silences` counts the ended periods without a heartbeat. `#overcome` counts those after which
+   * this server has caught up with the log.
    */
   #silences = 0;
   #overcome = 0;

@@ -1,6 +1,6 @@
 /**
  * Notices that the keyspace no longer has the history that this node has in memory: it was emptied,
- * restored, set back or made anew.
+ * restored, rolled back or made anew.
  *
  * Invariants: the node never serves again after that. It ends only when the keyspace has a complete
  * store, because a restart before that would create an empty one in the way of a restore.

@@ -9,7 +9,9 @@ import { rmdir } from 'node:fs/promises';
 import { fileSystemError, nodeFileSystem as files } from '../node-file-system.ts';
 import { INCOMPLETE_FILE, isCreatable, isUnused } from './create-directory.ts';
 
-/** Errors with these codes interrupt a command. With other errors, it refuses its input. */
+/**
+ * Errors with these codes interrupt a command. Any other error means that it has refused its input.
+ */
 const INTERRUPTIONS: readonly unknown[] = ['STORAGE_IO', 'UNAVAILABLE', 'DEADLINE_EXCEEDED'];
 
 /**

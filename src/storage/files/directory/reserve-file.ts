@@ -14,7 +14,7 @@ import { isOutOfSpace } from '../out-of-space.ts';
 const NAME = 'reserve';
 /** Written at once. */
 const PIECE_BYTES = 1024 * 1024;
-/** Enough to tell random bytes from zeros. */
+/** Reading this many bytes of the file is enough to tell random content from zeros. */
 const SAMPLE_BYTES = 16;
 
 export class ReserveFile {

@@ -22,7 +22,7 @@ interface OpenSegment extends SegmentFile {
   firstNumber: number | null;
 }
 
-/** The next segment is prepared while the active one fills from the first share to the second. */
+/** The next segment is prepared while the active segment goes from 50 % to 90 % full. */
 const PREPARE_FROM = 0.5;
 const PREPARE_UNTIL = 0.9;
 /** A segment is this many times as large as the one before it, up to the configured size. */

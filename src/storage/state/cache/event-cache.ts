@@ -4,8 +4,9 @@
  * out anew which events it may show.
  *
  * Invariants: what it returns is a copy, and has no content that an erasure has taken out of the
- * engine. For that, each entry is stamped with `Erasures.through` from before it was fetched. Reads
- * leave out the content of pending erasures themselves, as they do for what the engine returns.
+ * engine. For that, each record and page has an *erasure epoch*: the value of `Erasures.through`
+ * before it was fetched. Reads leave out the content of pending erasures themselves, as they do for
+ * what the engine returns.
  */
 import { Buffer } from 'node:buffer';
 import { readU32, readU64, writeU64 } from '../../../lib/big-endian.ts';
@@ -24,13 +25,15 @@ import { Ring } from './ring.ts';
 import { Marks, Offsets } from './tables.ts';
 import { WordEnds } from './word-ends.ts';
 
-/** The tables have one slot for each so many bytes of the cache. */
+/** The bytes of cache capacity for each slot of each hash table. */
 const BYTES_PER = { record: 256, page: 1024, list: 4096, mark: 2048, word: 4096 };
 /** A record is found by its first revision, and by those that are multiples of this. */
 const STRIDE = 16;
-/** After a hit, new appends of the stream are added up to the next multiple of this revision. */
+/**
+ * After a hit, the stream's new appends are cached until its revision is a multiple of this number.
+ */
 const FOLLOWED_REVISIONS = 32;
-/** One read may fill this part of the cache. It is less than the old part of the ring. */
+/** One read may fill this fraction of the cache. It is less than `OLD_PART` of the ring. */
 const READ_PART = 1 / 8;
 /** No stream has these numbers, so the keys of pages and lists can begin with them. */
 const PAGE = -1;
@@ -53,7 +56,7 @@ export interface PageList {
 }
 
 export class EventCache implements CacheCounts {
-  /** The readers count, because they drop what does not fit into a load. */
+  /** Readers update these counters, because only they know which results they have used. */
   hits = 0;
   misses = 0;
   readonly #budget: ByteBudget;
@@ -63,9 +66,9 @@ export class EventCache implements CacheCounts {
   readonly #pages: Offsets;
   readonly #lists: Offsets;
   readonly #wordEnds: WordEnds;
-  /** It is part of the keys of lists, so that raising it drops them all. */
+  /** This number is part of the key of each list, so raising it invalidates all lists. */
   #listsVersion = 0;
-  /** What reads have missed lately, and the streams whose appends are added. */
+  /** The admission filter: the recent misses, and the streams whose new appends are cached. */
   readonly #wanted: Marks;
 
   /** The cache must be the only user of the budget. `end` is the number of events so far. */
@@ -82,7 +85,7 @@ export class EventCache implements CacheCounts {
     this.#ring = new Ring(Math.max(0, budget.limit - budget.used));
   }
 
-  /** Call it before the read fetches anything. */
+  /** Returns the fill budget of a read. Call it before the read fetches anything. */
   allowance(mayEvict: boolean): Allowance {
     return { stamp: this.#erasures.through, mayEvict, bytes: this.#budget.limit * READ_PART };
   }
@@ -123,8 +126,8 @@ export class EventCache implements CacheCounts {
   }
 
   /**
-   * Offers a page that a read has fetched, for the sake of `items` or of the whole page. Free
-   * memory takes any page. A full cache takes only what was wanted, and only the second time.
+   * Offers a page that a read has fetched, either for `items` or as a whole. A cache with free
+   * memory admits any page. A full cache admits only what the read needed, at its second miss.
    */
   offer(allowance: Allowance, position: number, page: Uint8Array, items?: readonly StreamItem[]): void {
     if (!this.#allows(allowance)) return;
@@ -185,7 +188,10 @@ export class EventCache implements CacheCounts {
     }
   }
 
-  /** Returns whether a hit is to be added again, before it is overwritten, and charges for that. */
+  /**
+   * Returns whether to copy a hit to the front of the ring before it is overwritten. The copy is
+   * charged to the fill budget.
+   */
   #renews(allowance: Allowance, offset: number, entry: Uint8Array): boolean {
     if (!this.#ring.isOld(offset) || !this.#allows(allowance)) return false;
     allowance.bytes -= entry.length;

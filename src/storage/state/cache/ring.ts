@@ -17,7 +17,7 @@ const OLD_PART = 1 / 4;
 export class Ring {
   readonly #capacity: number;
   readonly #segmentBytes: number;
-  /** Each is allocated when the ring first reaches it. */
+  /** Each buffer is allocated when the ring first reaches it. */
   readonly #segments: (Uint8Array | null)[];
   #end = 0;
 

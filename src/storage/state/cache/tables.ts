@@ -10,7 +10,7 @@ const NEIGHBOURS = 32;
 
 const hash = { high: 0, low: 0 };
 
-/** A set of recent keys. A full bucket forgets its oldest one. */
+/** An approximate set of recently added keys. A full bucket forgets its oldest key. */
 export class Marks {
   readonly #fingerprints: Int32Array;
 
@@ -41,7 +41,10 @@ export class Marks {
   }
 }
 
-/** Maps keys to an offset above 0 and a stamp. A full bucket forgets its lowest offset. */
+/**
+ * Maps keys to an offset above 0, and to an epoch by which the caller detects a stale entry. A full
+ * bucket forgets its lowest offset.
+ */
 export class Offsets {
   readonly #buckets: number;
   readonly #fingerprints: Int32Array;

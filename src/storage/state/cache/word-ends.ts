@@ -1,23 +1,25 @@
 /**
- * Knows for each type and tag a position from which no event has it. So a cached part of its index
- * is known to be complete, without a look at the engine.
+ * Tracks for each index term (a type or a tag) the position after its last event. This tells
+ * without a read of the engine whether a cached posting list is still complete.
  *
- * Invariant: the position is never too low. Words share slots, which only makes it higher.
+ * Invariant: the position is never too low. A hash collision only makes it higher.
  */
 import { hashText } from '../../../record/event-id-hash.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import { addFacts } from '../write-group.ts';
 
-/** Finding the words of a larger append would hold up the write. It counts as having all words. */
+/**
+ * An append with more events counts as having all terms, because decoding it would delay the write.
+ */
 const EVENTS_MAX = 512;
-/** Appends pay for this only while reads ask: for so many events after the last question. */
+/** Tracking slows appends, so it stops this many events after the last call of `of`. */
 const WATCHED_EVENTS = 100_000;
 
 const hash = { high: 0, low: 0 };
 
 export class WordEnds {
   readonly #ends: Float64Array;
-  /** The position for all words. */
+  /** A lower bound for all terms. It covers the events that were not tracked. */
   #floor: number;
   #watched = 0;
 

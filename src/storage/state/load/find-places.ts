@@ -10,8 +10,8 @@ import { decodePlace } from '../values.ts';
 import type { RecordPlace } from '../values.ts';
 
 /**
- * Concurrent gets share a multi-get, and cost the binding less for each entry than a scan does. But
- * most gets for a longer range find nothing, because its entries are packed.
+ * Up to this many revisions are fetched by gets, which share a multi-get and cost less than a scan.
+ * Most gets for a longer range would find nothing, because its entries are packed.
  */
 const GETS_MAX = PACK_ENTRIES_MAX;
 /** For a revision below this, it is cheapest to get all earlier keys: one of them has its pack. */

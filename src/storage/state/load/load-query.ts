@@ -20,7 +20,7 @@ import type { RecordLoader } from './load-records.ts';
 import { QuerySieve } from './query-sieve.ts';
 
 const PAGES_MAX = LOAD_EVENTS_MAX;
-/** Fetching so few pages costs less than the scan of another index. */
+/** Fetching up to this many pages costs less than scanning another index. */
 const FEW_PAGES = 8;
 
 export interface QueryParts {

@@ -34,8 +34,9 @@ export class RecordLoader {
   readonly #allowance: Allowance;
 
   /**
-   * Set `mayEvict` to false for a read in the middle of a stream or query. It is likely a part of
-   * a scan, and what it reads ahead is read again by the next part, which would look like use.
+   * Set `mayEvict` to false for a read in the middle of a stream or query. Such a read is likely
+   * one page of a scan. The next page fetches the read-ahead again, which the cache would mistake
+   * for reuse.
    */
   constructor(reader: KeyValueReader, cache: EventCache | null, mayEvict = true) {
     this.#reader = reader;
@@ -137,7 +138,8 @@ export class RecordLoader {
       }
       offers.push([position, page, items.slice(before)]);
     }
-    // What is too large will be fetched again, which must not count as its second use.
+    // An oversized result is not offered to the cache, which would mistake the next fetch for
+    // reuse.
     if (bytesOf(items) > bytesMax) return null;
     for (const offer of offers) this.#cache?.offer(this.#allowance, ...offer);
     return items;

@@ -53,8 +53,9 @@ export class StreamLoads {
   }
 
   /**
-   * Metadata and inherited events have rules of their own. Those of inherited events only show more
-   * events, so they do not matter if the newest one is wanted and visible.
+   * Loads the newest event of a system stream. Other reads of system streams are streamed, because
+   * metadata and inherited events have rules of their own. The rules for inherited events only show
+   * more events, so they do not matter if the newest event is visible.
    */
   async #loadNewest(load: StreamLoad): Promise<StreamPart | null> {
     const { streamId, direction, fromRevision, limit } = load;

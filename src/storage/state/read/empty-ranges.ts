@@ -10,7 +10,7 @@ import type { PageItem } from '../../../record/removed-records.ts';
 import type { StateView } from '../state-view.ts';
 import { readAllBackwards, readAllForwards } from './read-all.ts';
 
-/** A jump over fewer positions costs more than reading them. */
+/** Shorter ranges are not remembered, because skipping them costs more than reading them. */
 const POSITIONS_MIN = 256;
 /** Only the longest ranges are kept. */
 const RANGES_MAX = 256;

@@ -78,7 +78,8 @@ export class IndexSource implements PageSource {
       const entries = await keyValue.scan(range, { limit, reverse, keysOnly: true });
       return { positions: entries.map(({ key }) => positionOfKey(key)), end: entries.length < limit ? end : null };
     };
-    // While tags are being hashed, an index gets entries without an append.
+    // The migration to hashed tags adds index entries without an append, which the cache would
+    // miss.
     const list = await (reverse || tagKeys.haveText ? scan() : cachedList(this.#word, range.gte, scan));
     const ranks = list.positions.filter((position) => position < end).map((one) => rankOf(this.#direction, one));
     const last = ranks.at(-1);

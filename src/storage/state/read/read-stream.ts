@@ -23,7 +23,7 @@ import { ChunkSize } from './chunk-size.ts';
 import { currentItems, itemsAt, rechecked } from '../state-view.ts';
 import type { FoundStream, StateView } from '../state-view.ts';
 
-/** Beyond this size, a chunk is left to the read that can divide it. */
+/** A chunk beyond this size falls back to the slower read, which can divide it. */
 const CHUNK_BYTES_MAX = 2 * 1024 * 1024;
 /** A chunk holds only records, not their pages, so it may have many. */
 const CHUNK_REVISIONS_MAX = 1024;

@@ -35,7 +35,7 @@ export function inFileProcess<Name extends keyof FileOperations>(
 
 class FileProcess {
   readonly #child: ChildProcess;
-  /** Includes the calls that their callers have given up, whose deadlines keep running. */
+  /** The unanswered calls, including the aborted ones, whose deadlines keep running. */
   readonly #calls = new Map<number, PromiseWithResolvers<unknown>>();
   #lastId = 0;
   #callers = 0;
@@ -43,7 +43,7 @@ class FileProcess {
 
   constructor() {
     const entry = new URL(`file-process-main${extname(import.meta.filename)}`, import.meta.url);
-    // Debuggers, agents and heap sizes are meant for this process.
+    // The child must not inherit this process's debugger, agents or heap size.
     const env = { ...process.env, NODE_OPTIONS: '' };
     const child = fork(entry, { execArgv: [], env, serialization: 'advanced', stdio: 'ignore' });
     this.#child = child;
@@ -80,7 +80,8 @@ class FileProcess {
       this.#fail(`the file system gave no answer in ${describeDuration(requestMillis)}; check its mount`);
     });
     try {
-      // Otherwise the child could not start or has ended, and an event is about to say why.
+      // A child without a connection has failed to start or has ended. Its pending event fails the
+      // call.
       if (this.#child.connected) this.#child.send(request);
       return await answer.promise;
     } finally {

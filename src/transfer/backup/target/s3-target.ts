@@ -135,7 +135,10 @@ async function list(client: S3Client, ask: Ask, Bucket: string, Prefix: string):
   return { files, folders };
 }
 
-/** The versioning of a bucket says nothing about this, so the warning is unconditional. */
+/**
+ * Returns the warning about Google's soft delete. It is always given, because the bucket's
+ * versioning status does not show whether soft delete is on.
+ */
 function softDeletion(bucket: string): string {
   return `the bucket ${bucket} is at Google, where soft delete keeps removed objects for 7 days by default: unless soft delete and versioning are off, ${OLD_VERSIONS}`;
 }

@@ -8,7 +8,7 @@ import type { MemberInfo } from '../ports/cluster-admin.ts';
 import type { QuarantineReason } from '../ports/member-health.ts';
 import { IndexBuilder } from '../storage/indexes/index-builder.ts';
 import { localIndexStore } from '../storage/indexes/local-index-store.ts';
-import { Attester, endOf } from './rollback-detection/attester.ts';
+import { RollbackDetector, endOf } from './rollback-detection/rollback-detector.ts';
 import type { MemberStart } from './rollback-detection/attestation.ts';
 import { Handover } from './leadership/handover.ts';
 import { addressesOf } from './member-options.ts';
@@ -122,10 +122,10 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     discarded.resolve(undefined);
   };
   const selfRepair = new SelfRepair({ healsItself, quarantine, driver, logger, discard, addresses });
-  const attester = new Attester({ ...parts, selfRepair, signal });
-  const hurry = (): void => attester.hurry();
-  const progress = new StuckDetector({ ...parts, hurry, changed: () => leadership.changed(), signal });
-  const handover = new Handover({ ...parts, leadership, progress, attester, signal }, parts.settings.priority);
+  const rollbackDetector = new RollbackDetector({ ...parts, selfRepair, signal });
+  const reportNow = (): void => rollbackDetector.reportNow();
+  const progress = new StuckDetector({ ...parts, reportNow, changed: () => leadership.changed(), signal });
+  const handover = new Handover({ ...parts, leadership, progress, rollbackDetector, signal }, parts.settings.priority);
   reports.reportAs(() => ({
     ...reportOnData(parts),
     stuck: progress.stuck,
@@ -142,7 +142,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     clock,
     reports,
     quarantine,
-    attester,
+    rollbackDetector,
     leadership,
     progress,
     handover,
@@ -173,7 +173,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     selfDescription,
     healing,
     keyRotation,
-    attester,
+    rollbackDetector,
     progress,
     handover,
     discarded,

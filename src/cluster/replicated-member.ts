@@ -24,7 +24,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
   readonly store: ReplicatedStore;
   readonly #stopping = new AbortController();
   readonly #parts: RunningParts;
-  #upkeep: Promise<unknown> = Promise.resolve();
+  #maintenance: Promise<unknown> = Promise.resolve();
   #loggedLeader = 0;
   #loggedTerm = 0;
 
@@ -104,10 +104,10 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
   // Events of the driver.
 
   configured(configuration: Configuration): void {
-    const { discovery, removal, leadership, attester, logger } = this.#parts;
+    const { discovery, removal, leadership, rollbackDetector, logger } = this.#parts;
     this.#copy(configuration);
     discovery.configured(configuration.members);
-    attester.configured();
+    rollbackDetector.configured();
     this.#parts.healing.check();
     this.#parts.keyRotation.check();
     removal.configured();
@@ -131,8 +131,8 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
   }
 
   applied(): void {
-    const { attester, compactor, leadership, selfDescription, disk, driver } = this.#parts;
-    attester.applied();
+    const { rollbackDetector, compactor, leadership, selfDescription, disk, driver } = this.#parts;
+    rollbackDetector.applied();
     compactor.applied();
     disk.written(driver.appendedBytes);
     leadership.applied();
@@ -146,9 +146,9 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
   }
 
   #diskMeasured(isChanged: boolean): void {
-    const { attester, leadership, room } = this.#parts;
+    const { rollbackDetector, leadership, room } = this.#parts;
     if (isChanged) {
-      attester.hurry();
+      rollbackDetector.reportNow();
       leadership.changed();
     }
     room.leaveFullDisk();
@@ -156,7 +156,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
 
   async #begin(): Promise<void> {
     const { driver, leadership, discovery, removal, bootstrap, transport, self, ownClusterId, logger } = this.#parts;
-    const { attester, healing } = this.#parts;
+    const { rollbackDetector, healing } = this.#parts;
     const { signal } = this.#stopping;
     this.#copy(driver.configuration);
     const receivers = {
@@ -165,14 +165,14 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
       connections: this.#connections,
       discovery,
       joins: this.#parts.joins,
-      attestation: { attest: (from: number, request: Uint8Array) => attester.attest(from, request, healing) },
+      attestation: { attest: (from: number, request: Uint8Array) => rollbackDetector.attest(from, request, healing) },
       adoption: this.#parts.adoption,
     };
     await transport?.start(receivers, () => discovery.transportSelf);
     discovery.configured(driver.configuration.members);
-    attester.configured();
+    rollbackDetector.configured();
     driver.start(this);
-    this.#upkeep = Promise.all([keepReclaiming(this.#parts, signal), this.#parts.indexBuilder.run(signal)]);
+    this.#maintenance = Promise.all([keepReclaiming(this.#parts, signal), this.#parts.indexBuilder.run(signal)]);
     if (ownClusterId !== null) await bootstrap.create(ownClusterId, [self]);
     await leadership.until(() => (this.#isAboutToLead ? null : true), signal);
     if (transport === null) return;
@@ -193,12 +193,12 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
   }
 
   get #connections(): ConnectionListener {
-    const { fastElection, attester } = this.#parts;
+    const { fastElection, rollbackDetector } = this.#parts;
     return {
       reached: () => {
         fastElection.reached();
         // If that member has just started, it must learn at once what others know of it.
-        attester.hurry();
+        rollbackDetector.reportNow();
       },
       disconnected: (id) => {
         fastElection.disconnected(id);
@@ -213,7 +213,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
     const { keyStep } = copy;
     copy.write(configuration).then(
       () => {
-        if (copy.keyStep !== keyStep) this.#parts.attester.hurry();
+        if (copy.keyStep !== keyStep) this.#parts.rollbackDetector.reportNow();
       },
       (error: unknown) => {
         failure.raise(error);
@@ -244,7 +244,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
       }
     };
     this.#stopping.abort(reason);
-    await this.#upkeep;
+    await this.#maintenance;
     fastElection.stop();
     await driver.stop(reason);
     await attempt(() => transport?.stop());

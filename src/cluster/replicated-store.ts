@@ -125,7 +125,7 @@ export class ReplicatedStore extends StateReads implements Store {
   async grant(signal: AbortSignal): Promise<DecisionGrant> {
     this.#assertServing();
     const { leadership, leaderWaitMillis, clock } = this.#parts;
-    // All pending appends of a deposed leader share one deadline for learning their outcome.
+    // All pending appends of a deposed leader share one deadline for learning who leads now.
     const millis = leaderWaitMillis - (this.#deposedAt === null ? 0 : clock.monotonicMillis() - this.#deposedAt);
     const hint = await withAnySignal([signal, this.#closed.signal], (either) =>
       leadership.knownWithin(Math.max(0, millis), either),
@@ -164,7 +164,7 @@ export class ReplicatedStore extends StateReads implements Store {
     return this.#decides(epoch) ? 'committed' : 'lost-race';
   }
 
-  refuseAppend(bytes: number, kind: 'events' | 'upkeep'): StoreError<'DISK_FULL'> | null {
+  refuseAppend(bytes: number, kind: 'events' | 'maintenance'): StoreError<'DISK_FULL'> | null {
     return this.#parts.room.refuse(bytes, kind);
   }
 

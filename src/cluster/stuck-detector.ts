@@ -32,7 +32,7 @@ const PROBE_MILLIS = 500;
 export const RELAPSE_MILLIS = 5_000;
 const RELAPSES_MAX = 6;
 /** The count of relapses is reset when the member has served for this long. */
-const FORGIVEN_MILLIS = 60_000;
+const RELAPSE_RESET_MILLIS = 60_000;
 
 export interface StuckDetectorParts extends Pick<
   DriverParts,
@@ -40,7 +40,7 @@ export interface StuckDetectorParts extends Pick<
 > {
   readonly driver: RaftDriver;
   /** Has the members exchange their reports now. */
-  readonly hurry: () => void;
+  readonly reportNow: () => void;
   /** Called when {@link StuckDetector.stuck} has changed. */
   readonly changed: () => void;
   readonly signal: AbortSignal;
@@ -68,8 +68,8 @@ export class StuckDetector {
   #storageLagMillis = 0;
   /** The highest storage lag that the leader has reported since this member began to wait. */
   #leaderLagMillis = 0;
-  #hurriedAt = -Infinity;
-  #calmMillis = 0;
+  #reportedAt = -Infinity;
+  #healthyMillis = 0;
   #relapses = 0;
   #recoveredAt = -Infinity;
 
@@ -125,9 +125,9 @@ export class StuckDetector {
     const isSuspect = storageMillis > driver.electionMillis / 2 || waitMillis > this.#limitMillis / 3;
     const leaderLag = driver.leading ? 0 : (reports.of(driver.leaderId)?.storageLagMillis ?? 0);
     this.#leaderLagMillis = Math.max(leaderLag, isSuspect ? this.#leaderLagMillis : 0);
-    if (isSuspect && this.#stuck === null && this.#now - this.#hurriedAt >= PROBE_MILLIS) {
-      this.#hurriedAt = this.#now;
-      this.#parts.hurry();
+    if (isSuspect && this.#stuck === null && this.#now - this.#reportedAt >= PROBE_MILLIS) {
+      this.#reportedAt = this.#now;
+      this.#parts.reportNow();
     }
     // Noticing that the leader is gone takes up to two election timeouts.
     const excusedMillis = driver.leaderId === 0 ? 2 * driver.electionMillis : 0;
@@ -176,17 +176,17 @@ export class StuckDetector {
     const limit = this.#allowedMillis;
     if (waitMillis > limit || this.#stalledMillis > HUNG_MILLIS) {
       if (this.#stuck === null) {
-        const isRelapse = this.#now - this.#recoveredAt < FORGIVEN_MILLIS;
+        const isRelapse = this.#now - this.#recoveredAt < RELAPSE_RESET_MILLIS;
         this.#relapses = isRelapse ? Math.min(this.#relapses + 1, RELAPSES_MAX) : 0;
       }
-      this.#calmMillis = 0;
+      this.#healthyMillis = 0;
       this.#become(this.#cause);
       return;
     }
     if (this.#stuck === null) return;
-    const isCalm = Math.max(waitMillis, this.#finished.millis) <= limit / 2;
-    this.#calmMillis = isCalm ? this.#calmMillis + settings.tickMillis : 0;
-    if (this.#probe !== null || this.#calmMillis <= this.#relapses * RELAPSE_MILLIS) return;
+    const isHealthy = Math.max(waitMillis, this.#finished.millis) <= limit / 2;
+    this.#healthyMillis = isHealthy ? this.#healthyMillis + settings.tickMillis : 0;
+    if (this.#probe !== null || this.#healthyMillis <= this.#relapses * RELAPSE_MILLIS) return;
     this.#recoveredAt = this.#now;
     // If this member leads soon, its past stall must not raise the limit of its followers.
     this.#storageLagMillis = this.#stalledMillis;
@@ -216,7 +216,7 @@ export class StuckDetector {
   #become(stuck: StuckCause | null): void {
     if (stuck === this.#stuck) return;
     this.#stuck = stuck;
-    this.#parts.hurry();
+    this.#parts.reportNow();
     this.#parts.changed();
   }
 

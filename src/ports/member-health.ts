@@ -3,10 +3,10 @@
  */
 
 /**
- * `ample`: everything goes on.
- * `full`: the reserve is in use. It is for deletions, metadata and the member's own upkeep; events
- * are appended only while a majority has room.
- * `exhausted`: the reserve is nearly used up. The member takes no more entries.
+ * - `ample`: everything goes on.
+ * - `full`: the reserve is in use. It is for deletions, metadata and the member's own maintenance;
+ *   events are appended only while a majority has room.
+ * - `exhausted`: the reserve is nearly used up. The member takes no more entries.
  */
 export const DISK_LEVELS = ['ample', 'full', 'exhausted'] as const;
 export type DiskLevel = (typeof DISK_LEVELS)[number];

@@ -64,10 +64,10 @@ export interface Store extends StoreReads {
 
   /**
    * Why an append of `bytes` must not be committed now, because disks are full. Null: it may be.
-   * `upkeep` are deletions, metadata and other system events, which may use space that is reserved
-   * for them.
+   * `maintenance` means deletions, metadata and other system events, which may use space that is
+   * reserved for them.
    */
-  refuseAppend(bytes: number, kind: 'events' | 'upkeep'): StoreError<'DISK_FULL'> | null;
+  refuseAppend(bytes: number, kind: 'events' | 'maintenance'): StoreError<'DISK_FULL'> | null;
 
   /**
    * Returns why another erasure must not be committed now: too many are not carried out yet.

@@ -235,7 +235,7 @@ export class StoredRecord implements StoredAppend {
   }
 
   /** Like {@link facts}, without decoding the stream id. */
-  words(ordinal: number): Omit<EventFacts, 'streamId'> {
+  indexTerms(ordinal: number): Omit<EventFacts, 'streamId'> {
     return this.#decode(ordinal, readFacts);
   }
 

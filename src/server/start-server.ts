@@ -131,9 +131,9 @@ export async function startServer(settings: Settings, context: ServerContext): P
     started.pipeline = pipeline;
     started.stopNoting = await keepIdleTime(settings, { node, eventClock: pipeline.appends.eventClock, clock, logger });
     reportMemory(registry, memory, accounts, { pipeline, store: node.store });
-    const upkeep = { pipeline, store: node.store, clock, logger, leads: () => node.admin.leader().self };
-    started.stopMarking = appendTimeEvents(upkeep);
-    started.stopTruncatingAudit = keepTruncatingAudit(upkeep, settings.auditRetention);
+    const maintenance = { pipeline, store: node.store, clock, logger, leads: () => node.admin.leader().self };
+    started.stopMarking = appendTimeEvents(maintenance);
+    started.stopTruncatingAudit = keepTruncatingAudit(maintenance, settings.auditRetention);
 
     const access = openAccess(settings, { ...context, pipeline, node, audit, adminPassword, operatorToken, registry });
     started.access = access;

@@ -2,7 +2,7 @@
 import { rmSync } from 'node:fs';
 import { expect, it, vi } from 'vitest';
 import { notServing } from '../../src/domain/errors.ts';
-import { Trouble } from '../../src/jobs/archive/trouble.ts';
+import { LastError } from '../../src/jobs/archive/last-error.ts';
 import { taskFailures } from '../../src/telemetry/keep-trying.ts';
 import { silentLogger } from '../../src/telemetry/logger.ts';
 import { openGroups } from '../support/consumer-groups/groups-in-memory.ts';
@@ -54,7 +54,7 @@ it('counts a receiver that is down, and a webhook that cannot start', async () =
 
 it('counts each failure of the archiver', () => {
   const failures = counter('archive');
-  const trouble = new Trouble('archive', { clock: new ManualClock(), logger: silentLogger }, null);
-  for (const message of ['first', 'second']) trouble.failed(new Error(message));
-  expect([failures(), trouble.text]).toEqual([2, 'cannot archive: first']);
+  const lastError = new LastError('archive', { clock: new ManualClock(), logger: silentLogger }, null);
+  for (const message of ['first', 'second']) lastError.failed(new Error(message));
+  expect([failures(), lastError.text]).toEqual([2, 'cannot archive: first']);
 });

@@ -2,7 +2,7 @@
  * Scenarios for the rules that keep the continuous archive whole. Each throws if one is broken.
  */
 import assert from 'node:assert/strict';
-import { gapsOf } from '../../src/transfer/backup/moments.ts';
+import { gapsOf } from '../../src/transfer/backup/restore-points.ts';
 import { ArchivedCluster } from '../support/backup/archived-cluster.ts';
 import { FREE } from '../support/cluster/settable-disk.ts';
 import { eventually } from '../support/eventually.ts';
@@ -94,9 +94,9 @@ export function erasureReachesArchive(): Promise<void> {
     await eventually('the store erases', async () => (await admin.erasure(position, AbortSignal.timeout(9_000))).done);
     assert.equal((await watch.erasure(position))?.done, false, 'the erasure waits for the archive');
     assert.deepEqual(await scene.inArchive('secret'), ONE);
-    // The upkeep asks for this before it writes.
+    // The maintenance asks for this before it writes.
     scene.oldVersions = 'the bucket keeps versions';
-    scene.fault = 'hangs-on-upkeep';
+    scene.fault = 'hangs-on-maintenance';
     await scene.archived('a', position);
     assert.equal((await watch.erasure(position))?.done, false, 'an archived erasure is not yet carried out');
     scene.fault = null;

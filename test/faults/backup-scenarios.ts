@@ -3,12 +3,12 @@
  */
 import assert from 'node:assert/strict';
 import type { Archive } from '../../src/transfer/backup/archive.ts';
-import { resolveMoment } from '../../src/transfer/backup/moments.ts';
+import { resolveRestorePoint } from '../../src/transfer/backup/restore-points.ts';
 import { openOrCreateArchive } from '../../src/transfer/backup/open-archive.ts';
 import { readArchive } from '../../src/transfer/backup/read-archive.ts';
-import { carryOutErasures } from '../../src/transfer/backup/upkeep/erase-content.ts';
-import { pruneArchive } from '../../src/transfer/backup/upkeep/prune-archive.ts';
-import { retireLineage } from '../../src/transfer/backup/upkeep/related-lineages.ts';
+import { carryOutErasures } from '../../src/transfer/backup/maintenance/erase-content.ts';
+import { pruneArchive } from '../../src/transfer/backup/maintenance/prune-archive.ts';
+import { retireLineage } from '../../src/transfer/backup/maintenance/related-lineages.ts';
 import { archived, dataIn, History, itemsOf, SECOND, SHOP } from '../support/backup/histories.ts';
 import { failingAfter, memoryTarget } from '../support/backup/memory-target.ts';
 import type { TargetFiles } from '../support/backup/memory-target.ts';
@@ -34,8 +34,9 @@ export async function prunedMomentsAreRefused(): Promise<void> {
   const history = new History().append('b').append('a').append('b').delete('a');
   const archive = await archived(new Map(), history);
   await pruneArchive(archive, { before: 4 * SECOND });
-  for (const position of [2, 3]) await assert.rejects(resolveMoment(archive, { position }), { code: 'BEYOND_END' });
-  assert.deepEqual(await dataOf(archive, (await resolveMoment(archive, null)).position), ['b:0', 'b:2']);
+  for (const position of [2, 3])
+    await assert.rejects(resolveRestorePoint(archive, { position }), { code: 'BEYOND_END' });
+  assert.deepEqual(await dataOf(archive, (await resolveRestorePoint(archive, null)).position), ['b:0', 'b:2']);
 }
 
 /** An erasure in a trial copy leaves the other archives alone, even a retired one. */

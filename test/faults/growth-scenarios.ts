@@ -16,7 +16,7 @@ import { localIndexStore } from '../../src/storage/indexes/local-index-store.ts'
 import { indexBlockKey, pageKey, positionOfKey } from '../../src/storage/state/keys.ts';
 import type { KeyRange } from '../../src/storage/state/keys.ts';
 import { proveSameHistory } from '../../src/transfer/backup/same-history.ts';
-import { pruneArchive } from '../../src/transfer/backup/upkeep/prune-archive.ts';
+import { pruneArchive } from '../../src/transfer/backup/maintenance/prune-archive.ts';
 import { ensure } from '../simulation/virtual/violation.ts';
 import { archived, History, storedIn } from '../support/backup/histories.ts';
 import { MemoryFileSystem } from '../support/disk/memory-file-system.ts';

@@ -19,7 +19,7 @@ const WALL_CLOCK_READERS = new Set([
   // A cached state also ages while the machine is suspended.
   'src/client/commands/state-cache.ts',
   // The age of unarchived events, and the window of the archive.
-  'src/jobs/archive/archive-upkeep.ts',
+  'src/jobs/archive/archive-maintenance.ts',
   'src/jobs/archive/archive-watch.ts',
   'src/jobs/archive/archiver.ts',
   'src/transfer/own-events.ts',

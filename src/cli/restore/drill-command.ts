@@ -15,7 +15,7 @@ import { openNewest } from '../../transfer/backup/choose-lineage.ts';
 import { folderOf } from '../../transfer/backup/format/names.ts';
 import { manifestIn } from '../../transfer/backup/open-archive.ts';
 import type { Comparison } from '../../transfer/restore/compare-records.ts';
-import type { WantedMoment } from '../../transfer/restore/restore-store.ts';
+import type { WantedRestorePoint } from '../../transfer/restore/restore-store.ts';
 import { addArchiveFlags, warn, withTarget } from '../backup/archive-flags.ts';
 import type { ArchiveFlags } from '../backup/archive-flags.ts';
 import { formatEventTime } from '../events/event-time.ts';
@@ -107,7 +107,11 @@ async function drill(flags: DrillFlags, terminal: Terminal): Promise<void> {
 
 async function tryRestore(
   archive: Archive,
-  { moment, path, live }: { readonly moment: WantedMoment; readonly path: string; readonly live: RecordSource | null },
+  {
+    moment,
+    path,
+    live,
+  }: { readonly moment: WantedRestorePoint; readonly path: string; readonly live: RecordSource | null },
   terminal: Terminal,
 ): Promise<DrillReport> {
   const { checkDirectory } = await import('../../storage/check/check-directory.ts');

@@ -6,8 +6,8 @@ import type { Command } from 'commander';
 import { parseDuration } from '../../config/duration.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
-import { currentAt } from '../../transfer/backup/moments.ts';
-import type { WantedMoment } from '../../transfer/restore/restore-store.ts';
+import { currentAt } from '../../transfer/backup/restore-points.ts';
+import type { WantedRestorePoint } from '../../transfer/restore/restore-store.ts';
 import { eventTimeOf } from '../events/event-time.ts';
 import { countArgument } from '../server-address.ts';
 
@@ -36,7 +36,7 @@ export function momentOf(
   position: number | undefined,
   clock: Clock,
   archive?: Archive,
-): WantedMoment {
+): WantedRestorePoint {
   if (time === undefined) return position === undefined ? null : { position };
   const duration = /^(.+) ago$/i.exec(time.trim())?.[1];
   const ago = duration === undefined ? null : parseDuration(duration);

@@ -7,7 +7,7 @@ import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import { ArchiveDamage } from '../../transfer/backup/backup-error.ts';
-import { shortfallOf } from '../../transfer/backup/moments.ts';
+import { shortfallOf } from '../../transfer/backup/restore-points.ts';
 import { listLineages } from '../../transfer/backup/open-archive.ts';
 import type { RestoreOptions, RestoreReport } from '../../transfer/restore/restore-store.ts';
 import { addArchiveFlags, withArchive, withTarget } from '../backup/archive-flags.ts';

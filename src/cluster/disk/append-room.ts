@@ -20,9 +20,9 @@ import type { MemberDisk } from './member-disk.ts';
 
 /**
  * `events`: new events.
- * `upkeep`: deletions, metadata and other system events, which may use the reserve.
+ * `maintenance`: deletions, metadata and other system events, which may use the reserve.
  */
-export type AppendKind = 'events' | 'upkeep';
+export type AppendKind = 'events' | 'maintenance';
 
 /**
  * Time between two attempts to transfer leadership. The leader accepts no appends during an
@@ -62,7 +62,7 @@ export class AppendRoom {
       const full = this.#withoutMajority(kind === 'events' ? ['ample'] : ['ample', 'full']);
       if (full !== null) return this.#refusal(full);
     }
-    if (own === null || kind === 'upkeep') return null;
+    if (own === null || kind === 'maintenance') return null;
     // A large append must leave half of the reserve.
     const neededBytes = own.reserveBytes / 2 + bytes * WRITE_AMPLIFICATION;
     return own.freeBytes < neededBytes ? this.#refusal({ id: driver.id, disk: own }, neededBytes) : null;

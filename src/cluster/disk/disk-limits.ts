@@ -35,11 +35,11 @@ const RESERVE_FILE_MAX = 128 * MiB;
 
 /**
  * The reserve for a disk without a setting: a tenth of it, at most 1 GiB, but enough for the
- * member's own upkeep (`upkeepBytes`). On a small disk it is half: a compaction there may write all
- * tables anew before it deletes the old ones.
+ * member's own maintenance (`maintenanceBytes`). On a small disk it is half: a compaction there may
+ * write all tables anew before it deletes the old ones.
  */
-export function defaultReserve(totalBytes: number, upkeepBytes: number): number {
-  const wanted = Math.max(Math.min(RESERVE_DEFAULT_MAX, totalBytes / 10), upkeepBytes);
+export function defaultReserve(totalBytes: number, maintenanceBytes: number): number {
+  const wanted = Math.max(Math.min(RESERVE_DEFAULT_MAX, totalBytes / 10), maintenanceBytes);
   return Math.floor(Math.min(wanted, totalBytes / 2));
 }
 

@@ -23,8 +23,8 @@ export interface DiskWatchParts {
   readonly reserveFile: ReserveFile;
   /** `--disk-reserve`. Null: see {@link defaultReserve}. */
   readonly reserveBytes: number | null;
-  /** What the member's own upkeep may need for a moment, such as compactions. */
-  readonly upkeepBytes: number;
+  /** What the member's own maintenance may need for a moment, such as compactions. */
+  readonly maintenanceBytes: number;
   readonly clock: Clock;
   readonly observer: ClusterObserver;
   readonly logger: Logger;
@@ -116,10 +116,10 @@ export class DiskWatch implements MemberDisk {
   }
 
   async #measure(): Promise<void> {
-    const { path, measure, reserveFile, reserveBytes, upkeepBytes, logger } = this.#parts;
+    const { path, measure, reserveFile, reserveBytes, maintenanceBytes, logger } = this.#parts;
     const appendedBytes = this.#appendedBytes;
     let space = await measure(path);
-    const limits = limitsOf(reserveBytes ?? defaultReserve(space.totalBytes, upkeepBytes));
+    const limits = limitsOf(reserveBytes ?? defaultReserve(space.totalBytes, maintenanceBytes));
     if (space.freeBytes < limits.reserveBytes && reserveFile.bytes > 0) {
       const released = await reserveFile.release();
       logger.warn('the disk is nearly full: the reserve file was deleted', { path, ...space, released });

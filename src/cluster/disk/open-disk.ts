@@ -32,7 +32,7 @@ export async function openDisk(path: string, options: OpenReplicatedStoreOptions
     // The space must hold the next segment, two tables that are written while their write-ahead
     // logs still exist, and the output of a compaction of the newest tables with the level below
     // them.
-    upkeepBytes: segmentBytes + 6 * writeBufferSize + FIRST_LEVEL_BYTES,
+    maintenanceBytes: segmentBytes + 6 * writeBufferSize + FIRST_LEVEL_BYTES,
     clock: options.clock ?? systemClock,
     observer: options.observer ?? SILENT_CLUSTER,
     logger: options.logger ?? silentLogger,

@@ -95,7 +95,7 @@ export class Inbox implements MessageReceiver {
 
   receiving(sender: number): void {
     const { links, role } = this.#parts;
-    const heartbeat = links.standIn(sender);
+    const heartbeat = links.syntheticHeartbeat(sender);
     if (heartbeat !== null && mayTake(heartbeat, this.#parts, role.term, role.commitIndex)) this.#step(heartbeat);
   }
 

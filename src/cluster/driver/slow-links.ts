@@ -14,7 +14,7 @@ import { StateType } from '../../raft/ready.ts';
  * Bulk data from the leader counts as a heartbeat for at most this many election timeouts. The data
  * of a former leader can go on arriving for minutes.
  */
-const STAND_IN_TIMEOUTS = 3;
+const SYNTHETIC_HEARTBEAT_TIMEOUTS = 3;
 
 export class SlowLinks {
   readonly #node: RawNode;
@@ -51,10 +51,11 @@ export class SlowLinks {
    * Call this when bulk data arrives from `sender`. If the data delays the leader's heartbeats, the
    * result is a synthetic heartbeat, which commits nothing and confirms no read.
    */
-  standIn(sender: number): Message | null {
+  syntheticHeartbeat(sender: number): Message | null {
     const { id, term, leaderId } = this.#node;
     const now = this.#now;
-    if (sender !== leaderId || now - this.#heartbeatAt > STAND_IN_TIMEOUTS * this.#electionMillis) return null;
+    if (sender !== leaderId || now - this.#heartbeatAt > SYNTHETIC_HEARTBEAT_TIMEOUTS * this.#electionMillis)
+      return null;
     if (now - Math.max(this.#heartbeatAt, this.#repeatedAt) < this.#electionMillis / 4) return null;
     this.#repeatedAt = now;
     return { ...newMessage(MessageType.MsgHeartbeat, id), from: sender, term };

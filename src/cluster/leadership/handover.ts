@@ -9,7 +9,7 @@
 import { errorMessage } from '../../lib/error-message.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { isBug } from '../../telemetry/keep-trying.ts';
-import type { Attester } from '../rollback-detection/attester.ts';
+import type { RollbackDetector } from '../rollback-detection/rollback-detector.ts';
 import type { DriverParts } from '../driver/ports.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { clusterStatus } from '../membership/cluster-status.ts';
@@ -37,13 +37,13 @@ const DOUBLINGS_MAX = 6;
 /**
  * The probation returns to its first length after this many election timeouts without a handover.
  */
-const FORGIVEN_TIMEOUTS = 1_800;
+const PROBATION_RESET_TIMEOUTS = 1_800;
 
 export interface HandoverParts extends Pick<DriverParts, 'reports' | 'quarantine' | 'clock' | 'logger' | 'failure'> {
   readonly driver: RaftDriver;
   readonly leadership: Leadership;
   readonly progress: StuckDetector;
-  readonly attester: Pick<Attester, 'refresh' | 'hurry'>;
+  readonly rollbackDetector: Pick<RollbackDetector, 'refresh' | 'reportNow'>;
   readonly signal: AbortSignal;
 }
 
@@ -70,7 +70,7 @@ export class Handover {
 
   set priority(priority: number) {
     this.#priority = priority;
-    this.#parts.attester.hurry();
+    this.#parts.rollbackDetector.reportNow();
   }
 
   /** To be called with each tick. */
@@ -106,12 +106,12 @@ export class Handover {
   }
 
   async #leaveStall(): Promise<void> {
-    const { driver, attester, progress, reports } = this.#parts;
+    const { driver, rollbackDetector, progress, reports } = this.#parts;
     const asked = driver.successor();
     if (asked === null) return;
     // The decision needs a fresh report, because the successor's disk may have just become slow
     // too.
-    await attester.refresh([asked], REPORT_TIMEOUTS);
+    await rollbackDetector.refresh([asked], REPORT_TIMEOUTS);
     const id = driver.successor();
     if (id === null) return;
     const theirs = reports.of(id)?.storageLagMillis ?? 0;
@@ -126,7 +126,7 @@ export class Handover {
     const id = this.#bestVoter();
     if (id !== this.#preferred?.id) this.#preferred = id === null ? null : { id, since: now };
     if (id === null || this.#preferred === null) return;
-    const isRepeated = this.#last.id === id && now - this.#last.at < FORGIVEN_TIMEOUTS * driver.electionMillis;
+    const isRepeated = this.#last.id === id && now - this.#last.at < PROBATION_RESET_TIMEOUTS * driver.electionMillis;
     const doublings = isRepeated ? Math.min(this.#last.doublings + 1, DOUBLINGS_MAX) : 0;
     if (now - this.#preferred.since < 2 ** doublings * PROBATION_TIMEOUTS * driver.electionMillis) return;
     this.#last = { id, at: now, doublings };

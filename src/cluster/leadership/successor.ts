@@ -10,14 +10,14 @@ export const LOWEST_PRIORITY = -(2 ** 31);
 
 /** Whether the member reports no problem that would soon make it lose the leadership again. */
 export function isFitToLead(reports: MemberReports, id: number, electionMillis: number): boolean {
-  return flawOf(reports.of(id), reports.own, electionMillis) === 0;
+  return penaltyOf(reports.of(id), reports.own, electionMillis) === 0;
 }
 
 /** Orders members by their penalty, lowest first, and then by their priority, highest first. */
 export function bySuitability(reports: MemberReports, electionMillis: number): (a: number, b: number) => number {
-  const flaw = (id: number): number => flawOf(reports.of(id), reports.own, electionMillis);
+  const penalty = (id: number): number => penaltyOf(reports.of(id), reports.own, electionMillis);
   const priority = (id: number): number => reports.of(id)?.priority ?? 0;
-  return (a, b) => flaw(a) - flaw(b) || priority(b) - priority(a);
+  return (a, b) => penalty(a) - penalty(b) || priority(b) - priority(a);
 }
 
 /**
@@ -42,7 +42,7 @@ export function betterConnected(
 }
 
 /** Returns the penalty for the member's worst problem, or 0 if no problem is known. */
-function flawOf(report: MemberReport | null, own: MemberReport, electionMillis: number): number {
+function penaltyOf(report: MemberReport | null, own: MemberReport, electionMillis: number): number {
   if (report === null) return 0;
   if (report.stuck !== null) return 4;
   if ((report.disk?.level ?? 'ample') !== 'ample') return 3;

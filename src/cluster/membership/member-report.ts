@@ -1,6 +1,7 @@
 /**
  * What each member reports to the others about itself. It travels with the attestations, in both
- * directions: every few seconds, and at once after an important change ({@link Attester.hurry}).
+ * directions: every few seconds, and at once after an important change
+ * ({@link RollbackDetector.reportNow}).
  *
  * To report something new, add an optional field to {@link MEMBER_REPORT} and fill it in where
  * `assemble-member.ts` calls {@link MemberReports.reportAs}. A field needs a default, because

@@ -8,7 +8,7 @@
  */
 import { membershipRefused, notLeader } from '../../domain/errors.ts';
 import { watchStatus } from '../../ports/watch-status.ts';
-import type { Attester } from '../rollback-detection/attester.ts';
+import type { RollbackDetector } from '../rollback-detection/rollback-detector.ts';
 import { beyondEnd } from '../../domain/beyond-end.ts';
 import { assert } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -48,7 +48,7 @@ export interface RaftAdminParts extends StatusParts {
   readonly reclaim: ClusterAdmin['reclaim'];
   readonly driver: RaftDriver;
   readonly records: PeerRecords;
-  readonly attester: Pick<Attester, 'refresh'>;
+  readonly rollbackDetector: Pick<RollbackDetector, 'refresh'>;
   /** What this member can apply. */
   readonly featureLevel: number;
   readonly leadership: Leadership;
@@ -249,7 +249,7 @@ export class RaftAdmin implements ClusterAdmin {
     if (position >= appliedEnd) throw beyondEnd(null, position, appliedEnd);
     const before = erasureStatus(this.#parts, position);
     if (before.done) return before;
-    await this.#parts.attester.refresh(before.members.filter(({ done }) => !done).map(({ id }) => id));
+    await this.#parts.rollbackDetector.refresh(before.members.filter(({ done }) => !done).map(({ id }) => id));
     return erasureStatus(this.#parts, position);
   }
 

@@ -89,13 +89,13 @@ export class StartReview {
     if (!configurations.some((each) => isMajority(each, answered))) return false;
     const now = clock.monotonicMillis();
     this.#majoritySince ??= now;
-    const patience = absentVoterTimeouts * driver.electionMillis;
+    const graceMillis = absentVoterTimeouts * driver.electionMillis;
     if (votes.attested) {
-      this.#dropFloorAfter(FLOOR_FACTOR * patience, now);
+      this.#dropFloorAfter(FLOOR_FACTOR * graceMillis, now);
       return false;
     }
-    const isPatient = now - this.#majoritySince < patience;
-    if (isPatient && !configurations.every((each) => isEverybody(each, answered))) return false;
+    const isInGracePeriod = now - this.#majoritySince < graceMillis;
+    if (isInGracePeriod && !configurations.every((each) => isEverybody(each, answered))) return false;
     this.#leaderSeenAt = now;
     const term = Math.min(this.#highestTerm(), driver.term + TERM_JUMP_MAX);
     votes.grant(this.#longestLog(), term);

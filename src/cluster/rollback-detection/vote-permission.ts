@@ -1,7 +1,7 @@
 /**
  * Whether this member may follow, vote and lead. After a start it may do none of them until other
- * members have attested it, because a disk that was rolled back has forgotten votes and entries. Doing
- * nothing is always safe.
+ * members have attested it, because a disk that was rolled back has forgotten votes and entries.
+ * Doing nothing is always safe.
  *
  * After that, two bounds remain, because the disk may still lack promises:
  * - The _floor_ is the end of the longest log that another voter had at that time. This member may

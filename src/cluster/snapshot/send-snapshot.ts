@@ -29,7 +29,7 @@ interface SenderParts extends Pick<
 }
 
 /** How long the next attempt waits when the receiver's disk is full or hangs. */
-const SICK_DISK_MILLIS = 5_000;
+const DISK_RETRY_MILLIS = 5_000;
 /** A receiver that has waited this long for its disk would only pile up further chunks. */
 const HUNG_DISK_MILLIS = 15_000;
 
@@ -43,7 +43,7 @@ export async function sendSnapshot(
   const { nextPosition } = decodeSnapshotFacts(message.snapshot.data);
   const { disk, storageLagMillis = 0 } = reports.of(message.to) ?? {};
   if ((disk?.level ?? 'ample') !== 'ample' || storageLagMillis > HUNG_DISK_MILLIS) {
-    await delay(clock, SICK_DISK_MILLIS, signal).catch(() => undefined);
+    await delay(clock, DISK_RETRY_MILLIS, signal).catch(() => undefined);
     return 'failed';
   }
   try {

@@ -13,7 +13,7 @@ import type { RecordSource } from '../../ports/record-source.ts';
 import { appendRecords } from '../../transfer/backup/append-records.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import { ArchiveDamage } from '../../transfer/backup/backup-error.ts';
-import { currentAt, gapsOf } from '../../transfer/backup/moments.ts';
+import { currentAt, gapsOf } from '../../transfer/backup/restore-points.ts';
 import { proveSameHistory, rolledBack } from '../../transfer/backup/same-history.ts';
 import { Unarchived } from './unarchived.ts';
 

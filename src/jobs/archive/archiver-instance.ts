@@ -22,13 +22,13 @@ import { jsonEvent, keepNewest } from '../job-events.ts';
 import type { JobInstance } from '../leader-job.ts';
 import { ArchiveFeed } from './archive-feed.ts';
 import type { FeedParts } from './archive-feed.ts';
-import { ArchiveMoments } from './archive-moments.ts';
+import { ArchiveRestorePoints } from './archive-restore-points.ts';
 import { ArchiveScrub } from './archive-scrub.ts';
-import { ArchiveUpkeep } from './archive-upkeep.ts';
-import type { UpkeepParts } from './archive-upkeep.ts';
-import { Trouble } from './trouble.ts';
+import { ArchiveMaintenance } from './archive-maintenance.ts';
+import type { MaintenanceParts } from './archive-maintenance.ts';
+import { LastError } from './last-error.ts';
 
-export interface InstanceParts extends FeedParts, Omit<UpkeepParts, 'store'> {
+export interface InstanceParts extends FeedParts, Omit<MaintenanceParts, 'store'> {
   readonly own: ArchiveSettings;
   /** A failed checkpoint ends the instance, so the next instance reports the recovery. */
   readonly recordFailures: FailureLog;
@@ -40,8 +40,8 @@ export interface InstanceParts extends FeedParts, Omit<UpkeepParts, 'store'> {
 interface Opened {
   readonly archive: Archive;
   readonly feed: ArchiveFeed;
-  readonly upkeep: ArchiveUpkeep;
-  readonly moments: ArchiveMoments;
+  readonly maintenance: ArchiveMaintenance;
+  readonly moments: ArchiveRestorePoints;
   /**
    * The damage that another loop has found. It ends the feed, and opening the archive again repairs
    * it.
@@ -51,7 +51,7 @@ interface Opened {
 
 const STEP_MILLIS = 250;
 const APPEND_BACKOFF = { first: 500, longest: 4_000 };
-const UPKEEP_BACKOFF = { first: 1_000, longest: 60_000 };
+const MAINTENANCE_BACKOFF = { first: 1_000, longest: 60_000 };
 
 export class ArchiverInstance implements JobInstance {
   /** Rejects when the instance must be discarded, because its checkpoint was refused. */
@@ -61,9 +61,9 @@ export class ArchiverInstance implements JobInstance {
   readonly #fence: FencedCheckpoint;
   readonly #draining = new AbortController();
   readonly #feeding: Promise<void>;
-  readonly #appends: Trouble;
-  readonly #upkeep: Trouble;
-  readonly #moments: Trouble;
+  readonly #appends: LastError;
+  readonly #maintenance: LastError;
+  readonly #moments: LastError;
   readonly #scrub: ArchiveScrub;
   /**
    * The altered files, while the archive has damage of any kind. It is null while there is no
@@ -81,9 +81,9 @@ export class ArchiverInstance implements JobInstance {
     this.#stored = stored;
     this.#checkpoint = first;
     this.#fence = new FencedCheckpoint({ ...parts, random: randomFraction }, ARCHIVE_STREAM, stored.revision);
-    this.#appends = new Trouble('archive', parts, first.error);
-    this.#upkeep = new Trouble('erase, merge or prune in the archive', parts, null);
-    this.#moments = new Trouble('find the restorable moments', parts, null);
+    this.#appends = new LastError('archive', parts, first.error);
+    this.#maintenance = new LastError('erase, merge or prune in the archive', parts, null);
+    this.#moments = new LastError('find the restorable moments', parts, null);
     this.#scrub = new ArchiveScrub(parts.clock);
     this.#feeding = this.#keepFeeding();
     this.recording = this.#keepRecording();
@@ -131,16 +131,21 @@ export class ArchiverInstance implements JobInstance {
       const message = 'the archive has lost files, so their events are archived again: nothing else may remove them';
       parts.logger.warn(message, { target: parts.own.target, has: archive.end, had: archived });
     }
-    const upkeep = new ArchiveUpkeep(archive, parts, caveat);
-    const opened = { archive, upkeep, feed: new ArchiveFeed(archive, parts), moments: new ArchiveMoments(archive) };
+    const maintenance = new ArchiveMaintenance(archive, parts, caveat);
+    const opened = {
+      archive,
+      maintenance,
+      feed: new ArchiveFeed(archive, parts),
+      moments: new ArchiveRestorePoints(archive),
+    };
     this.#opened = opened;
     return opened;
   }
 
   /** Resolves after the last append of a drain, or when the instance has ended. */
   async #feed(opened: Opened, backoff: Backoff): Promise<void> {
-    // The first step proves that the archive belongs to this store. Upkeep must not begin before
-    // that.
+    // The first step proves that the archive belongs to this store. Maintenance must not begin
+    // before that.
     await opened.feed.step(true);
     this.#damaged = null;
     void this.#keepUp(opened);
@@ -155,27 +160,27 @@ export class ArchiverInstance implements JobInstance {
 
   /** Never rejects. */
   async #keepUp(opened: Opened): Promise<void> {
-    const { archive, upkeep } = opened;
+    const { archive, maintenance } = opened;
     const { signal } = archive.target;
-    const backoff = new Backoff(UPKEEP_BACKOFF);
+    const backoff = new Backoff(MAINTENANCE_BACKOFF);
     for (let millis = STEP_MILLIS; (await this.#pause(millis)) && !signal.aborted;) {
       try {
         await this.#scrub.step(archive);
-        await upkeep.step(this.#checkpoint);
-        this.#upkeep.succeeded();
+        await maintenance.step(this.#checkpoint);
+        this.#maintenance.succeeded();
         backoff.reset();
         millis = STEP_MILLIS;
       } catch (error) {
-        this.#noteFailure(opened, error, this.#upkeep);
+        this.#noteFailure(opened, error, this.#maintenance);
         if (opened.damage !== undefined) return;
         millis = backoff.next();
       }
     }
   }
 
-  #noteFailure(opened: Opened, error: unknown, trouble: Trouble): void {
+  #noteFailure(opened: Opened, error: unknown, lastError: LastError): void {
     if (error instanceof ArchiveDamage) opened.damage = error;
-    else if (this.#opened === opened && !this.#signal.aborted) trouble.failed(error);
+    else if (this.#opened === opened && !this.#signal.aborted) lastError.failed(error);
   }
 
   async #keepRecording(): Promise<void> {
@@ -202,10 +207,14 @@ export class ArchiverInstance implements JobInstance {
             return null;
           });
     if (progress !== null) this.#moments.succeeded();
-    this.#checkpoint = { ...before, ...progress, error: this.#appends.text ?? this.#upkeep.text ?? this.#moments.text };
+    this.#checkpoint = {
+      ...before,
+      ...progress,
+      error: this.#appends.text ?? this.#maintenance.text ?? this.#moments.text,
+    };
     // A damaged archive is published as not restorable. The instance keeps the former window, to
     // report after the repair which restore points are lost.
-    const isSound = this.#damaged === null && !isBackupError(this.#upkeep.error, 'IDENTITY_CONFLICT');
+    const isSound = this.#damaged === null && !isBackupError(this.#maintenance.error, 'IDENTITY_CONFLICT');
     const checkpoint = isSound ? this.#checkpoint : { ...this.#checkpoint, restorable: null };
     for (const { from, to } of checkpoint.lost.filter((one) => !before.lost.some(({ from }) => from === one.from))) {
       const moments = { from: new Date(from / 1000).toISOString(), to: new Date(to / 1000).toISOString() };
@@ -233,10 +242,10 @@ export class ArchiverInstance implements JobInstance {
 
 /** Returns what the open archive adds to a checkpoint. */
 async function progressOf(opened: Opened, before: ArchiveCheckpoint): Promise<Partial<ArchiveCheckpoint>> {
-  const { archive, feed, upkeep, moments } = opened;
+  const { archive, feed, maintenance, moments } = opened;
   const archived = feed.archived(before);
-  const erasedBelow = Math.min(archived, archive.erasedBelow, upkeep.isErasing ? before.erasedBelow : Infinity);
-  const { caveat, prunedAt } = upkeep;
+  const erasedBelow = Math.min(archived, archive.erasedBelow, maintenance.isErasing ? before.erasedBelow : Infinity);
+  const { caveat, prunedAt } = maintenance;
   const isKnown = archived === archive.end;
   const restorable = isKnown ? await moments.now(before, feed.isCatchingUp) : {};
   return { archived, erasedBelow, caveat, prunedAt: Math.max(prunedAt, before.prunedAt), ...restorable };

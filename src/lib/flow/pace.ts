@@ -7,8 +7,8 @@ import type { Clock } from '../clock.ts';
 
 /** Shorter waits are saved up. */
 const WAIT_MIN_MILLIS = 10;
-/** While events are appended, the work rests this many times as long as it took. */
-const REST = 4;
+/** While events are appended, the work pauses this many times as long as it took. */
+const THROTTLE_FACTOR = 4;
 /**
  * A step counts as at most this long. It may have waited for a snapshot or a hung disk, and an hour
  * of that must not hold up erasures for four more.
@@ -51,8 +51,8 @@ export class Pace {
     const elapsed = this.#clock.monotonicMillis() - this.#workSince;
     const worked = Math.min(elapsed, STEP_MILLIS_MAX);
     this.#stalledMillis += elapsed - worked;
-    const rest = this.#eventCount() === this.#eventsBefore ? 0 : REST * worked;
-    this.#owedMillis += Math.max(rest, (bytes * 1000) / this.#bytesPerSecond);
+    const pause = this.#eventCount() === this.#eventsBefore ? 0 : THROTTLE_FACTOR * worked;
+    this.#owedMillis += Math.max(pause, (bytes * 1000) / this.#bytesPerSecond);
     if (this.#owedMillis < WAIT_MIN_MILLIS) await yieldToEventLoop();
     else {
       const millis = this.#owedMillis;

@@ -175,9 +175,9 @@ function refusalOf(append: Append, bytes: number, store: Store): StoreError | nu
   const level = levelOf(append);
   const outdated = level === FIRST_LEVEL ? null : store.refusalAtLevel(level);
   const isErasure = append.streams.some(({ erasure }) => erasure !== undefined);
-  const isUpkeep = append.streams.every(({ streamId }) => isSystemStream(streamId));
+  const isMaintenance = append.streams.every(({ streamId }) => isSystemStream(streamId));
   const overloaded = isErasure ? store.refuseErasure() : null;
-  return outdated ?? overloaded ?? store.refuseAppend(bytes, isUpkeep ? 'upkeep' : 'events');
+  return outdated ?? overloaded ?? store.refuseAppend(bytes, isMaintenance ? 'maintenance' : 'events');
 }
 
 /** Counts the metadata that a jump copies, and refuses the jump if its group has too much. */

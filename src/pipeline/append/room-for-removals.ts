@@ -46,6 +46,6 @@ export class RoomForRemovals {
   }
 
   get #hasRoom(): boolean {
-    return this.#store.refuseAppend(0, 'upkeep') === null;
+    return this.#store.refuseAppend(0, 'maintenance') === null;
   }
 }

@@ -20,7 +20,7 @@ import { BatchFilter } from './batch-filter.ts';
  * Each appended event justifies a pause of `millisPerEvent`, up to `factor` times as long as the
  * search's steps take. So a few appends hardly slow a search. The rule with the longer pause wins.
  */
-const REST_RULES = [
+const THROTTLE_RULES = [
   // An append takes several turns of the event loop, and may wait for a time slice in each. If the
   // pause is as long as these waits, a writer keeps most of its rate, however slow its disk is.
   { millisPerEvent: 30, factor: 6 },
@@ -28,7 +28,7 @@ const REST_RULES = [
   // search between its steps.
   { millisPerEvent: 3, factor: 24 },
 ] as const;
-const REST_MILLIS_MAX = 1000;
+const PAUSE_MILLIS_MAX = 1000;
 /** A paused search checks this often whether other reads wait for the memory of its chunk. */
 const CHECK_MILLIS = 10;
 /** An index lookup ends within this many steps, so these first steps are not throttled. */
@@ -51,10 +51,10 @@ export class Searches {
   readonly #clock: Clock;
   readonly #slices: WorkSlices;
   readonly #operations = new Operations('searches', limits.searches);
-  readonly #rules = REST_RULES.map((rule) => ({ ...rule, justifiedMillis: 0 }));
+  readonly #rules = THROTTLE_RULES.map((rule) => ({ ...rule, justifiedMillis: 0 }));
   /** The events below this position have been counted in `justifiedMillis`. */
   #countedEnd = 0;
-  #restUntil = 0;
+  #throttledUntil = 0;
 
   constructor(store: WatchedStore, clock: Clock, slices: WorkSlices) {
     this.#store = store;
@@ -73,7 +73,7 @@ export class Searches {
     let promptSteps = lookupsOf(search).some(({ source }) => source !== 'category') ? LOOKUP_STEPS : 0;
     return {
       filter,
-      paced: (step) => this.#paced(step, promptSteps-- > 0 ? 0 : this.#restUntil, signal),
+      paced: (step) => this.#paced(step, promptSteps-- > 0 ? 0 : this.#throttledUntil, signal),
       end: () => operation.end(),
     };
   }
@@ -85,16 +85,16 @@ export class Searches {
     const result = await step();
     const now = this.#clock.monotonicMillis();
     const { appliedEnd } = this.#store;
-    let rest = 0;
+    let pause = 0;
     for (const rule of this.#rules) {
       const earned = (appliedEnd - this.#countedEnd) * rule.millisPerEvent;
-      const justified = Math.min(rule.justifiedMillis + earned, REST_MILLIS_MAX);
+      const justified = Math.min(rule.justifiedMillis + earned, PAUSE_MILLIS_MAX);
       const asked = Math.min(justified, (now - began) * rule.factor);
       rule.justifiedMillis = justified - asked;
-      rest = Math.max(rest, asked);
+      pause = Math.max(pause, asked);
     }
     this.#countedEnd = appliedEnd;
-    this.#restUntil = Math.min(Math.max(this.#restUntil, now) + rest, now + REST_MILLIS_MAX);
+    this.#throttledUntil = Math.min(Math.max(this.#throttledUntil, now) + pause, now + PAUSE_MILLIS_MAX);
     return result;
   }
 }

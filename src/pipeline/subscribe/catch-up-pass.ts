@@ -11,7 +11,7 @@ import type { SubscriptionTarget } from '../event-pipeline.ts';
 import { openAll } from '../read/read-plan.ts';
 import { scan, wholeScan } from '../read/scan.ts';
 import type { ScanPlan, ScanStep } from '../read/scan.ts';
-import type { Progress } from './progress.ts';
+import type { SubscriptionProgress } from './progress.ts';
 
 export class CatchUpPass {
   /** The pass covers every position below it. */
@@ -22,7 +22,7 @@ export class CatchUpPass {
     store: StoreReads,
     target: SubscriptionTarget,
     filter: CompiledFilter | null,
-    progress: Progress,
+    progress: SubscriptionProgress,
     end: number,
     batchBytesMax: number,
     slices: WorkSlices,
@@ -48,7 +48,7 @@ async function* passSteps(
   store: StoreReads,
   target: SubscriptionTarget,
   filter: CompiledFilter | null,
-  progress: Progress,
+  progress: SubscriptionProgress,
   end: number,
   batchBytesMax: number,
   slices: WorkSlices,

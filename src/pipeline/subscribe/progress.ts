@@ -4,7 +4,7 @@
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { EventBatch, SubscriptionTarget } from '../event-pipeline.ts';
 
-export class Progress {
+export class SubscriptionProgress {
   /** Every position below it was examined, or is before the start. */
   position: number;
   /**

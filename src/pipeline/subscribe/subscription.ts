@@ -27,7 +27,7 @@ import type { LiveHub } from './live-hub.ts';
 import { UNCOUNTED_BATCH_BYTES } from './live-memory.ts';
 import type { LiveMemory, Reserving } from './live-memory.ts';
 import { LiveQueue } from './live-queue.ts';
-import { Progress } from './progress.ts';
+import { SubscriptionProgress } from './progress.ts';
 import type { SubscriptionSettings } from './subscription-settings.ts';
 
 /** What a subscription works with. */
@@ -58,7 +58,7 @@ export class Subscription implements LiveConsumer {
   readonly #search: RunningSearch | null;
   /** The end of the events that were stored when the subscription began. */
   readonly #historyEnd: number;
-  readonly #progress: Progress;
+  readonly #progress: SubscriptionProgress;
   readonly #queue: LiveQueue;
   readonly #builder: BatchBuilder;
   readonly #leave: () => void;
@@ -102,7 +102,7 @@ export class Subscription implements LiveConsumer {
     this.#filter = filter;
     this.#search = search;
     this.#historyEnd = hub.end;
-    this.#progress = new Progress(target, hub.end);
+    this.#progress = new SubscriptionProgress(target, hub.end);
     this.#queue = new LiveQueue({ appends: settings.queueAppendsMax, bytes: settings.queueBytesMax });
     this.#builder = new BatchBuilder(settings.batchBytesMax, context.batches);
     this.#leave = hub.join(this);

@@ -20,7 +20,7 @@ import type { KeyKind, KeyRange } from '../state/keys.ts';
 import { itemWith } from '../state/state-view.ts';
 import type { StateView } from '../state/state-view.ts';
 import { decodePlace } from '../state/values.ts';
-import type { RecordPlace } from '../state/values.ts';
+import type { RecordLocation } from '../state/values.ts';
 import type { RecordCounts } from './check-records.ts';
 import type { ProblemList } from './problem-list.ts';
 
@@ -74,11 +74,11 @@ export async function checkStreamIndex(
   view: StateView,
   problems: ProblemList,
   range: KeyRange,
-  isLeftover?: (firstRevision: number, place: RecordPlace) => Promise<boolean>,
+  isLeftover?: (firstRevision: number, place: RecordLocation) => Promise<boolean>,
 ): Promise<{ readonly streams: number; readonly records: number }> {
   let streams = 0;
   let records = 0;
-  let before: (RecordPlace & { readonly streamNumber: number; readonly nextRevision: number }) | null = null;
+  let before: (RecordLocation & { readonly streamNumber: number; readonly nextRevision: number }) | null = null;
   await eachChunk(view.keyValue, problems, range, KEYS_AT_ONCE, false, async (entries) => {
     for (const { key, value } of entries) {
       const { streamNumber, firstRevision } = readStreamIndexKey(key);
@@ -112,7 +112,7 @@ export async function checkStreamIndex(
 }
 
 /** Whether the revisions of the record's stream before the record may be forgotten or skipped. */
-async function isForgotten(view: StateView, firstRevision: number, place: RecordPlace): Promise<boolean> {
+async function isForgotten(view: StateView, firstRevision: number, place: RecordLocation): Promise<boolean> {
   const item = await itemWith(view, place.firstPosition);
   if (item instanceof RemovedRange) return false;
   return mayLack(view, item.streamId, firstRevision - 1);

@@ -44,10 +44,10 @@ export async function checkIndexes(
       if (isErasing) noteWithoutContent(withoutContent, appends);
     }
     for (const { index, runs, sums } of checks) {
-      for (const { tail } = index; index.add(pages); tail.length = 0) {
-        for (let at = 0; at < tail.length; at += 1) {
-          const run = partitionPoint(runs.length, (i) => (runs[i]?.end ?? 0) <= (tail.positions[at] ?? 0));
-          sums[run] = (sums[run] ?? 0) + digestOf(tail, at);
+      for (const { memtable } = index; index.add(pages); memtable.length = 0) {
+        for (let at = 0; at < memtable.length; at += 1) {
+          const run = partitionPoint(runs.length, (i) => (runs[i]?.end ?? 0) <= (memtable.positions[at] ?? 0));
+          sums[run] = (sums[run] ?? 0) + digestOf(memtable, at);
         }
       }
     }

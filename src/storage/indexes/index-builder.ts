@@ -1,6 +1,7 @@
 /**
  * Builds the indexes of a state in the background. One task *extends* them: it adds events to the
- * tails, and stores full tails as runs. The other *rewrites* runs: it merges and deletes them.
+ * memtables, and stores full memtables as runs. The other *rewrites* runs: it merges and deletes
+ * them.
  *
  * Invariant: a removal of entries takes its turn in both tasks, after the pages were rewritten. So
  * no step that has read an older page or run can bring an entry back.
@@ -35,12 +36,12 @@ export interface RunShape {
   /** The number of entries in a block. */
   readonly width: number;
   /** A memtable with this many entries is flushed as a run. */
-  readonly tailEntries: number;
+  readonly memtableEntries: number;
   /** A memtable that covers this many events is flushed too, once the index has caught up. */
-  readonly tailEvents: number;
+  readonly memtableEvents: number;
 }
 
-export const RUN_SHAPE: RunShape = { width: 512, tailEntries: 16_384, tailEvents: Infinity };
+export const RUN_SHAPE: RunShape = { width: 512, memtableEntries: 16_384, memtableEvents: Infinity };
 
 export interface IndexBuilderParts {
   readonly indexes: Indexes;
@@ -62,7 +63,7 @@ export interface IndexBuilderParts {
 /**
  * A memtable is flushed when it covers this many bytes of events, which a restart would read again.
  */
-const TAIL_EVENT_BYTES = 32 * MiB;
+const MEMTABLE_EVENT_BYTES = 32 * MiB;
 /** At this rate, rewriting runs takes about a fifth of a core. */
 const ENTRIES_PER_SECOND = 4_000_000;
 const PACED_ENTRIES = 16_384;
@@ -122,7 +123,7 @@ export class IndexBuilder implements IndexRemoval {
       await this.#followChoices();
       for (const index of indexes.list) if (index.damagedRun !== null) this.#rebuild(index, index.damagedRun, DAMAGED);
       if (!hadWork || this.#pauses()) return false;
-      await this.#storeTails();
+      await this.#flushMemtables();
       this.#recent.feed(indexes.list);
       // An index that is nearly complete goes first, so that a new one does not hold it up.
       const from = Math.max(...indexes.list.flatMap(({ end }) => (end < view().end ? end : [])));
@@ -131,7 +132,7 @@ export class IndexBuilder implements IndexRemoval {
       const pages = await pagesFrom(view(), from);
       while (pauseReason(0) === null && indexes.list.filter((index) => index.add(pages)).length > 0) {
         this.#recent.feed(indexes.list);
-        await this.#storeTails();
+        await this.#flushMemtables();
         await this.#pagePace.spend(0, signal);
       }
       return true;
@@ -164,7 +165,7 @@ export class IndexBuilder implements IndexRemoval {
       await this.#open();
       this.#recent.clear();
       const ofContent = this.#parts.indexes.list.filter(({ definition }) => isOfContent(definition));
-      return ofContent.some(({ tail, runs }) => tail.length > 0 || runs.some(({ entries }) => entries > 0));
+      return ofContent.some(({ memtable, runs }) => memtable.length > 0 || runs.some(({ entries }) => entries > 0));
     });
   }
 
@@ -175,7 +176,7 @@ export class IndexBuilder implements IndexRemoval {
     await this.#extending.run(async () => {
       await this.#open();
       this.#recent.clear();
-      for (const { tail } of affected()) tail.remove((position) => gone.has(position));
+      for (const { memtable } of affected()) memtable.remove((position) => gone.has(position));
     });
     await this.#rewriting.run(async () => {
       let hasChanged = false;
@@ -266,28 +267,28 @@ export class IndexBuilder implements IndexRemoval {
     this.#needsSweep = true;
   }
 
-  #isFull({ tail, tailEventBytes, end, storedEnd }: ValueIndex): boolean {
+  #isFull({ memtable, memtableEventBytes, end, storedEnd }: ValueIndex): boolean {
     const { shape, view } = this.#parts;
-    if (tail.length >= shape.tailEntries || tailEventBytes >= TAIL_EVENT_BYTES) return true;
-    return end - storedEnd >= shape.tailEvents && end >= view().end;
+    if (memtable.length >= shape.memtableEntries || memtableEventBytes >= MEMTABLE_EVENT_BYTES) return true;
+    return end - storedEnd >= shape.memtableEvents && end >= view().end;
   }
 
-  async #storeTails(): Promise<void> {
+  async #flushMemtables(): Promise<void> {
     const full = this.#parts.indexes.list.filter((index) => this.#isFull(index));
-    await allEnded(full.map((index) => this.#storeTail(index)));
+    await allEnded(full.map((index) => this.#flushMemtable(index)));
   }
 
-  #storeTail(index: ValueIndex): Promise<void> {
-    const { storedEnd: first, end, tail } = index;
-    const sorted = tail.sorted();
+  #flushMemtable(index: ValueIndex): Promise<void> {
+    const { storedEnd: first, end, memtable } = index;
+    const sorted = memtable.sorted();
     return this.#runs.write({ first, end, entries: sorted.length, width: this.#parts.shape.width }, async (writer) => {
       for (let at = 0; at < sorted.length; at += 1) writer.add(sorted, at);
       const run = await writer.finish();
       // The index may have lost its last runs meanwhile.
       if (index.storedEnd !== first || index.end < end) return;
       index.runs = [...index.runs, run];
-      tail.remove((position) => position < end);
-      index.tailEventBytes = 0;
+      memtable.remove((position) => position < end);
+      index.memtableEventBytes = 0;
     });
   }
 

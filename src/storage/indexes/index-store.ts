@@ -27,7 +27,7 @@ export interface Run extends RunSize {
   readonly hasAnyValue: boolean;
 }
 
-export interface Manifest {
+export interface IndexManifest {
   readonly nextRun: number;
   /** No run has entries of the content that the erasures below this position have erased. */
   readonly erasedBelow: number;
@@ -58,10 +58,10 @@ export interface IndexStore extends IndexReader {
 }
 
 /** Returns null if there is no manifest. Throws STORAGE_CORRUPT. */
-export async function readManifest(reader: IndexReader): Promise<Manifest | null> {
+export async function readManifest(reader: IndexReader): Promise<IndexManifest | null> {
   const bytes = await reader.readManifest();
   if (bytes === null) return null;
-  const manifest: Partial<Manifest> | null = parseObject(new TextDecoder().decode(bytes));
+  const manifest: Partial<IndexManifest> | null = parseObject(new TextDecoder().decode(bytes));
   if (!Array.isArray(manifest?.indexes)) throw corruption('manifest of the indexes', 'it has no list of indexes');
-  return manifest as Manifest;
+  return manifest as IndexManifest;
 }

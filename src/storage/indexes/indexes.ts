@@ -101,9 +101,9 @@ export class Indexes {
     const chosen = chosenIndexes(choices, this.#followClock === null);
     if (chosen.length > 0) await this.follow(0);
     return [...BUILT_IN_INDEXES, ...choices.fields].map((definition) => {
-      const { runs = [], tail, end = 0 } = this.withDefinition(definition) ?? {};
+      const { runs = [], memtable, end = 0 } = this.withDefinition(definition) ?? {};
       const state = chosen.includes(definition) ? this.#stateOf(end) : 'off';
-      const entries = runs.reduce((sum, run) => sum + run.entries, tail?.length ?? 0);
+      const entries = runs.reduce((sum, run) => sum + run.entries, memtable?.length ?? 0);
       const bytes = runs.reduce((sum, run) => sum + run.bytes, 0);
       return {
         ...definition,

@@ -93,8 +93,8 @@ export async function loadIndexed(read: IndexedRead): Promise<Chunk | null> {
   const found = await indexes.find(lookups, forwards ? from : Math.min(from, view.end - 1), forwards, RUNS_AT_ONCE);
   if (found === null || found.hits.length > LOAD_EVENTS_MAX) return null;
   if (forwards ? found.next < view.end : found.next >= 0) return null;
-  const sieve = new HitSieve(found.hits, view.end);
-  const records = await loader.ofPages(sieve.pages, sieve, LOAD_BYTES_MAX);
+  const prefilter = new HitPrefilter(found.hits, view.end);
+  const records = await loader.ofPages(prefilter.pages, prefilter, LOAD_BYTES_MAX);
   return records && view.visible(forwards ? records : records.reverse());
 }
 
@@ -113,11 +113,11 @@ function endOfScan(from: number, indexedEnd: number, forwards: boolean): number 
 async function* recordsOf(read: IndexedRead, hits: readonly Hit[], size: ChunkSize): AsyncGenerator<Chunk> {
   const { view, loader } = read;
   const reverse = read.direction === 'backwards';
-  const sieve = new HitSieve(hits, view.end);
-  const left = reverse ? sieve.pages.toReversed() : [...sieve.pages];
+  const prefilter = new HitPrefilter(hits, view.end);
+  const left = reverse ? prefilter.pages.toReversed() : [...prefilter.pages];
   while (left.length > 0) {
     const positions = left.splice(0, size.limit);
-    const records = await loader.ofPages(reverse ? positions.toReversed() : positions, sieve);
+    const records = await loader.ofPages(reverse ? positions.toReversed() : positions, prefilter);
     if (records !== null) {
       size.learn(positions.length, bytesOf(records));
       yield reverse ? records.reverse() : records;
@@ -125,12 +125,12 @@ async function* recordsOf(read: IndexedRead, hits: readonly Hit[], size: ChunkSi
     }
     const values = await view.keyValue.getMany(positions.map(pageKey));
     const pages = positions.map((position, i) => ({ position, value: values[i] ?? null }));
-    for await (const items of itemsInPages(view, pages, reverse)) yield recordsIn(items).filter(sieve.has);
+    for await (const items of itemsInPages(view, pages, reverse)) yield recordsIn(items).filter(prefilter.has);
   }
 }
 
 /** Picks the records with a hit below `end` from their pages. */
-class HitSieve {
+class HitPrefilter {
   /** The pages with these records, ascending. */
   readonly pages: readonly number[];
   readonly #hits: readonly Hit[];
@@ -146,7 +146,7 @@ class HitSieve {
     return at < hits.length && (hits[at]?.position ?? 0) < firstPosition + count;
   };
 
-  /** See `QuerySieve.select`. */
+  /** See `QueryPrefilter.select`. */
   readonly select = (page: Uint8Array): StoredRecord[] =>
     recordsOfPage(page, (start) => this.has(positionsAt(page, start)));
 }

@@ -19,11 +19,11 @@ export function levelSizes({ entries, width }: RunSize): number[] {
   return sizes;
 }
 
-/** Yields the numbers of the blocks in levels of these sizes, in portions. */
-export function* blockNumbers(sizes: readonly number[], portion: number): Generator<number[]> {
+/** Yields the numbers of the blocks in levels of these sizes, in batches. */
+export function* blockNumbers(sizes: readonly number[], batchSize: number): Generator<number[]> {
   for (const [level, size] of sizes.entries()) {
-    for (let at = 0; at < size; at += portion) {
-      yield Array.from({ length: Math.min(portion, size - at) }, (_, i) => level * LEVEL_BLOCKS + at + i);
+    for (let at = 0; at < size; at += batchSize) {
+      yield Array.from({ length: Math.min(batchSize, size - at) }, (_, i) => level * LEVEL_BLOCKS + at + i);
     }
   }
 }

@@ -7,7 +7,7 @@ import { Buffer } from 'node:buffer';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { readManifest } from './index-store.ts';
-import type { IndexStore, Manifest, Run, RunSize } from './index-store.ts';
+import type { IndexStore, IndexManifest, Run, RunSize } from './index-store.ts';
 import type { Indexes } from './indexes.ts';
 import { blockNumbers, levelSizes, RunWriter } from './run-blocks.ts';
 import { isOfContent } from './value-hashes.ts';
@@ -19,7 +19,7 @@ const FIRST_RUN = 1;
 const DELETES_AT_ONCE = 512;
 
 export class StoredRuns {
-  /** See `Manifest`. */
+  /** See `IndexManifest`. */
   erasedBelow = 0;
   readonly #store: IndexStore;
   readonly #indexes: Indexes;
@@ -119,7 +119,7 @@ export class StoredRuns {
         erasedBelow: this.erasedBelow,
         indexes: this.#indexes.list.map(({ definition, runs }) => ({ definition, runs })),
         unused: this.#unused(),
-      } satisfies Manifest);
+      } satisfies IndexManifest);
       if (text !== this.#saved) await this.#store.writeManifest(Buffer.from(text));
       this.#saved = text;
     });

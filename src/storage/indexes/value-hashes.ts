@@ -46,7 +46,7 @@ export function hasherOf({ source, paths, types }: IndexedValues): Hasher {
   if (source === 'event-id') return hashEventId;
   const hasher = fieldHasher(source === 'data' ? DATA : METADATA, new JsonPaths(paths));
   if (types === null) return hasher;
-  return (record, ordinal, add) => (types.includes(record.words(ordinal).type) ? hasher(record, ordinal, add) : 0);
+  return (record, ordinal, add) => (types.includes(record.indexTerms(ordinal).type) ? hasher(record, ordinal, add) : 0);
 }
 
 /** A metadata stream has the category of its subject, so that a lookup finds deletions too. */

@@ -1,8 +1,8 @@
 /**
- * One index of a member: its stored runs, and its *tail*, the newer entries in memory. A restart
- * loses the tail, and the builder reads its events again.
+ * One index of a member: its stored runs, and its *memtable*, the newer entries in memory. A
+ * restart loses the memtable, and the builder reads its events again.
  *
- * Invariant: the runs and the tail together have the entries of all events below `end`.
+ * Invariant: the runs and the memtable together have the entries of all events below `end`.
  */
 import type { IndexDefinition } from '../../domain/query/index-definition.ts';
 import { partitionPoint } from '../../lib/collections/partition-point.ts';
@@ -19,28 +19,28 @@ import type { Hasher } from './value-hashes.ts';
 /** What an index needs to know of a page. */
 export type IndexedPage = Pick<Page, 'position' | 'appends'>;
 
-/** A tail of this length takes 0.7 MiB, and accepts no more events. */
-const TAIL_ENTRIES_MAX = 32_768;
+/** A memtable of this length takes 0.7 MiB, and accepts no more events. */
+const MEMTABLE_ENTRIES_MAX = 32_768;
 /** One call examines about this many bytes, which bounds how long it blocks the thread. */
 const BYTES_AT_ONCE = MiB;
 /** The fixed work for an event counts as this many bytes. */
 const EVENT_BYTES = 128;
-/** The tail gives a lookup as many hits at once as a leaf does. */
-const TAIL_HITS_MAX = 512;
+/** The memtable gives a lookup as many hits at once as a leaf does. */
+const MEMTABLE_HITS_MAX = 512;
 
 export class ValueIndex {
   readonly definition: IndexDefinition;
   /** The entries that are in no stored run yet, in the order of positions. */
-  readonly tail = new Entries();
+  readonly memtable = new Entries();
   runs: readonly Run[];
   end: number;
   /** The size of the events that a restart would read again. */
-  tailEventBytes = 0;
+  memtableEventBytes = 0;
   /** A run in which a lookup has missed a block. Reads avoid the index while it has this run. */
   damagedRun: Run | null = null;
   readonly #hasher: Hasher;
   #page = 0;
-  readonly #push = (hash: number): void => this.tail.push(hash, this.end, this.#page);
+  readonly #push = (hash: number): void => this.memtable.push(hash, this.end, this.#page);
 
   constructor(definition: IndexDefinition, runs: readonly Run[] = []) {
     this.definition = definition;
@@ -49,17 +49,17 @@ export class ValueIndex {
     this.#hasher = hasherOf(definition);
   }
 
-  /** The position at which the tail begins. */
+  /** The position at which the memtable begins. */
   get storedEnd(): number {
     return this.runs.at(-1)?.end ?? 0;
   }
 
-  /** Forgets the tail, and the runs that reach beyond this position. */
+  /** Forgets the memtable, and the runs that reach beyond this position. */
   truncate(position: number): void {
     this.runs = this.runs.filter(({ end }) => end <= position);
     this.end = this.storedEnd;
-    this.tail.length = 0;
-    this.tailEventBytes = 0;
+    this.memtable.length = 0;
+    this.memtableEventBytes = 0;
     this.damagedRun = null;
   }
 
@@ -80,10 +80,10 @@ export class ValueIndex {
           continue;
         }
         for (; this.end < end; this.end += 1) {
-          if (this.tail.length >= TAIL_ENTRIES_MAX || examined >= BYTES_AT_ONCE) return this.end > before;
+          if (this.memtable.length >= MEMTABLE_ENTRIES_MAX || examined >= BYTES_AT_ONCE) return this.end > before;
           const ordinal = this.end - item.firstPosition;
           examined += EVENT_BYTES + this.#hasher(item, ordinal, this.#push);
-          this.tailEventBytes += item.count === 1 ? item.bytes.length : item.wireLength(ordinal, ordinal + 1);
+          this.memtableEventBytes += item.count === 1 ? item.bytes.length : item.wireLength(ordinal, ordinal + 1);
         }
       }
     }
@@ -107,7 +107,8 @@ export class ValueIndex {
     const [unread] = runs.splice(runsMax);
     const bound = forwards ? (unread?.first ?? this.end) : (unread?.end ?? 0) - 1;
     const all = [...hashes, ANY_VALUE];
-    const parts = Math.max(from, bound) < this.storedEnd ? [] : all.map((hash) => this.#inTail(hash, from, forwards));
+    const parts =
+      Math.max(from, bound) < this.storedEnd ? [] : all.map((hash) => this.#inMemtable(hash, from, forwards));
     const searches = runs.flatMap((run) =>
       (run.hasAnyValue ? all : hashes).map(async (hash) => {
         const found = await search.find(run, hash, from, forwards);
@@ -125,18 +126,21 @@ export class ValueIndex {
     return { hits: hits.sort((a, b) => sign * (a.position - b.position)), next };
   }
 
-  #inTail(hash: number, from: number, forwards: boolean): Hits {
-    const { tail } = this;
-    const hashes = tail.hashes.subarray(0, tail.length);
-    const before = partitionPoint(tail.length, (at) => (tail.positions[at] ?? 0) < (forwards ? from : from + 1));
+  #inMemtable(hash: number, from: number, forwards: boolean): Hits {
+    const { memtable } = this;
+    const hashes = memtable.hashes.subarray(0, memtable.length);
+    const before = partitionPoint(
+      memtable.length,
+      (at) => (memtable.positions[at] ?? 0) < (forwards ? from : from + 1),
+    );
     const after = (at: number): number => {
       if (forwards) return hashes.indexOf(hash, at + 1);
       return at === 0 ? -1 : hashes.lastIndexOf(hash, at - 1);
     };
     const hits: Hit[] = [];
     for (let at = after(forwards ? before - 1 : before); at !== -1; at = after(at)) {
-      if (hits.length === TAIL_HITS_MAX) return { hits, next: tail.positions[at] ?? 0 };
-      hits.push(hitAt(tail, at));
+      if (hits.length === MEMTABLE_HITS_MAX) return { hits, next: memtable.positions[at] ?? 0 };
+      hits.push(hitAt(memtable, at));
     }
     return { hits, next: forwards ? Infinity : -Infinity };
   }

@@ -82,7 +82,7 @@ export const CHECKS_MAX = 30;
 const EVERYTHING_MILLIS = 3_600_000;
 const DISK_FULL_MILLIS = 30_000;
 /** The pause after a full pass is at least this many times as long as the pass. */
-const FULL_PASS_REST = 10;
+const FULL_PASS_PAUSE_FACTOR = 10;
 /** Space is given back after so many bytes were read, if at least a tenth of them is gone. */
 const COMPACTION_BYTES = 256 * 1024 * 1024;
 const FREED_SHARE_MIN = 0.1;
@@ -112,7 +112,7 @@ export class Reclaimer {
   #erasingMillis = 0;
   /** The pages whose reclaimed content may still be in the engine's files, or in an index. */
   #unpurged: readonly PositionRange[] = ALL_PAGES;
-  #restUntil = 0;
+  #throttledUntil = 0;
   #freedBytes = 0;
   #removedEvents = 0;
   #passes = 0;
@@ -136,7 +136,7 @@ export class Reclaimer {
       await delay(clock, checkMillis, signal);
       if (state.tagKeys.haveText) await this.hashTags(signal);
       if (this.#isRoundDue) await this.erase(signal);
-      if (bytesPerSecond === 0 || clock.monotonicMillis() < this.#restUntil) continue;
+      if (bytesPerSecond === 0 || clock.monotonicMillis() < this.#throttledUntil) continue;
       const { end: since } = state.view();
       const from = await onConsistentState(state, { clock, signal }, () => this.#passFrom());
       if (from !== null) await this.reclaim(from, signal, since);
@@ -244,11 +244,11 @@ export class Reclaimer {
     const now = clock.monotonicMillis();
     const worked = this.#passMillis - activeSince;
     if (begin.next === 0) {
-      const rest = FULL_PASS_REST * worked;
-      this.#fullPassAt = now + Math.max(this.#everythingMillis, rest);
-      this.#urgentPassAt = now + Math.max(DISK_FULL_MILLIS, rest);
+      const pause = FULL_PASS_PAUSE_FACTOR * worked;
+      this.#fullPassAt = now + Math.max(this.#everythingMillis, pause);
+      this.#urgentPassAt = now + Math.max(DISK_FULL_MILLIS, pause);
     }
-    this.#restUntil = now + worked;
+    this.#throttledUntil = now + worked;
     this.#caughtUpAt = started;
     report('space reclaimed', {
       readBytes: pass.readBytes,

@@ -123,7 +123,7 @@ export class Erasures {
    * Returns the lowest erasure epoch at which a cached copy of the stream's records is still valid.
    * The epoch of a copy is the value of {@link through} before the copy was fetched.
    */
-  cleanFrom(streamId: string): number {
+  oldestValidEpoch(streamId: string): number {
     return this.#ends.size === 0 ? 0 : Math.min(this.#through, this.#ends.get(groupOf(streamId)) ?? 0);
   }
 

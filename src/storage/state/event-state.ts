@@ -54,7 +54,7 @@ import {
 } from './state-meta.ts';
 import type { StateMeta } from './state-meta.ts';
 import type { StateView, TagKeys } from './state-view.ts';
-import { findLargeWords, writeGroup, writeHeads } from './write-group.ts';
+import { findIndexTermsAhead, writeGroup, writeHeads } from './write-group.ts';
 
 /**
  * Loads run at most this many multi-gets at once. This leaves a thread of the pool to streaming
@@ -350,8 +350,8 @@ export class EventState {
     const items = fresh.flatMap((group) => group.appends);
     const appends = recordsIn(items);
     const eventIds = await this.#eventIds.prepare(items);
-    const finding = findLargeWords(appends, this.#slices);
-    const words = finding === null ? null : await finding;
+    const finding = findIndexTermsAhead(appends, this.#slices);
+    const indexTerms = finding === null ? null : await finding;
     const heads = new Map<string, StreamHead>();
     const system = appends.filter(({ isSystem }) => isSystem);
     const retentions = retentionsIn(system);
@@ -361,7 +361,7 @@ export class EventState {
     const raisesFormat = format > this.#leastFormat && format > (await readFormat(this.#keyValue));
     let pages: readonly Page[] = [];
     await this.#keyValue.write((batch) => {
-      pages = fresh.flatMap((group) => writeGroup(batch, group, heads, words));
+      pages = fresh.flatMap((group) => writeGroup(batch, group, heads, indexTerms));
       writeHeads(batch, heads);
       for (const [streamId, value] of retentions) batch.put(retentionKey(streamId), value);
       writeErasures(batch, erasures);

@@ -19,39 +19,39 @@ import { encodeHead, encodePlace } from './values.ts';
 const EMPTY = new Uint8Array(0);
 
 /** The types and tags of an append's events. */
-export interface Words {
+export interface IndexTerms {
   readonly types: Set<string>;
   readonly tags: Set<string>;
 }
 
-/** Finding the words of an append with fewer events takes less than a slice. */
+/** Finding the terms of an append with fewer events takes less than a slice. */
 const LARGE_EVENTS = 512;
 const STEP_EVENTS = 32;
 
 /**
- * Finds the words of large appends ahead of their write, which is synchronous. Null when there are
+ * Finds the terms of large appends ahead of their write, which is synchronous. Null when there are
  * no large appends.
  */
-export function findLargeWords(
+export function findIndexTermsAhead(
   appends: readonly StoredAppend[],
   slices: WorkSlices,
-): Promise<ReadonlyMap<StoredAppend, Words>> | null {
+): Promise<ReadonlyMap<StoredAppend, IndexTerms>> | null {
   const large = appends.filter(({ count }) => count >= LARGE_EVENTS);
-  return large.length === 0 ? null : findWords(large, slices);
+  return large.length === 0 ? null : findIndexTerms(large, slices);
 }
 
-async function findWords(
+async function findIndexTerms(
   appends: readonly StoredAppend[],
   slices: WorkSlices,
-): Promise<ReadonlyMap<StoredAppend, Words>> {
-  const found = new Map<StoredAppend, Words>();
+): Promise<ReadonlyMap<StoredAppend, IndexTerms>> {
+  const found = new Map<StoredAppend, IndexTerms>();
   for (const append of appends) {
-    const words = { types: new Set<string>(), tags: new Set<string>() };
+    const terms = { types: new Set<string>(), tags: new Set<string>() };
     for (let from = 0; from < append.count; from += STEP_EVENTS) {
-      addFacts(append, words.types, words.tags, from, Math.min(from + STEP_EVENTS, append.count));
+      addFacts(append, terms.types, terms.tags, from, Math.min(from + STEP_EVENTS, append.count));
       if (slices.over) await slices.next();
     }
-    found.set(append, words);
+    found.set(append, terms);
   }
   return found;
 }
@@ -59,13 +59,13 @@ async function findWords(
 /**
  * Writes everything of the group except its event ids and stream heads. It collects the heads in
  * `heads` by stream id; the last one wins. A bulk load gets the heads at once instead. `found` has
- * the result of {@link findLargeWords}. Returns the pages of the group.
+ * the result of {@link findIndexTermsAhead}. Returns the pages of the group.
  */
 export function writeGroup(
   batch: WriteBatch,
   group: EncodedGroup | ItemGroup,
   heads: Map<string, StreamHead>,
-  found: ReadonlyMap<StoredAppend, Words> | null = null,
+  found: ReadonlyMap<StoredAppend, IndexTerms> | null = null,
 ): readonly Page[] {
   const pages = [...pagesOf(group)];
   for (const page of pages) writePage(batch, page, found);
@@ -97,7 +97,7 @@ function writePlaces(batch: WriteBatch, page: Page, heads: Map<string, StreamHea
   }
 }
 
-function writePage(batch: WriteBatch, page: Page, found: ReadonlyMap<StoredAppend, Words> | null): void {
+function writePage(batch: WriteBatch, page: Page, found: ReadonlyMap<StoredAppend, IndexTerms> | null): void {
   const [first] = page.appends;
   // A stub stays in its page, as when this member had reclaimed the record itself.
   const isLarge = page.bytes.length > INLINE_PAGE_BYTES && !(first instanceof RecordStub);
@@ -106,12 +106,12 @@ function writePage(batch: WriteBatch, page: Page, found: ReadonlyMap<StoredAppen
   if (large !== undefined) batch.put(largeRecordKey(page.position), large.bytes);
   // A large append has a page for itself.
   const known = large === undefined || found === null ? undefined : found.get(large as StoredAppend);
-  const words = known ?? { types: new Set<string>(), tags: new Set<string>() };
+  const terms = known ?? { types: new Set<string>(), tags: new Set<string>() };
   for (const append of known === undefined ? page.appends : []) {
-    if (!(append instanceof RemovedRange || append instanceof RecordStub)) addFacts(append, words.types, words.tags);
+    if (!(append instanceof RemovedRange || append instanceof RecordStub)) addFacts(append, terms.types, terms.tags);
   }
-  for (const type of words.types) batch.put(typeKey(type, page.position), EMPTY);
-  for (const tag of words.tags) batch.put(tagKey(tag, page.position), EMPTY);
+  for (const type of terms.types) batch.put(typeKey(type, page.position), EMPTY);
+  for (const tag of terms.tags) batch.put(tagKey(tag, page.position), EMPTY);
 }
 
 /** Adds the distinct types and tags of the events from `from` up to, but not including, `to`. */
@@ -124,7 +124,7 @@ export function addFacts(
 ): void {
   for (let ordinal = from; ordinal < to; ordinal += 1) {
     if (ordinal > 0 && append.repeatsFacts(ordinal)) continue;
-    const facts = append instanceof StoredRecord ? append.words(ordinal) : append.facts(ordinal);
+    const facts = append instanceof StoredRecord ? append.indexTerms(ordinal) : append.facts(ordinal);
     types.add(facts.type);
     for (const tag of facts.tags) tags.add(tag);
   }

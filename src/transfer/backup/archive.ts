@@ -10,7 +10,7 @@ import { isBackupError, MissingFile } from './backup-error.ts';
 import { chainOf, linkAt } from './chain.ts';
 import type { Link } from './chain.ts';
 import { FileDraft } from './format/file-draft.ts';
-import type { Manifest } from './format/manifest.ts';
+import type { ArchiveManifest } from './format/manifest.ts';
 import { digestOf, hasGapTable, MARKS, parseMark, parseRecordFile, RECORDS } from './format/names.ts';
 import type { Mark, MarkFacts, RecordFile } from './format/names.ts';
 import type { Provenance } from './format/record-file.ts';
@@ -21,7 +21,7 @@ const TABLES_AT_ONCE = 8;
 
 export class Archive {
   readonly target: BackupTarget;
-  readonly manifest: Manifest;
+  readonly manifest: ArchiveManifest;
   readonly key: Uint8Array | null;
   readonly io: ArchiveFiles;
   #files = new Map<string, RecordFile>();
@@ -40,7 +40,7 @@ export class Archive {
   readonly #written = new Set<RecordFile[]>();
 
   /** The archive appears empty until {@link refresh} is called. */
-  constructor(target: BackupTarget, manifest: Manifest, key: Uint8Array | null) {
+  constructor(target: BackupTarget, manifest: ArchiveManifest, key: Uint8Array | null) {
     this.target = target;
     this.manifest = manifest;
     this.key = key;

@@ -10,9 +10,9 @@ import { recordsIn } from '../../record/removed-records.ts';
 import { Archive } from './archive.ts';
 import { ArchiveDamage, BackupError } from './backup-error.ts';
 import { keyCheckOf, sharedEvents } from './format/manifest.ts';
-import type { Manifest } from './format/manifest.ts';
+import type { ArchiveManifest } from './format/manifest.ts';
 import { folderOf } from './format/names.ts';
-import { currentAt } from './moments.ts';
+import { currentAt } from './restore-points.ts';
 import { assertKey, openArchive, recordFilesIn, surveyTarget } from './open-archive.ts';
 import type { UnusableFolder } from './open-archive.ts';
 import { recordsOfStreams } from './read-archive.ts';
@@ -61,7 +61,7 @@ export async function openLineages(
   const survey = await surveyTarget(target);
   const named = survey.manifests.some((one) => one.lineage === lineage) ? [lineage, ...others] : [];
   const manifests = survey.manifests.filter((one) => lineage === null || named.includes(one.lineage));
-  const fits = (manifest: Manifest): boolean => key !== null && manifest.keyCheck === keyCheckOf(manifest, key);
+  const fits = (manifest: ArchiveManifest): boolean => key !== null && manifest.keyCheck === keyCheckOf(manifest, key);
   if (key === null ? manifests.length === 0 : !manifests.some(fits)) {
     // No archive fits, so `openArchive` fails here, with an error that says why.
     return {

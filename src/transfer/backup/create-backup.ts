@@ -10,11 +10,11 @@ import type { ArchiveSource } from './append-records.ts';
 import type { Archive } from './archive.ts';
 import { ArchiveDamage, BackupError } from './backup-error.ts';
 import type { ArchiveIdentity } from './format/manifest.ts';
-import { gapsOf } from './moments.ts';
+import { gapsOf } from './restore-points.ts';
 import { openOrCreateArchive } from './open-archive.ts';
 import type { BackupTarget } from './target/target.ts';
-import { carryOutErasures } from './upkeep/erase-content.ts';
-import { mergeFiles } from './upkeep/merge-files.ts';
+import { carryOutErasures } from './maintenance/erase-content.ts';
+import { mergeFiles } from './maintenance/merge-files.ts';
 
 /** Each round reads only what came during the one before, so few are needed. */
 const ROUNDS_MAX = 20;

@@ -5,7 +5,7 @@ import { ArchiveFiles, readChecked } from './archive-files.ts';
 import { Archive } from './archive.ts';
 import { ArchiveDamage, BackupError, isBackupError } from './backup-error.ts';
 import { decodeManifest, encodeManifest, keyCheckOf, MANIFEST_NAME, sharedEvents } from './format/manifest.ts';
-import type { ArchiveIdentity, Manifest } from './format/manifest.ts';
+import type { ArchiveIdentity, ArchiveManifest } from './format/manifest.ts';
 import { folderOf, parseRecordFile, RECORDS } from './format/names.ts';
 import type { RecordFile } from './format/names.ts';
 import type { BackupTarget } from './target/target.ts';
@@ -33,7 +33,7 @@ class MisnamedFolder extends BackupError {
 
 /** What the folders of a target hold. */
 export interface Survey {
-  readonly manifests: readonly Manifest[];
+  readonly manifests: readonly ArchiveManifest[];
   readonly unusable: readonly UnusableFolder[];
 }
 
@@ -43,7 +43,7 @@ export async function surveyTarget(target: BackupTarget): Promise<Survey> {
   if (files.some(({ name }) => MANIFEST_NAME.test(name))) {
     throw new BackupError('INVALID_ARGUMENT', `${target.url} is the folder of one lineage: name the folder above it`);
   }
-  const manifests: Manifest[] = [];
+  const manifests: ArchiveManifest[] = [];
   const failures = new Map<string, BackupError>();
   for (const folder of folders.toSorted()) {
     try {
@@ -57,7 +57,7 @@ export async function surveyTarget(target: BackupTarget): Promise<Survey> {
   const unusable = [...failures].map(([folder, error]) => {
     const named = error instanceof MisnamedFolder ? error.lineage : null;
     // The name of an old cluster may be part of a random lineage by chance.
-    const isCopied = ({ lineage }: Manifest): boolean =>
+    const isCopied = ({ lineage }: ArchiveManifest): boolean =>
       lineage === named || (!RANDOM_LINEAGE.test(folder) && folder.includes(lineage));
     return { folder, error, isCopy: manifests.some(isCopied) };
   });
@@ -65,7 +65,7 @@ export async function surveyTarget(target: BackupTarget): Promise<Survey> {
 }
 
 /** Returns the manifests of the archives in the target. Rejects if it has only damaged archives. */
-export async function listLineages(target: BackupTarget): Promise<readonly Manifest[]> {
+export async function listLineages(target: BackupTarget): Promise<readonly ArchiveManifest[]> {
   const { manifests, unusable } = await surveyTarget(target);
   if (manifests.length === 0 && unusable[0] !== undefined) throw unusable[0].error;
   return manifests;
@@ -116,7 +116,7 @@ async function ownManifest(
   target: BackupTarget,
   identity: ArchiveIdentity,
   key: Uint8Array | null,
-): Promise<Manifest | null> {
+): Promise<ArchiveManifest | null> {
   const folder = folderOf(identity.lineage);
   try {
     return await manifestIn(target, folder);
@@ -161,9 +161,13 @@ async function assertKeyFits(target: BackupTarget, lineage: string, key: Uint8Ar
   );
 }
 
-async function create(target: BackupTarget, identity: ArchiveIdentity, key: Uint8Array | null): Promise<Manifest> {
+async function create(
+  target: BackupTarget,
+  identity: ArchiveIdentity,
+  key: Uint8Array | null,
+): Promise<ArchiveManifest> {
   const { manifests: all } = await surveyTarget(target);
-  const isFamily = (other: Manifest): boolean => sharedEvents(identity, other) >= 0;
+  const isFamily = (other: ArchiveManifest): boolean => sharedEvents(identity, other) >= 0;
   if (all[0] !== undefined && !all.some(isFamily)) throw anotherStore(target, all[0], identity);
   const folder = folderOf(identity.lineage);
   const { name, content } = encodeManifest(identity, key);
@@ -182,10 +186,10 @@ async function create(target: BackupTarget, identity: ArchiveIdentity, key: Uint
 }
 
 /** Returns null if the folder is no archive. */
-export async function manifestIn(target: BackupTarget, folder: string): Promise<Manifest | null> {
+export async function manifestIn(target: BackupTarget, folder: string): Promise<ArchiveManifest | null> {
   const where = `${target.url}/${folder}`;
   const { files, folders } = await target.list(folder);
-  const found: Manifest[] = [];
+  const found: ArchiveManifest[] = [];
   for (const { name } of files.filter((file) => MANIFEST_NAME.test(file.name))) {
     found.push(await readChecked(target, `${folder}/${name}`, (content) => decodeManifest(where, name, content)));
   }
@@ -200,7 +204,7 @@ export async function manifestIn(target: BackupTarget, folder: string): Promise<
   return manifest;
 }
 
-async function withKey(target: BackupTarget, manifest: Manifest, key: Uint8Array | null): Promise<Archive> {
+async function withKey(target: BackupTarget, manifest: ArchiveManifest, key: Uint8Array | null): Promise<Archive> {
   assertKey(target, manifest, key);
   const archive = new Archive(target, manifest, key);
   await archive.refresh();
@@ -208,7 +212,7 @@ async function withKey(target: BackupTarget, manifest: Manifest, key: Uint8Array
 }
 
 /** Throws PERMISSION_DENIED unless the archive has this key, or neither has one. */
-export function assertKey(target: BackupTarget, manifest: Manifest, key: Uint8Array | null): void {
+export function assertKey(target: BackupTarget, manifest: ArchiveManifest, key: Uint8Array | null): void {
   const what = `the archive of lineage ${manifest.lineage} in ${target.url}`;
   if (manifest.keyCheck !== (key === null ? null : keyCheckOf(manifest, key))) {
     const isPlain = manifest.keyCheck === null;
@@ -220,7 +224,7 @@ export function assertKey(target: BackupTarget, manifest: Manifest, key: Uint8Ar
   }
 }
 
-function anotherStore(target: BackupTarget, found: Manifest, own: ArchiveIdentity): BackupError {
+function anotherStore(target: BackupTarget, found: ArchiveManifest, own: ArchiveIdentity): BackupError {
   return new BackupError(
     'IDENTITY_CONFLICT',
     `${target.url} has the archive of another store (cluster ${found.clusterId}, lineage ${found.lineage}, but this is cluster ${own.clusterId}, lineage ${own.lineage}): give each store its own directory or prefix`,

@@ -12,18 +12,18 @@ import { metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
 import { recordsIn } from '../../record/removed-records.ts';
 import { eventsOf } from '../../record/stored-append.ts';
 import type { Archive } from '../backup/archive.ts';
-import { resolveMoment } from '../backup/moments.ts';
-import type { Moment } from '../backup/moments.ts';
+import { resolveRestorePoint } from '../backup/restore-points.ts';
+import type { RestorePoint } from '../backup/restore-points.ts';
 import { assertOneHistory } from '../backup/overlaps.ts';
 import { recordsOfStreams } from '../backup/read-archive.ts';
 import { changedLists, commonAcl } from './acl-intersection.ts';
 import { directoriesIn } from './later-changes.ts';
 import { ownRecords } from './restore-store.ts';
-import type { WantedMoment } from './restore-store.ts';
+import type { WantedRestorePoint } from './restore-store.ts';
 
 /** A stream at a moment. */
 export interface ExtractedStream {
-  readonly moment: Moment;
+  readonly moment: RestorePoint;
   readonly exists: boolean;
   /**
    * The stream's newest metadata event at that moment, and at the end of the archive. Each is null
@@ -38,9 +38,9 @@ export interface ExtractedStream {
 export async function extractStream(
   archive: Archive,
   streamId: string,
-  wanted: WantedMoment,
+  wanted: WantedRestorePoint,
 ): Promise<ExtractedStream> {
-  const moment = await resolveMoment(archive, wanted);
+  const moment = await resolveRestorePoint(archive, wanted);
   await archive.retrying(() => assertOneHistory(archive, moment.position));
   const metadata = { then: null as RecordedEvent | null, now: null as RecordedEvent | null };
   let lastRevision = -1;
@@ -63,7 +63,7 @@ export async function extractStream(
       }
     }
     // Rejects if the moment was pruned meanwhile.
-    await resolveMoment(archive, { position: moment.position });
+    await resolveRestorePoint(archive, { position: moment.position });
   }
   return { moment, exists: lastRevision >= 0 && streamExists(retention, lastRevision), metadata, events };
 }

@@ -12,7 +12,7 @@ import type { ForkPoint, StoreIdentity } from '../../domain/store-identity.ts';
 import { recordsIn } from '../../record/removed-records.ts';
 import type { StoredRecord } from '../../record/record.ts';
 import type { Archive } from '../backup/archive.ts';
-import { resolveMoment } from '../backup/moments.ts';
+import { resolveRestorePoint } from '../backup/restore-points.ts';
 import { assertOneHistory } from '../backup/overlaps.ts';
 import { readArchive, recordsOfStreams } from '../backup/read-archive.ts';
 import { addMissing } from '../copy/add-missing.ts';
@@ -28,10 +28,10 @@ import type { Restriction } from './restrictions.ts';
  * Selects the events up to a time in microseconds, or below a position. Null selects the newest
  * moment.
  */
-export type WantedMoment = Parameters<typeof resolveMoment>[1];
+export type WantedRestorePoint = Parameters<typeof resolveRestorePoint>[1];
 
 export interface RestoreOptions extends AddOptions, Pick<CopyPurpose, 'member'> {
-  readonly moment: WantedMoment;
+  readonly moment: WantedRestorePoint;
   /** The default is the archive's cluster id. The lineage is new in any case. */
   readonly clusterId?: string | undefined;
   /** Whether streams get the ACLs of the moment, even if later ACLs have closed them. */
@@ -85,7 +85,7 @@ export async function restoreStore(
 ): Promise<RestoreReport> {
   const parent = { clusterId: archive.manifest.clusterId, lineage: archive.manifest.lineage };
   const { signal, member, clusterId = parent.clusterId, oldAcls = false } = options;
-  let moment = await resolveMoment(archive, options.moment);
+  let moment = await resolveRestorePoint(archive, options.moment);
   await archive.retrying(() => assertOneHistory(archive, moment.position));
   const replica = `the backup of lineage ${parent.lineage}, as cluster ${clusterId}`;
   const target = await openTarget({ replica, kept: { clusterId, lineage: randomUUID() }, member });
@@ -93,7 +93,7 @@ export async function restoreStore(
     const forked = await forkedAt(target.state, parent);
     const resumedAt = forked ?? target.state.appliedEnd;
     // The archive may have grown since an earlier attempt chose its newest moment.
-    if (forked !== null && options.moment === null) moment = await resolveMoment(archive, { position: forked });
+    if (forked !== null && options.moment === null) moment = await resolveRestorePoint(archive, { position: forked });
     const { position } = moment;
     if (position < resumedAt || (forked !== null && position > forked)) {
       throw new CopyRefused(

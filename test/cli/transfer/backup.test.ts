@@ -8,7 +8,7 @@ import { encodeManifest } from '../../../src/transfer/backup/format/manifest.ts'
 import { openArchive, openOrCreateArchive } from '../../../src/transfer/backup/open-archive.ts';
 import { openTarget } from '../../../src/transfer/backup/target/open-target.ts';
 import type { BackupTarget } from '../../../src/transfer/backup/target/target.ts';
-import { carryOutErasures } from '../../../src/transfer/backup/upkeep/erase-content.ts';
+import { carryOutErasures } from '../../../src/transfer/backup/maintenance/erase-content.ts';
 import { dataIn, History, KEY, SHOP, storedIn } from '../../support/backup/histories.ts';
 import { withServer } from '../../support/client/lived-store.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';

@@ -1,5 +1,6 @@
 /**
- * Faults in the upkeep of an archive, in archiving, and in how reclaiming and erasures wait for it.
+ * Faults in the maintenance of an archive, in archiving, and in how reclaiming and erasures wait
+ * for it.
  */
 import type { PlantedFault } from '../fault.ts';
 

@@ -9,8 +9,8 @@ import { storeTime } from '../../../src/pipeline/store-time.ts';
 import { openCqlNode } from '../../../src/storage/cql/server/open-cql-node.ts';
 import { readArchiveCheckpoint } from '../../../src/storage/reclaim/read-archive-checkpoint.ts';
 import { appendRecords } from '../../../src/transfer/backup/append-records.ts';
-import { gapsOf, resolveMoment } from '../../../src/transfer/backup/moments.ts';
-import { verifyArchive } from '../../../src/transfer/backup/upkeep/verify-archive.ts';
+import { gapsOf, resolveRestorePoint } from '../../../src/transfer/backup/restore-points.ts';
+import { verifyArchive } from '../../../src/transfer/backup/maintenance/verify-archive.ts';
 import { ArchivedCluster, fastClock } from '../../support/backup/archived-cluster.ts';
 import { untilNotRefused } from '../../support/cluster/memory-cluster.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';
@@ -55,8 +55,8 @@ it('keeps a quiet store restorable up to now, by the time of its leader', () =>
     const { name } = await scene.cluster.leader();
     const time = systemClock.nowMicros();
     await scene.status(name, 'a window up to now', ({ restorable }) => (restorable?.to ?? 0) >= time);
-    expect((await resolveMoment(await scene.archive(), { time })).position).toBeGreaterThan(last);
-    await expect(resolveMoment(await scene.archive(), { time: time + 3600e6 })).rejects.toThrow('ends before it');
+    expect((await resolveRestorePoint(await scene.archive(), { time })).position).toBeGreaterThan(last);
+    await expect(resolveRestorePoint(await scene.archive(), { time: time + 3600e6 })).rejects.toThrow('ends before it');
 
     const follower = name === 'a' ? 'b' : 'a';
     const { store, admin: leadership } = scene.cluster.member(follower).node;

@@ -8,10 +8,10 @@ import { openOrCreateArchive } from '../../../src/transfer/backup/open-archive.t
 import { readArchive } from '../../../src/transfer/backup/read-archive.ts';
 import { openTarget } from '../../../src/transfer/backup/target/open-target.ts';
 import type { BackupTarget, TargetOptions } from '../../../src/transfer/backup/target/target.ts';
-import { carryOutErasures } from '../../../src/transfer/backup/upkeep/erase-content.ts';
-import { mergeFiles } from '../../../src/transfer/backup/upkeep/merge-files.ts';
-import { pruneArchive } from '../../../src/transfer/backup/upkeep/prune-archive.ts';
-import { verifyArchive } from '../../../src/transfer/backup/upkeep/verify-archive.ts';
+import { carryOutErasures } from '../../../src/transfer/backup/maintenance/erase-content.ts';
+import { mergeFiles } from '../../../src/transfer/backup/maintenance/merge-files.ts';
+import { pruneArchive } from '../../../src/transfer/backup/maintenance/prune-archive.ts';
+import { verifyArchive } from '../../../src/transfer/backup/maintenance/verify-archive.ts';
 import { exported, newFolder, rowsIn } from '../../cli/transfer/parquet/exports.ts';
 import { dataIn, History, itemsOf, KEY, SECOND, SHOP, storedIn } from '../../support/backup/histories.ts';
 import { S3_FAULTS, startS3Proxy } from '../../support/backup/s3-proxy.ts';

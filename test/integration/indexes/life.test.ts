@@ -62,9 +62,9 @@ async function filled(appends: number, ...parameters: Parameters<typeof openInde
   return node;
 }
 
-it('a lookup reads a few entries, and a restart reads only the tail again', async () => {
+it('a lookup reads a few entries, and a restart reads only the memtable again', async () => {
   const keyValue = new CountingKeyValue();
-  await filled(800, keyValue, { shape: { width: 32, tailEntries: 16, tailEvents: 16 } });
+  await filled(800, keyValue, { shape: { width: 32, memtableEntries: 16, memtableEvents: 16 } });
   const node = await open(keyValue);
   const cost = async (work: () => Promise<void>) => {
     keyValue.entries = 0;

@@ -12,14 +12,14 @@ import { keepDiscarded } from '../../../src/storage/files/directory/discarded-da
 import type { Archive } from '../../../src/transfer/backup/archive.ts';
 import { BackupError } from '../../../src/transfer/backup/backup-error.ts';
 import { createBackup } from '../../../src/transfer/backup/create-backup.ts';
-import { resolveMoment } from '../../../src/transfer/backup/moments.ts';
+import { resolveRestorePoint } from '../../../src/transfer/backup/restore-points.ts';
 import { openArchive } from '../../../src/transfer/backup/open-archive.ts';
 import { readArchive } from '../../../src/transfer/backup/read-archive.ts';
 import type { BackupTarget } from '../../../src/transfer/backup/target/target.ts';
-import { carryOutErasures } from '../../../src/transfer/backup/upkeep/erase-content.ts';
-import { mergeFiles } from '../../../src/transfer/backup/upkeep/merge-files.ts';
-import { pruneArchive } from '../../../src/transfer/backup/upkeep/prune-archive.ts';
-import { verifyArchive } from '../../../src/transfer/backup/upkeep/verify-archive.ts';
+import { carryOutErasures } from '../../../src/transfer/backup/maintenance/erase-content.ts';
+import { mergeFiles } from '../../../src/transfer/backup/maintenance/merge-files.ts';
+import { pruneArchive } from '../../../src/transfer/backup/maintenance/prune-archive.ts';
+import { verifyArchive } from '../../../src/transfer/backup/maintenance/verify-archive.ts';
 import { archived, dataIn, History, itemsOf, SECOND, SHOP, storedIn } from '../../support/backup/histories.ts';
 import { memoryTarget } from '../../support/backup/memory-target.ts';
 import type { TargetFiles } from '../../support/backup/memory-target.ts';
@@ -173,7 +173,7 @@ describe('an archive', () => {
   async function dataAt(files: TargetFiles, position: number): Promise<string[] | null> {
     try {
       const archive = await open(memoryTarget(files));
-      await resolveMoment(archive, { position });
+      await resolveRestorePoint(archive, { position });
       return dataIn(await itemsOf(readArchive(archive, position)));
     } catch (error) {
       expect(['BEYOND_END', 'INVALID_ARGUMENT']).toContain((error as BackupError).code);

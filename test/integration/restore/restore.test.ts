@@ -14,7 +14,7 @@ import { openCqlTarget } from '../../../src/transfer/copy/cql-target.ts';
 import { forkedAt } from '../../../src/transfer/own-events.ts';
 import { compareRecords } from '../../../src/transfer/restore/compare-records.ts';
 import { restoreStore } from '../../../src/transfer/restore/restore-store.ts';
-import type { RestoreReport, WantedMoment } from '../../../src/transfer/restore/restore-store.ts';
+import type { RestoreReport, WantedRestorePoint } from '../../../src/transfer/restore/restore-store.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { nth } from '../../support/nth.ts';
@@ -28,7 +28,7 @@ const SEED = Number(process.env['SEED'] ?? Date.now() % 1e9);
 function intoCql(
   { archive }: ArchivedStore,
   tables: CqlTables,
-  moment: WantedMoment,
+  moment: WantedRestorePoint,
   crash = Infinity,
 ): Promise<RestoreReport> {
   let count = 0;

@@ -118,7 +118,7 @@ export function wholeProfileOf(seed: number): WholeProfile {
       snapshotChunkBytes: pick(1, 400, 4_000, 1_000_000),
       reclaimBytesPerSecond: pick(0, 1_000, 100_000_000),
       erasureBytesMax: 1_000_000,
-      runShape: { width: 16, tailEntries: 64, tailEvents: Infinity },
+      runShape: { width: 16, memtableEntries: 64, memtableEvents: Infinity },
       reclaimCheckMillis: 1_000,
       reclaimEverythingMillis: 3_600_000,
       archiveTarget: null,

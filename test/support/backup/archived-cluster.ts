@@ -72,7 +72,7 @@ export class ArchivedCluster {
   );
   readonly target: string;
   /** `refuses`: every write fails. `hangs`: writes wait until the fault is over. */
-  fault: 'refuses' | 'hangs' | 'hangs-on-upkeep' | null = null;
+  fault: 'refuses' | 'hangs' | 'hangs-on-maintenance' | null = null;
   /** Whether an idle leader keeps replacing the end mark, as in a server. That disturbs faults. */
   notesQuietTime = false;
   /** What the target says about old versions. */
@@ -222,8 +222,8 @@ export class ArchivedCluster {
       oldVersions: () => Promise.resolve(this.oldVersions),
       write: async (path, bytes) => {
         this.writes += 1;
-        const isUpkeep = (parseRecordFile({ name: basename(path), bytes: 0 })?.generation ?? 0) > 0;
-        while (this.fault === 'hangs' || (isUpkeep && this.fault === 'hangs-on-upkeep'))
+        const isMaintenance = (parseRecordFile({ name: basename(path), bytes: 0 })?.generation ?? 0) > 0;
+        while (this.fault === 'hangs' || (isMaintenance && this.fault === 'hangs-on-maintenance'))
           await delay(systemClock, 5, target.signal);
         if (this.fault === 'refuses') throw new BackupError('UNAVAILABLE', `request ${this.writes} was refused`);
         await target.write(path, bytes);

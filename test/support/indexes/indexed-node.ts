@@ -15,7 +15,7 @@ import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { ANY, proposed, transaction } from '../events.ts';
 import { MemoryStore } from '../store/memory-store.ts';
 
-export const TINY_RUNS: RunShape = { width: 4, tailEntries: 12, tailEvents: 40 };
+export const TINY_RUNS: RunShape = { width: 4, memtableEntries: 12, memtableEvents: 40 };
 export const CUSTOMERS: IndexDefinition = { name: 'customers', source: 'data', paths: ['customer.id'], types: null };
 
 const { signal } = new AbortController();

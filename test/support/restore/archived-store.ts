@@ -21,7 +21,7 @@ import { openOrCreateArchive } from '../../../src/transfer/backup/open-archive.t
 import type { CopyPurpose, CopyTarget } from '../../../src/transfer/copy/ports.ts';
 import { ownEvent } from '../../../src/transfer/own-events.ts';
 import { restoreStore } from '../../../src/transfer/restore/restore-store.ts';
-import type { RestoreReport, WantedMoment } from '../../../src/transfer/restore/restore-store.ts';
+import type { RestoreReport, WantedRestorePoint } from '../../../src/transfer/restore/restore-store.ts';
 import { memoryTarget } from '../backup/memory-target.ts';
 import { ManualClock } from '../manual-clock.ts';
 import { MemoryStore } from '../store/memory-store.ts';
@@ -147,7 +147,7 @@ export interface Restored {
 
 export async function restoreInMemory(
   archive: Archive,
-  moment: WantedMoment,
+  moment: WantedRestorePoint,
   restore = restoreStore,
   keyValue = new MemoryKeyValue(),
 ): Promise<Restored> {

@@ -12,9 +12,9 @@ import { checkState } from '../../../src/storage/check/check-state.ts';
 import { eraseEvents } from '../../../src/record/erase-events.ts';
 import { joinGroup } from '../../../src/record/group.ts';
 import type { StoredAppend } from '../../../src/record/stored-append.ts';
-import { resolveMoment, restorableWindows } from '../../../src/transfer/backup/moments.ts';
-import { carryOutErasures } from '../../../src/transfer/backup/upkeep/erase-content.ts';
-import { pruneArchive } from '../../../src/transfer/backup/upkeep/prune-archive.ts';
+import { resolveRestorePoint, restorableWindows } from '../../../src/transfer/backup/restore-points.ts';
+import { carryOutErasures } from '../../../src/transfer/backup/maintenance/erase-content.ts';
+import { pruneArchive } from '../../../src/transfer/backup/maintenance/prune-archive.ts';
 import { extractStream } from '../../../src/transfer/restore/extract-stream.ts';
 import { ensure } from '../../simulation/virtual/violation.ts';
 import { SeededRandom } from '../seeded-random.ts';
@@ -79,7 +79,7 @@ export async function offeredBy({ archive }: ArchivedStore): Promise<readonly nu
   const offered = new Set<number>();
   for (const { from, to } of await restorableWindows(archive)) {
     for (let position = to; position >= Math.max(1, from); position -= 1) {
-      const moment = await resolveMoment(archive, { position }).catch((error: unknown) => {
+      const moment = await resolveRestorePoint(archive, { position }).catch((error: unknown) => {
         if (from > 0) throw error;
       });
       if (moment !== undefined) offered.add(moment.position);

@@ -133,7 +133,7 @@ export class ControlledStore implements Store {
   /** Set it to refuse appends of events. */
   fullDisk: StoreError<'DISK_FULL'> | null = null;
 
-  refuseAppend(_bytes: number, kind: 'events' | 'upkeep'): StoreError<'DISK_FULL'> | null {
+  refuseAppend(_bytes: number, kind: 'events' | 'maintenance'): StoreError<'DISK_FULL'> | null {
     return kind === 'events' ? this.fullDisk : null;
   }
 

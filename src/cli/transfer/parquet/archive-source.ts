@@ -11,7 +11,7 @@ import { recordsIn } from '../../../record/removed-records.ts';
 import { retentionsIn } from '../../../storage/state/retentions.ts';
 import type { Archive } from '../../../transfer/backup/archive.ts';
 import { Continuity } from '../../../transfer/backup/continuity.ts';
-import { currentAt, resolveMoment } from '../../../transfer/backup/moments.ts';
+import { currentAt, resolveRestorePoint } from '../../../transfer/backup/restore-points.ts';
 import { assertOneHistory } from '../../../transfer/backup/overlaps.ts';
 import { erasuresFrom, pendingErasures, recordsOfStreams, storedItems } from '../../../transfer/backup/read-archive.ts';
 import { detached } from './export-source.ts';
@@ -22,7 +22,7 @@ export async function archiveSource(
   archive: Archive,
   selects: (event: RecordedEvent) => boolean,
 ): Promise<ExportSource> {
-  const { position: end } = await resolveMoment(archive, null);
+  const { position: end } = await resolveRestorePoint(archive, null);
   await archive.retrying(() => assertOneHistory(archive, end));
   const { clusterId, lineage, ancestors } = archive.manifest;
   // An export that only adds events has asked for the removals first, and so reads no old files.

@@ -74,7 +74,7 @@ export async function exportParquet(
     });
   }
   const { withArchive } = await import('../../backup/archive-flags.ts');
-  const { shortfallOf } = await import('../../../transfer/backup/moments.ts');
+  const { shortfallOf } = await import('../../../transfer/backup/restore-points.ts');
   const { archiveSource } = await import('./archive-source.ts');
   await withArchive({ ...flags, from: flags.archive }, terminal, async (archive) => {
     for (const shortfall of shortfallOf(archive)) warningsTo(terminal)(shortfall);

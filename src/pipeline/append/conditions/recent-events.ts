@@ -156,8 +156,8 @@ export class RecentEvents {
   }
 }
 
-function addTo(index: Map<string, PlacedFacts[]>, word: string, facts: PlacedFacts): void {
-  const list = index.get(word);
-  if (list === undefined) index.set(word, [facts]);
+function addTo(index: Map<string, PlacedFacts[]>, term: string, facts: PlacedFacts): void {
+  const list = index.get(term);
+  if (list === undefined) index.set(term, [facts]);
   else list.push(facts);
 }

@@ -9,7 +9,7 @@ import type { KeyRange } from '../../state/keys.ts';
 import { currentItems } from '../../state/state-view.ts';
 import type { StateView } from '../../state/state-view.ts';
 import { addFacts } from '../../state/write-group.ts';
-import { isWordKey } from '../keys/layout.ts';
+import { isIndexTermKey } from '../keys/layout.ts';
 
 const EMPTY = new Uint8Array(0);
 
@@ -35,7 +35,7 @@ export class CheckedKeys extends OverlayKeyValue {
     const values = await super.getMany(keys);
     const view = this.#view;
     for (const [i, key] of keys.entries()) {
-      if (values[i] === null && view !== null && isWordKey(key) && !(await isNeeded(view, key))) values[i] = EMPTY;
+      if (values[i] === null && view !== null && isIndexTermKey(key) && !(await isNeeded(view, key))) values[i] = EMPTY;
     }
     return values;
   }

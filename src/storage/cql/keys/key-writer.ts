@@ -12,7 +12,7 @@ import type { KeyRange } from '../../state/keys.ts';
 import { decodeHead } from '../../state/values.ts';
 import type { RowChange } from '../state-table.ts';
 import { IdTreeWriter } from './id-tree-writer.ts';
-import { idTreeOf, isIdKey, isWordKey, partsOf, placeOf, rowsOf, wordTreeOf } from './layout.ts';
+import { idTreeOf, isIdKey, isIndexTermKey, partsOf, placeOf, rowsOf, indexTermTreeOf } from './layout.ts';
 import { childFor, childrenIn, linkTo, placesInTree } from './spill-tree.ts';
 import type { AskedTable, TreeRow } from './spill-tree.ts';
 import { writeRows } from './write-rows.ts';
@@ -53,7 +53,7 @@ export class KeyWriter {
     for (const { key, value } of entries) {
       const { part, row } = placeOf(key, layout);
       const child =
-        isWordKey(key) && this.#spills(key, part) ? childFor({ node: wordTreeOf(part, layout), row }) : null;
+        isIndexTermKey(key) && this.#spills(key, part) ? childFor({ node: indexTermTreeOf(part, layout), row }) : null;
       rows.push({ part: child?.part ?? part, row, value });
       if (child !== null) links.set(keyText(child.part), linkTo(child));
       if (layout.schema === 2 || !isIdKey(key)) continue;
@@ -73,9 +73,9 @@ export class KeyWriter {
       if (layout.schema === 2) return [];
       if (isIdKey(key)) return [{ node: idTreeOf(key), row: key.subarray(1) }];
       const { part, row } = placeOf(key, layout);
-      return isWordKey(key) ? [{ node: wordTreeOf(part, layout), row }] : [];
+      return isIndexTermKey(key) ? [{ node: indexTermTreeOf(part, layout), row }] : [];
     });
-    const plain = keys.filter((key) => layout.schema === 2 || !isWordKey(key)).map((key) => placeOf(key, layout));
+    const plain = keys.filter((key) => layout.schema === 2 || !isIndexTermKey(key)).map((key) => placeOf(key, layout));
     const places = [...plain, ...(await placesInTree(this.#asked, inTrees))];
     await writeRows(
       this.#asked,
@@ -89,7 +89,9 @@ export class KeyWriter {
     const { table, ask } = this.#asked;
     const rows = rowsOf(range);
     for (const root of partsOf(range, table.layout)) {
-      const children = isWordKey(range.gte) ? await childrenIn(this.#asked, wordTreeOf(root, table.layout), rows) : [];
+      const children = isIndexTermKey(range.gte)
+        ? await childrenIn(this.#asked, indexTermTreeOf(root, table.layout), rows)
+        : [];
       // A root would otherwise collect the tombstones of all its children.
       const isSpared =
         children.length > 0 && (await ask(() => table.scan({ part: root, ...rows }, ANY_ROW))).length === 0;

@@ -41,7 +41,7 @@ export function isIdKey(key: Uint8Array): boolean {
 }
 
 /** Returns whether the key says that a page has a type or a tag. */
-export function isWordKey(key: Uint8Array): boolean {
+export function isIndexTermKey(key: Uint8Array): boolean {
   return key[0] === keyKinds.type || key[0] === keyKinds.tag;
 }
 
@@ -93,7 +93,7 @@ export function idTreeOf(key: Uint8Array): TreeNode {
 /**
  * Returns the root of the tree in this partition of a type or tag. A child has 65,536 positions.
  */
-export function wordTreeOf(part: Uint8Array, layout: Layout): TreeNode {
+export function indexTermTreeOf(part: Uint8Array, layout: Layout): TreeNode {
   return { part, prefix: Uint8Array.of(0, ...part.subarray(-4)), levels: layout.schema === 3 ? 1 : 0 };
 }
 

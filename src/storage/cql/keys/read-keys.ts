@@ -6,8 +6,8 @@ import type { KeyValueEntry } from '../../key-value/key-value.ts';
 import { keyAfter, keyKinds } from '../../state/keys.ts';
 import type { KeyRange } from '../../state/keys.ts';
 import type { FoundRow, PartRange, PartScan, RowPlace } from '../state-table.ts';
-import { idTreeOf, impliedLength, isIdKey, isWordKey, partsOf, placeOf } from './layout.ts';
-import { rowsOf, shardsOf, wordTreeOf } from './layout.ts';
+import { idTreeOf, impliedLength, isIdKey, isIndexTermKey, partsOf, placeOf } from './layout.ts';
+import { rowsOf, shardsOf, indexTermTreeOf } from './layout.ts';
 import { mergeParts } from './merge-parts.ts';
 import { childFor, scanTree } from './spill-tree.ts';
 import type { AskedTable } from './spill-tree.ts';
@@ -33,7 +33,7 @@ export async function getKeys(
   const indexes = keys.map((key) => {
     if (key[0] === keyKinds.meta) return null;
     const { part, row } = placeOf(key, table.layout);
-    const child = isWordKey(key) ? childFor({ node: wordTreeOf(part, table.layout), row }) : null;
+    const child = isIndexTermKey(key) ? childFor({ node: indexTermTreeOf(part, table.layout), row }) : null;
     const first = places.push({ part, row }) - 1;
     return [first, child === null ? first : places.push({ part: child.part, row }) - 1] as const;
   });
@@ -65,12 +65,14 @@ async function scanRows(asked: AskedTable, range: KeyRange, options: PartScan): 
   const parts = partsOf(range, table.layout, options.reverse);
   for (let empty = 0; found.length < options.limit;) {
     // Skipped and forgotten revisions leave long runs of empty partitions.
-    const length = empty < EMPTY_PARTS_AT_ONCE || isWordKey(gte) ? 1 : EMPTY_PARTS_AT_ONCE;
+    const length = empty < EMPTY_PARTS_AT_ONCE || isIndexTermKey(gte) ? 1 : EMPTY_PARTS_AT_ONCE;
     const next = Array.from({ length }, () => parts.next()).flatMap((part) => (part.done === true ? [] : [part.value]));
     if (next.length === 0) break;
     const some = { ...options, limit: options.limit - found.length };
     const scans = next.map((part) =>
-      isWordKey(gte) ? scanTree(asked, wordTreeOf(part, table.layout), rows, some) : scan({ part, ...rows }, some),
+      isIndexTermKey(gte)
+        ? scanTree(asked, indexTermTreeOf(part, table.layout), rows, some)
+        : scan({ part, ...rows }, some),
     );
     const more = (await Promise.all(scans)).flat().slice(0, some.limit);
     found = found.concat(more);

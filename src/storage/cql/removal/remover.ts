@@ -48,7 +48,7 @@ const RETRY_CHECKS = { failure: 5, damage: 60 };
  * Other servers see only the stored runs of an index, and scan the newer events. So the leader
  * flushes its memtable early.
  */
-const SHORT_TAIL: RunShape = { ...RUN_SHAPE, tailEvents: 1024 };
+const SMALL_MEMTABLE: RunShape = { ...RUN_SHAPE, memtableEvents: 1024 };
 
 /** See `ReclaimerParts`. */
 export interface RemovalSettings {
@@ -88,7 +88,7 @@ export class Remover {
     const {
       bytesPerSecond = DEFAULT_RECLAIM_RATE,
       archiveTarget = null,
-      runShape = SHORT_TAIL,
+      runShape = SMALL_MEMTABLE,
       ...times
     } = parts.removal;
     this.#parts = parts;

@@ -9,7 +9,7 @@
 import type { HardState } from '../../../raft/messages.ts';
 import { EMPTY_CONF_STATE, EMPTY_HARD_STATE, NO_DATA } from '../../../raft/messages.ts';
 import { EntryIndex } from './entry-index.ts';
-import type { Checkpoint, LogBase, RaftPayload } from './payload-codec.ts';
+import type { LogCheckpoint, LogBase, RaftPayload } from './payload-codec.ts';
 import { ENTRY_HEAD_BYTES } from './payload-codec.ts';
 
 /** The base of a log that begins with entry 1. */
@@ -35,7 +35,7 @@ export class LogReplay {
     return this.#base;
   }
 
-  get checkpoint(): Checkpoint {
+  get checkpoint(): LogCheckpoint {
     return { hardState: this.#hardState, base: this.#base, lastIndex: this.index.last };
   }
 
@@ -108,7 +108,7 @@ export class LogReplay {
   }
 
   /** Starts from the first remaining segment. Entries in removed segments have no place. */
-  #start({ hardState, base, lastIndex }: Checkpoint): string | null {
+  #start({ hardState, base, lastIndex }: LogCheckpoint): string | null {
     if (lastIndex < base.index) return `the last index ${lastIndex} is below the base ${base.index}`;
     this.index.reset(base.index, base.term);
     for (let i = base.index; i < lastIndex; i++) this.index.append(base.term, 0);
@@ -117,7 +117,7 @@ export class LogReplay {
     return null;
   }
 
-  #compare(found: Checkpoint): string | null {
+  #compare(found: LogCheckpoint): string | null {
     const { hardState, base, lastIndex } = this.checkpoint;
     const same =
       found.lastIndex === lastIndex &&

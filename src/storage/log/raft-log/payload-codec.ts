@@ -31,7 +31,7 @@ export interface LogBase {
 }
 
 /** Everything that a reader must know about the frames before a segment. */
-export interface Checkpoint {
+export interface LogCheckpoint {
   readonly hardState: HardState;
   readonly base: LogBase;
   /** Index of the last entry; `base.index` if there is none. */
@@ -43,7 +43,7 @@ export type RaftPayload =
   | { readonly kind: 'entry'; readonly entry: Entry }
   | { readonly kind: 'hardState'; readonly hardState: HardState }
   | { readonly kind: 'base'; readonly base: LogBase }
-  | { readonly kind: 'checkpoint'; readonly checkpoint: Checkpoint };
+  | { readonly kind: 'checkpoint'; readonly checkpoint: LogCheckpoint };
 
 /** Bytes before an entry's data. */
 export const ENTRY_HEAD_BYTES = 18;
@@ -81,7 +81,7 @@ export function encodeBase(base: LogBase): PayloadParts {
 }
 
 /** Encodes the checkpoint as one part. Only the first payload of a segment may be a checkpoint. */
-export function encodeCheckpoint(checkpoint: Checkpoint): PayloadParts {
+export function encodeCheckpoint(checkpoint: LogCheckpoint): PayloadParts {
   const writer = new ByteWriter(1 + HARD_STATE_BYTES + 8 + 1 + baseBytes(checkpoint.base));
   writer.uint8(KIND.checkpoint);
   writeHardState(writer, checkpoint.hardState);

@@ -22,11 +22,11 @@ import type { StoredAppend } from '../../../record/stored-append.ts';
 import type { Erasures } from '../erasures.ts';
 import type { FoundStream } from '../state-view.ts';
 import { Ring } from './ring.ts';
-import { Marks, Offsets } from './tables.ts';
-import { WordEnds } from './word-ends.ts';
+import { RecentKeys, Offsets } from './tables.ts';
+import { LastPositionByTerm } from './last-position-by-term.ts';
 
 /** The bytes of cache capacity for each slot of each hash table. */
-const BYTES_PER = { record: 256, page: 1024, list: 4096, mark: 2048, word: 4096 };
+const BYTES_PER = { record: 256, page: 1024, list: 4096, admission: 2048, term: 4096 };
 /** A record is found by its first revision, and by those that are multiples of this. */
 const STRIDE = 16;
 /**
@@ -41,8 +41,8 @@ const LIST = -2;
 const POSITION_BYTES = 8;
 
 /** What one read may add to the cache. */
-export interface Allowance {
-  readonly stamp: number;
+export interface FillBudget {
+  readonly epoch: number;
   /** If it is false, the read gets only free memory. */
   readonly mayEvict: boolean;
   bytes: number;
@@ -65,11 +65,11 @@ export class EventCache implements CacheCounts {
   readonly #records: Offsets;
   readonly #pages: Offsets;
   readonly #lists: Offsets;
-  readonly #wordEnds: WordEnds;
+  readonly #lastPositions: LastPositionByTerm;
   /** This number is part of the key of each list, so raising it invalidates all lists. */
   #listsVersion = 0;
   /** The admission filter: the recent misses, and the streams whose new appends are cached. */
-  readonly #wanted: Marks;
+  readonly #admission: RecentKeys;
 
   /** The cache must be the only user of the budget. `end` is the number of events so far. */
   constructor(budget: ByteBudget, erasures: Erasures, end: number) {
@@ -77,51 +77,55 @@ export class EventCache implements CacheCounts {
     this.#erasures = erasures;
     this.#records = new Offsets(budget.limit / BYTES_PER.record);
     this.#pages = new Offsets(budget.limit / BYTES_PER.page);
-    this.#wanted = new Marks(budget.limit / BYTES_PER.mark);
+    this.#admission = new RecentKeys(budget.limit / BYTES_PER.admission);
     this.#lists = new Offsets(budget.limit / BYTES_PER.list);
-    this.#wordEnds = new WordEnds(budget.limit / BYTES_PER.word, end);
-    for (const { bytes } of [this.#records, this.#pages, this.#lists, this.#wanted, this.#wordEnds])
+    this.#lastPositions = new LastPositionByTerm(budget.limit / BYTES_PER.term, end);
+    for (const { bytes } of [this.#records, this.#pages, this.#lists, this.#admission, this.#lastPositions])
       budget.charge(bytes);
     this.#ring = new Ring(Math.max(0, budget.limit - budget.used));
   }
 
   /** Returns the fill budget of a read. Call it before the read fetches anything. */
-  allowance(mayEvict: boolean): Allowance {
-    return { stamp: this.#erasures.through, mayEvict, bytes: this.#budget.limit * READ_PART };
+  fillBudget(mayEvict: boolean): FillBudget {
+    return { epoch: this.#erasures.through, mayEvict, bytes: this.#budget.limit * READ_PART };
   }
 
   /**
    * Returns the cached items that have revisions from `first` to `last`, oldest first. It stops
    * once they exceed `bytesMax`.
    */
-  items(allowance: Allowance, stream: FoundStream, first: number, last: number, bytesMax: number): StreamItem[] {
+  items(fillBudget: FillBudget, stream: FoundStream, first: number, last: number, bytesMax: number): StreamItem[] {
     const { streamId } = stream;
     const { streamNumber } = stream.head;
-    const cleanFrom = this.#erasures.cleanFrom(streamId);
+    const oldestValidEpoch = this.#erasures.oldestValidEpoch(streamId);
     const found: StreamItem[] = [];
     let revision = first;
     while (revision % STRIDE !== 0 && this.#records.find(streamNumber, revision) === -1) revision -= 1;
     for (let bytes = 0; revision <= last && bytes <= bytesMax;) {
-      const item = this.#item(allowance, streamId, streamNumber, revision, cleanFrom);
+      const item = this.#item(fillBudget, streamId, streamNumber, revision, oldestValidEpoch);
       revision = item === null ? revision + 1 : item.firstRevision + item.count;
       if (item === null || revision <= first) continue;
       found.push(item);
       bytes += item.bytes.length;
     }
-    if (found.length > 0) this.#wanted.mark(streamNumber, followedKey(last + 1));
+    if (found.length > 0) this.#admission.add(streamNumber, followedKey(last + 1));
     return found;
   }
 
   /** Returns the copies that `select` makes of a page's records, or null if it is not cached. */
-  select(allowance: Allowance, position: number, select: (page: Uint8Array) => StoredRecord[]): StoredRecord[] | null {
+  select(
+    fillBudget: FillBudget,
+    position: number,
+    select: (page: Uint8Array) => StoredRecord[],
+  ): StoredRecord[] | null {
     const slot = this.#pages.find(PAGE, position);
     const page = slot === -1 ? null : this.#ring.get(this.#pages.offset(slot));
     if (page === null || !isPageAt(page, position)) return null;
-    const stamp = this.#pages.stamp(slot);
+    const epoch = this.#pages.epoch(slot);
     const records = select(page);
-    const isStale = ({ streamId }: StoredRecord): boolean => stamp < this.#erasures.cleanFrom(streamId);
-    if (stamp < this.#erasures.through && records.some(isStale)) return null;
-    if (this.#renews(allowance, this.#pages.offset(slot), page)) this.#addPage(position, copyOf(page), stamp);
+    const isStale = ({ streamId }: StoredRecord): boolean => epoch < this.#erasures.oldestValidEpoch(streamId);
+    if (epoch < this.#erasures.through && records.some(isStale)) return null;
+    if (this.#renews(fillBudget, this.#pages.offset(slot), page)) this.#addPage(position, copyOf(page), epoch);
     return records;
   }
 
@@ -129,48 +133,48 @@ export class EventCache implements CacheCounts {
    * Offers a page that a read has fetched, either for `items` or as a whole. A cache with free
    * memory admits any page. A full cache admits only what the read needed, at its second miss.
    */
-  offer(allowance: Allowance, position: number, page: Uint8Array, items?: readonly StreamItem[]): void {
-    if (!this.#allows(allowance)) return;
+  offer(fillBudget: FillBudget, position: number, page: Uint8Array, items?: readonly StreamItem[]): void {
+    if (!this.#allows(fillBudget)) return;
     const { isFull } = this.#ring;
     const isWhole =
       items === undefined
-        ? !isFull || this.#wanted.mark(PAGE, position)
+        ? !isFull || this.#admission.add(PAGE, position)
         : !isFull && this.#pages.find(PAGE, position) === -1;
     if (isWhole && isPageAt(page, position)) {
-      allowance.bytes -= page.length;
-      this.#addPage(position, page, allowance.stamp);
+      fillBudget.bytes -= page.length;
+      this.#addPage(position, page, fillBudget.epoch);
       return;
     }
     for (const { streamNumber, firstRevision, bytes } of items ?? []) {
-      if (isFull && !this.#wanted.mark(streamNumber, firstRevision)) continue;
-      allowance.bytes -= bytes.length;
-      this.#addItem(bytes, allowance.stamp);
+      if (isFull && !this.#admission.add(streamNumber, firstRevision)) continue;
+      fillBudget.bytes -= bytes.length;
+      this.#addItem(bytes, fillBudget.epoch);
     }
   }
 
   /**
-   * Returns the list that begins at this key of the word's index, unless a later event may have the
-   * word. The list may name pages that no longer have it.
+   * Returns the list that begins at this key of the term's index, unless a later event may have the
+   * term. The list may name pages that no longer have it.
    */
-  list(allowance: Allowance, word: string, key: Uint8Array): PageList | null {
-    const wordEnd = this.#wordEnds.of(word);
+  list(fillBudget: FillBudget, term: string, key: Uint8Array): PageList | null {
+    const termEnd = this.#lastPositions.of(term);
     const slot = this.#lists.find(this.#listsVersion, checksum(key));
-    if (slot === -1 || this.#lists.stamp(slot) < wordEnd) return null;
-    const [offset, end] = [this.#lists.offset(slot), this.#lists.stamp(slot)];
+    if (slot === -1 || this.#lists.epoch(slot) < termEnd) return null;
+    const [offset, end] = [this.#lists.offset(slot), this.#lists.epoch(slot)];
     const entry = this.#ring.get(offset);
     if (entry === null || Buffer.compare(entry.subarray(0, key.length), key) !== 0) return null;
     const positions: number[] = [];
     for (let at = key.length; at < entry.length; at += POSITION_BYTES) positions.push(readU64(entry, at));
-    if (this.#renews(allowance, offset, entry)) this.#addList(key, copyOf(entry), end);
+    if (this.#renews(fillBudget, offset, entry)) this.#addList(key, copyOf(entry), end);
     return { positions, end: end === Infinity ? null : end };
   }
 
   /** Offers a list, like {@link offer}. */
-  offerList(allowance: Allowance, key: Uint8Array, { positions, end }: PageList): void {
-    if (!this.#allows(allowance) || (this.#ring.isFull && !this.#wanted.mark(LIST, checksum(key)))) return;
+  offerList(fillBudget: FillBudget, key: Uint8Array, { positions, end }: PageList): void {
+    if (!this.#allows(fillBudget) || (this.#ring.isFull && !this.#admission.add(LIST, checksum(key)))) return;
     const entry = Buffer.concat([key], key.length + POSITION_BYTES * positions.length);
     for (const [i, position] of positions.entries()) writeU64(entry, key.length + POSITION_BYTES * i, position);
-    allowance.bytes -= entry.length;
+    fillBudget.bytes -= entry.length;
     this.#addList(key, entry, end ?? Infinity);
   }
 
@@ -181,9 +185,9 @@ export class EventCache implements CacheCounts {
 
   /** Follows a write of the state. It adds the appends of streams that are being read. */
   take(appends: readonly StoredAppend[]): void {
-    this.#wordEnds.take(appends);
+    this.#lastPositions.take(appends);
     for (const { streamNumber, firstRevision, bytes } of appends) {
-      if (bytes.length > INLINE_PAGE_BYTES || !this.#wanted.has(streamNumber, followedKey(firstRevision))) continue;
+      if (bytes.length > INLINE_PAGE_BYTES || !this.#admission.has(streamNumber, followedKey(firstRevision))) continue;
       this.#addItem(bytes, this.#erasures.through);
     }
   }
@@ -192,41 +196,41 @@ export class EventCache implements CacheCounts {
    * Returns whether to copy a hit to the front of the ring before it is overwritten. The copy is
    * charged to the fill budget.
    */
-  #renews(allowance: Allowance, offset: number, entry: Uint8Array): boolean {
-    if (!this.#ring.isOld(offset) || !this.#allows(allowance)) return false;
-    allowance.bytes -= entry.length;
+  #renews(fillBudget: FillBudget, offset: number, entry: Uint8Array): boolean {
+    if (!this.#ring.isOld(offset) || !this.#allows(fillBudget)) return false;
+    fillBudget.bytes -= entry.length;
     return true;
   }
 
-  #allows({ bytes, mayEvict }: Allowance): boolean {
+  #allows({ bytes, mayEvict }: FillBudget): boolean {
     return bytes > 0 && (mayEvict || !this.#ring.isFull);
   }
 
   #item(
-    allowance: Allowance,
+    fillBudget: FillBudget,
     streamId: string,
     streamNumber: number,
     revision: number,
-    cleanFrom: number,
+    oldestValidEpoch: number,
   ): StreamItem | null {
     const slot = this.#records.find(streamNumber, revision);
-    if (slot === -1 || this.#records.stamp(slot) < cleanFrom) return null;
+    if (slot === -1 || this.#records.epoch(slot) < oldestValidEpoch) return null;
     const offset = this.#records.offset(slot);
     const bytes = this.#ring.get(offset);
     if (bytes === null) return null;
     const item = decodeItem(copyOf(bytes), streamId);
     if (item instanceof RemovedRange || item.streamNumber !== streamNumber) return null;
     if (revision < item.firstRevision || revision >= item.firstRevision + item.count) return null;
-    if (this.#renews(allowance, offset, bytes)) this.#addItem(item.bytes, this.#records.stamp(slot));
+    if (this.#renews(fillBudget, offset, bytes)) this.#addItem(item.bytes, this.#records.epoch(slot));
     return item;
   }
 
-  #addPage(position: number, page: Uint8Array, stamp: number): void {
+  #addPage(position: number, page: Uint8Array, epoch: number): void {
     const offset = this.#add(page);
     if (offset === null) return;
-    this.#pages.set(PAGE, position, offset, stamp);
+    this.#pages.set(PAGE, position, offset, epoch);
     for (let at = RECORD_LENGTH_SIZE; at < page.length;) {
-      this.#register(page, at, offset + at, stamp);
+      this.#register(page, at, offset + at, epoch);
       at += readU32(page, at - RECORD_LENGTH_SIZE) + RECORD_LENGTH_SIZE;
     }
   }
@@ -236,9 +240,9 @@ export class EventCache implements CacheCounts {
     if (offset !== null) this.#lists.set(this.#listsVersion, checksum(key), offset, end);
   }
 
-  #addItem(bytes: Uint8Array, stamp: number): void {
+  #addItem(bytes: Uint8Array, epoch: number): void {
     const offset = this.#add(bytes);
-    if (offset !== null) this.#register(bytes, 0, offset, stamp);
+    if (offset !== null) this.#register(bytes, 0, offset, epoch);
   }
 
   #add(bytes: Uint8Array): number | null {
@@ -249,12 +253,12 @@ export class EventCache implements CacheCounts {
   }
 
   /** Lets reads of its stream find the item that begins at `at`. */
-  #register(bytes: Uint8Array, at: number, offset: number, stamp: number): void {
+  #register(bytes: Uint8Array, at: number, offset: number, epoch: number): void {
     const part = streamPartAt(bytes, at);
     if (part === null) return;
     const end = part.firstRevision + part.count;
     for (let revision = part.firstRevision; revision < end; revision += STRIDE - (revision % STRIDE)) {
-      this.#records.set(part.streamNumber, revision, offset, stamp);
+      this.#records.set(part.streamNumber, revision, offset, epoch);
     }
   }
 }

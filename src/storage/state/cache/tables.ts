@@ -11,7 +11,7 @@ const NEIGHBOURS = 32;
 const hash = { high: 0, low: 0 };
 
 /** An approximate set of recently added keys. A full bucket forgets its oldest key. */
-export class Marks {
+export class RecentKeys {
   readonly #fingerprints: Int32Array;
 
   constructor(size: number) {
@@ -27,7 +27,7 @@ export class Marks {
   }
 
   /** Adds the key, and returns whether it was there before. */
-  mark(a: number, b: number): boolean {
+  add(a: number, b: number): boolean {
     const first = this.#firstSlot(a, b);
     if (findHashed(this.#fingerprints, first) !== -1) return true;
     this.#fingerprints.copyWithin(first + 1, first, first + BUCKET_SLOTS - 1);
@@ -69,16 +69,16 @@ export class Offsets {
     return this.#values[2 * slot] ?? 0;
   }
 
-  stamp(slot: number): number {
+  epoch(slot: number): number {
     return this.#values[2 * slot + 1] ?? 0;
   }
 
-  set(a: number, b: number, offset: number, stamp: number): void {
+  set(a: number, b: number, offset: number, epoch: number): void {
     const found = this.find(a, b);
     const slot = found === -1 ? this.#oldestFrom(this.#firstSlot(a, b)) : found;
     this.#fingerprints[slot] = hash.low | 1;
     this.#values[2 * slot] = offset;
-    this.#values[2 * slot + 1] = stamp;
+    this.#values[2 * slot + 1] = epoch;
   }
 
   /** Consecutive keys have consecutive buckets, which the processor fetches ahead. */

@@ -7,7 +7,7 @@ import type { KeyValueReader } from '../../key-value/key-value.ts';
 import { streamIndexKey } from '../keys.ts';
 import { COUNT_AT, PACK_ENTRIES_MAX, PLACE_BYTES, STREAM_PREFIX_BYTES } from '../stream-runs/pack.ts';
 import { decodePlace } from '../values.ts';
-import type { RecordPlace } from '../values.ts';
+import type { RecordLocation } from '../values.ts';
 
 /**
  * Up to this many revisions are fetched by gets, which share a multi-get and cost less than a scan.
@@ -22,7 +22,7 @@ export async function findPlaces(
   reader: KeyValueReader,
   streamNumber: number,
   revisions: readonly number[],
-): Promise<readonly RecordPlace[] | null> {
+): Promise<readonly RecordLocation[] | null> {
   const keyOf = (revision: number): Uint8Array => streamIndexKey(streamNumber, revision);
   const places = new Places(revisions);
   const end = (revisions.at(-1) ?? 0) + 1;
@@ -44,7 +44,7 @@ export async function findPlaces(
 
 /** Collects the places of the wanted revisions from ascending packs, which may overlap. */
 class Places {
-  readonly found: RecordPlace[] = [];
+  readonly found: RecordLocation[] = [];
   readonly #wanted: readonly number[];
   #done = 0;
 

@@ -10,14 +10,14 @@ import { fitsIntoLoad, isShortQuery, LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../
 import type { ReadDirection } from '../../../ports/store-reads.ts';
 import { hashText } from '../../../record/event-id-hash.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
-import type { Marks } from '../cache/tables.ts';
+import type { RecentKeys } from '../cache/tables.ts';
 import { typeKey } from '../keys.ts';
 import { IndexSource, rankOf, UnionSource } from '../read/page-source.ts';
 import type { PageSource } from '../read/page-source.ts';
 import { tagSource } from '../read/tag-source.ts';
 import type { StateView } from '../state-view.ts';
 import type { RecordLoader } from './load-records.ts';
-import { QuerySieve } from './query-sieve.ts';
+import { QueryPrefilter } from './query-prefilter.ts';
 
 const PAGES_MAX = LOAD_EVENTS_MAX;
 /** Fetching up to this many pages costs less than scanning another index. */
@@ -27,7 +27,7 @@ export interface QueryParts {
   readonly view: StateView;
   readonly loader: RecordLoader;
   /** The tags and types that had too many pages for an earlier load. */
-  readonly frequent: Marks;
+  readonly frequent: RecentKeys;
 }
 
 /** The positions first <= position <= last. */
@@ -52,7 +52,7 @@ export async function loadQuery(
   if (!lists.every((list) => list !== null)) return null;
   const positions = [...new Set(lists.flat())].sort((a, b) => a - b);
   if (positions.length > PAGES_MAX) return null;
-  const records = await loader.ofPages(positions, new QuerySieve(query), LOAD_BYTES_MAX);
+  const records = await loader.ofPages(positions, new QueryPrefilter(query), LOAD_BYTES_MAX);
   if (records === null) return null;
   const compiled = new CompiledQuery(query);
   const found = records.filter(
@@ -84,7 +84,7 @@ async function pagesOfItem(
   for (const { source, hash, isFrequent } of terms.sort((a, b) => Number(a.isFrequent) - Number(b.isFrequent))) {
     if (pages !== null && (isFrequent || pages.length <= FEW_PAGES)) break;
     const listed = await listPages(source, direction, span);
-    if (listed === null) frequent.mark(hash.high, hash.low);
+    if (listed === null) frequent.add(hash.high, hash.low);
     else pages = listed.filter((position) => pages?.includes(position) !== false);
   }
   return pages;

@@ -10,13 +10,13 @@ import type { StoredRecord } from '../../../record/record.ts';
 import { RemovedRange } from '../../../record/removed-records.ts';
 import type { PageItem, StreamItem } from '../../../record/removed-records.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
-import type { Allowance, EventCache, PageList } from '../cache/event-cache.ts';
+import type { FillBudget, EventCache, PageList } from '../cache/event-cache.ts';
 import { pageKey, positionOfKey } from '../keys.ts';
 import { itemsAt } from '../state-view.ts';
 import type { FoundStream } from '../state-view.ts';
-import type { RecordPlace } from '../values.ts';
+import type { RecordLocation } from '../values.ts';
 import { findPlaces, LOW_REVISIONS } from './find-places.ts';
-import type { QuerySieve } from './query-sieve.ts';
+import type { QueryPrefilter } from './query-prefilter.ts';
 
 /** The revisions first <= revision <= last of a stream. The range is never empty. */
 export interface Revisions {
@@ -31,7 +31,7 @@ const RECORDS_AT_ONCE = 128;
 export class RecordLoader {
   readonly #reader: KeyValueReader;
   readonly #cache: EventCache | null;
-  readonly #allowance: Allowance;
+  readonly #fillBudget: FillBudget;
 
   /**
    * Set `mayEvict` to false for a read in the middle of a stream or query. Such a read is likely
@@ -41,7 +41,7 @@ export class RecordLoader {
   constructor(reader: KeyValueReader, cache: EventCache | null, mayEvict = true) {
     this.#reader = reader;
     this.#cache = cache;
-    this.#allowance = cache?.allowance(mayEvict) ?? { stamp: 0, mayEvict, bytes: 0 };
+    this.#fillBudget = cache?.fillBudget(mayEvict) ?? { epoch: 0, mayEvict, bytes: 0 };
   }
 
   /** Adds to the metrics of the cache. A read calls it for what it fetches without the loader. */
@@ -54,7 +54,7 @@ export class RecordLoader {
   /** Returns the items with these revisions, oldest first. Returns null beyond `bytesMax`. */
   async ofStream(stream: FoundStream, wanted: Revisions, bytesMax: number): Promise<StreamItem[] | null> {
     const { streamNumber, lastRevision } = stream.head;
-    const items = this.#cache?.items(this.#allowance, stream, wanted.first, wanted.last, bytesMax) ?? [];
+    const items = this.#cache?.items(this.#fillBudget, stream, wanted.first, wanted.last, bytesMax) ?? [];
     if (bytesOf(items) > bytesMax) return null;
     const missing = missingIn(items, wanted);
     const hits = items.length;
@@ -79,16 +79,18 @@ export class RecordLoader {
     return isWhole(items, wanted) ? items : null;
   }
 
-  /** Returns what the sieve selects from the pages, in their order, or null beyond `bytesMax`. */
+  /**
+   * Returns what the prefilter selects from the pages, in their order, or null beyond `bytesMax`.
+   */
   async ofPages(
     positions: readonly number[],
-    sieve: Pick<QuerySieve, 'select'>,
+    prefilter: Pick<QueryPrefilter, 'select'>,
     bytesMax = Infinity,
   ): Promise<StoredRecord[] | null> {
     let bytes = 0;
     const cached: (StoredRecord[] | null)[] = [];
     for (const position of positions) {
-      const selected = this.#cache?.select(this.#allowance, position, sieve.select) ?? null;
+      const selected = this.#cache?.select(this.#fillBudget, position, prefilter.select) ?? null;
       cached.push(selected);
       bytes += bytesOf(selected ?? []);
       if (bytes > bytesMax) return null;
@@ -102,10 +104,10 @@ export class RecordLoader {
       if (selected === null) {
         const page = pages.pop() ?? null;
         if (page === null || page.length === 0 || !isPageAt(page, position)) return null;
-        selected = sieve.select(page);
+        selected = prefilter.select(page);
         bytes += bytesOf(selected);
         if (bytes > bytesMax) return null;
-        this.#cache?.offer(this.#allowance, position, page);
+        this.#cache?.offer(this.#fillBudget, position, page);
       }
       for (const record of selected) records.push(record);
     }
@@ -114,15 +116,19 @@ export class RecordLoader {
   }
 
   /** See `IndexView`. */
-  readonly cachedList = async (word: string, key: Uint8Array, scan: () => Promise<PageList>): Promise<PageList> => {
-    const cached = this.#cache?.list(this.#allowance, word, key) ?? null;
+  readonly cachedList = async (term: string, key: Uint8Array, scan: () => Promise<PageList>): Promise<PageList> => {
+    const cached = this.#cache?.list(this.#fillBudget, term, key) ?? null;
     if (cached !== null) return cached;
     const list = await scan();
-    this.#cache?.offerList(this.#allowance, key, list);
+    this.#cache?.offerList(this.#fillBudget, key, list);
     return list;
   };
 
-  async #fetch(streamNumber: number, places: readonly RecordPlace[], bytesMax: number): Promise<StreamItem[] | null> {
+  async #fetch(
+    streamNumber: number,
+    places: readonly RecordLocation[],
+    bytesMax: number,
+  ): Promise<StreamItem[] | null> {
     const positions = places.map(({ pagePosition }) => pagePosition).filter((one, i, all) => one !== all[i - 1]);
     const pages = await this.#reader.getMany(positions.map(pageKey));
     const items: StreamItem[] = [];
@@ -141,7 +147,7 @@ export class RecordLoader {
     // An oversized result is not offered to the cache, which would mistake the next fetch for
     // reuse.
     if (bytesOf(items) > bytesMax) return null;
-    for (const offer of offers) this.#cache?.offer(this.#allowance, ...offer);
+    for (const offer of offers) this.#cache?.offer(this.#fillBudget, ...offer);
     return items;
   }
 
@@ -153,7 +159,7 @@ export class RecordLoader {
     const position = positionOfKey(page.key);
     const item = itemsAt(position, page.value).find((one) => one.firstPosition + one.count === head.lastPosition + 1);
     if (!isOfStream(item, head.streamNumber)) return null;
-    this.#cache?.offer(this.#allowance, position, page.value, [item]);
+    this.#cache?.offer(this.#fillBudget, position, page.value, [item]);
     this.count(0, 1);
     return [item];
   }

@@ -34,7 +34,7 @@ import { recordsIn, RemovedRange } from '../../../record/removed-records.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import { EventCache } from '../cache/event-cache.ts';
-import { Marks } from '../cache/tables.ts';
+import { RecentKeys } from '../cache/tables.ts';
 import type { ErasedForRead, Erasures } from '../erasures.ts';
 import { isForgottenRecord, readIdsKeptFrom } from '../forgotten-records.ts';
 import type { IndexReader } from '../../indexes/index-store.ts';
@@ -69,7 +69,7 @@ const RANGE_END = '\u{10ffff}\u{10ffff}';
 /** Stream heads that a listing reads at once, at least as many as a page of it has. */
 const HEADS_AT_ONCE = 1024;
 /** Loads remember about this many frequent tags and types. */
-const FREQUENT_WORDS = 4096;
+const FREQUENT_TERMS = 4096;
 
 type Chunks = AsyncIterable<readonly StoredAppend[]>;
 
@@ -103,7 +103,7 @@ export class EventReads {
   readonly #inherited: InheritedStreams;
   readonly #empty = new EmptyRanges();
   readonly #heads: RecentHeads;
-  readonly #frequent = new Marks(FREQUENT_WORDS);
+  readonly #frequent = new RecentKeys(FREQUENT_TERMS);
   #cache: EventCache | null = null;
 
   constructor(applied: AppliedReader, memory: StateMemory, clock: Clock) {

@@ -39,16 +39,16 @@ interface Term {
 /** The pages that may match `item`, which must have at least one type or tag. */
 export function itemSource(view: IndexView, direction: ReadDirection, item: QueryItem): PageSource {
   const tags = [...new Set(item.tags)].slice(0, TAGS_MAX);
-  const terms = tags.map((tag) => wordTerm(tagSource(view, direction, tag)));
+  const terms = tags.map((tag) => singleTerm(tagSource(view, direction, tag)));
   const types = [...new Set(item.types)].map((type) => new IndexSource(view, direction, type, typeKey));
   const [only] = types;
-  if (types.length === 1 && only !== undefined) terms.push(wordTerm(only));
+  if (types.length === 1 && only !== undefined) terms.push(singleTerm(only));
   else if (types.length > 0 && (tags.length === 0 || types.length <= TYPES_MAX)) terms.push(anyTerm(types));
   const [single] = terms;
   return terms.length === 1 && single !== undefined ? single.source : new ItemSource(terms);
 }
 
-function wordTerm(source: FilteringSource): Term {
+function singleTerm(source: FilteringSource): Term {
   return { source, filter: (ranks) => source.filter(ranks), asked: 0, had: 0 };
 }
 

@@ -36,8 +36,8 @@ export function rankOf(direction: ReadDirection, position: number): number {
 
 /** A view for reads of the indexes. */
 export interface IndexView extends StateView {
-  /** Answers a scan forwards from a key of the word's index, from the cache if it can. */
-  readonly cachedList: (word: string, key: Uint8Array, scan: () => Promise<PageList>) => Promise<PageList>;
+  /** Answers a scan forwards from a key of the term's index, from the cache if it can. */
+  readonly cachedList: (term: string, key: Uint8Array, scan: () => Promise<PageList>) => Promise<PageList>;
   /** How many pages the first scan of an index asks for. */
   readonly firstBatch?: number | undefined;
 }
@@ -46,7 +46,7 @@ export interface IndexView extends StateView {
 export class IndexSource implements PageSource {
   readonly #view: IndexView;
   readonly #direction: ReadDirection;
-  readonly #word: string;
+  readonly #term: string;
   readonly #keyOf: (position: number) => Uint8Array;
   #limit: number;
 
@@ -54,13 +54,13 @@ export class IndexSource implements PageSource {
   constructor(
     view: IndexView,
     direction: ReadDirection,
-    word: string,
-    keyOf: (word: string, position: number) => Uint8Array,
+    term: string,
+    keyOf: (term: string, position: number) => Uint8Array,
   ) {
     this.#view = view;
     this.#direction = direction;
-    this.#word = word;
-    this.#keyOf = (position) => keyOf(word, position);
+    this.#term = term;
+    this.#keyOf = (position) => keyOf(term, position);
     this.#limit = view.firstBatch ?? FIRST_BATCH;
   }
 
@@ -80,7 +80,7 @@ export class IndexSource implements PageSource {
     };
     // The migration to hashed tags adds index entries without an append, which the cache would
     // miss.
-    const list = await (reverse || tagKeys.haveText ? scan() : cachedList(this.#word, range.gte, scan));
+    const list = await (reverse || tagKeys.haveText ? scan() : cachedList(this.#term, range.gte, scan));
     const ranks = list.positions.filter((position) => position < end).map((one) => rankOf(this.#direction, one));
     const last = ranks.at(-1);
     return { ranks, next: list.end !== null || last === undefined ? null : last + 1 };

@@ -10,7 +10,7 @@ import { recordsIn } from '../../../record/removed-records.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import { bytesOf } from '../load/load-records.ts';
 import type { RecordLoader } from '../load/load-records.ts';
-import { QuerySieve } from '../load/query-sieve.ts';
+import { QueryPrefilter } from '../load/query-prefilter.ts';
 import { ChunkSize } from './chunk-size.ts';
 import { itemSource } from './item-source.ts';
 import { rankOf, UnionSource } from './page-source.ts';
@@ -30,11 +30,11 @@ export function readQuery(
   from: number,
   direction: ReadDirection,
 ): AsyncGenerator<readonly StoredAppend[]> {
-  const sieve = new QuerySieve(query);
+  const prefilter = new QueryPrefilter(query);
   const source = querySource({ ...view, cachedList: loader.cachedList }, query, direction);
   let isPlain = true;
   return readPages(view, source, from, direction, async (pages) => {
-    const selected = isPlain ? await loader.ofPages(pages, sieve) : null;
+    const selected = isPlain ? await loader.ofPages(pages, prefilter) : null;
     isPlain = selected !== null;
     if (!isPlain) loader.count(0, pages.length);
     return selected;

@@ -18,7 +18,7 @@ import type { PageItem, StreamItem } from '../../../record/removed-records.ts';
 import { bytesOf } from '../load/load-records.ts';
 import type { RecordLoader, Revisions } from '../load/load-records.ts';
 import { decodePlace } from '../values.ts';
-import type { RecordPlace } from '../values.ts';
+import type { RecordLocation } from '../values.ts';
 import { ChunkSize } from './chunk-size.ts';
 import { currentItems, itemsAt, rechecked } from '../state-view.ts';
 import type { FoundStream, StateView } from '../state-view.ts';
@@ -36,7 +36,7 @@ export async function placeOf(
   view: StateView,
   stream: FoundStream,
   revision: number,
-): Promise<{ readonly firstRevision: number; readonly place: RecordPlace } | null> {
+): Promise<{ readonly firstRevision: number; readonly place: RecordLocation } | null> {
   if (revision > stream.head.lastRevision) return null;
   const range = revisions(stream.head, earliestStart(revision), revision);
   const [entry] = await view.keyValue.scan(range, { limit: 1, reverse: true });
@@ -222,7 +222,7 @@ async function* itemsOf(
  * Throws STORAGE_CORRUPT if an index entry without a record still exists, unless its revisions may
  * be forgotten: the CQL engine deletes the entry after the record.
  */
-function assertDropped(view: StateView, stream: FoundStream, key: Uint8Array, place: RecordPlace): Promise<void> {
+function assertDropped(view: StateView, stream: FoundStream, key: Uint8Array, place: RecordLocation): Promise<void> {
   const { firstPosition, count } = place;
   return rechecked(view, firstPosition, async () => {
     if (await mayLack(view, stream.streamId, readStreamIndexKey(key).firstRevision + count - 1)) return;

@@ -26,7 +26,7 @@ export interface ArchiveIdentity extends StoreIdentity {
   readonly ancestors: readonly { readonly lineage: string; readonly position: number }[];
 }
 
-export interface Manifest extends ArchiveIdentity {
+export interface ArchiveManifest extends ArchiveIdentity {
   /**
    * Proves the key, and that its holder wrote the manifest. Null means that nothing is encrypted.
    */
@@ -40,7 +40,7 @@ const MANIFEST = z.object({
   keyCheck: z.string().nullable(),
 });
 
-/** Returns the value of {@link Manifest.keyCheck}. */
+/** Returns the value of {@link ArchiveManifest.keyCheck}. */
 export function keyCheckOf({ clusterId, lineage, ancestors }: ArchiveIdentity, key: Uint8Array): string {
   const facts = [clusterId, lineage, ...ancestors.flatMap((one) => [one.lineage, one.position])];
   return createHmac('sha256', deriveKey(key, lineage, 'manifest'))
@@ -59,7 +59,7 @@ export function encodeManifest(identity: ArchiveIdentity, key: Uint8Array | null
  * Returns null if the manifest is damaged. Throws STORAGE_FORMAT_TOO_NEW, which names the archive
  * as `where`.
  */
-export function decodeManifest(where: string, name: string, content: Buffer): Manifest | null {
+export function decodeManifest(where: string, name: string, content: Buffer): ArchiveManifest | null {
   const found = parseObject(content.toString());
   const format = found?.['format'];
   // The format is checked first, because a newer format may have other fields and digests.

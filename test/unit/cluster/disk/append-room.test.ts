@@ -42,7 +42,7 @@ function leaderWith(own: DiskLevel, others: readonly (DiskLevel | null)[] = []) 
   const clock = new ManualClock();
   clock.advance(60_000);
   const room = new AppendRoom({ driver, reports, disk, clock });
-  const refusedBy = (kind: 'events' | 'upkeep', bytes = 1): string | null =>
+  const refusedBy = (kind: 'events' | 'maintenance', bytes = 1): string | null =>
     room.refuse(bytes, kind)?.details.member ?? null;
   return { room, clock, refusedBy, transfers: () => transfers };
 }
@@ -61,16 +61,16 @@ describe('appends', () => {
     ['absent followers, which have nothing to do with disks', 'ample', [null, null], null, null],
     ['a single full node', 'full', [], 'n1', null],
     ['a single exhausted node', 'exhausted', [], 'n1', 'n1'],
-  ])('%s (leader %s, others %j): events refused by %s, upkeep by %s', (_, own, others, events, upkeep) => {
+  ])('%s (leader %s, others %j): events refused by %s, maintenance by %s', (_, own, others, events, maintenance) => {
     const { refusedBy } = leaderWith(own, others);
-    expect([refusedBy('events'), refusedBy('upkeep')]).toEqual([events, upkeep]);
+    expect([refusedBy('events'), refusedBy('maintenance')]).toEqual([events, maintenance]);
   });
 
   it('that are large must leave half of the reserve, which is 100 MiB of 1000 free', () => {
     const { refusedBy } = leaderWith('ample');
     expect(refusedBy('events', 237.5 * MiB)).toBeNull();
     expect(refusedBy('events', 237.5 * MiB + 1)).toBe('n1');
-    expect(refusedBy('upkeep', 300 * MiB)).toBeNull();
+    expect(refusedBy('maintenance', 300 * MiB)).toBeNull();
   });
 
   it('are refused with the free space and what is needed to append again', () => {

@@ -11,7 +11,7 @@ describe('the default reserve', () => {
   it.each([
     ['is at most 1 GiB', 1000 * GiB, 1 * GiB],
     ['is a tenth of the disk', 8 * GiB, 819.2 * MiB],
-    ['is enough for upkeep', 4 * GiB, 704 * MiB],
+    ['is enough for maintenance', 4 * GiB, 704 * MiB],
     ['is half of a small disk', 100 * MiB, 50 * MiB],
   ])('%s', (_, totalBytes, expected) => {
     expect(defaultReserve(totalBytes, 704 * MiB)).toBe(Math.floor(expected));

@@ -28,7 +28,7 @@ async function watched(used: number, reserveFile: 'with' | 'without' = 'without'
     },
     reserveFile: file,
     reserveBytes: RESERVE,
-    upkeepBytes: 0,
+    maintenanceBytes: 0,
     clock,
     observer: SILENT_CLUSTER,
     logger: silentLogger,

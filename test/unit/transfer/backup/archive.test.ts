@@ -5,11 +5,11 @@ import { appendRecords } from '../../../../src/transfer/backup/append-records.ts
 import type { Archive } from '../../../../src/transfer/backup/archive.ts';
 import { createBackup } from '../../../../src/transfer/backup/create-backup.ts';
 import type { BackupSource } from '../../../../src/transfer/backup/create-backup.ts';
-import { resolveMoment, restorableWindows } from '../../../../src/transfer/backup/moments.ts';
+import { resolveRestorePoint, restorableWindows } from '../../../../src/transfer/backup/restore-points.ts';
 import { openArchive, openOrCreateArchive } from '../../../../src/transfer/backup/open-archive.ts';
 import { readArchive, recordsOfStreams } from '../../../../src/transfer/backup/read-archive.ts';
-import { carryOutErasures } from '../../../../src/transfer/backup/upkeep/erase-content.ts';
-import { verifyArchive } from '../../../../src/transfer/backup/upkeep/verify-archive.ts';
+import { carryOutErasures } from '../../../../src/transfer/backup/maintenance/erase-content.ts';
+import { verifyArchive } from '../../../../src/transfer/backup/maintenance/verify-archive.ts';
 import { dataIn, History, itemsOf, KEY, SECOND, SHOP } from '../../../support/backup/histories.ts';
 import { failingAfter, memoryTarget } from '../../../support/backup/memory-target.ts';
 import type { TargetFiles } from '../../../support/backup/memory-target.ts';
@@ -90,7 +90,7 @@ describe('appending', () => {
     const [archive, files] = await archived(sample());
     files.delete(`first/records/${archive.links[1]?.file.name ?? ''}`);
     await archive.refresh();
-    await expect(resolveMoment(archive, null)).rejects.toThrow('lacks the file with position 1');
+    await expect(resolveRestorePoint(archive, null)).rejects.toThrow('lacks the file with position 1');
     expect(await appendRecords(archive, sample().source())).toMatchObject({ events: 3, files: 1 });
   });
 
@@ -177,8 +177,8 @@ describe('a backup', () => {
 describe.each([1, 10_000])('moments in files of %i bytes', (fileBytes) => {
   it('lie between transactions, up to the time at which the archive was current', async () => {
     const [archive] = await archived(sample(), null, fileBytes);
-    const at = async (wanted: Parameters<typeof resolveMoment>[1]): Promise<number> =>
-      (await resolveMoment(archive, wanted)).position;
+    const at = async (wanted: Parameters<typeof resolveRestorePoint>[1]): Promise<number> =>
+      (await resolveRestorePoint(archive, wanted)).position;
     const times = [SECOND, 2 * SECOND - 1, 2 * SECOND, 5 * SECOND];
     expect(await Promise.all(times.map((time) => at({ time })))).toEqual([1, 1, 4, 7]);
     expect(await Promise.all([1, 3, 4, 7].map((position) => at({ position })))).toEqual([1, 1, 4, 7]);
@@ -186,7 +186,7 @@ describe.each([1, 10_000])('moments in files of %i bytes', (fileBytes) => {
     await expect(at({ position: 8 })).rejects.toThrow('00:00:05.000Z (position 7)');
     await expect(at({ time: 5 * SECOND + 1 })).rejects.toThrow('the archive ends before it');
     await appendRecords(archive, { ...sample().source(), currentAt: 9 * SECOND });
-    expect(await resolveMoment(archive, { time: 9 * SECOND })).toEqual({ position: 7, time: 5 * SECOND });
+    expect(await resolveRestorePoint(archive, { time: 9 * SECOND })).toEqual({ position: 7, time: 5 * SECOND });
   });
 
   it('leave out those that lack reclaimed events', async () => {
@@ -199,7 +199,9 @@ describe.each([1, 10_000])('moments in files of %i bytes', (fileBytes) => {
       { from: 7, to: 8, fromTime: 5 * SECOND, toTime: 6 * SECOND },
     ]);
     for (const wanted of [{ time: 2 * SECOND }, { time: 5 * SECOND - 1 }, { position: 4 }, { position: 6 }]) {
-      await expect(resolveMoment(archive, wanted)).rejects.toThrow(/01\.999999Z \(position 1\) and .*\(position 7\)/);
+      await expect(resolveRestorePoint(archive, wanted)).rejects.toThrow(
+        /01\.999999Z \(position 1\) and .*\(position 7\)/,
+      );
     }
   });
 });

@@ -5,7 +5,7 @@ import { Continuity } from '../../../../src/transfer/backup/continuity.ts';
 import { createBackup } from '../../../../src/transfer/backup/create-backup.ts';
 import { openArchive } from '../../../../src/transfer/backup/open-archive.ts';
 import { readArchive } from '../../../../src/transfer/backup/read-archive.ts';
-import { verifyArchive } from '../../../../src/transfer/backup/upkeep/verify-archive.ts';
+import { verifyArchive } from '../../../../src/transfer/backup/maintenance/verify-archive.ts';
 import { archived, History, KEY, SHOP } from '../../../support/backup/histories.ts';
 import { memoryTarget } from '../../../support/backup/memory-target.ts';
 import type { TargetFiles } from '../../../support/backup/memory-target.ts';

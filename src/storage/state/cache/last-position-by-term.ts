@@ -17,7 +17,7 @@ const WATCHED_EVENTS = 100_000;
 
 const hash = { high: 0, low: 0 };
 
-export class WordEnds {
+export class LastPositionByTerm {
   readonly #ends: Float64Array;
   /** A lower bound for all terms. It covers the events that were not tracked. */
   #floor: number;
@@ -33,26 +33,26 @@ export class WordEnds {
     return this.#ends.byteLength;
   }
 
-  of(word: string): number {
+  of(term: string): number {
     this.#watched = WATCHED_EVENTS;
-    return Math.max(this.#floor, this.#ends[this.#slotOf(word)] ?? Infinity);
+    return Math.max(this.#floor, this.#ends[this.#slotOf(term)] ?? Infinity);
   }
 
   /** Call it with all appends, as they become visible. */
   take(appends: readonly StoredAppend[]): void {
-    const words = new Set<string>();
+    const terms = new Set<string>();
     let end = 0;
     for (const append of appends) {
       end = append.firstPosition + append.count;
       this.#watched -= append.count;
       if (this.#watched < 0 || append.count > EVENTS_MAX) this.#floor = end;
-      else addFacts(append, words, words);
+      else addFacts(append, terms, terms);
     }
-    for (const word of words) this.#ends[this.#slotOf(word)] = end;
+    for (const term of terms) this.#ends[this.#slotOf(term)] = end;
   }
 
-  #slotOf(word: string): number {
-    hashText(word, hash);
+  #slotOf(term: string): number {
+    hashText(term, hash);
     return (hash.high >>> 1) % this.#ends.length;
   }
 }

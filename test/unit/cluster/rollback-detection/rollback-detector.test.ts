@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest';
 import type { Attestation } from '../../../../src/cluster/rollback-detection/attestation.ts';
 import { encodeAttestation } from '../../../../src/cluster/rollback-detection/attestation.ts';
-import { Attester } from '../../../../src/cluster/rollback-detection/attester.ts';
-import type { AttesterParts } from '../../../../src/cluster/rollback-detection/attester.ts';
+import { RollbackDetector } from '../../../../src/cluster/rollback-detection/rollback-detector.ts';
+import type { RollbackDetectorParts } from '../../../../src/cluster/rollback-detection/rollback-detector.ts';
 import { MemberReports } from '../../../../src/cluster/membership/member-report.ts';
 import { MemberContacts } from '../../../../src/cluster/rollback-detection/member-contacts.ts';
 import { PeerRecords } from '../../../../src/cluster/rollback-detection/peer-records.ts';
@@ -42,17 +42,17 @@ it('judges no history before it has applied the configuration that its log has',
   };
   const state = { appliedIndex: 4, appliedTerm: 2, history: { current: HISTORY, at: () => null } };
   const file = { read: () => Promise.resolve(null), write: () => Promise.resolve() };
-  const attester = new Attester({
+  const rollbackDetector = new RollbackDetector({
     contacts: new MemberContacts(new ManualClock(), 1_000),
     ...{ driver, state, quarantine, log: { lastIndex: () => 10, term: () => 2 } },
     ...{ start: { generation: 2, startId: 'own' }, records: await PeerRecords.open(file, silentLogger) },
     ...{ reports: new MemberReports(1, () => SOUND_REPORT), told: new ToldVoters(), transport: null },
     ...{ votes: new VotePermission(() => ({ term: 2, index: 10 })), selfRepair: { isWanted: false } },
     ...{ clock: new ManualClock(), logger: silentLogger, signal: new AbortController().signal },
-  } as unknown as AttesterParts);
-  await attester.attest(2, encodeAttestation(other), { tokenFor: () => null });
+  } as unknown as RollbackDetectorParts);
+  await rollbackDetector.attest(2, encodeAttestation(other), { tokenFor: () => null });
   expect(quarantine.reason).toBeNull();
   applier.appliedIndex = 10;
-  await attester.attest(2, encodeAttestation(other), { tokenFor: () => null });
+  await rollbackDetector.attest(2, encodeAttestation(other), { tokenFor: () => null });
   expect(quarantine.reason?.kind).toBe('set-back');
 });

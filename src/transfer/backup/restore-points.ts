@@ -18,7 +18,7 @@ import { endsTransaction } from './format/record-file.ts';
  * A state to which the archive can be restored: the events below `position`. `time` is the time of
  * the last of them, in microseconds.
  */
-export interface Moment {
+export interface RestorePoint {
   readonly position: number;
   readonly time: number;
 }
@@ -54,10 +54,10 @@ export function restorableWindows(archive: Archive): Promise<readonly Restorable
  * Null selects the newest moment. Rejects with BEYOND_END, which names the nearest moments, if the
  * archive cannot reproduce it, and with STORAGE_CORRUPT if it lies behind a missing file.
  */
-export function resolveMoment(
+export function resolveRestorePoint(
   archive: Archive,
   wanted: { readonly time: number } | { readonly position: number } | null,
-): Promise<Moment> {
+): Promise<RestorePoint> {
   return archive.retrying(async () => {
     const { end } = archive;
     const spans = spansOf(archive);
@@ -69,7 +69,7 @@ export function resolveMoment(
         `${archive.target.url} lacks the file with position ${end}: put it back, choose a moment up to that position, or restore with --salvage`,
       );
     }
-    const moment = position > end ? null : await momentAt(archive, position);
+    const moment = position > end ? null : await restorePointAt(archive, position);
     const at = moment?.position ?? position;
     if (moment !== null && at > 0 && spans.some(({ from, to }) => from <= at && at <= to)) return moment;
     throw await refusal(archive, spans, at, wanted);
@@ -78,7 +78,7 @@ export function resolveMoment(
 
 /** Returns the last restorable position without events after the time, or 0 if there is none. */
 export async function lastRestorableAt(archive: Archive, time: number): Promise<number> {
-  const { position } = await momentAt(archive, Math.min(archive.end, await positionAt(archive, time)));
+  const { position } = await restorePointAt(archive, Math.min(archive.end, await positionAt(archive, time)));
   return Math.min(position, spansOf(archive).findLast(({ from }) => from <= position)?.to ?? 0);
 }
 
@@ -108,7 +108,7 @@ function rememberingLast({ io }: Archive): ReadItems {
 
 async function windowOf(archive: Archive, span: Span, read?: ReadItems): Promise<RestorableWindow> {
   const fromTime =
-    span.from === 0 ? (archive.links[0]?.file.firstTime ?? 0) : (await momentAt(archive, span.from, read)).time;
+    span.from === 0 ? (archive.links[0]?.file.firstTime ?? 0) : (await restorePointAt(archive, span.from, read)).time;
   return { ...span, fromTime, toTime: Math.max(fromTime, span.toTime) };
 }
 
@@ -143,7 +143,11 @@ async function positionAt(archive: Archive, time: number): Promise<number> {
 }
 
 /** Returns the last end of a transaction at or below a position, which the archive must have. */
-async function momentAt(archive: Archive, position: number, read = rememberingLast(archive)): Promise<Moment> {
+async function restorePointAt(
+  archive: Archive,
+  position: number,
+  read = rememberingLast(archive),
+): Promise<RestorePoint> {
   const file = archive.links[linkAt(archive.links, position - 1)]?.file;
   if (position === 0 || file === undefined) return { position: 0, time: 0 };
   if (file.to === position) return { position, time: file.lastTime };
@@ -153,14 +157,14 @@ async function momentAt(archive: Archive, position: number, read = rememberingLa
   const gap = gapAt(file, position);
   if (gap !== undefined) return { position, time: gap.time };
   const last = items.findLast(isCut);
-  return last === undefined ? momentAt(archive, file.from) : { position: endOf(last), time: last.createdAt };
+  return last === undefined ? restorePointAt(archive, file.from) : { position: endOf(last), time: last.createdAt };
 }
 
 async function refusal(
   archive: Archive,
   spans: readonly Span[],
   position: number,
-  wanted: Parameters<typeof resolveMoment>[1],
+  wanted: Parameters<typeof resolveRestorePoint>[1],
 ): Promise<BackupError> {
   const before = spans.findLast(({ to }) => to < position);
   const after = spans.find(({ to }) => to >= position);

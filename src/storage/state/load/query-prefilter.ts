@@ -12,16 +12,16 @@ import { recordsOfPage } from '../../../record/page.ts';
 import { eventsStartAt, RECORD_VERSION } from '../../../record/record.ts';
 import type { StoredRecord } from '../../../record/record.ts';
 
-export class QuerySieve {
+export class QueryPrefilter {
   readonly #hashes = new Set<number>();
-  /** A bit for the length of each word, modulo 32. It rules most words out without a hash. */
+  /** A bit for the length of each term, modulo 32. It rules most terms out without a hash. */
   #lengths = 0;
-  /** Every match has at least this many of the words. */
+  /** Every match has at least this many of the terms. */
   readonly #needed: number;
 
   constructor({ items }: Query) {
-    for (const word of items.flatMap(({ types, tags }) => [...types, ...tags])) {
-      const bytes = Buffer.from(word);
+    for (const term of items.flatMap(({ types, tags }) => [...types, ...tags])) {
+      const bytes = Buffer.from(term);
       this.#hashes.add(hashOf(bytes, 0, bytes.length));
       this.#lengths |= 1 << bytes.length;
     }
@@ -37,13 +37,13 @@ export class QuerySieve {
     while (at < end && page[at] === EVENT_TAG) {
       const message = varintEnd(page, at + 1);
       at = message + readVarint(page, at + 1);
-      if (at > end || this.#countWords(page, message, at) >= this.#needed) return true;
+      if (at > end || this.#countTerms(page, message, at) >= this.#needed) return true;
     }
     return at !== end;
   }
 
   /** An event begins with its id, its type and its tags. */
-  #countWords(page: Uint8Array, start: number, end: number): number {
+  #countTerms(page: Uint8Array, start: number, end: number): number {
     let count = 0;
     for (let at = start; at < end;) {
       const field = page[at];

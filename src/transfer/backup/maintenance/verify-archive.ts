@@ -12,7 +12,7 @@ import { itemsWithin } from '../chain.ts';
 import { Continuity } from '../continuity.ts';
 import { MARKS, parseMark, parseRecordFile, RECORDS } from '../format/names.ts';
 import type { RecordFile } from '../format/names.ts';
-import { gapsOf, shortfallOf } from '../moments.ts';
+import { gapsOf, shortfallOf } from '../restore-points.ts';
 import { assertOneHistory } from '../overlaps.ts';
 
 const READS_MAX = 3;

@@ -10,7 +10,7 @@ import { MissingFile } from '../backup-error.ts';
 import { itemsWithin, linkAt } from '../chain.ts';
 import { gapAt } from '../format/gaps.ts';
 import type { RecordFile } from '../format/names.ts';
-import { lastRestorableAt } from '../moments.ts';
+import { lastRestorableAt } from '../restore-points.ts';
 import { assertOneHistory } from '../overlaps.ts';
 import { carryOutErasures } from './erase-content.ts';
 import { mergeFiles } from './merge-files.ts';

@@ -9,7 +9,7 @@ import { BackupError } from '../../transfer/backup/backup-error.ts';
 
 const TEXT_LENGTH_MAX = 1_000;
 
-export class Trouble {
+export class LastError {
   readonly #task: string;
   readonly #log: FailureLog;
   #kind: string | null = null;

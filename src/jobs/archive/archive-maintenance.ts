@@ -7,10 +7,10 @@ import type { Clock } from '../../lib/clock.ts';
 import type { Store } from '../../ports/store.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
-import { carryOutErasures } from '../../transfer/backup/upkeep/erase-content.ts';
-import { mergeFiles } from '../../transfer/backup/upkeep/merge-files.ts';
-import { pruneArchive } from '../../transfer/backup/upkeep/prune-archive.ts';
-import { eraseElsewhere } from '../../transfer/backup/upkeep/related-lineages.ts';
+import { carryOutErasures } from '../../transfer/backup/maintenance/erase-content.ts';
+import { mergeFiles } from '../../transfer/backup/maintenance/merge-files.ts';
+import { pruneArchive } from '../../transfer/backup/maintenance/prune-archive.ts';
+import { eraseElsewhere } from '../../transfer/backup/maintenance/related-lineages.ts';
 
 /** A listing finds what others have done to the archive, also while the store is idle. */
 export const LIST_MILLIS = 300_000;
@@ -20,7 +20,7 @@ const DAY_MILLIS = 86_400_000;
 /** The memory that pruning needs for each stream, with as much again for its files. */
 const STREAM_BYTES = 1_200;
 
-export interface UpkeepParts {
+export interface MaintenanceParts {
   readonly store: Pick<Store, 'refusalAtLevel'>;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -28,9 +28,9 @@ export interface UpkeepParts {
   readonly memoryBytes: number;
 }
 
-export class ArchiveUpkeep {
+export class ArchiveMaintenance {
   readonly #archive: Archive;
-  readonly #parts: UpkeepParts;
+  readonly #parts: MaintenanceParts;
   #listedAt: number;
   /** The end of the archive when nothing was left to do. */
   #doneAt: number | null = null;
@@ -41,7 +41,7 @@ export class ArchiveUpkeep {
   /** See `ArchiveCheckpoint`. */
   prunedAt = 0;
 
-  constructor(archive: Archive, parts: UpkeepParts, caveat: string | null) {
+  constructor(archive: Archive, parts: MaintenanceParts, caveat: string | null) {
     this.#archive = archive;
     this.#parts = parts;
     this.#listedAt = parts.clock.monotonicMillis();

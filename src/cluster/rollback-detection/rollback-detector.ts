@@ -41,7 +41,7 @@ export interface Inviter {
   tokenFor(id: number, asks: boolean): string | null;
 }
 
-export interface AttesterParts extends StartReviewParts, HistoryReviewParts {
+export interface RollbackDetectorParts extends StartReviewParts, HistoryReviewParts {
   readonly start: MemberStart;
   readonly records: PeerRecords;
   readonly reports: MemberReports;
@@ -54,8 +54,8 @@ export interface AttesterParts extends StartReviewParts, HistoryReviewParts {
   readonly signal: AbortSignal;
 }
 
-export class Attester {
-  readonly #parts: AttesterParts;
+export class RollbackDetector {
+  readonly #parts: RollbackDetectorParts;
   readonly #review: StartReview;
   readonly #histories: HistoryReview;
   /** Members that have found nothing wrong with this start. */
@@ -72,7 +72,7 @@ export class Attester {
   /** Since when other members report another process with this member's id. Null: they do not. */
   #conflictSince: number | null = null;
 
-  constructor(parts: AttesterParts) {
+  constructor(parts: RollbackDetectorParts) {
     this.#parts = parts;
     this.#review = new StartReview(parts);
     this.#histories = new HistoryReview(parts);
@@ -104,7 +104,7 @@ export class Attester {
   }
 
   /** Reports to the other members now, instead of in the next round. */
-  hurry(): void {
+  reportNow(): void {
     const pauses = this.#pauses;
     this.#pauses = new AbortController();
     pauses.abort(new Error('a report is due'));

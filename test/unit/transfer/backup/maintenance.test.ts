@@ -1,6 +1,6 @@
 // Merging, erasing and pruning an archive.
 import { describe, expect, it } from 'vitest';
-import { ArchiveUpkeep } from '../../../../src/jobs/archive/archive-upkeep.ts';
+import { ArchiveMaintenance } from '../../../../src/jobs/archive/archive-maintenance.ts';
 import type { StoredRecord } from '../../../../src/record/record.ts';
 import { stubOf } from '../../../../src/record/removed-records.ts';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';
@@ -8,15 +8,15 @@ import { appendRecords } from '../../../../src/transfer/backup/append-records.ts
 import type { Archive } from '../../../../src/transfer/backup/archive.ts';
 import { BackupError } from '../../../../src/transfer/backup/backup-error.ts';
 import type { ArchiveIdentity } from '../../../../src/transfer/backup/format/manifest.ts';
-import { resolveMoment, restorableWindows } from '../../../../src/transfer/backup/moments.ts';
+import { resolveRestorePoint, restorableWindows } from '../../../../src/transfer/backup/restore-points.ts';
 import { openOrCreateArchive } from '../../../../src/transfer/backup/open-archive.ts';
 import { readArchive } from '../../../../src/transfer/backup/read-archive.ts';
-import { carryOutErasures } from '../../../../src/transfer/backup/upkeep/erase-content.ts';
-import { mergeFiles } from '../../../../src/transfer/backup/upkeep/merge-files.ts';
-import { pruneArchive } from '../../../../src/transfer/backup/upkeep/prune-archive.ts';
-import { retireLineage } from '../../../../src/transfer/backup/upkeep/related-lineages.ts';
-import { replace } from '../../../../src/transfer/backup/upkeep/replace-files.ts';
-import { verifyArchive } from '../../../../src/transfer/backup/upkeep/verify-archive.ts';
+import { carryOutErasures } from '../../../../src/transfer/backup/maintenance/erase-content.ts';
+import { mergeFiles } from '../../../../src/transfer/backup/maintenance/merge-files.ts';
+import { pruneArchive } from '../../../../src/transfer/backup/maintenance/prune-archive.ts';
+import { retireLineage } from '../../../../src/transfer/backup/maintenance/related-lineages.ts';
+import { replace } from '../../../../src/transfer/backup/maintenance/replace-files.ts';
+import { verifyArchive } from '../../../../src/transfer/backup/maintenance/verify-archive.ts';
 import { extractStream } from '../../../../src/transfer/restore/extract-stream.ts';
 import { restoreStore } from '../../../../src/transfer/restore/restore-store.ts';
 import { archived, dataIn, History, itemsOf, KEY, SECOND, SHOP, storedIn } from '../../../support/backup/histories.ts';
@@ -77,8 +77,8 @@ describe('merging', () => {
     expect(archive.files).toHaveLength(1);
     expect((await carryOutErasures(await open())).rewritten).toBe(1);
     expect(await restorableWindows(await open())).toEqual(windows);
-    expect((await resolveMoment(await open(), { position: 9 })).position).toBe(9);
-    await expect(resolveMoment(await open(), { position: 10 })).rejects.toThrow('reclaimed or pruned');
+    expect((await resolveRestorePoint(await open(), { position: 9 })).position).toBe(9);
+    await expect(resolveRestorePoint(await open(), { position: 10 })).rejects.toThrow('reclaimed or pruned');
     expect((await pruneArchive(await open(), { before: 30 * SECOND })).rewritten).toBe(1);
     expect(await restorableWindows(await open())).toEqual(windows.filter(({ from }) => from >= 30));
   });
@@ -251,9 +251,9 @@ describe('an erasure in one of several lineages', () => {
     const store = { refusalAtLevel: () => null };
     const parts = { store, clock: new ManualClock(), logger: silentLogger, fileBytes: 1, memoryBytes: 1 };
     for (const archive of [outdated, await open()]) {
-      const upkeep = new ArchiveUpkeep(archive, parts, null);
-      await upkeep.step({ keepMillis: null, prunedAt: 0 });
-      expect(upkeep.caveat).toContain('lineage first shares');
+      const maintenance = new ArchiveMaintenance(archive, parts, null);
+      await maintenance.step({ keepMillis: null, prunedAt: 0 });
+      expect(maintenance.caveat).toContain('lineage first shares');
     }
   });
 });

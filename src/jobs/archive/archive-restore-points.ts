@@ -7,14 +7,14 @@
 import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import type { Gap } from '../../transfer/backup/format/gaps.ts';
-import { gapsOf, restorableWindows } from '../../transfer/backup/moments.ts';
-import type { RestorableWindow } from '../../transfer/backup/moments.ts';
+import { gapsOf, restorableWindows } from '../../transfer/backup/restore-points.ts';
+import type { RestorableWindow } from '../../transfer/backup/restore-points.ts';
 
 const LOST_MAX = 16;
 
 type Restorable = Pick<ArchiveCheckpoint, 'restorable' | 'lost'>;
 
-export class ArchiveMoments {
+export class ArchiveRestorePoints {
   readonly #archive: Archive;
   /** Finding where a window begins may read a file, so it is done only when the gaps change. */
   #known: { readonly gaps: string; readonly windows: readonly RestorableWindow[] } | null = null;

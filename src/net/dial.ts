@@ -36,7 +36,8 @@ export class DialTimeout extends Error {
 
 /** How long to wait for one address before the next attempt starts. */
 const STAGGER_MILLIS = 250;
-const ATTEMPT_MILLIS = 1_000;
+/** The default of {@link DialOptions.attemptMillis}. */
+export const ATTEMPT_MILLIS = 1_000;
 
 /**
  * Opens a connection to `host`, with Nagle's algorithm disabled. The caller owns the socket, and

@@ -6,16 +6,19 @@
  * this file first finds an address that accepts connections, and then closes a connection that does
  * not become ready in time.
  *
- * Invariants: at most one attempt at a time. Once the name is resolved, an attempt ends within the
- * time limit for all addresses plus {@link HANDSHAKE_MILLIS}. After {@link Connection.close} no
- * socket is left open.
+ * A host that misses these limits may only be far away. So a slow attempt with longer limits then
+ * runs beside the usual ones, and the first attempt that gets an answer wins.
+ *
+ * Invariants: at most one usual and one slow attempt at a time. Once the name is resolved, a caller
+ * waits at most the time limit for all addresses plus {@link HANDSHAKE_MILLIS}. After
+ * {@link Connection.close} no socket is left open.
  */
 import { connectivityState } from '@grpc/grpc-js';
 import type { ChannelOptions, Client } from '@grpc/grpc-js';
 import type { Clock } from '../lib/clock.ts';
-import { unlessAborted } from '../lib/flow/deadline.ts';
+import { unlessAborted, withDeadline } from '../lib/flow/deadline.ts';
 import { dialFailure } from '../net/dial-failure.ts';
-import { dialAddresses, SILENCE } from '../net/dial.ts';
+import { ATTEMPT_MILLIS, dialAddresses, SILENCE } from '../net/dial.ts';
 import { printHostPort } from '../net/host-port.ts';
 import type { HostPort } from '../net/host-port.ts';
 import type { Proxy } from '../net/proxy.ts';
@@ -23,6 +26,7 @@ import { resolveHost } from '../net/resolve-host.ts';
 import { secureChannel } from './channel-tls.ts';
 import type { ChannelTls } from './channel-tls.ts';
 import { DrainingClient } from './draining-client.ts';
+import { withTunnels } from './proxy-tunnels.ts';
 import { reachedTarget } from './reached-resolver.ts';
 import { SocketSignals } from './socket-signals.ts';
 
@@ -44,6 +48,8 @@ export class NotConnected extends Error {
 
 /** Time limit for TCP, TLS and the first HTTP/2 frames, which take up to four round trips. */
 const HANDSHAKE_MILLIS = 2_500;
+/** The time limits of a slow attempt are this many times as long. */
+const SLOW_FACTOR = 4;
 
 /**
  * A ping waits behind the data of its connection, so on a long or thin link a large message looks
@@ -64,15 +70,16 @@ export class Connection {
   readonly address: string;
   readonly #place: HostPort;
   readonly #options: ConnectionOptions;
-  readonly #closing = new AbortController();
   readonly #sockets = new SocketSignals();
   /** When the connection was opened or last answered, on the monotonic clock. */
   #heardAt = -Infinity;
   #patience = 1;
   #client: Client | null = null;
   #opening: Promise<Client> | null = null;
+  #slowAttempt: Promise<unknown> | null = null;
+  /** Ends the running attempts, because one of them has won or the connection is released. */
+  #attempts = new AbortController();
   #resolving = false;
-  #closed = false;
 
   constructor(place: HostPort, options: ConnectionOptions) {
     this.address = printHostPort(place);
@@ -105,7 +112,7 @@ export class Connection {
 
   /** Allows no new calls; open calls may finish. */
   release(): void {
-    this.#closed = true;
+    this.#attempts.abort(new NotConnected(CLOSED));
     this.renew();
   }
 
@@ -128,7 +135,7 @@ export class Connection {
    */
   renewIfSuspect(): void {
     const brokeAt = this.#options.lastBreak?.at ?? -Infinity;
-    if (brokeAt - this.#heardAt < this.#pingMillis) return;
+    if (brokeAt - this.#heardAt < this.#pingMillis(this.#patience)) return;
     // A connection on a slow link would lose its longer time limit for pings.
     if (this.#patience === 1 && this.#opening === null && this.ready !== null) this.renew();
   }
@@ -136,25 +143,66 @@ export class Connection {
   /** Closes the connection and fails its calls. */
   close(): void {
     this.release();
-    const reason = new NotConnected(CLOSED);
-    this.#closing.abort(reason);
-    this.#sockets.abort(reason);
+    this.#sockets.abort(new NotConnected(CLOSED));
   }
 
-  get #pingMillis(): number {
-    return this.#patience * (this.#options.channel['grpc.keepalive_timeout_ms'] ?? PING_MILLIS);
+  #pingMillis(patience: number): number {
+    return patience * (this.#options.channel['grpc.keepalive_timeout_ms'] ?? PING_MILLIS);
   }
 
   async #open(patience: number): Promise<Client> {
-    this.#patience = patience;
-    const pingMillis = this.#pingMillis;
-    const address = await this.#reach();
+    const { signal } = this.#attempts;
+    try {
+      return await this.#attempt(patience, 1);
+    } catch (error) {
+      // The slow attempt has won.
+      if (signal.aborted && this.#client !== null) return this.#client;
+      if (error instanceof NotConnected && error.message === SILENCE) this.#openSlowly(patience);
+      throw error;
+    }
+  }
+
+  /** No call waits for this attempt. The usual attempts report why the host cannot be reached. */
+  #openSlowly(patience: number): void {
+    const ended = (): null => (this.#slowAttempt = null);
+    this.#slowAttempt ??= this.#attempt(patience, SLOW_FACTOR).then(ended, ended);
+  }
+
+  /** `factor` multiplies the time limits for connecting. */
+  async #attempt(patience: number, factor: number): Promise<Client> {
+    const { clock, proxy } = this.#options;
+    const { signal } = this.#attempts;
+    const address = await this.#reach(factor * ATTEMPT_MILLIS, signal);
+    signal.throwIfAborted();
     // A disconnected client would wait before it reconnects.
     this.renew();
-    if (this.#closed) throw new NotConnected(CLOSED);
-    const client = this.#createClient(address, pingMillis);
+    const socket = new AbortController();
+    const client = this.#createClient(address, this.#pingMillis(patience), socket);
+    const connect = (): Promise<void> => settled(client, socket.signal);
+    const silence = (): Error => new NotConnected(SILENCE);
+    try {
+      await withDeadline(clock, factor * HANDSHAKE_MILLIS, signal, silence, () =>
+        proxy === null ? connect() : withTunnels(this.address, socket.signal, connect),
+      );
+      signal.throwIfAborted();
+    } catch (error) {
+      client.close();
+      // The host does not answer, so close the sockets of earlier connections too.
+      if (!signal.aborted) this.#sockets.abort(silence());
+      throw error;
+    }
+    this.#attempts.abort(new NotConnected('connection reset'));
+    this.#attempts = new AbortController();
+    this.#sockets.add(socket);
+    this.#use(client, patience, factor > 1);
+    return client;
+  }
+
+  /** Makes the client the current one, and watches for its break. */
+  #use(client: Client, patience: number, wasSlow: boolean): void {
     this.#client = client;
-    if (!(await this.#settled(client))) throw new NotConnected(this.#closing.signal.aborted ? CLOSED : SILENCE);
+    this.#patience = patience;
+    const pingMillis = this.#pingMillis(patience);
     const { clock, lastBreak = { at: -Infinity } } = this.#options;
     const openedAt = clock.monotonicMillis();
     this.#heardAt = openedAt;
@@ -170,22 +218,22 @@ export class Connection {
       if (!isEarly || pingedAt < openedAt) return;
       // Only an attempt at this moment tells a slow link from a host that is gone. If it fails, the
       // next call makes its own attempt, and reports why that fails.
-      this.open(Math.min(PATIENCE_STEP * patience, PATIENCE_MAX)).catch(() => undefined);
+      const longer = Math.min(PATIENCE_STEP * patience, PATIENCE_MAX);
+      this.open(longer).catch(() => undefined);
+      if (wasSlow) this.#openSlowly(longer);
     });
-    return client;
   }
 
   /** Finds an address of the host, or of its proxy, that accepts connections. */
-  async #reach(): Promise<HostPort> {
+  async #reach(attemptMillis: number, signal: AbortSignal): Promise<HostPort> {
     const { clock, proxy } = this.#options;
-    const { signal } = this.#closing;
     const { host, port } = proxy ?? this.#place;
     try {
       this.#resolving = true;
       const addresses = await unlessAborted(signal, () => resolveHost(host)).finally(() => {
         this.#resolving = false;
       });
-      const socket = await dialAddresses(addresses, port, { clock, signal });
+      const socket = await dialAddresses(addresses, port, { clock, signal, attemptMillis });
       const { remoteAddress, remotePort } = socket;
       socket.on('error', () => undefined).destroy();
       if (remoteAddress !== undefined && remotePort !== undefined) return { host: remoteAddress, port: remotePort };
@@ -195,10 +243,9 @@ export class Connection {
     throw new NotConnected('connection reset');
   }
 
-  #createClient(address: HostPort, pingMillis: number): Client {
+  #createClient(address: HostPort, pingMillis: number, socket: AbortController): Client {
     const { tls, channel, proxy } = this.#options;
     const { credentials, options: names } = secureChannel(tls, this.#place.host);
-    const socket = this.#sockets.create();
     const { target, options } = reachedTarget(this.address, { ...address, signal: socket.signal });
     const settings = {
       ...channel,
@@ -212,32 +259,17 @@ export class Connection {
     };
     return new DrainingClient(target, credentials, settings, () => socket.abort());
   }
+}
 
-  /**
-   * True once the connection is ready or has failed. False after {@link HANDSHAKE_MILLIS}: the
-   * socket has been closed.
-   */
-  async #settled(client: Client): Promise<boolean> {
-    const channel = client.getChannel();
-    const cancel = this.#options.clock.setTimer(HANDSHAKE_MILLIS, () => {
-      this.#client = null;
-      client.close();
-      // The host does not answer, so close the sockets of earlier connections too.
-      this.#sockets.abort(new NotConnected(SILENCE));
+/** Connects, and resolves once the channel is ready, has failed or is closed. */
+async function settled(client: Client, closed: AbortSignal): Promise<void> {
+  const channel = client.getChannel();
+  // Asking a closed channel to connect would reopen it.
+  while (!closed.aborted) {
+    const state = channel.getConnectivityState(true);
+    if (state === connectivityState.READY || state === connectivityState.TRANSIENT_FAILURE) return;
+    await new Promise((resolve) => {
+      channel.watchConnectivityState(state, Infinity, resolve);
     });
-    const { READY, TRANSIENT_FAILURE, SHUTDOWN } = connectivityState;
-    for (;;) {
-      // Asking a closed channel to connect would reopen it.
-      const state = channel.getConnectivityState(client === this.#client);
-      if (state === READY || state === TRANSIENT_FAILURE || state === SHUTDOWN) {
-        cancel();
-        return state !== SHUTDOWN;
-      }
-      await new Promise<void>((resolve) => {
-        channel.watchConnectivityState(state, Infinity, () => {
-          resolve();
-        });
-      });
-    }
   }
 }

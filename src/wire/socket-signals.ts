@@ -14,17 +14,15 @@ export class SocketSignals {
   readonly #collected = new FinalizationRegistry<WeakRef<AbortSignal>>((weak) => this.#signals.delete(weak));
   readonly #controllers = new WeakMap<AbortSignal, AbortController>();
 
-  /** Returns the controller of a new channel's signal. */
-  create(): AbortController {
-    const controller = new AbortController();
+  /** Takes the controller of a new channel's signal. */
+  add(controller: AbortController): void {
     this.#controllers.set(controller.signal, controller);
     const weak = new WeakRef(controller.signal);
     this.#signals.add(weak);
     this.#collected.register(controller.signal, weak);
-    return controller;
   }
 
-  /** Aborts all signals that were created until now. */
+  /** Aborts all signals that were added until now. */
   abort(reason: Error): void {
     for (const weak of this.#signals) {
       const signal = weak.deref();

@@ -17,6 +17,7 @@ import { ManualClock } from '../../support/manual-clock.ts';
 import { Cutter } from '../../support/net/connection-cutter.ts';
 import { openSockets } from '../../support/net/open-sockets.ts';
 import { silentAddress } from '../../support/net/silent-address.ts';
+import { nth } from '../../support/nth.ts';
 
 const open: Connection[] = [];
 afterEach(() => {
@@ -186,5 +187,67 @@ describe('a connection', () => {
     connection.close();
     expect(await ended).toBeInstanceOf(Error);
     await eventually('its socket to be closed', () => openSockets() <= before && service.server.liveCalls === 0);
+  });
+});
+
+describe('after a handshake has timed out', () => {
+  /** The link holds each handshake until the test passes it on. The second one has just begun. */
+  async function slowLink() {
+    const service = await startService();
+    onTestFinished(() => service.stop());
+    const held: Socket[] = [];
+    const link = createServer((socket) => {
+      onTestFinished(() => void socket.destroy());
+      socket
+        .on('error', () => undefined)
+        .once('data', (bytes) => {
+          socket.pause().unshift(bytes);
+          held.push(socket);
+        });
+    }).listen(0, '127.0.0.1');
+    onTestFinished(() => void link.close());
+    await once(link, 'listening');
+    const { connection, clock } = pingedConnection((link.address() as AddressInfo).port);
+    const handshake = async (at: number): Promise<Socket> => {
+      await eventually(`handshake ${at}`, () => held.length > at);
+      return nth(held, at);
+    };
+    const pass = async (at: number): Promise<void> => {
+      const socket = await handshake(at);
+      pipeline(socket, connect(service.port, '127.0.0.1'), socket, () => undefined);
+    };
+    const timeOut = async (at: number): Promise<void> => {
+      const opened = connection.open();
+      await handshake(at);
+      clock.advance(2_500);
+      await expect(opened).rejects.toThrow('timed out');
+    };
+    await timeOut(0);
+    return { connection, clock, pass, timeOut, second: await handshake(1) };
+  }
+
+  it('a slow handshake succeeds, while calls wait no longer than before', async () => {
+    const { connection, clock, pass, timeOut } = await slowLink();
+    await timeOut(2);
+    clock.advance(7_499);
+    const opened = connection.open();
+    await pass(1);
+    expect(await opened).toBe(connection.ready);
+  });
+
+  it('a host that is back is used at once', async () => {
+    const { connection, pass, second } = await slowLink();
+    const opened = connection.open();
+    await pass(2);
+    const client = await opened;
+    await eventually('the slow attempt to end', () => second.resume().destroyed);
+    expect(connection.ready).toBe(client);
+  });
+
+  it.each(['after 10 s', 'when the connection is closed'])('the slow attempt ends %s', async (when) => {
+    const { connection, clock, second } = await slowLink();
+    if (when === 'after 10 s') clock.advance(10_000);
+    else connection.close();
+    await eventually('the slow attempt to end', () => second.resume().destroyed);
   });
 });

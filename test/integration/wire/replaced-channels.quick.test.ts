@@ -1,6 +1,7 @@
 // A connection that replaces its channel closes the old socket, without help from the other side.
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { once } from 'node:events';
+import { createServer as createProxy } from 'node:http';
 import { createSecureServer } from 'node:http2';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Server, Socket } from 'node:net';
@@ -17,7 +18,7 @@ import { ManualClock } from '../../support/manual-clock.ts';
 import { testTls } from '../../support/test-certificate.ts';
 
 /** `sockets` lists those that have connected to the server, also if they keep no process alive. */
-async function connectionTo(server: Server, options: Partial<ConnectionOptions> = {}) {
+async function connectionTo(server: Server, options: Partial<ConnectionOptions> = {}, isProxy = false) {
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
   const sockets: Socket[] = [];
@@ -28,7 +29,8 @@ async function connectionTo(server: Server, options: Partial<ConnectionOptions> 
     });
   };
   subscribe('net.client.socket', created);
-  const defaults = { tls: null, clock: new ManualClock(), channel: {}, proxy: null };
+  const proxy = isProxy ? { host: '127.0.0.1', port, credentials: null } : null;
+  const defaults = { tls: null, clock: new ManualClock(), channel: {}, proxy };
   const connection = new Connection({ host: '127.0.0.1', port }, { ...defaults, ...options });
   onTestFinished(() => {
     unsubscribe('net.client.socket', created);
@@ -49,6 +51,22 @@ describe('the socket of a replaced channel', () => {
     const tls = { current: { ca: testTls.cert, cert: null, key: null } };
     const { connection, sockets } = await connectionTo(server, { tls });
     for (let attempt = 0; attempt < 10; attempt++) await connection.open();
+    connection.renew();
+    await allClosed(sockets);
+  });
+
+  it.each(['tunnels', 'refuses', 'is silent'])('is closed if it leads to a proxy that %s', async (behaviour) => {
+    const server = createSecureServer({ ...testTls, requestCert: true });
+    const proxy = createProxy().on('connect', (_, socket) => {
+      socket.on('error', () => undefined);
+      onTestFinished(() => void socket.destroy());
+      if (behaviour === 'is silent') connection.close();
+      else if (behaviour === 'refuses') socket.write('HTTP/1.1 403 Forbidden\r\n\r\n');
+      else socket.write('HTTP/1.1 200 OK\r\n\r\n', () => server.emit('connection', socket));
+    });
+    const tls = { current: { ca: testTls.cert, cert: null, key: null } };
+    const { connection, sockets } = await connectionTo(proxy, { tls }, true);
+    for (let attempt = 0; attempt < 10; attempt++) await Promise.allSettled([connection.open()]);
     connection.renew();
     await allClosed(sockets);
   });

@@ -13,6 +13,7 @@ import { withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import { checkFunction, checkOptionalWhole, checkOptions, checkWhole } from '../arguments.ts';
 import type { Caller } from '../connection/caller.ts';
+import { asHandlerOf, unlessOwnHandler } from '../own-handler.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { Traces } from '../traces/traces.ts';
 import { Deliveries } from './deliveries.ts';
@@ -96,10 +97,13 @@ export class Worker {
     return this.#deliveries?.isConnected ?? false;
   }
 
-  /** Stops the worker like its signal. Resolves when it has left the consumer group. */
+  /**
+   * Stops the worker like its signal. Resolves when it has left the consumer group. The worker
+   * waits for its handlers, so a call from a handler that goes on running resolves after 1 s.
+   */
   async stop(): Promise<void> {
     this.#deliveries?.stop();
-    await this.finished;
+    await unlessOwnHandler(this, this.#clock, this.finished);
   }
 
   async #run(caller: Caller, group: string): Promise<void> {
@@ -114,7 +118,7 @@ export class Worker {
       for (;;) {
         const next = deliveries.take() ?? (await deliveries.next());
         if (next === null) break;
-        void this.#handle(next);
+        void asHandlerOf(this, () => this.#handle(next));
         if (this.metrics.running >= concurrency) await this.#until(concurrency - 1);
       }
     } finally {

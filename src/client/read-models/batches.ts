@@ -12,6 +12,7 @@ import { isNotice } from '../../domain/removal/removal-notice.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { GraveyarError } from '../errors.ts';
+import { asHandlerOf } from '../own-handler.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
 import { skipsOf, storeText } from './checkpoint.ts';
@@ -66,7 +67,7 @@ export class Batches {
       const batch = events.slice(first, first + size);
       const attempt: Attempt = { count: 0, isCommitting: false, skipped: [] };
       try {
-        await this.#commit(batch, store, attempt, signal);
+        await asHandlerOf(this.#definition, () => this.#commit(batch, store, attempt, signal));
         first += attempt.count;
         size = Math.min(batchSize, size * 2);
       } catch (error) {

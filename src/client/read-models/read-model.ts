@@ -5,12 +5,15 @@
  * Invariant: a checkpoint counts only if the store confirms that it is of its history, and if no
  * lower version has written it.
  */
+import { errorMessage } from '../../lib/error-message.ts';
 import { withAnySignal } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import { checkBoolean, checkKeys, checkOptions, checkWhole } from '../arguments.ts';
 import type { CallOptions } from '../client-options.ts';
 import { waitFor } from '../connection/pause.ts';
 import { DeadlineExceededError } from '../errors.ts';
+import { unlessOwnHandler } from '../own-handler.ts';
+import type { EventStream } from '../read/event-stream.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
 import { beginning, checkFingerprint, conflict, outdated, skipsOf, storeOf, versionOf } from './checkpoint.ts';
@@ -96,9 +99,17 @@ export class ReadModel {
 
   /**
    * Empties the read model. A running instance of this version notices it, and begins anew. Rejects
-   * with PROJECTION_CONFLICT if the read model has a higher version.
+   * with PROJECTION_CONFLICT if the read model has a higher version. A call from a handler that
+   * goes on running resolves after 1 s, and takes effect after the handler's batch.
    */
   async rebuild(): Promise<void> {
+    const { clock, warn } = this.#parts;
+    const emptied = this.#empty();
+    if (await unlessOwnHandler(this.#definition, clock, emptied)) return;
+    emptied.catch((error: unknown) => warn(`cannot rebuild ${this.#definition.title}: ${errorMessage(error)}`));
+  }
+
+  async #empty(): Promise<void> {
     const { name, version, database, reset } = this.#definition;
     let found: Checkpoint | null = null;
     await database.transaction(name, async (saved, tx) => {
@@ -114,6 +125,7 @@ export class ReadModel {
    * Resolves when the read model has all its events up to the position, such as that of an append.
    * Rejects with DeadlineExceededError after the client's `deadlineMillis`, or the one given here,
    * and with StoreChangedError if the read model has events that a restore has lost.
+   * It also waits for a position that the store has not reached yet.
    * Null, the position of a command that found and caused no events, is always reached.
    */
   async until(position: number | null, options: CallOptions = {}): Promise<void> {
@@ -130,7 +142,7 @@ export class ReadModel {
     return this.#within(options, 'measuring the lag of', async (signal) => {
       const saved = this.#trusted(await database.checkpoint(name)) ?? beginning(version);
       const skipped = skipsOf(saved).total;
-      const first = await this.#firstAfter(saved, signal);
+      const [first] = await this.#readNext(saved, signal).toArray();
       if (first === undefined) return { positions: 0, millis: 0, skipped };
       const last = (await this.#last(signal)) ?? first;
       const millis = Math.max(0, Math.round((this.#parts.clock.nowMicros() - first.createdAt) / 1000));
@@ -146,10 +158,15 @@ export class ReadModel {
     if (needsOwnVersion) this.#refuseOutdated(saved);
     const { position, until } = this.#lacking;
     if ((saved.position ?? -1) < position && position <= wanted && clock.monotonicMillis() < until) return -1;
+    const isStoreEmpty = saved.position === null && (await this.#last(signal)) === undefined;
     // The checkpoint moves past events that do not match only from time to time.
-    const lacks = (await this.#firstAfter(saved, signal))?.position ?? Infinity;
+    const read = this.#readNext(saved, signal);
+    const lacks = (await read.toArray())[0]?.position ?? Infinity;
     this.#lacking = { position: lacks, until: clock.monotonicMillis() + RECHECK_MILLIS };
-    return lacks;
+    if (lacks !== Infinity) return lacks;
+    if (read.examinedPosition !== null) return read.examinedPosition + 1;
+    // Neither an empty store nor a server before 0.4.0 tells its end.
+    return isStoreEmpty ? 0 : Infinity;
   }
 
   async #checkpointUnlessAway(signal: AbortSignal): Promise<Checkpoint | null> {
@@ -195,15 +212,15 @@ export class ReadModel {
     return waitFor(work, this.#parts.clock, deadlineMillis, signal, late);
   }
 
-  async #firstAfter(saved: Checkpoint, signal: AbortSignal): Promise<RecordedEvent | undefined> {
-    const read = {
+  #readNext(saved: Checkpoint, signal: AbortSignal): EventStream {
+    return this.#parts.client.readAll({
       signal,
       ...this.#definition.source,
       store: storeOf(saved),
       from: (saved.position ?? -1) + 1,
       limit: 1,
-    };
-    return (await this.#parts.client.readAll(read).toArray())[0];
+      reportPosition: true,
+    });
   }
 
   async #last(signal: AbortSignal): Promise<RecordedEvent | undefined> {

@@ -228,3 +228,36 @@ it.each([
   client.typed().readModel(options);
   expect(() => client.typed().readModel({ ...options, ...(wrong as object) })).toThrow(`${field}: `);
 });
+
+it.each([0, 2])('waits for a position beyond the end of a store with %i events', async (count) => {
+  await using store = await startTestStore();
+  const append = () => store.client.append('in', [{ type: 't' }]);
+  for (let at = 0; at < count; at++) await append();
+  const memory = memoryDatabase({});
+  let looks = 0;
+  const database = { ...memory, checkpoint: (name: string) => (looks++, memory.checkpoint(name)) };
+  const readModel = store.client.typed().readModel({ name: 'n', database, reset: () => 0, handle: () => 0 });
+  await readModel.run({ untilCaughtUp: true });
+  looks = 0;
+  let isReached = false;
+  const waiting = readModel.until(count, { deadlineMillis: 60_000 }).then(() => (isReached = true));
+  await eventually('a second look', () => isReached || looks > 1);
+  expect(isReached).toBe(false);
+  await append();
+  await Promise.all([waiting, readModel.run({ untilCaughtUp: true })]);
+});
+
+it('is rebuilt by a handler that awaits the rebuild itself', async () => {
+  await using store = await startTestStore();
+  await store.client.append('in', [{ type: 't' }]);
+  const stop = new AbortController();
+  const steps: string[] = [];
+  const handle = async (): Promise<void> => {
+    if (steps.push('handle') === 2) await readModel.rebuild();
+    else stop.abort();
+  };
+  const options = { name: 'n', database: memoryDatabase({}), takeOverMillis: 250 };
+  const readModel = store.client.typed().readModel({ ...options, reset: () => steps.push('reset'), handle });
+  await readModel.run({ signal: stop.signal });
+  expect(steps).toEqual(['reset', 'handle', 'reset', 'handle']);
+});

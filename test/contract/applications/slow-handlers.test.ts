@@ -166,3 +166,33 @@ it.each<Partial<GroupSettings>>([{}, { strategy: 'round-robin' }, { inFlightMax:
     await eventually('the first consumer to go on', () => begun.length === 11);
   },
 );
+
+describe('a worker that stops itself', () => {
+  it.each(['handler', 'onError'])('finishes although its %s awaits the stop', async (place) => {
+    const { client, clientClock, append } = await scene();
+    await append(1);
+    const stop = async (): Promise<undefined> => {
+      await Promise.resolve();
+      const stopped = worker.stop();
+      clientClock.advance(1_000);
+      await stopped;
+    };
+    const fail = () => Promise.reject(new Error('no good'));
+    const worker = client.consume('g', place === 'handler' ? stop : fail, { onError: stop });
+    await worker.finished;
+    expect(worker.metrics).toMatchObject({ handled: place === 'handler' ? 1 : 0, running: 0 });
+  });
+
+  it('has left when a stop resolves that the handler has not awaited', async () => {
+    const { client, clientClock, append } = await scene();
+    await append(1);
+    const stopped = Promise.withResolvers<unknown>();
+    const worker = client.consume('g', async () => {
+      stopped.resolve(worker.stop());
+      clientClock.advance(999);
+      await client.append('other', [{ type: 't' }]);
+    });
+    await stopped.promise;
+    expect([worker.isConnected, worker.metrics.handled]).toEqual([false, 1]);
+  });
+});

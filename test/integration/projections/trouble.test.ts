@@ -6,6 +6,7 @@ import { diskFull, notServing } from '../../../src/domain/errors.ts';
 import { LEVEL_0_3, memberOutdated } from '../../../src/domain/feature-level.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { tooManyErasures } from '../../../src/domain/removal/erasure-limit.ts';
+import { systemClock } from '../../../src/lib/clock.ts';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { encodeGroup } from '../../../src/record/group.ts';
 import { recordsIn } from '../../../src/record/removed-records.ts';
@@ -75,6 +76,26 @@ it('waits for old members and for room on the disk, and shows its lag while it i
   held.resolve(null);
   expect(await collected(client, 'p')).toEqual([1, 2]);
   expect(await leader.job.measure()).toMatchObject([{ lagMillis: 0, lagPositions: 0 }]);
+});
+
+it('has no lag after its events were removed, however long it takes to pass them', async () => {
+  await using scene = await Scene.open();
+  let spent = 0;
+  const { client } = await scene.lead({
+    clock: { ...systemClock, monotonicMillis: () => systemClock.monotonicMillis() + spent },
+  });
+  await client.serverProjections.create('p', collecting('fromCategory("in")'), { stopped: true });
+  for (let n = 0; n < 200; n++) await add(client, 'in-1', n);
+  await client.setStreamMetadata('in-1', { truncateBefore: 200 });
+  await add(client, 'other', 1);
+  const readAll = scene.store.readAll.bind(scene.store);
+  vi.spyOn(scene.store, 'readAll').mockImplementation(async function* (...range) {
+    for await (const chunk of readAll(...range)) {
+      spent += 100;
+      yield chunk;
+    }
+  });
+  await expect.poll(() => client.serverProjections.get('p')).toMatchObject({ lagMillis: 0, lagPositions: 0 });
 });
 
 it('keeps the content of events out of the store and the log when a script quotes it', async () => {

@@ -66,11 +66,13 @@ async function firstWaiting(
   const deadline = clock.monotonicMillis() + SEARCH_MILLIS;
   const { appliedEnd } = store;
   const known = searched.get(feed);
-  for await (const { events, deletion, end } of feed.from(known?.from === from ? known.end : from, liveFrom)) {
+  const start = known?.from === from ? known.end : from;
+  for await (const { events, deletion, end } of feed.from(start, liveFrom)) {
     const first = events[0] ?? deletion?.input;
     if (first !== undefined) return first.position;
     searched.set(feed, { from, end });
-    if (end < appliedEnd && clock.monotonicMillis() > deadline) return end;
+    // Removed events do not advance `end`. A search that ended among them would never get further.
+    if (end > start && end < appliedEnd && clock.monotonicMillis() > deadline) return end;
   }
   return null;
 }

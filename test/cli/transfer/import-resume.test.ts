@@ -174,7 +174,9 @@ it('refuses a target that is not new, even if its events are deleted', async () 
   source.append('s');
   await client.append('trial', [{ type: 't' }]);
   await client.deleteStream('trial');
-  expect((await run()).stderr).toMatch(/not new: it has the stream "trial".*before 0\.5\.0/s);
+  const { code, stderr } = await run();
+  expect([code, stderr]).toEqual([1, expect.stringContaining('not new: it has the stream "trial"')]);
+  expect(await client.readAll().toArray()).toEqual([]);
 });
 
 it('refuses a source that stops before its end', async () => {

@@ -12,7 +12,7 @@ import { isAfter } from '../../../grpc/kurrent/source/source-store.ts';
 import type { SourceEvent, SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
 import { readEdge } from '../read-streams.ts';
 import { fitName, looksFitted, placeOf, substituteId } from './fit-event.ts';
-import { ANEW } from './move.ts';
+import { ANEW, CannotMove } from './move.ts';
 import type { Anchor, Move, MoveCheckpoint } from './move.ts';
 
 /** Returns the checkpoint from which the import goes on. */
@@ -63,10 +63,7 @@ async function checkIsNew(client: GraveyarClient): Promise<void> {
   for await (const { streamId } of client.readAll({ includeSystem: true })) {
     const stream = subjectOf(streamId) ?? streamId;
     if (isSystemStream(stream)) continue;
-    throw new CommandFailure(
-      `this store is not new: it has the stream "${stream}"; ${ANEW}\n` +
-        "an import that a release before 0.5.0 began cannot go on, because its events lack the source's revisions and positions",
-    );
+    throw new CannotMove(`this store is not new: it has the stream "${stream}"; for a move, ${ANEW}`);
   }
 }
 
@@ -78,7 +75,7 @@ async function checkServer(client: GraveyarClient): Promise<void> {
   } catch (error) {
     if (error instanceof WrongExpectedVersionError || error instanceof PermissionDeniedError) return;
     if (!(error instanceof InvalidArgumentError)) throw error;
-    throw new CommandFailure('the server is too old to keep the positions of the source: upgrade it to 0.5.0');
+    throw new CannotMove('the server is too old to keep the positions of the source: upgrade it to 0.5.0');
   }
 }
 

@@ -19,13 +19,16 @@ import type { LastStep } from './last-step.ts';
 import { Ledger } from './ledger.ts';
 import type { Finding } from './findings.ts';
 import { MoveRecord } from './move-record.ts';
+import { asCannotMove } from './move.ts';
 import type { Move, StoreImportOptions } from './move.ts';
 import { SourceFollower } from './source-follower.ts';
 
 export interface StoreImportResult extends Omit<ImportResult, 'notes'>, Omit<LastStep, 'findings'> {
   /** Whether the target is open to its users. */
   readonly isComplete: boolean;
-  /** Always 0, because links keep their revisions. Scripts for earlier releases may read it. */
+  /** Set if the target could not take a move. */
+  readonly isPlainCopy?: true;
+  /** The number of links that may lead to another event than in the source. A move has none. */
   readonly doubtfulLinks: number;
   /** Streams that were not copied, because their names begin with `$`. */
   readonly leftOut: readonly string[];
@@ -54,7 +57,7 @@ export async function importStore(
   options: StoreImportOptions,
 ): Promise<StoreImportResult> {
   using ledger = new Ledger();
-  const record = await MoveRecord.open(client);
+  const record = await MoveRecord.open(client).catch(asCannotMove);
   const move: Move = { ...options, source, client, record, ledger };
   const saved = await checkTarget(move);
   const newest = await newestEvent(client);

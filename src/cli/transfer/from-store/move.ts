@@ -2,8 +2,10 @@
  * What the steps of an import from another store share: the options, both stores, and the
  * checkpoint from which a later run goes on.
  */
+import { GraveyarError } from '../../../client/index.ts';
 import type { GraveyarClient } from '../../../client/index.ts';
 import type { SourcePosition } from '../../../domain/event.ts';
+import { CommandFailure, describeFailure } from '../../../exit/failure.ts';
 import type { SourceEvent, SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { TimeChanges } from '../event-times.ts';
@@ -74,3 +76,12 @@ export interface MoveCheckpoint {
 
 /** The advice for a target that cannot be used. */
 export const ANEW = 'import into a new store, started with --await-import if it has authentication or an archive';
+
+/** The target cannot take a move, but perhaps a plain copy. Nothing was written. */
+export class CannotMove extends CommandFailure {}
+
+/** Throws the error again, as {@link CannotMove} if the target refuses the record of a move. */
+export function asCannotMove(error: unknown): never {
+  const isRefusal = error instanceof GraveyarError && ['MEMBER_OUTDATED', 'PERMISSION_DENIED'].includes(error.code);
+  throw isRefusal ? new CannotMove(error.message, describeFailure(error).exitCode) : error;
+}

@@ -14,7 +14,7 @@ const NAMES_MAX = 10;
 export function linesForPerson(result: StoreImportResult, { takeOver = false }: StoreImportFlags): string[] {
   const { findings, leftOut, users, subscriptions, projections } = result;
   const lines = linesOf(findings.filter(({ needsPerson }) => needsPerson));
-  if (!takeOver && users + subscriptions + projections.length > 0) {
+  if (!takeOver && !result.isPlainCopy && users + subscriptions + projections.length > 0) {
     const objects = `${counted(users, 'user')}, ${counted(subscriptions, 'persistent subscription')}`;
     const states = `the states of ${counted(projections.length, 'projection')}`;
     lines.push(`${objects}, ${states} and the default ACL stay behind; --take-over brings them`);
@@ -33,12 +33,13 @@ export function linesOfOutcome(result: StoreImportResult, { dryRun = false }: St
   const lines = linesOf(findings.filter(({ needsPerson }) => !needsPerson));
   if (unlistedFindings > 0) lines.push(`${counted(unlistedFindings, 'further finding')} cannot be listed`);
   const notes = section('notes:', lines);
+  const verified = 'verified: the events match the source';
+  if (result.isPlainCopy) return dryRun ? notes : [verified, ...notes];
   if (dryRun) {
     const work = `the metadata of ${counted(streams, 'stream')}, users, subscriptions and projections`;
     return [`the last step will take about ${Math.ceil(lastStepSeconds)} s for ${work}`, ...notes];
   }
   if (differences > 0) return notes;
-  const verified = 'verified: the events match the source';
   if (isComplete)
     return [verified, `compared ${counted(streams + sampled, 'read')} of streams in both stores`, ...notes];
   const closed = 'the move is not complete, so only administrators have access; import again without --events-only';

@@ -20,7 +20,7 @@ import { classifyEvent } from './classify-event.ts';
 import type { EventSink } from './event-copy.ts';
 import { fitEvent, placeOf } from './fit-event.ts';
 import type { ViewLink } from './move-record.ts';
-import { ANEW } from './move.ts';
+import { ANEW, asCannotMove } from './move.ts';
 import type { Anchor, Move, MoveCheckpoint } from './move.ts';
 
 /** A checkpoint is saved after this many events of the source. That bounds the memory. */
@@ -127,7 +127,8 @@ export class SourceFollower {
   /** The first checkpoint comes before the first event, because it records the flags. */
   async #begin(): Promise<void> {
     if (this.#hasBegun || !this.mayWrite) return;
-    await this.#move.record.begin();
+    const { record } = this.#move;
+    await (record.state === 'none' ? record.begin().catch(asCannotMove) : record.begin());
     this.#hasBegun = true;
     await this.#store([], []);
   }

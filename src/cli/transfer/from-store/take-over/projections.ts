@@ -36,7 +36,7 @@ interface Arrival extends SourceProjection {
 }
 
 /** A projection that this store or this user cannot have must not fail the import of the events. */
-const REFUSALS: ReadonlySet<string> = new Set(['INVALID_ARGUMENT', 'PERMISSION_DENIED', 'UNIMPLEMENTED']);
+export const REFUSALS: ReadonlySet<string> = new Set(['INVALID_ARGUMENT', 'PERMISSION_DENIED', 'UNIMPLEMENTED']);
 /** The settings of system projections, without spacing, that this store follows. */
 const DEFAULT_QUERIES = ['', 'first-', '{"correlationIdProperty":"$correlationId"}'];
 

@@ -75,7 +75,7 @@ export function checkPlan(world: World, { status, upkeep }: Plan, observed: Obse
   for (const action of upkeep) {
     if (action.kind !== 'flag-pod' || action.flag !== 'evictable' || !action.isSet) continue;
     const isNeeded = healthy.has(ids.get(action.member) ?? 0) && healthy.size === most(voters.length);
-    if (isNeeded) world.violate(`lets a drain evict ${action.member}, which the quorum needs`);
+    if (isNeeded) world.violate(`lets a drain evict ${action.member}: the others are no majority`);
   }
 }
 

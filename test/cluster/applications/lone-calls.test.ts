@@ -39,6 +39,8 @@ const KINDS: Record<string, (client: GraveyarClient) => Step> = {
   'readStream that fails': (client) => () =>
     expect(client.readStream('missing').toArray()).rejects.toThrow(StreamNotFoundError),
   readAll: (client) => () => client.readAll().toArray(),
+  countEvents: (client) => () => client.countEvents(),
+  listEventTypes: (client) => () => client.listEventTypes().next(),
   listStreams: (client) => () => client.listStreams().next(),
   listStreamsPage: (client) => () => client.listStreamsPage(),
   streamMetadata: (client) => () => client.streamMetadata('news'),

@@ -160,7 +160,7 @@ function divide(
   const plan: MemoryPlan = {
     total,
     workers,
-    requestBytesMax: Math.min(limits.requestBytes, Math.floor(total / 14)),
+    requestBytesMax: Math.min(limits.requestBytes, Math.floor(Math.max(total, MEMORY_LIMIT_MIN) / 14)),
     requests: share(21, 2_048 * MiB),
     responses: share(11, 1_024 * MiB),
     eventCache: share(2, 128 * MiB),

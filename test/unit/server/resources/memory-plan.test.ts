@@ -67,3 +67,7 @@ describe('the memory plan', () => {
     expect(Number.isSafeInteger(availableMemory())).toBe(true);
   });
 });
+
+it.each([1, 32, 64])('a container of only %i MiB breaks no invariant', (size) => {
+  expect(planMemory(size * MiB).requestBytesMax).toBeGreaterThan(limits.eventBytes);
+});

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import type { GraveyarClient, Search } from '../../src/client/index.ts';
-import { exported, newFolder, rowsIn, rowsOf, WHY } from '../cli/transfer/parquet/exports.ts';
+import { exported, newFolder, rowsIn, rowsOf, WHY } from '../cli/import-export/parquet/exports.ts';
 import { graveyar, serve, untilLeading } from '../support/cql/keyspace-servers.ts';
 import type { KeyspaceServer } from '../support/cql/keyspace-servers.ts';
 import { TestDatabase } from '../support/cql/test-database.ts';

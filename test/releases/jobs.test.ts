@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
-import { exported, newFolder, rowsIn, rowsOf, WHY } from '../cli/transfer/parquet/exports.ts';
+import { exported, newFolder, rowsIn, rowsOf, WHY } from '../cli/import-export/parquet/exports.ts';
 import { runGraveyar } from '../support/processes/server-process.ts';
 import { add, collected, collecting, inStatus, texts } from '../support/projections/scripts.ts';
 import { checkOutRelease, RELEASES } from '../support/releases/checkout.ts';

@@ -15,7 +15,7 @@ import { readPayload, refuseBrokenJson, unmarkedJson } from './payload-argument.
 import { addServerFlags, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { chunksOf, write, writeJson } from '../terminal.ts';
-import { lineId } from '../transfer/line-ids.ts';
+import { lineId } from '../import-export/line-ids.ts';
 import type { Terminal } from '../terminal.ts';
 
 interface AppendFlags extends ServerFlags {

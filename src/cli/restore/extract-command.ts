@@ -17,7 +17,7 @@ import { formatEventLine } from '../events/event-line.ts';
 import { formatEventTime } from '../events/event-time.ts';
 import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { portableMetadata } from '../transfer/metadata-line.ts';
+import { portableMetadata } from '../import-export/metadata-line.ts';
 import { addMomentFlags, MOMENT_HELP, momentOf } from './moment-flags.ts';
 
 const HELP = `

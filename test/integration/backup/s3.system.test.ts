@@ -12,7 +12,7 @@ import { carryOutErasures } from '../../../src/transfer/backup/maintenance/erase
 import { mergeFiles } from '../../../src/transfer/backup/maintenance/merge-files.ts';
 import { pruneArchive } from '../../../src/transfer/backup/maintenance/prune-archive.ts';
 import { verifyArchive } from '../../../src/transfer/backup/maintenance/verify-archive.ts';
-import { exported, newFolder, rowsIn } from '../../cli/transfer/parquet/exports.ts';
+import { exported, newFolder, rowsIn } from '../../cli/import-export/parquet/exports.ts';
 import { dataIn, History, itemsOf, KEY, SECOND, SHOP, storedIn } from '../../support/backup/histories.ts';
 import { S3_FAULTS, startS3Proxy } from '../../support/backup/s3-proxy.ts';
 import { S3_ENVIRONMENT, startS3 } from '../../support/backup/s3-server.ts';

@@ -1,9 +1,9 @@
 // The take-over of users, default ACLs and persistent subscriptions, from a source in memory.
 import { describe, expect, it, vi } from 'vitest';
-import { MoveRecord } from '../../../src/cli/transfer/from-store/move-record.ts';
-import type { TakeOverContext } from '../../../src/cli/transfer/from-store/take-over/context.ts';
-import { takeOverSubscriptions } from '../../../src/cli/transfer/from-store/take-over/subscriptions.ts';
-import { aclNamesOf, takeOverUsers } from '../../../src/cli/transfer/from-store/take-over/users.ts';
+import { MoveRecord } from '../../../src/cli/import-export/from-store/move-record.ts';
+import type { TakeOverContext } from '../../../src/cli/import-export/from-store/take-over/context.ts';
+import { takeOverSubscriptions } from '../../../src/cli/import-export/from-store/take-over/subscriptions.ts';
+import { aclNamesOf, takeOverUsers } from '../../../src/cli/import-export/from-store/take-over/users.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import type { SourceEvent } from '../../../src/grpc/kurrent/source/source-store.ts';
 import { SubscriptionInfo } from '../../../src/wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';

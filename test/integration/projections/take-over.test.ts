@@ -1,7 +1,7 @@
 // Projections of a KurrentDB go on here. The source is a list of events in KurrentDB's formats.
 import { expect, it, onTestFinished } from 'vitest';
-import type { TakeOverContext } from '../../../src/cli/transfer/from-store/take-over/context.ts';
-import { takeOverProjections } from '../../../src/cli/transfer/from-store/take-over/projections.ts';
+import type { TakeOverContext } from '../../../src/cli/import-export/from-store/take-over/context.ts';
+import { takeOverProjections } from '../../../src/cli/import-export/from-store/take-over/projections.ts';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import type { SourceEvent, StreamRange } from '../../../src/grpc/kurrent/source/source-store.ts';

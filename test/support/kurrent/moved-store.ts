@@ -2,8 +2,8 @@
  * Moves a small source into a store by hand, and reads it as KurrentDB's clients do.
  */
 import type { Metadata } from '@grpc/grpc-js';
-import { MoveRecord } from '../../../src/cli/transfer/from-store/move-record.ts';
-import type { ViewLink } from '../../../src/cli/transfer/from-store/move-record.ts';
+import { MoveRecord } from '../../../src/cli/import-export/from-store/move-record.ts';
+import type { ViewLink } from '../../../src/cli/import-export/from-store/move-record.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import type { SourcePosition } from '../../../src/domain/event.ts';
 import { twice, wirePosition } from '../../../src/grpc/kurrent/values/position.ts';

@@ -2,9 +2,9 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { EventLineError } from '../../../src/cli/events/event-line.ts';
-import { lineId } from '../../../src/cli/transfer/line-ids.ts';
-import { readLines } from '../../../src/cli/transfer/input/line-source.ts';
-import type { LineBatch } from '../../../src/cli/transfer/input/line-source.ts';
+import { lineId } from '../../../src/cli/import-export/line-ids.ts';
+import { readLines } from '../../../src/cli/import-export/input/line-source.ts';
+import type { LineBatch } from '../../../src/cli/import-export/input/line-source.ts';
 
 async function* chunks(bytes: Uint8Array, sizes: readonly number[]): AsyncGenerator<Uint8Array> {
   let at = 0;

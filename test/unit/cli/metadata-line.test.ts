@@ -1,7 +1,7 @@
 // The metadata of a stream as one line of an export.
 import { describe, expect, it } from 'vitest';
 import { EventLineError } from '../../../src/cli/events/event-line.ts';
-import { formatMetadataLine, parseMetadataLine } from '../../../src/cli/transfer/metadata-line.ts';
+import { formatMetadataLine, parseMetadataLine } from '../../../src/cli/import-export/metadata-line.ts';
 import type { RecordedEvent } from '../../../src/domain/event.ts';
 import { encodeRetention, KEEP_ALL } from '../../../src/domain/removal/retention.ts';
 import { eventId, proposed } from '../../support/events.ts';

@@ -1,6 +1,6 @@
 // The record of a move: what it keeps, who may write it, and whom a move keeps out of the store.
 import { expect, it } from 'vitest';
-import { MoveRecord } from '../../../../src/cli/transfer/from-store/move-record.ts';
+import { MoveRecord } from '../../../../src/cli/import-export/from-store/move-record.ts';
 import { kurrentMethods } from '../../../../src/grpc/kurrent/methods.ts';
 import { twice } from '../../../../src/grpc/kurrent/values/position.ts';
 import { importEvent, inAll, moveInto, readerOf, SOURCE, SOURCE_TIME } from '../../../support/kurrent/moved-store.ts';

@@ -226,14 +226,21 @@ describe('the chart', () => {
 
 describe('the chart of a standby', () => {
   const standby = { primaryDomain: 'east.example.com' };
+  const sites = {
+    peerDomain: 'west.example.com',
+    standbyHost: 'store-0-0.east.example.com',
+    certManager: { issuer: { name: 'shared' } },
+  };
   const otherSite = [{ ipBlock: { cidr: '192.0.2.0/24' } }];
 
-  it('alerts only on a lag of more than a minute, and opens the peer port', { timeout: 45 * 60_000 }, async () => {
+  it('alerts only on a lag of more than a minute, and admits the other site', { timeout: 45 * 60_000 }, async () => {
     const helm = await Helm.find();
     onTestFinished(() => helm.close());
     const values = { standby, alerts: { enabled: true }, serviceMonitor: { enabled: true } };
     await expect(helm.template(CHART.cluster, values)).rejects.toThrow('need networkPolicy.otherSite');
-    const objects = await helm.template(CHART.cluster, { ...values, networkPolicy: { otherSite } });
+    const objects = await helm.template(CHART.cluster, { ...values, ...sites, networkPolicy: { otherSite } });
+    const names = ['*.west.example.com', 'standby.east.example.com', 'primary.east.example.com'];
+    expect(one(objects, 'Certificate')).toHaveProperty('spec.dnsNames', expect.arrayContaining(names));
     expect(one(objects, 'NetworkPolicy')).toHaveProperty('spec.ingress.1.from', otherSite);
     const tests = ['60x20', '61x20'].map((lag, count) => ({
       interval: '1m',

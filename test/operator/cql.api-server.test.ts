@@ -75,3 +75,12 @@ it('loses edits of its own fields, but keeps a restart and other fields', async 
   expect(JSON.stringify(await deployment())).toContain('restartedAt');
   expect(await deployment()).toHaveProperty('spec.template.spec.nodeSelector', { added: 'yes' });
 });
+
+it('has no pods while it hibernates', async () => {
+  await plane.api.patch(`${CLUSTERS}/foo`, { spec: { hibernate: true } });
+  const progress = 'jsonpath={.status.conditions[?(@.type=="Progressing")].reason}';
+  await expect.poll(() => kubectl('get', 'graveyarcluster/foo', '--output', progress), SOON).toBe('Hibernated');
+  expect(await deployment()).toHaveProperty('spec.replicas', 0);
+  await plane.api.patch(`${CLUSTERS}/foo`, { spec: { hibernate: null, replicas: 2 } });
+  await expect.poll(deployment, SOON).toHaveProperty('spec.replicas', 2);
+});

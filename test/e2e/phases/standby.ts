@@ -30,7 +30,7 @@ export async function promoteStandby(scene: Scene): Promise<void> {
   await east.reaches('Replicating', 'StandbyCurrent');
   await west.reaches('Ready', 'Settled');
   assert.equal(typeof (await west.resource())?.status?.standby?.lagSeconds, 'number');
-  await assert.rejects(west.upgrade('standby=null'), /cannot be removed/);
+  await assert.rejects(patchStandby(cluster, west, null), /cannot be removed/);
 
   const reconnect = await cutOff(cluster, west);
   await west.reaches('Replicating', 'PrimaryUnreachable');
@@ -45,7 +45,7 @@ export async function promoteStandby(scene: Scene): Promise<void> {
   await compare(scene, east, west);
 
   const promoted = await startLoad(scene, west);
-  await assert.rejects(west.upgrade('standby.promote=null'), /cannot be undone/);
+  await assert.rejects(patchStandby(cluster, west, { promote: null }), /cannot be undone/);
   await west.upgrade('standby=null');
   await west.settled(MEMBERS);
   await promoted.stop();
@@ -73,6 +73,12 @@ async function install({ cluster, images }: Scene, east: OtherStore, west: Other
   });
   const standby = [OTHER_SITE, `peerDomain=${domainOf(west)}`, `standby.primaryDomain=${domainOf(east)}`];
   await west.install(images[0], MEMBERS, standby);
+}
+
+/** Helm is not used for refused edits, because its next upgrade would lack the removed value. */
+function patchStandby(cluster: TestCluster, { namespace }: OtherStore, standby: object | null): Promise<string> {
+  const patch = JSON.stringify({ spec: { standby } });
+  return cluster.kubectl('patch', 'graveyarcluster', STORE, '-n', namespace, '--type=merge', '--patch', patch);
 }
 
 async function startLoad(scene: Scene, store: OtherStore): Promise<AppendingClient> {

@@ -64,6 +64,10 @@ describe('a promotion', () => {
     ['a new object without volumes', promoting({})],
     ['a new object beside the old volume of the standby', promoting({}, standby())],
     ['a standby that catches up only after the statement', promoting({ standby: {} }, standby())],
+    [
+      'a first copy that was interrupted',
+      promoting(planned(following(standby({}, { pod: { state: 'running' } }))).status, member(0, silent)),
+    ],
     ['a replaced volume', promoting(COMPLETE, member(0, { ...silent, claim: { uid: 'new' } }))],
     ['an emptied volume', promoting(COMPLETE, member(0, { answers: 'waiting' }))],
     ['a volume that is being deleted', promoting(COMPLETE, standby({}, { claim: { deleting: true } }))],

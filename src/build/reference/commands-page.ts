@@ -4,6 +4,7 @@
  */
 import { Command } from 'commander';
 import type { Option } from 'commander';
+import { addSearchFlags } from '../../cli/events/search-flags.ts';
 import { createProgram } from '../../cli/program.ts';
 import { addServerFlags } from '../../cli/server-address.ts';
 import { SETTING_KEYS } from '../../config/settings.ts';
@@ -17,6 +18,8 @@ const SETTING_FLAGS = new Set(SETTING_KEYS.map(flagOf));
 /** Defaults that the help prints apart are left out: some depend on the machine. */
 const flagLine = ({ flags, description, argChoices }: Option): string =>
   `- ${code(flags)}: ${plain(description)}${argChoices === undefined ? '' : `; one of ${argChoices.join(', ')}`}`;
+
+const SEARCH_FLAGS = addSearchFlags(new Command()).options.map(flagLine);
 
 /** Returns the commands that do something and are not hidden, with their full names. */
 function leaves(command: Command, path: readonly string[]): [string, Command][] {
@@ -35,11 +38,13 @@ function section(name: string, command: Command, connection: ReadonlySet<string>
   const isSetting = ({ long = '' }: Option): boolean =>
     SETTING_FLAGS.has(long) && (name === 'serve' || long.startsWith('--cql-'));
   const options = command.options.filter((option) => !option.hidden && !connection.has(flagLine(option)));
-  const own = options.filter((option) => !isSetting(option));
+  const searches = SEARCH_FLAGS.every((line) => options.map(flagLine).includes(line));
+  const own = options.filter((option) => !isSetting(option) && !(searches && SEARCH_FLAGS.includes(flagLine(option))));
   const known = own.filter((option) => described.has(flagLine(option)));
   const fresh = own.filter((option) => !known.includes(option)).map(flagLine);
   for (const line of fresh) described.add(line);
   const also = known.map(({ long = '' }) => code(long));
+  if (searches) also.push('the [search flags](#search-flags)');
   if (options.some(isSetting)) also.push(`the ${name === 'serve' ? '' : '`--cql-` '}[settings](settings.md)`);
   const summary = `**${code([name, ...usage].join(' '))}**: ${plain(command.description())}.`;
   return [also.length === 0 ? summary : `${summary} Takes ${also.join(', ')}.`, fresh.join('\n')].join('\n\n').trim();
@@ -50,7 +55,7 @@ export async function commandsPage(): Promise<string> {
   const interrupted = new AbortController().signal;
   const program = await createProgram({ stdin, stdout, stderr, environment: {}, clock: systemClock, interrupted });
   const connection = addServerFlags(new Command()).options.map(flagLine);
-  const described = new Set<string>();
+  const described = new Set(SEARCH_FLAGS);
   const [, ...exitCodes] = EXIT_CODE_HELP.split('\n');
   return page(
     'Commands',
@@ -63,6 +68,8 @@ export async function commandsPage(): Promise<string> {
     '## Connecting',
     'Commands that talk to a server take these flags:',
     connection.join('\n'),
+    '## Search flags',
+    SEARCH_FLAGS.join('\n'),
     '## All commands',
     ...leaves(program, []).map(([name, command]) => section(name, command, new Set(connection), described)),
     '## Exit codes',

@@ -5,7 +5,7 @@ import { commandsPage } from './commands-page.ts';
 import { errorsPage } from './errors-page.ts';
 import { limitsPage } from './limits-page.ts';
 import { metricsPage } from './metrics-page.ts';
-import { clusterPage, objectPages, userPage } from './resource-page.ts';
+import { clusterPage, objectsPage, userPage } from './resource-page.ts';
 import { settingsPage } from './settings-page.ts';
 
 /** Returns the content of each page, by its path in the repository. */
@@ -18,6 +18,6 @@ export async function referenceFiles(): Promise<Map<string, string>> {
     ['docs/reference/limits.md', limitsPage()],
     ['docs/reference/graveyarcluster.md', clusterPage()],
     ['docs/reference/graveyaruser.md', userPage()],
-    ...objectPages(),
+    ['docs/reference/objects.md', objectsPage()],
   ]);
 }

@@ -39,30 +39,48 @@ const AS_IN_KUBERNETES = new Set([
   'r',
 ]);
 
-function fields(schema: Schema | undefined, prefix: string): string[] {
+/** A repeated description of at most this many characters is easier to read than a reference to it. */
+const SHORT_DESCRIPTION = 50;
+
+/** Returns a line for each field. `described` collects the path at which each long description first occurs. */
+function fields(schema: Schema | undefined, prefix: string, described: Map<string, string>): string[] {
   return Object.entries(schema?.properties ?? {}).flatMap(([key, field]) => {
     const inner = field.items ?? field;
-    const parts = AS_IN_KUBERNETES.has(key) ? [] : fields(inner, `${prefix}${key}${inner === field ? '' : '[]'}.`);
+    const parts = AS_IN_KUBERNETES.has(key)
+      ? []
+      : fields(inner, `${prefix}${key}${inner === field ? '' : '[]'}.`, described);
     const hasDefault = field.default !== undefined && parts.length === 0;
     const notes = [
       ...(schema?.required?.includes(key) === true ? ['required'] : []),
       ...(hasDefault ? [`default ${code(JSON.stringify(field.default))}`] : []),
     ];
     const head = code(prefix + key) + notes.map((note) => ` (${note})`).join('');
-    return [`- ${head}: ${plain(field.description ?? '')}`, ...parts];
+    const description = plain(field.description ?? '');
+    const first = described.get(description);
+    if (first === undefined && description.length > SHORT_DESCRIPTION) described.set(description, prefix + key);
+    return [`- ${head}: ${first === undefined ? description : `See ${code(first)}.`}`, ...parts];
   });
 }
 
-function resourcePage(definition: unknown, kind: string, origin: string): string {
+interface FieldLists {
+  readonly spec: readonly string[];
+  readonly status: readonly string[];
+}
+
+function fieldLists(definition: unknown): FieldLists {
   const { spec, status } = (definition as Definition).spec.versions[0]?.schema.openAPIV3Schema.properties ?? {};
-  return page(
-    `The ${kind} resource`,
-    `\`kubectl explain ${kind.toLowerCase()}.spec\` also shows these descriptions. The API version is \`${API_GROUP}/${API_VERSION}\`. ${origin} A required field is required only if its parent is set.`,
-    '## spec',
-    fields(spec, '').join('\n'),
-    '## status',
-    fields(status, '').join('\n').replaceAll(' (required)', ''),
-  );
+  const described = new Map<string, string>();
+  return {
+    spec: fields(spec, 'spec.', described),
+    status: fields(status, 'status.', described).map((line) => line.replace(' (required)', '')),
+  };
+}
+
+const CONVENTIONS = `\`kubectl explain\` also shows these descriptions. The API version is \`${API_GROUP}/${API_VERSION}\`. A required field is required only if its parent is set.`;
+
+function resourcePage(definition: unknown, kind: string, origin: string): string {
+  const { spec, status } = fieldLists(definition);
+  return page(`The ${kind} resource`, origin, CONVENTIONS, '## spec', spec.join('\n'), '## status', status.join('\n'));
 }
 
 export function clusterPage(): string {
@@ -71,13 +89,21 @@ writes the resource for you; see [Kubernetes](../operating/kubernetes.md).`;
   return resourcePage(customResourceDefinition(), KIND, origin);
 }
 
-/** Returns the path and the page of each resource that declares an object of the store. */
-export function objectPages(): [string, string][] {
-  const origin = 'See [Declare consumer groups, projections and indexes](../operating/kubernetes/objects.md).';
-  return OBJECT_RESOURCES.map((resource) => [
-    `docs/reference/${resource.kind.toLowerCase()}.md`,
-    resourcePage(objectDefinition(resource), resource.kind, origin),
-  ]);
+/** Returns the page of the resources that declare an object of the store. It lists their common fields once. */
+export function objectsPage(): string {
+  const resources = OBJECT_RESOURCES.map((resource) => {
+    const { spec, status } = fieldLists(objectDefinition(resource));
+    return { kind: resource.kind, lines: [...spec, ...status] };
+  });
+  const isCommon = (line: string): boolean => resources.every(({ lines }) => lines.includes(line));
+  return page(
+    'The resources for consumer groups, projections and indexes',
+    'See [Declare consumer groups, projections and indexes](../operating/kubernetes/objects.md).',
+    CONVENTIONS,
+    '## Common fields',
+    (resources[0]?.lines ?? []).filter(isCommon).join('\n'),
+    ...resources.flatMap(({ kind, lines }) => [`## ${kind}`, lines.filter((line) => !isCommon(line)).join('\n')]),
+  );
 }
 
 export function userPage(): string {

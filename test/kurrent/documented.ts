@@ -1,12 +1,12 @@
 /**
- * The tables of `docs/applications/kurrentdb.md`, which say what the tests expect.
+ * The tables of `test/kurrent/README.md`, which say what the tests expect.
  */
 import { readFileSync } from 'node:fs';
 import { ROOT } from '../tooling/source-tree.ts';
 
 /** The other cells of each row that begins with this cell, without backticks. */
 export function documented(first: string): string[][] {
-  const lines = readFileSync(`${ROOT}/docs/applications/kurrentdb.md`, 'utf8').replaceAll('`', '').split('\n');
+  const lines = readFileSync(`${ROOT}/test/kurrent/README.md`, 'utf8').replaceAll('`', '').split('\n');
   const rows = lines.map((line) =>
     line
       .split('|')

@@ -18,7 +18,7 @@ const CACHE = join(cacheDirectory(), 'kurrent');
 export type CommandOf = (program: 'getting-started' | 'scenarios') => string[];
 
 export interface SdkPrograms {
-  /** As in `docs/applications/kurrentdb.md`. */
+  /** As in `test/kurrent/README.md`. */
   readonly name: string;
   /** The file in `programs` that pins its version. */
   readonly manifest: string;

@@ -210,7 +210,13 @@ async function copy(client: GraveyarClient, options: CopyOptions): Promise<numbe
     const at = events.at(-1)?.position ?? 0;
     progress.update(count, last === null ? null : (at - (from ?? 0) + 1) / Math.max(1, last - (from ?? 0) + 1));
   }
-  if (filter !== null) return count;
+  if (filter === null) await finishFullExport(client, end, options);
+  return count;
+}
+
+/** Writes the empty streams, and the metadata that has changed from the position `end` on. */
+async function finishFullExport(client: GraveyarClient, end: number, options: CopyOptions): Promise<void> {
+  const { output, limits, notes } = options;
   for await (const empty of options.keepRevisions ? emptyStreams(client, limits) : []) {
     await write(output, empty.map((line) => `${JSON.stringify(line)}\n`).join(''));
   }
@@ -220,7 +226,6 @@ async function copy(client: GraveyarClient, options: CopyOptions): Promise<numbe
     notes.take(event);
   }
   for (const stream of (await changesSince(client, end, limits)).keys()) notes.add('changed', stream);
-  return count;
 }
 
 /** The line of an event or of a stream's metadata; empty for other events of system streams. */

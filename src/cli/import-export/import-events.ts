@@ -18,17 +18,18 @@ import type { EmptyStream } from './empty-streams.ts';
 import { ErasedFlags } from './erased-flags.ts';
 import { describeChanges, EventTimes, NeedsNewStore, tooOld, withOriginalTime } from './event-times.ts';
 import type { TimeChanges } from './event-times.ts';
+import { FirstReleaseIds } from './first-release-ids.ts';
 import { ForgottenIds } from './forgotten-ids.ts';
 import { GarbledLineError } from './input/copy-text.ts';
 import type { LineParser, ParsedEvent } from './input/line-parser.ts';
 import type { LineBatch } from './input/line-source.ts';
 import { KeptRevisions } from './kept-revisions.ts';
-import { formerId } from './line-ids.ts';
 import { FileLinks } from './links/file-links.ts';
 import type { MetadataLine } from './metadata-line.ts';
 import { isTemporary, OrderedWriter, StoreReplaced } from './ordered-writer.ts';
 import type { ImportedEvent } from './ordered-writer.ts';
 import { newestTime, probe, probeEach } from './probes.ts';
+import { failureAt, Refusals } from './refusals.ts';
 
 export interface ImportOptions {
   readonly parser: LineParser;
@@ -63,10 +64,6 @@ interface Line extends ImportedEvent, Pick<ParsedEvent, 'revision' | 'linkTarget
 /** Within a window, ids are compared, and only the last metadata of a stream counts. */
 const WINDOW_EVENTS = 200_000;
 const WINDOW_CHARACTERS = 64 * 1024 * 1024;
-/** A dry run lists this many refusals, and counts the others. */
-export const REFUSALS_MAX = 100;
-/** The first release sent the first streams first, so these show whether it has begun. */
-const FORMER_STREAMS = 20;
 const AGAIN = 'import the file again to continue: no event is appended twice';
 const UNCHANGED = ", if the file's name and the imported lines stay exactly as they are";
 const TIMES_IGNORED =
@@ -99,8 +96,10 @@ class Import {
   readonly #empty: { readonly number: number; readonly line: EmptyStream }[] = [];
   readonly #erased = new ErasedFlags();
   readonly #forgotten: ForgottenIds;
+  readonly #firstRelease: FirstReleaseIds;
   readonly #notes = new Set<string>();
-  readonly #done = { events: 0, duplicates: 0, refused: 0, refusals: [] as string[] };
+  readonly #done = { events: 0, duplicates: 0 };
+  readonly #refusals = new Refusals();
   /** By stream: its last metadata. Earlier limits must not remove the events of later lines. */
   readonly #metadata = new Map<string, { readonly number: number; readonly line: MetadataLine }>();
   /** By id and stream: the lines of the window that bring their own id. */
@@ -108,14 +107,13 @@ class Import {
   #window = { events: 0, characters: 0 };
   #bytesRead = 0;
   #hasDerivedIds = false;
-  /** Whether the first release has imported lines of the file. Null until that is known. */
-  #hasFormerIds: boolean | null = null;
   /** The time of the store's newest event before the import, if the times are kept. */
   #newest = 0;
 
   constructor(client: GraveyarClient, options: ImportOptions) {
     this.#client = client;
     this.#forgotten = new ForgottenIds(client);
+    this.#firstRelease = new FirstReleaseIds(client);
     this.#options = options;
     this.#times = new EventTimes(options.clock);
     this.#links = new FileLinks(client);
@@ -145,7 +143,12 @@ class Import {
     } catch (error) {
       throw dryRun ? error : this.#explained(error);
     }
-    return { ...this.#done, ...this.#times.changes, notes: [...this.#notes, ...parser.notes, ...this.#links.notes] };
+    return {
+      ...this.#done,
+      ...this.#refusals.summary,
+      ...this.#times.changes,
+      notes: [...this.#notes, ...parser.notes, ...this.#links.notes],
+    };
   }
 
   async #read(source: AsyncIterable<LineBatch>): Promise<void> {
@@ -183,7 +186,7 @@ class Import {
     await this.#writer.drain();
     if (!(error instanceof CommandFailure) || interrupted.aborted) throw error;
     if (dryRun) {
-      this.#report(`${error.message}\nthe rest of the input cannot be checked`);
+      this.#refusals.add(`${error.message}\nthe rest of the input cannot be checked`);
       return;
     }
     if (!keepTimes && !isCausedBy(error, GarbledLineError)) await this.#setMetadata();
@@ -217,7 +220,7 @@ class Import {
       if (keepTimes) createdAt = this.#times.next(time, parser.place(number));
     } else if (parsed.createdAt !== undefined) this.#notes.add(TIMES_IGNORED);
     const { revision, linkTarget } = parsed;
-    const needsText = parsed.isDerived && this.#hasFormerIds !== false;
+    const needsText = parsed.isDerived && this.#firstRelease.mayExist;
     const firstRevision = this.#revisions === null ? undefined : revision;
     return { stream, event, createdAt, firstRevision, revision, linkTarget, number, text: needsText ? text : null };
   }
@@ -239,7 +242,7 @@ class Import {
   async #select(batch: readonly Line[]): Promise<readonly Line[]> {
     const { keepTimes, dryRun, interrupted } = this.#options;
     stopIfInterrupted(interrupted);
-    const lines = keepTimes ? batch : await this.#withoutFormer(batch);
+    const lines = keepTimes ? batch : await this.#firstRelease.withoutImported(batch, () => this.#count(true));
     if (keepTimes) await this.#checkTimes(lines);
     else if (this.#revisions === null) await this.#checkForgotten(lines);
     if (!dryRun) return lines;
@@ -269,34 +272,6 @@ class Import {
     this.#newest = 0;
   }
 
-  /** Leaves out the lines that the first release has imported, under other ids. */
-  async #withoutFormer(lines: readonly Line[]): Promise<readonly Line[]> {
-    if (this.#hasFormerIds === false) return lines;
-    const former = lines.flatMap(({ stream, number, text }) =>
-      text === null ? [] : [{ stream, number, event: { id: formerId(number, text) } }],
-    );
-    if (this.#hasFormerIds === null && former.length > 0) {
-      const streams = [...Map.groupBy(former, ({ stream }) => stream)].slice(0, FORMER_STREAMS);
-      const probes = streams.map(([stream, own]) =>
-        probe(
-          this.#client,
-          stream,
-          own.map(({ event }) => event.id),
-        ),
-      );
-      this.#hasFormerIds = (await Promise.all(probes)).some(({ exists }) => exists);
-    }
-    const found = new Set<number | undefined>();
-    for (const [at, { exists }] of (
-      await probeEach(this.#client, this.#hasFormerIds === true ? former : [])
-    ).entries()) {
-      if (!exists) continue;
-      found.add(former[at]?.number);
-      this.#count(true);
-    }
-    return lines.filter(({ number }) => !found.has(number));
-  }
-
   /** Sets the metadata after the events, so that a retention applies to all of them. */
   async #setMetadata(): Promise<void> {
     await this.#writer.drain();
@@ -324,18 +299,11 @@ class Import {
   #refuse(number: number, cause: unknown): void {
     const failure = this.#failureAt(number, cause);
     if (!this.#options.dryRun) throw failure;
-    this.#report(failure.message);
-  }
-
-  #report(refusal: string): void {
-    if (++this.#done.refused <= REFUSALS_MAX) this.#done.refusals.push(refusal);
+    this.#refusals.add(failure.message);
   }
 
   #failureAt(number: number, cause: unknown): CommandFailure {
-    const { lines, exitCode } = describeFailure(
-      cause instanceof EventLineError ? new CommandFailure(cause.message) : cause,
-    );
-    return new CommandFailure(`${this.#options.parser.place(number)}: ${lines.join('\n')}`, exitCode, { cause });
+    return failureAt(this.#options.parser.place(number), cause);
   }
 
   #explained(error: unknown): CommandFailure {

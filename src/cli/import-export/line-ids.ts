@@ -36,11 +36,6 @@ export function lineId(source: string, place: number, line: string): string {
   return derivedId(`${source}\n${place}\n${line}`);
 }
 
-/** The id that the first release gave to the line with this number, from 1. */
-export function formerId(number: number, line: string): string {
-  return derivedId(`${number}\n${line}`);
-}
-
 /** Returns a UUID (version 8) from the first 16 bytes of the SHA-256 hash of the text. */
 export function derivedId(text: string): string {
   const digest = hash('sha256', text);

@@ -8,7 +8,7 @@
 import { GraveyarError } from '../../../client/index.ts';
 import type { RecordedEvent, SourcePosition } from '../../../domain/event.ts';
 import { isTakenOver } from '../../../domain/move/record.ts';
-import { CommandFailure, describeFailure } from '../../../exit/failure.ts';
+import { CommandFailure } from '../../../exit/failure.ts';
 import { SourceError } from '../../../grpc/kurrent/source/source-calls.ts';
 import { isAfter } from '../../../grpc/kurrent/source/source-store.ts';
 import type { SourceEvent } from '../../../grpc/kurrent/source/source-store.ts';
@@ -16,6 +16,7 @@ import { NeedsNewStore } from '../event-times.ts';
 import { OrderedWriter } from '../ordered-writer.ts';
 import type { ImportedEvent } from '../ordered-writer.ts';
 import { forEachStream, readEdge } from '../read-streams.ts';
+import { failureAt } from '../refusals.ts';
 import { fingerprint, firstDifference, matches } from './compare-stream.ts';
 import type { Fingerprint } from './compare-stream.ts';
 import { fitName, placeOf, reportRepeatedId, reportRepeatedRevision, substituteId } from './fit-event.ts';
@@ -65,10 +66,7 @@ export class EventCopy implements EventSink {
       select: (batch) => Promise.resolve(batch),
       stored: () => undefined,
       replace: (item, cause) => this.#replace(item, cause),
-      refused: ({ event }, cause) => {
-        const { lines, exitCode } = describeFailure(cause);
-        return new CommandFailure(`${placeOf(event)}: ${lines.join('\n')}`, exitCode, { cause });
-      },
+      refused: ({ event }, cause) => failureAt(placeOf(event), cause),
     });
   }
 

@@ -72,12 +72,11 @@ export async function importStore(
   const { findings, ...step } = await finish(move, follower);
   for (const finding of ledger.entries('finding')) findings.add(JSON.parse(finding) as Finding);
   const { end, sampled, times } = follower.checkpoint;
-  const { events, existing: duplicates, refused, refusals } = follower;
+  const { events, existing: duplicates, refusals } = follower;
   return {
     events,
     duplicates,
-    refused,
-    refusals,
+    ...refusals.summary,
     end,
     sampled,
     ...times,

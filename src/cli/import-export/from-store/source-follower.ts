@@ -13,8 +13,8 @@ import { isAfter } from '../../../grpc/kurrent/source/source-store.ts';
 import type { SourceEvent } from '../../../grpc/kurrent/source/source-store.ts';
 import { EventLineError } from '../../events/event-line.ts';
 import { EventTimes, NeedsNewStore, tooOld, withOriginalTime } from '../event-times.ts';
-import { REFUSALS_MAX } from '../import-events.ts';
 import { newestTime } from '../probes.ts';
+import { Refusals } from '../refusals.ts';
 import { checkSource } from './check-stores.ts';
 import { classifyEvent } from './classify-event.ts';
 import type { EventSink } from './event-copy.ts';
@@ -46,9 +46,8 @@ export class SourceFollower {
   events: number;
   /** The number of events that earlier runs have stored. */
   existing: number;
-  /** The number of events at which a real run would stop. */
-  refused = 0;
-  readonly refusals: string[] = [];
+  /** In a dry run, the events at which a real run would stop. */
+  readonly refusals = new Refusals();
 
   /** `newest` is the newest event of an application in the target. */
   constructor(move: Move, sink: EventSink, checkpoint: MoveCheckpoint, newest: RecordedEvent | null) {
@@ -201,7 +200,7 @@ export class SourceFollower {
       if (!isStoreError(error) && !(error instanceof EventLineError)) throw error;
       const refusal = `${placeOf(original)}: ${error.message}; --exclude leaves the stream out`;
       if (!dryRun) throw new CommandFailure(refusal);
-      if (++this.refused <= REFUSALS_MAX) this.refusals.push(refusal);
+      this.refusals.add(refusal);
       return null;
     }
   }

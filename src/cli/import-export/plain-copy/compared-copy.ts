@@ -9,13 +9,14 @@ import type { GraveyarClient } from '../../../client/index.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
 import { isSystemStream, subjectOf } from '../../../domain/removal/stream-metadata.ts';
-import { CommandFailure, describeFailure } from '../../../exit/failure.ts';
+import { CommandFailure } from '../../../exit/failure.ts';
 import { NeedsNewStore, tooOld } from '../event-times.ts';
 import { ANEW } from '../from-store/move.ts';
 import { derivedId } from '../line-ids.ts';
 import { OrderedWriter } from '../ordered-writer.ts';
 import type { ImportedEvent } from '../ordered-writer.ts';
 import { newestTime, probe } from '../probes.ts';
+import { failureAt } from '../refusals.ts';
 
 /** The advice for an event that this store cannot take. */
 export const EXCLUDE = 'to go on without the stream, import into a new store with --exclude';
@@ -61,10 +62,7 @@ export class ComparedCopy {
           `${placeOf(event)}: the stream has this id twice, and ids are unique here; ${EXCLUDE}`,
         );
       },
-      refused: ({ event }, cause) => {
-        const { lines, exitCode } = describeFailure(cause);
-        return new CommandFailure(`${placeOf(event)}: ${lines.join('\n')}`, exitCode, { cause });
-      },
+      refused: ({ event }, cause) => failureAt(placeOf(event), cause),
     });
   }
 

@@ -17,7 +17,7 @@ import type { Finding } from '../from-store/findings.ts';
 import type { StoreImportResult } from '../from-store/import-store.ts';
 import { skippedStep } from '../from-store/last-step.ts';
 import type { StoreImportOptions } from '../from-store/move.ts';
-import { REFUSALS_MAX } from '../import-events.ts';
+import { Refusals } from '../refusals.ts';
 import { ComparedCopy, EXCLUDE, placeOf } from './compared-copy.ts';
 import { SourceLinks } from './source-links.ts';
 import { SourceProjections } from './source-projections.ts';
@@ -40,8 +40,8 @@ export async function plainCopy(
   const copy = new ComparedCopy(client, dryRun, interrupted);
   // A time in the future stays, so that every run expects the same times.
   const times = new EventTimes({ nowMicros: () => Infinity });
-  const refusals: string[] = [];
-  let [events, refused, reached] = [0, 0, 0];
+  const refusals = new Refusals();
+  let [events, reached] = [0, 0];
   for await (const event of source.events(null)) {
     reached = event.position;
     if (event.position > end) break;
@@ -62,7 +62,7 @@ export async function plainCopy(
       if (!isStoreError(error) && !(error instanceof EventLineError)) throw error;
       const refusal = `${placeOf(event)}: ${error.message}; ${EXCLUDE}`;
       if (!dryRun) throw new CommandFailure(refusal);
-      if (++refused <= REFUSALS_MAX) refusals.push(refusal);
+      refusals.add(refusal);
       continue;
     }
     await copy.add(copied);
@@ -88,8 +88,7 @@ export async function plainCopy(
     events,
     duplicates: copy.existing,
     ...times.changes,
-    refused,
-    refusals,
+    ...refusals.summary,
     renumbered: entries.filter(isRenumbered).map(({ streamId }) => streamId),
     end: copy.end,
     doubtfulLinks: links.doubtful + copy.otherLinks,

@@ -115,5 +115,13 @@ export type { IndexedField, IndexesClient } from './indexes-client.ts';
 export type { IndexList, IndexStatus } from '../domain/query/index-definition.ts';
 
 // Earlier releases called a read model a projection.
-export type { ReadModel as Projection, ReadModelLag as ProjectionLag } from './read-models/read-model.ts';
-export type { ReadModelOptions as ProjectionOptions } from './released-types.ts';
+export type {
+  /** @deprecated Use `ReadModel`. */
+  ReadModel as Projection,
+  /** @deprecated Use `ReadModelLag`. */
+  ReadModelLag as ProjectionLag,
+} from './read-models/read-model.ts';
+export type {
+  /** @deprecated Use `ReadModelOptions`. */
+  ReadModelOptions as ProjectionOptions,
+} from './released-types.ts';

@@ -25,6 +25,7 @@ async function scene() {
       deadlineMillis: 60_000,
       onWarning: (message) => warnings.push(message),
     });
+    // oxlint-disable-next-line typescript/no-deprecated -- Early releases have only this name.
     const projection = client.typed().projection({
       name: 'n',
       database,

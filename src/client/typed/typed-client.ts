@@ -107,7 +107,10 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
     );
   }
 
-  /** The former name of {@link readModel}. */
+  /**
+   * The former name of {@link readModel}.
+   * @deprecated Use {@link readModel}.
+   */
   projection<Tx>(options: ReadModelOptions<E, Tx>): ReadModel {
     return this.readModel(options);
   }

@@ -60,6 +60,7 @@ export async function erasePages(
 ): Promise<ErasedMatches> {
   const request = requestOf(selector, options);
   const streamIds = new Set<string>();
+  const warnings = new Set<string>();
   let events = 0;
   for (;;) {
     const page = await caller
@@ -69,12 +70,15 @@ export async function erasePages(
         // An attempt that failed may have erased in streams that no answer names.
         if (!request.dryRun) removals.recordAll();
       });
-    const { position = null, appendedMeanwhile, warnings, progress, nextPageToken } = page;
+    const { position = null, appendedMeanwhile, progress, nextPageToken } = page;
     events += page.events;
     for (const streamId of page.streamIds) streamIds.add(streamId);
+    for (const warning of page.warnings) warnings.add(warning);
     const fraction = progress && 1 - progress.remaining / Math.max(1, progress.examined + progress.remaining);
     options.onProgress?.({ events, fraction: fraction ?? null, advice: progress?.advice });
-    if (nextPageToken === '') return { events, streamIds: [...streamIds], position, appendedMeanwhile, warnings };
+    if (nextPageToken === '') {
+      return { events, streamIds: [...streamIds], position, appendedMeanwhile, warnings: [...warnings] };
+    }
     request.pageToken = nextPageToken;
   }
 }

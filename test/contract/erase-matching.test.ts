@@ -14,6 +14,7 @@ import { memoryTables } from '../support/cql/memory-tables.ts';
 import { serviceOfTest } from '../support/grpc/service-of-test.ts';
 import { runInProcess } from '../support/processes/in-process.ts';
 import { startSecured } from '../support/security/secured-service.ts';
+import { webOfTest } from '../support/web/web-of-test.ts';
 
 const WHY = { reason: 'asked' };
 const eventOf = (name: string) => ({ type: 't', data: { who: { name } }, metadata: { name }, tags: [name] });
@@ -210,4 +211,45 @@ it('checks the rights for the whole scope first, and then passes over no hidden 
   expect(await erasedIn(admin)).toEqual({ 'a-open': '0-0', 'a-hidden': '0-0' });
   expect(service.audit).toContainEqual(expect.objectContaining({ target: 'a-*', outcome: 'ok' }));
   expect(JSON.stringify(service.audit)).not.toMatch(/\bann\b/);
+});
+
+it('refuses a scope of null over HTTP, which would select all tenants', async () => {
+  const service = await serviceOfTest();
+  const { api } = await webOfTest(service);
+  await service.client().append('a', [ANN]);
+  await expect(api.ok('POST /erasures', { tag: 'ann', within: null, ...WHY })).rejects.toThrow('within: is null');
+  expect(await api.ok('POST /erasures', { tag: 'ann', ...WHY })).toMatchObject({ events: 1 });
+});
+
+it.each<[EraseSelector, object, string[]]>([
+  [{ tag: 'person:ann' }, {}, ['a stream id']],
+  [{ data: { key: 'who.name', value: 'ann' } }, { reason: 'ANN asked' }, ['a stream id', 'the reason']],
+  [{ tag: 'ben' }, { requestedBy: 'ben' }, ["the requester's name"]],
+  [{ streamPrefix: 'user-Ann' }, {}, ['a stream id']],
+  [{ tag: 'ben' }, {}, []],
+])('says where the text of %j stays, with %j', async (selector, options, places) => {
+  const client = (await serviceOfTest()).client();
+  await client.append('user-Ann', [{ ...ANN, tags: ['person:ann'] }, BEN]);
+  for (const dryRun of [true, false]) {
+    const { warnings } = await client.eraseMatching(selector, { ...WHY, ...options, dryRun });
+    expect(warnings.flatMap((warning) => /stays in (.*?),/.exec(warning)?.[1] ?? [])).toEqual(places);
+    expect(warnings.join()).not.toMatch(/\b(?:ann|ben)\b/i);
+  }
+});
+
+it('keeps the warnings of earlier pages', async () => {
+  const client = (await serviceOfTest()).client({ deadlineMillis: 120_000 });
+  await client.append('user-ann', [ANN]);
+  await Promise.all(Array.from({ length: 520 }, (_, n) => client.append(`order-${n}`, [ANN])));
+  const { warnings } = await client.eraseMatching({ tag: 'ann' }, { dryRun: true });
+  expect(warnings.join()).toContain('stays in a stream id');
+});
+
+it('warns when the command has matched nothing', async () => {
+  const { client, address } = await serviceOfTest();
+  await client().append('a-1', [ANN]);
+  const run = (prefix: string) =>
+    runInProcess(['erase', '--stream-prefix', prefix, '--reason', 'r', '--yes', '--address', address]);
+  expect((await run('a-*')).stderr).toContain('no wildcards');
+  expect((await run('a-')).stderr).not.toContain('no wildcards');
 });

@@ -27,6 +27,8 @@ interface Flags extends ServerFlags, SelectorFlags {
   readonly wait?: boolean;
 }
 
+const NO_MATCH = 'no event matches (case matters, and there are no wildcards), so a wait covers only earlier erasures';
+
 /** Adds the command. */
 export function addEraseCommand(program: Command, terminal: Terminal): void {
   addServerFlags(program.command('erase').description('erase the events of a person or a tenant for good'))
@@ -99,6 +101,7 @@ async function run(
     })
     .finally(() => progress.finish());
   for (const warning of result.warnings) stderr.write(`warning: ${printable(warning)}\n`);
+  if (result.events === 0 && result.streamIds.length === 0) stderr.write(`warning: ${NO_MATCH}\n`);
   return result;
 }
 

@@ -23,7 +23,9 @@ import { decodeRequest } from '../../wire/request-reader.ts';
 import type { UnaryMethod } from '../calls/unary-call.ts';
 import { toFieldValue } from './search-request.ts';
 
-type Request = MatchingErasure & { readonly pageToken: string };
+/** `text` is the prefix, the value, or the tag without a leading name such as `customer:`. */
+type TextSelection = Selection & { readonly text: string };
+type Request = MatchingErasure & TextSelection & { readonly pageToken: string };
 
 /** A page takes no further batch after this time, so that it ends well within a usual deadline. */
 const PAGE_MILLIS = 1000;
@@ -46,7 +48,7 @@ export function eraseMatchingMethod(system: CallerPipeline, clock: Clock): Unary
       const page = await eraseMatching(request, pageToken === '' ? null : readToken(pageToken, key), finder);
       const streamIds = new Set(page.targets.map(({ streamId }) => streamId));
       for (const hidden of (await visibility?.hidden(() => streamIds)) ?? []) streamIds.delete(hidden);
-      return { ...answerOf(request, page, key), streamIds: [...streamIds] };
+      return answerOf(request, page, key, [...streamIds]);
     },
     encode: (response) => EraseMatchingResponse.encode(response).finish(),
   };
@@ -61,41 +63,54 @@ function readRequest(message: Uint8Array): Request {
   return { ...selection, reason, requestedBy, dryRun, pageToken };
 }
 
-function toSelection({ selector, within }: EraseMatchingRequest): Selection {
+function toSelection({ selector, within }: EraseMatchingRequest): TextSelection {
   if (selector === undefined) throw invalidArgument('selector', 'is missing', 'tag, stream_prefix, data or metadata');
   if (selector.$case === 'streamPrefix') {
     if (within !== undefined)
       throw invalidArgument('within', 'is set with stream_prefix', 'only with a tag or a value');
     validateUserStreamId(selector.streamPrefix, () => 'stream_prefix');
-    return { prefix: selector.streamPrefix, condition: null };
+    return { prefix: selector.streamPrefix, condition: null, text: selector.streamPrefix };
   }
   if (within !== undefined) validateStreamId(within, () => 'within');
   const prefix = within ?? '';
   if (selector.$case === 'tag') {
     validateText(selector.tag, 1, limits.tagBytes, () => 'tag');
-    return { prefix, condition: { kind: 'query', query: { items: [{ types: [], tags: [selector.tag] }] } } };
+    const text = selector.tag.replace(/^[^:]*:(?=.)/u, '');
+    return { prefix, text, condition: { kind: 'query', query: { items: [{ types: [], tags: [selector.tag] }] } } };
   }
   const field = selector.$case === 'data' ? selector.data : selector.metadata;
-  validateText(field.value ?? '', 1, limits.searchTextBytes, () => `${selector.$case}.value`);
-  return { prefix, condition: toFieldValue(selector.$case, field, selector.$case) };
+  const text = field.value ?? '';
+  validateText(text, 1, limits.searchTextBytes, () => `${selector.$case}.value`);
+  return { prefix, text, condition: toFieldValue(selector.$case, field, selector.$case) };
 }
 
 function answerOf(
-  { condition, dryRun }: Request,
+  request: Request,
   { targets, next, position, appendedMeanwhile = false, advice }: Found & Resumption,
   key: string,
-): Omit<EraseMatchingResponse, 'streamIds'> {
+  streamIds: string[],
+): EraseMatchingResponse {
+  const { condition, dryRun } = request;
   const isDone = next.phase === 'done';
   const examined = isDone ? next.end : Math.min(next.from, next.end);
   const ofSearch = condition === null ? [] : [keyWarning('keys' in condition ? condition.keys : []) ?? [], UNSEARCHED];
   return {
     events: targets.reduce((sum, { events }) => sum + events, 0),
+    streamIds,
     nextPageToken: isDone ? '' : Buffer.from(JSON.stringify({ ...next, position, key })).toString('base64url'),
     position: position ?? undefined,
     appendedMeanwhile,
     progress: condition === null ? undefined : { examined, remaining: next.end - examined, advice },
-    warnings: [...ofSearch.flat(), ...(dryRun ? [CONDITIONS] : [])],
+    warnings: [...ofSearch.flat(), ...keptTextWarnings(request, streamIds), ...(dryRun ? [CONDITIONS] : [])],
   };
+}
+
+/** Names the places that contain the selector's text, and that no erasure reaches. */
+function keptTextWarnings({ text, reason, requestedBy }: Request, streamIds: readonly string[]): string[] {
+  const places = { 'a stream id': streamIds, 'the reason': [reason], "the requester's name": [requestedBy] };
+  return Object.entries(places)
+    .filter(([, kept]) => kept.some((one) => one.toLowerCase().includes(text.toLowerCase())))
+    .map(([place]) => `the text that you select by stays in ${place}, which the store keeps forever`);
 }
 
 function readToken(token: string, key: string): Resumption {

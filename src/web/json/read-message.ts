@@ -63,7 +63,10 @@ function readObject(type: DescMessage, input: Input, path: string, notes: { made
     const named = names.get(name);
     if (named === undefined) throw new UnknownName(inner, 'is unknown', [...names.keys()].join(', ') || 'no fields');
     const { field, suffix } = named;
-    if (member === null) continue;
+    if (member === null) {
+      checkNullable(field, inner);
+      continue;
+    }
     const value = isPayload(field) ? readPayload(member, suffix, inner) : readField(field, member, inner, notes);
     if (value === undefined) continue;
     const key = (field.oneof ?? field).localName;
@@ -77,6 +80,13 @@ function readObject(type: DescMessage, input: Input, path: string, notes: { made
   const form = names.get(givenAs.get('data') ?? '')?.suffix;
   notes.madeIds ||= values['id'] === undefined;
   return { id: randomUUID(), contentType: form === undefined ? '' : PAYLOAD_FORMS[form], ...values };
+}
+
+/** A caller whose tenant is null by mistake must not erase in the streams of all tenants. */
+function checkNullable({ parent, name }: DescField, path: string): void {
+  if (parent.typeName === 'graveyar.v1.EraseMatchingRequest' && name === 'within') {
+    throw invalidArgument(path, 'is null', 'a prefix; leave the field out to erase in all streams');
+  }
 }
 
 function readField(field: DescField, input: Input, path: string, notes: { madeIds: boolean }): unknown {

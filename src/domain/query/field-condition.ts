@@ -32,12 +32,17 @@ const TIME = /^(\d{4}-\d\d-(\d\d))(?:[T ](\d\d:\d\d)(?:(:\d\d)(\.\d+)?)? ?(?:Z|U
 /** Adding these seconds makes every time positive, so its fraction can be appended as text. */
 const SECONDS_SHIFT = 1e11;
 
+/** Returns whether the operator reads values as numbers or times. */
+export function isComparison(op: Operator): boolean {
+  return op in COMPARISONS;
+}
+
 /** Throws INVALID_ARGUMENT unless the values suit the operator. */
 export function validateValues({ op, values }: FieldTest, field: string): void {
   const least = op === 'has' ? 0 : op === 'between' ? 2 : 1;
   validateCount(values.length, least, op === 'in' ? limits.searchValues : least, `values for ${op}`, () => field);
   for (const value of values) validateText(value, 0, limits.searchTextBytes, () => field);
-  if (!(op in COMPARISONS)) return;
+  if (!isComparison(op)) return;
   const bounds = values.map(readerFor(values));
   if (!bounds.every((bound) => bound !== null)) {
     const forms = 'numbers such as 35.5, or times such as 2026-01-31 and 2026-01-31T13:45:00Z';
@@ -69,7 +74,7 @@ function readerFor([first = '']: readonly string[]): (text: string) => string | 
 /** A time without a zone is read as UTC, so that all members answer alike. */
 function secondsOf(text: string): string | null {
   const [, date, day, clock = '00:00', second = '', fraction = '', hours = '+00', minutes = '00'] =
-    TIME.exec(text) ?? [];
+    TIME.exec(text.replace(/^(\d{4})\/(\d\d)\//u, '$1-$2-')) ?? [];
   // `Date` reads 30 February as 2 March.
   if (date === undefined || new Date(date).getUTCDate() !== Number(day)) return null;
   const millis = Date.parse(`${date}T${clock}${second}${hours}:${minutes}`);

@@ -14,7 +14,7 @@ import type { AllRead, EventBatch } from '../event-pipeline.ts';
 import type { ConsistencyParts } from '../read/consistency.ts';
 import { planAllRead } from '../read/read-plan.ts';
 import type { ScanPlan, ScanStep } from '../read/scan.ts';
-import { indexAdvice } from './index-advice.ts';
+import { searchAdvice } from './index-advice.ts';
 import { seesAll, spanOf } from './search-span.ts';
 import type { Span } from './search-span.ts';
 import type { RunningSearch, Searches } from './searches.ts';
@@ -76,7 +76,7 @@ async function* advised(
   for await (const batch of batches) {
     if (clock.monotonicMillis() >= slowAt) {
       slowAt = Infinity;
-      advice ??= indexAdvice(search, await store.indexes());
+      advice ??= searchAdvice(search, await store.indexes());
     }
     const { progress } = batch;
     yield advice === undefined || progress === undefined ? batch : { ...batch, progress: { ...progress, advice } };

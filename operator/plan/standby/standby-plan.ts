@@ -51,7 +51,7 @@ export function planStandby(whole: Situation): Plan {
   const promotion = begins ? beginPromotion(observed, record) : null;
   const replicating = replicatingOf(observed, slot);
   const isBroken = replicating.status !== 'True' && (record?.completeUntil !== undefined || !isSettingUp(slot));
-  const waiting = replicating.status === 'True' ? null : hold('Starting', replicating.message);
+  const waiting = replicating.status === 'True' || isBroken ? null : hold('Starting', replicating.message);
   return restingPlan(observed, {
     state: STANDBY,
     status: { ...statusOf(situation, null, null, [], null), ...(record && { standby: record }), ...promotion?.decided },

@@ -40,6 +40,11 @@ describe('a standby', () => {
     expect([reasonOf(following(one), 'Replicating'), stepOf(following(one))]).toEqual([reason, 'nothing']);
   });
 
+  it('is not reported as starting when it has lost its primary', () => {
+    const scene = { ...following(standby({ leaderId: null })), status: COMPLETE };
+    expect([reasonOf(scene, 'Progressing'), reasonOf(scene, 'Ready')]).toEqual(['Standby', 'PrimaryUnreachable']);
+  });
+
   it('shows its lag only while it reports it', () => {
     const { status } = planned(following(standby({ lagSeconds: 121 })));
     expect(status.standby).toEqual({ ...COMPLETE.standby, lagSeconds: 121 });

@@ -44,7 +44,6 @@ export interface ObjectMeta {
   readonly annotations?: Readonly<Record<string, string>>;
   readonly finalizers?: readonly string[];
   readonly ownerReferences?: readonly OwnerReference[];
-  readonly finalizers?: readonly string[];
   readonly managedFields?: readonly ManagedFields[];
 }
 

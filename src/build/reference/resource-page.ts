@@ -39,10 +39,10 @@ const AS_IN_KUBERNETES = new Set([
   'r',
 ]);
 
-/** A repeated description of at most this many characters is easier to read than a reference to it. */
+/** A description of at most this many characters is repeated instead of referred to. */
 const SHORT_DESCRIPTION = 50;
 
-/** Returns a line for each field. `described` collects the path at which each long description first occurs. */
+/** Returns a line for each field. `described` collects where each long description first occurs. */
 function fields(schema: Schema | undefined, prefix: string, described: Map<string, string>): string[] {
   return Object.entries(schema?.properties ?? {}).flatMap(([key, field]) => {
     const inner = field.items ?? field;
@@ -89,7 +89,7 @@ writes the resource for you; see [Kubernetes](../operating/kubernetes.md).`;
   return resourcePage(customResourceDefinition(), KIND, origin);
 }
 
-/** Returns the page of the resources that declare an object of the store. It lists their common fields once. */
+/** Returns the page of the declared objects. It lists their common fields once. */
 export function objectsPage(): string {
   const resources = OBJECT_RESOURCES.map((resource) => {
     const { spec, status } = fieldLists(objectDefinition(resource));

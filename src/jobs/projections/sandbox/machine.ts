@@ -1,8 +1,8 @@
 /**
  * One script in its own instance of QuickJS. All limits are enforced here, outside of QuickJS.
  *
- * Invariant: the instance holds one event and one state at a time, and at most
- * {@link IDLE_BYTES} between events. So the size of a batch cannot make a script exceed a limit.
+ * Invariant: the instance holds the data of one event and one state at a time, and at most
+ * {@link IDLE_BYTES} between events. Each event has a call of its own, for which the limits count.
  */
 import { createHash } from 'node:crypto';
 import { EvalFlags, JSException, QuickJS } from 'quickjs-wasi';
@@ -12,12 +12,12 @@ import { countText, validateCount, validateStreamId, validateText } from '../../
 import { systemClock } from '../../../lib/clock.ts';
 import { errorMessage } from '../../../lib/error-message.ts';
 import { KiB, MiB } from '../../../lib/sizes.ts';
-import { formatEventTime } from '../../../lib/text/event-time.ts';
-import { isJsonText } from '../../../lib/text/json-scanner.ts';
-import type { Guest, Header } from './guest/handling.ts';
+import type { Guest } from './guest/handling.ts';
 import { guestProgram } from './guest/program.ts';
-import { isSameOutcome, isTrialDue } from './kurrent/memory-trial.ts';
-import type { Outcome } from './kurrent/memory-trial.ts';
+import { batchFrom, columnOf } from './headers.ts';
+import type { Headers } from './headers.ts';
+import { isSameOutcome, isShadowDue } from './kurrent/shadow-execution.ts';
+import type { Outcome } from './kurrent/shadow-execution.ts';
 import { kurrentTopLevel } from './kurrent/top-level.ts';
 import type { Request, SentEvent } from './messages.ts';
 import { scriptLimits, stateJson } from './script.ts';
@@ -31,12 +31,14 @@ const STEPS_PER_HOST_CALL = 200;
 const LOGS_PER_EVENT = 10;
 /** Finds every integer beyond 2^53, but no time in microseconds. */
 const LONG_NUMBER = /(?<![\d."])(?:9|\d\d)\d{15}/;
-/** Longer data is parsed only if the script uses it. */
-const EAGER_LENGTH = 64 * KiB;
-/** The most that garbage and a trial may hold between events. */
+/** The most that garbage, headers and a shadow execution may hold between events. */
 const IDLE_BYTES = 2 * MiB;
 const BIGINT_ADVICE =
   'an integer beyond 2^53 is a BigInt: write Number(value) / 1000, or value / 1000n to keep its digits';
+
+const textOf = (value: JSValueHandle): string => value.toString();
+
+type Method = keyof Guest | 'nextBatch';
 
 /** What one call into the script has used and caused. */
 class Usage {
@@ -46,7 +48,7 @@ class Usage {
   randoms = 0;
   emittedBytes = 0;
   readonly emitted: Emitted[] = [];
-  readonly streams = new Set<string>();
+  streams: Set<string> | null = null;
   readonly logs: string[] = [];
   /** A broken rule. It fails the call even if the script catches the error. */
   problem: string | null = null;
@@ -56,11 +58,14 @@ class Usage {
 export class Machine {
   readonly warnings = new Set<ScriptWarning>();
   readonly #kurrentRules: boolean;
-  readonly #methods: Partial<Record<keyof Guest, JSValueHandle>> = {};
+  readonly #methods: Partial<Record<Method, JSValueHandle>> = {};
   #vm!: QuickJS;
   #guest!: JSValueHandle;
   #memory = { buffer: new ArrayBuffer(0) };
   #usage = new Usage();
+  #batch: readonly SentEvent[] = [];
+  /** The index of the current event in the batch. */
+  #at = 0;
   #lines = 0;
   #calls = 0;
 
@@ -99,9 +104,27 @@ export class Machine {
     return this.#call('load', [vm.evalCode(topLevel, 'script')]);
   }
 
+  /** Yields the events. `partition` and `handle` take only the event that was yielded last. */
+  *each(events: readonly SentEvent[]): Generator<SentEvent> {
+    try {
+      for (let first = 0; first < events.length; first += this.#batch.length) {
+        this.#batch = batchFrom(events, first);
+        this.#usage = new Usage();
+        this.#call('nextBatch', []);
+        this.#at = 0;
+        for (const event of this.#batch) {
+          yield event;
+          this.#at += 1;
+        }
+      }
+    } finally {
+      this.#batch = [];
+    }
+  }
+
   /** Returns the event's partition by `partitionBy`, or null. */
   partition(event: SentEvent): string | null {
-    const partition = JSON.parse(this.#run('partition', event, [])) as string | null;
+    const partition = JSON.parse(this.#run('partition', event, null, null)[0]) as string | null;
     if (partition) validateStreamId(partition, () => 'the partition');
     return partition;
   }
@@ -111,8 +134,8 @@ export class Machine {
     const before = states.get(event.partition) ?? null;
     const sharedBefore = sharedPartition === null ? null : (states.get(sharedPartition) ?? null);
     // An update may have changed the rules, or begun to share the state.
-    const given = [this.#kurrentRules ? before : before && stateJson(before), sharedBefore && stateJson(sharedBefore)];
-    const [state = '', result = state, shared = ''] = this.#run('handle', event, given).split('\n');
+    const given = this.#kurrentRules ? before : before && stateJson(before);
+    const [state, result, shared] = this.#run('handle', event, given, sharedBefore && stateJson(sharedBefore));
     validateText(state, 1, scriptLimits.stateBytes, () => 'the state');
     if (result !== state) validateText(result, 0, scriptLimits.stateBytes, () => 'the result');
     const { index, partition } = event;
@@ -141,27 +164,36 @@ export class Machine {
   }
 
   /** Passes an event to the guest, and leaves its account in `#usage`. */
-  #run(name: 'partition' | 'handle', event: SentEvent, states: readonly (string | null)[]): string {
-    const attempt = (method: keyof Guest): Outcome => {
-      const values = this.#begin(event, states);
-      this.#usage.mayEmit = name === 'handle';
-      return [this.#call(method, values), this.#usage.emitted];
-    };
+  #run(name: 'partition' | 'handle', event: SentEvent, state: string | null, shared: string | null): Outcome[0] {
     const began = systemClock.monotonicMillis();
-    const outcome = attempt(name);
+    const outcome = this.#attempt(name, event, state, shared);
     this.#freeMemory();
     if (!this.#kurrentRules || this.warnings.has('memory')) return outcome[0];
-    if (!isTrialDue(this.#calls++, systemClock.monotonicMillis() - began)) return outcome[0];
+    if (!isShadowDue(this.#calls++, systemClock.monotonicMillis() - began)) return outcome[0];
     const usage = this.#usage;
     try {
-      if (!isSameOutcome(outcome, attempt(`${name}InTrial`))) this.warnings.add('memory');
+      if (!isSameOutcome(outcome, this.#attempt(`${name}InShadow`, event, state, shared))) this.warnings.add('memory');
     } catch {
-      // The real call has succeeded, so a failure of the trial is a different outcome too.
+      // The real call has succeeded, so a failure of its shadow is a different outcome too.
       this.warnings.add('memory');
     }
     this.#usage = usage;
     this.#freeMemory();
     return outcome[0];
+  }
+
+  #attempt(method: Method, event: SentEvent, state: string | null, shared: string | null): Outcome {
+    this.#usage = new Usage();
+    this.#usage.event = event;
+    this.#usage.mayEmit = method.startsWith('handle');
+    const { data, metadata, linkMetadata } = event;
+    const hasLongNumbers = [data, metadata, linkMetadata, state, shared].some((text) => text && LONG_NUMBER.test(text));
+    const text = this.#call(
+      method,
+      [this.#at, hasLongNumbers, data, state, shared].map((one) => this.#vm.hostToHandle(one)),
+    );
+    const [first = '', result = first, sharedAfter = ''] = text.includes('\n') ? text.split('\n') : [text];
+    return [[first, result, sharedAfter], this.#usage.emitted];
   }
 
   /** What one call has left must not count against the next one. */
@@ -170,46 +202,19 @@ export class Machine {
     if (vm.getAllocatedSize() <= IDLE_BYTES) return;
     vm.runGC();
     if (!this.#kurrentRules || vm.getAllocatedSize() <= IDLE_BYTES) return;
-    this.#call('endTrial', []);
+    this.#call('endShadow', []);
     vm.runGC();
   }
 
-  /** Starts the account of an event, and returns the arguments for the guest. */
-  #begin(event: SentEvent, states: readonly (string | null)[]): JSValueHandle[] {
-    this.#usage = new Usage();
-    this.#usage.event = event;
-    const { data, metadata, linkMetadata } = event;
-    let { kind } = event;
-    if (kind === 'json' && data !== null && data.length > EAGER_LENGTH)
-      kind = isJsonText(data) ? 'large json' : 'other';
-    const header: Header = [
-      event.streamId,
-      event.type,
-      event.revision,
-      event.position,
-      event.id,
-      formatEventTime(event.createdAt),
-      event.tags,
-      metadata,
-      linkMetadata,
-      event.partition,
-      kind,
-      [data, metadata, linkMetadata, ...states].some((text) => text !== null && LONG_NUMBER.test(text)),
-    ];
-    return [JSON.stringify(header), data, ...states].map((text) =>
-      text === null ? this.#vm.null : this.#vm.newString(text),
-    );
-  }
-
-  #call(name: keyof Guest, values: JSValueHandle[]): string {
+  #call(name: Method, values: JSValueHandle[]): string {
     const vm = this.#vm;
     const method = (this.#methods[name] ??= this.#guest.getProp(name));
     try {
-      const text = vm.callFunction(method, vm.undefined, ...values).consume(String);
+      const text = vm.callFunction(method, vm.undefined, ...values).consume(textOf);
       if (this.#usage.problem !== null) throw new Error(this.#usage.problem);
       return text;
     } finally {
-      for (const value of values) if (value !== vm.null) value.dispose();
+      for (const value of values) value.dispose();
     }
   }
 
@@ -234,19 +239,20 @@ export class Machine {
   #hostObject(): JSValueHandle {
     const vm = this.#vm;
     const host = vm.newObject();
-    const define = (name: string, run: (...texts: string[]) => string | number): void => {
+    const define = (name: string, run: (...texts: string[]) => string | number | null): void => {
       // The library copies a returned handle, and leaves the original to us.
       let last: JSValueHandle | undefined;
       const callback = (...values: JSValueHandle[]): JSValueHandle => {
         this.#usage.steps += STEPS_PER_HOST_CALL;
         last?.dispose();
-        last = vm.hostToHandle(run(...values.map(String)));
+        last = vm.hostToHandle(run(...values.map(textOf)));
         return last;
       };
       host.setProp(name, vm.newFunction(name, callback));
     };
     define('log', (message) => (this.#usage.logs.length < LOGS_PER_EVENT ? this.#usage.logs.push(message) : 0));
     define('warn', (warning) => this.warnings.add(warning as ScriptWarning).size);
+    define('column', (field) => JSON.stringify(columnOf(this.#batch, field as keyof Headers)));
     define('random', () => this.#random());
     define('emit', (streamId, type, data, metadata) => {
       try {
@@ -254,7 +260,7 @@ export class Machine {
       } catch (error) {
         this.#usage.problem ??= errorMessage(error);
       }
-      return this.#usage.problem ?? '';
+      return this.#usage.problem;
     });
     return host;
   }
@@ -272,7 +278,13 @@ export class Machine {
       Buffer.byteLength(event.data);
     validateCount(usage.emittedBytes, 0, scriptLimits.emittedBytes, 'bytes', output);
     validateCount(usage.emitted.length + 1, 0, scriptLimits.emittedEvents, 'events', output);
-    validateCount(usage.streams.add(event.streamId).size, 0, scriptLimits.emittedStreams, 'streams', output);
+    validateCount(
+      (usage.streams ??= new Set()).add(event.streamId).size,
+      0,
+      scriptLimits.emittedStreams,
+      'streams',
+      output,
+    );
     usage.emitted.push(event);
   }
 

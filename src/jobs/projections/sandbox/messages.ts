@@ -1,7 +1,6 @@
 /**
  * What the sandbox and its thread send each other. The thread has one request at a time.
  */
-import type { Header } from './guest/handling.ts';
 import type { ScriptFault, Step } from './script.ts';
 import type { ScriptWarning } from './warnings.ts';
 
@@ -11,6 +10,9 @@ export interface ThreadData {
   /** Shared memory with the index of the event that a script is handling. */
   readonly current: Int32Array;
 }
+
+/** `large json` is known to be valid, and `json` may be invalid. */
+export type DataKind = 'json' | 'large json' | 'other' | 'too large' | 'deletion';
 
 /** An event for a script. */
 export interface SentEvent {
@@ -23,7 +25,7 @@ export interface SentEvent {
   readonly id: string;
   readonly createdAt: number;
   readonly tags: readonly string[];
-  readonly kind: Header[10];
+  readonly kind: DataKind;
   /** Null: it is no UTF-8, or too large. */
   readonly data: string | null;
   /** Whether the event is left out unless its data is valid JSON. */

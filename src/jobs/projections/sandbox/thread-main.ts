@@ -53,7 +53,7 @@ async function run({ task, scriptId, code, kurrentRules, sharedPartition, events
     }
     const end = systemClock.monotonicMillis() + SLICE_MS;
     let bytes = 0;
-    for (const event of events) {
+    for (const event of machine.each(events)) {
       Atomics.store(current, 0, values.length);
       const state = states.get(event.partition) ?? null;
       if (event.mustBeJson === true && !isJsonText(event.data ?? '')) values.push(null);

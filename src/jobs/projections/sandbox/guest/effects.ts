@@ -6,8 +6,8 @@ import type { ExactValues } from './exact-values.ts';
 
 /** All that leads out of QuickJS. */
 interface GuestHost {
-  /** Returns why the event is refused, or "". */
-  emit(streamId: string, type: string, data: string, metadata: string): string;
+  /** Returns why the event is refused, or null. */
+  emit(streamId: string, type: string, data: string, metadata: string): string | null;
   log(message: string): void;
   random(): number;
 }
@@ -27,7 +27,7 @@ export function effects(host: GuestHost, { stringify }: ExactValues): Write {
     const metadataText = (metadata ?? '') === '' ? '' : stringify(metadata, 'the metadata');
     // What is cut here is still too long, and is refused.
     const problem = host.emit(streamId.slice(0, 100_000), type.slice(0, 100_000), data, metadataText);
-    if (problem !== '') fail(problem);
+    if (problem !== null) fail(problem);
   }
   const emit = (streamId: unknown, type: unknown, data: unknown, metadata: unknown): void => {
     write(streamId, type, type === '$>' && typeof data === 'string' ? data : stringify(data, 'the data'), metadata);

@@ -6,6 +6,8 @@
 export interface ExactValues {
   /** With `hasLongNumbers`, an integer beyond 2^53 becomes a BigInt. Throws SyntaxError. */
   readonly parse: (text: string, hasLongNumbers: boolean) => unknown;
+  /** Like `parse`, but returns undefined if the text is no JSON. */
+  readonly parseIfValid: (text: string | null | undefined, hasLongNumbers: boolean) => unknown;
   /** Throws for what JSON would empty, such as a Map or NaN. `name` names the value in errors. */
   readonly stringify: (value: unknown, name: string) => string;
   /** Under KurrentDB's rules: whether the last `stringify` may have lost a value or an identity. */
@@ -21,7 +23,7 @@ export function exactValues(
   kurrentRules: boolean,
   warn: (warning: 'date' | 'collection') => void,
 ): ExactValues {
-  const { stringify, rawJSON } = JSON as JSON & { rawJSON: (text: string) => unknown };
+  const { parse, stringify, rawJSON } = JSON as JSON & { rawJSON: (text: string) => unknown };
   const safe = Number.MAX_SAFE_INTEGER;
   const tag = Symbol.toStringTag;
   const listFields = Symbol.for('listFields');
@@ -40,6 +42,17 @@ export function exactValues(
     throw new Error(`${subject} ${key === '' ? `is ${what}` : `has ${what} at "${key}"`}, which JSON cannot hold`);
   }
 
+  function checkObject(key: string, value: object): void {
+    if (kurrentRules) {
+      // An event lists its parsed fields when it is stored; see `kurrent/guest-event.ts`.
+      (value as { [listFields]?: () => void })[listFields]?.();
+      isLossy ||= tag in value || seen.has(value) || seen.add(value).size > MOST_SEEN;
+    }
+    if (!(tag in value)) return;
+    if (kurrentRules && (value instanceof Map || value instanceof Set)) warn('collection');
+    else refuse(key, `a ${String(Reflect.get(value, tag))}`);
+  }
+
   function replace(this: Record<string, unknown>, key: string, value: unknown): unknown {
     if (kurrentRules && (value === undefined || value !== this[key])) {
       isLossy = true;
@@ -52,21 +65,20 @@ export function exactValues(
       isLossy = true;
       return kurrentRules ? null : refuse(key, String(value));
     }
-    if (typeof value === 'object' && value !== null) {
-      if (kurrentRules) {
-        // See `kurrentEvent`.
-        (value as { [listFields]?: () => void })[listFields]?.();
-        isLossy ||= tag in value || seen.has(value) || seen.add(value).size > MOST_SEEN;
-      }
-      if (!(tag in value)) return value;
-      if (kurrentRules && (value instanceof Map || value instanceof Set)) warn('collection');
-      else refuse(key, `a ${String(Reflect.get(value, tag))}`);
-    }
+    if (typeof value === 'object' && value !== null) checkObject(key, value);
     return typeof value === 'bigint' ? rawJSON(String(value)) : value;
   }
 
   return {
-    parse: (text, hasLongNumbers) => JSON.parse(text, hasLongNumbers ? revive : undefined) as unknown,
+    parse: (text, hasLongNumbers) => parse(text, hasLongNumbers ? revive : undefined) as unknown,
+    parseIfValid(text, hasLongNumbers): unknown {
+      try {
+        return text ? parse(text, hasLongNumbers ? revive : undefined) : undefined;
+      } catch (error) {
+        if (error instanceof SyntaxError) return undefined;
+        throw error;
+      }
+    },
     wasLossy: () => isLossy,
     stringify(value, name) {
       isLossy = false;

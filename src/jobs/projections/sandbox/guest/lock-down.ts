@@ -16,8 +16,11 @@ export interface LockDown {
   readonly takeAdditions: () => (() => void) | null;
 }
 
-/** Removes what is not deterministic, and fixes all existing properties. */
-export function lockDown(): LockDown {
+/**
+ * Removes what is not deterministic, and fixes all existing properties. `reachesGlobal` says
+ * whether the script may inspect the global object.
+ */
+export function lockDown(reachesGlobal: boolean): LockDown {
   for (const name of ['WeakRef', 'FinalizationRegistry', 'performance', 'Promise', 'queueMicrotask']) {
     Reflect.deleteProperty(globalThis, name);
   }
@@ -25,6 +28,13 @@ export function lockDown(): LockDown {
   Reflect.deleteProperty(Error, 'prepareStackTrace');
   // This makes "__proto__" an ordinary key of a state.
   Reflect.deleteProperty(Object.prototype, '__proto__');
+
+  // The search for new global variables before each event is much faster if the global object
+  // inherits the built-in names. Only a script that inspects that object could tell.
+  if (!reachesGlobal) {
+    Object.setPrototypeOf(globalThis, Object.defineProperties({}, Object.getOwnPropertyDescriptors(globalThis)));
+    for (const key of Reflect.ownKeys(globalThis)) Reflect.deleteProperty(globalThis, key);
+  }
 
   // No global name leads to the prototypes of these values.
   const hidden = [[].values(), new Map().keys(), new Set().keys(), ''[Symbol.iterator](), ''.matchAll(/a/g)];

@@ -2,22 +2,28 @@
  * Joins the functions that run inside QuickJS into the text of one program.
  */
 import { MiB } from '../../../../lib/sizes.ts';
+import { kurrentEvents } from '../kurrent/guest-event.ts';
 import { kurrentFunctions, lastMatch, zoneName } from '../kurrent/guest-globals.ts';
-import { kurrentEvent, kurrentHandling, kurrentResult } from '../kurrent/guest-handling.ts';
+import { kurrentHandling, kurrentTasks } from '../kurrent/guest-handling.ts';
 import { snapshots } from '../kurrent/guest-snapshots.ts';
 import { MORE_DECLARATIONS } from '../kurrent/top-level.ts';
 import { scriptLimits } from '../script.ts';
 import { readOffsets, stringifyBigInts } from './built-ins.ts';
 import { declarations } from './declarations.ts';
 import { effects } from './effects.ts';
-import { eventData } from './event-data.ts';
 import { exactValues } from './exact-values.ts';
-import { handling, withPlainErrors } from './handling.ts';
+import { defaultEvents, exposed, handling } from './handling.ts';
+import { fieldReaders, lazyEvents } from './lazy-event.ts';
 import { lockDown } from './lock-down.ts';
+
+/** Finds the ways in which a script gets hold of the global object, or deletes a global name. */
+const REACHES_GLOBAL = /\b(?:globalThis|this|eval|Function|constructor|delete\W+\w+(?![.[]))\b/;
 
 /** Returns a function that takes the host and returns the guest, for the script with this code. */
 export function guestProgram(code: string, kurrentRules: boolean): string {
   const tooLarge = `the data of the event is larger than the ${scriptLimits.dataBytes / MiB} MiB that a script can read`;
+  // In QuickJS, `for … in` over a proxy also visits the keys that the loop has deleted.
+  const isEager = /\bdelete/.test(code) && /\bfor\s*\([^;)]{1,200}\bin\b/.test(code);
   return `'use strict'; (host) => {
     const values = (${String(exactValues)})(${scriptLimits.emittedBytes}, ${String(kurrentRules)}, host.warn);
     const write = (${String(effects)})(host, values);
@@ -30,11 +36,11 @@ export function guestProgram(code: string, kurrentRules: boolean): string {
       ...values,
       ${kurrentRules ? `...(${String(snapshots)})(values, ${scriptLimits.snapshotCharacters}),` : ''}
       warn: host.warn,
-      ...(${String(eventData)})(values, '${tooLarge}'),
+      readers: (${String(fieldReaders)})(values),
+      lazyEvents: (${String(lazyEvents)})(values, '${tooLarge}', ${String(isEager)}),
       declare: (${String(declarations)})(${kurrentRules ? JSON.stringify(MORE_DECLARATIONS) : ''}),
-      ...(${String(lockDown)})(),
-    }, ${kurrentRules ? [kurrentEvent, kurrentResult].map(String).join() : ''});
-    for (const name in guest) guest[name] = (${String(withPlainErrors)})(guest[name]);
-    return guest;
+      ...(${String(lockDown)})(${String(REACHES_GLOBAL.test(code))}),
+    }, ${kurrentRules ? [kurrentEvents, kurrentTasks].map(String).join() : String(defaultEvents)});
+    return (${String(exposed)})(guest, host.column);
   }`;
 }

@@ -3,7 +3,7 @@
  * Each function runs inside QuickJS from its text, so it may use nothing else of this module.
  */
 import type { Write } from '../guest/effects.ts';
-import type { GuestEvent } from '../guest/event-data.ts';
+import type { GuestEvent } from '../guest/lazy-event.ts';
 import type { ScriptWarning } from '../warnings.ts';
 
 /** Defines `linkStreamTo` and `copyTo`. */
@@ -16,7 +16,7 @@ export function kurrentFunctions(write: Write, warn: (warning: ScriptWarning) =>
     if (event?.['isJson'] !== true) throw new Error('copyTo() needs an event whose data is JSON');
     const members = Object.entries({ ...(event['metadata'] as object), ...metadata });
     const kept = members.filter(([name]) => !name.startsWith('$') || name === '$correlationId');
-    write(streamId, event['eventType'], event.bodyRaw ?? '', Object.fromEntries(kept));
+    write(streamId, event['eventType'], (event['bodyRaw'] ?? '') as string, Object.fromEntries(kept));
     warn('copy-to');
   };
   Object.assign(globalThis, { linkStreamTo, copyTo });

@@ -3,97 +3,114 @@
  * Each function runs inside QuickJS from its text, so it may use nothing else of this module.
  */
 import type { Callback, Declared } from '../guest/declarations.ts';
-import type { GuestEvent } from '../guest/event-data.ts';
-import type { Guest, GuestParts, Header } from '../guest/handling.ts';
+import type { Guest, GuestParts, Input } from '../guest/handling.ts';
+import type { GuestEvent } from '../guest/lazy-event.ts';
+import type { kurrentEvents } from './guest-event.ts';
 import type { Snapshots } from './guest-snapshots.ts';
 
 /** One run of the top level. */
-interface Run extends Declared {
+interface Run {
+  readonly declared: Declared;
   readonly handlers: Readonly<Record<string, Callback>>;
   readonly sharesState: boolean;
-  readonly isTrial?: true;
+  /** Whether the script has neither `partitionBy` nor a shared state. */
+  readonly hasOneState: boolean;
   readonly category: string | null;
-  /** The state that the last event has left. `key` has its partition and its stored text. */
-  last?: { readonly key: string; readonly state: unknown };
+  /** A shadow execution keeps the last state here. `key` has its partition and its stored text. */
+  readonly memory: { key: string; state: unknown } | null;
 }
 
-/**
- * Returns the event with KurrentDB's fields, in their order. As there, a parsed field is enumerable
- * only after the script has read it, or has put the whole event into a state or an emitted event.
- */
-export function kurrentEvent(
-  { parseIfValid, withData, warn }: GuestParts,
-  { category }: Run,
-  header: Header,
-  data: string | null,
-): GuestEvent {
-  const event: GuestEvent = {
-    partition: header[9],
-    created: `${header[5].slice(0, -1).padEnd(27, '0')}Z`,
-    bodyRaw: data === '' ? null : data,
-    metadataRaw: header[7] || null,
-    streamId: header[0],
-    eventId: header[4],
-    eventType: header[1],
-    linkMetadataRaw: header[8] || null,
-    isJson: false,
-    category,
-    sequenceNumber: header[2],
-  };
-  // Scripts store whole events, so the fields that KurrentDB lacks are not enumerable.
-  Object.defineProperties(event, {
-    position: { value: header[3], writable: true },
-    tags: { value: header[6], writable: true },
-    [Symbol.for('listFields')]: { value: () => [event['body'], event['metadata'], event['linkMetadata']] },
-  });
-  function onDemand(names: readonly string[], read: () => unknown): void {
-    let value: unknown;
-    const field = {
-      configurable: true,
-      get: () => (value === undefined ? list(read()) : value),
-      set(given: unknown) {
-        if (given !== value) warn('event-field');
-        list(given);
-      },
-    };
-    function list(given: unknown): unknown {
-      value = given;
-      for (const name of names) Reflect.defineProperty(event, name, { enumerable: given !== undefined });
-      return given;
+type Task = (run: Run, input: Input, event: GuestEvent) => string;
+
+/** Returns what a run of the top level does with an event. */
+export function kurrentTasks(parts: GuestParts & Snapshots): Record<'partition' | 'handle', Task> {
+  const { parse, stringify, fromSnapshot, withSnapshot } = parts;
+  const specialHandlers = new Set(['$init', '$initShared', '$created', '$deleted']);
+
+  /** Returns the JSON of the transformed state, or "" if there is no result. */
+  function resultOf({ calls }: Declared, state: unknown): string {
+    let result = state;
+    for (const { 0: name, 1: values } of calls) {
+      if (name !== 'transformBy' && name !== 'filterBy') continue;
+      const callback = values[0] as Callback;
+      const returned = callback(result);
+      if (name === 'transformBy') result = returned;
+      else if (returned !== true) return '';
+      if (result === null || result === undefined) return '';
     }
-    for (const name of names) Object.defineProperty(event, name, field);
+    return stringify(result, 'the result');
   }
-  const parsed = withData({ bodyRaw: event.bodyRaw }, header[10], header[11]);
-  onDemand(['body', 'data'], () => parsed['body']);
-  onDemand(['metadata'], () => parseIfValid(header[7], header[11]) ?? null);
-  onDemand(['linkMetadata'], () => parseIfValid(header[8], header[11]) ?? null);
-  if (header[10] === 'too large') return withData(event, header[10], header[11]);
-  event['isJson'] = parsed['isJson'] === true;
-  return event;
+
+  const partition: Task = ({ declared }, _, event) => {
+    const key = declared.partitionBy?.call(undefined, event);
+    const isKey = typeof key === 'string' || typeof key === 'number' || typeof key === 'bigint';
+    return JSON.stringify(isKey ? String(key).slice(0, 100_000) : null);
+  };
+
+  function restore({ handlers }: Run, input: Input, json: string | null, init: string): unknown {
+    if (json !== null) return parse(json, input.hasLongNumbers);
+    return typeof handlers[init] === 'function' ? handlers[init]() : {};
+  }
+
+  const memoryKey = (input: Input, state: string | null, shared = ''): string =>
+    `${input.headers.partition[input.at]}\n${state}\n${shared || (input.shared ?? '')}`;
+
+  function stateBefore(run: Run, input: Input, event: GuestEvent, json?: string, snapshot?: string): unknown {
+    const { handlers, memory } = run;
+    if (memory !== null && memory.key === memoryKey(input, input.state)) return memory.state;
+    // A partition whose state has become null begins anew.
+    const isNew = json === undefined || (input.state === 'null' && input.headers.partition[input.at] !== '');
+    const own = snapshot === undefined ? restore(run, input, isNew ? null : json, '$init') : fromSnapshot(snapshot);
+    const state = run.sharesState ? [own, restore(run, input, input.shared, '$initShared')] : own;
+    if (isNew && typeof handlers['$created'] === 'function' && input.kind !== 'deletion')
+      handlers['$created'](state, event);
+    return state;
+  }
+
+  function stateAfter({ handlers }: Run, input: Input, event: GuestEvent, state: unknown): unknown {
+    const type = input.headers.type[input.at] ?? '';
+    if (input.kind === 'deletion') {
+      handlers['$deleted']?.(state, null, input.headers.partition[input.at], false);
+      return state;
+    }
+    const name = typeof handlers[type] === 'function' && !specialHandlers.has(type) ? type : '$any';
+    const returned =
+      typeof handlers[name] === 'function' ? handlers[name](state, event) : event[event['isJson'] ? 'body' : 'bodyRaw'];
+    return returned === undefined ? state : returned;
+  }
+
+  const handle: Task = (run, input, event) => {
+    const { declared, sharesState, memory } = run;
+    const hasSnapshots = input.headers.partition[input.at] === '' && run.hasOneState;
+    const { 0: oldJson, 1: snapshot, 2: oldResult } = input.state?.split('\t', hasSnapshots ? 3 : 1) ?? [];
+    const state = stateAfter(run, input, event, stateBefore(run, input, event, oldJson, snapshot));
+
+    const { 0: own = null, 1: shared = null } = sharesState && Array.isArray(state) ? (state as unknown[]) : [state];
+    const ownJson = stringify(own, 'the state');
+    const sharedJson = shared === null ? '' : stringify(shared, 'the shared state');
+    // KurrentDB transforms a state only if its JSON has changed, which matters with a snapshot.
+    const kept = ownJson === oldJson ? oldResult : undefined;
+    const transformed = declared.transforms ? (kept ?? resultOf(declared, state)) : null;
+    const stored = hasSnapshots ? withSnapshot(ownJson, state, transformed) : ownJson;
+    if (memory !== null) Object.assign(memory, { key: memoryKey(input, stored, sharedJson), state });
+    const result = transformed ?? (own === null ? '' : ownJson);
+    return result === stored && shared === null ? stored : `${stored}\n${result}\n${sharedJson}`;
+  };
+
+  return { partition, handle };
 }
 
-/** Returns the JSON of the transformed state, or "" if there is no result. */
-export function kurrentResult({ stringify }: GuestParts, { calls }: Run, state: unknown): string {
-  let result = state;
-  for (const [name, [callback]] of calls) {
-    if (name !== 'transformBy' && name !== 'filterBy') continue;
-    const returned = (callback as Callback)(result);
-    if (name === 'transformBy') result = returned;
-    else if (returned !== true) return '';
-    if (result === null || result === undefined) return '';
-  }
-  return stringify(result, 'the result');
-}
-
-/** Only this guest has the calls of a trial; see `memory-trial.ts`. */
+/** Only this guest has the calls of a shadow execution; see `shadow-execution.ts`. */
 export function kurrentHandling(
   parts: GuestParts & Snapshots,
-  eventOf: typeof kurrentEvent,
-  resultOf: typeof kurrentResult,
+  eventsOf: typeof kurrentEvents,
+  tasksOf: typeof kurrentTasks,
 ): Guest {
-  const { parse, stringify, declare, seal, takeAdditions } = parts;
+  const { partition, handle } = tasksOf(parts);
+  const { declare, seal, takeAdditions } = parts;
+  const eventOf = eventsOf(parts);
   let script = (): void => undefined;
-  let trial: { readonly run: Run; readonly putBack: (() => void) | null } | null = null;
+  let shadow: { readonly run: Run; readonly putBack: (() => void) | null } | null = null;
 
   /** Runs the top level, and joins the handlers of all its calls. */
   function begin(): Run {
@@ -102,93 +119,52 @@ export function kurrentHandling(
     const handlers = Object.create(null) as Record<string, Callback>;
     let sharesState = false;
     let category: string | null = null;
-    for (const [name, [first, second]] of declared.calls) {
+    // In QuickJS, a pattern for an object is much faster than a pattern for an array.
+    for (const { 0: name, 1: values } of declared.calls) {
+      const { 0: first, 1: second } = values;
       if (name === 'when') Object.assign(handlers, first);
       else if (name === 'on_event') handlers[String(first)] = second as Callback;
       else if (name === 'on_any' || name === 'whenAny') handlers['$any'] = first as Callback;
       else if (name === 'options') sharesState ||= (first as { biState?: unknown } | undefined)?.biState === true;
       else if (name.startsWith('fromCategor') && typeof first === 'string' && second === undefined) category = first;
     }
-    return {
-      ...declared,
-      handlers,
-      category,
-      sharesState: sharesState || typeof handlers['$initShared'] === 'function',
-    };
+    sharesState ||= typeof handlers['$initShared'] === 'function';
+    const hasOneState = !sharesState && declared.partitionBy === undefined;
+    return { declared, handlers, category, sharesState, hasOneState, memory: null };
   }
 
-  function partition(run: Run, header: string, data: string | null): string {
-    const key = run.partitionBy?.call(undefined, eventOf(parts, run, JSON.parse(header) as Header, data));
-    const isKey = typeof key === 'string' || typeof key === 'number' || typeof key === 'bigint';
-    return JSON.stringify(isKey ? String(key).slice(0, 100_000) : null);
-  }
+  const isolated = (task: Task) => (input: Input) => {
+    const run = begin();
+    return task(run, input, eventOf(input, run.category));
+  };
 
-  function handle(run: Run, ...[headerText, data, ownText, sharedText]: Parameters<Guest['handle']>): string {
-    const header = JSON.parse(headerText) as Header;
-    const { handlers, sharesState } = run;
-    const has = (name: string): boolean => typeof handlers[name] === 'function';
-    const restore = (text: string | null, init: string): unknown =>
-      text !== null ? parse(text, header[11]) : has(init) ? handlers[init]?.() : {};
-    const event = eventOf(parts, run, header, data);
-
-    const hasSnapshots = header[9] === '' && !sharesState && run.partitionBy === undefined;
-    const [oldJson = null, snapshot, oldResult] = ownText?.split('\t', hasSnapshots ? 3 : 1) ?? [];
-    let state = run.last?.state;
-    if (run.last?.key !== `${header[9]}\n${ownText}\n${sharedText ?? ''}`) {
-      // A partition whose state has become null begins anew.
-      const isNew = ownText === null || (ownText === 'null' && header[9] !== '');
-      state = snapshot === undefined ? restore(isNew ? null : oldJson, '$init') : parts.fromSnapshot(snapshot);
-      if (sharesState) state = [state, restore(sharedText, '$initShared')];
-      if (isNew && has('$created') && header[10] !== 'deletion') handlers['$created']?.(state, event);
-    }
-    if (header[10] === 'deletion') handlers['$deleted']?.(state, null, header[9], false);
-    else {
-      const isSpecial = ['$init', '$initShared', '$created', '$deleted'].includes(header[1]);
-      const name = has(header[1]) && !isSpecial ? header[1] : '$any';
-      // A copy of a large event would parse its data.
-      const given: Partial<GuestEvent> = run.isTrial && !header[10].includes('large') ? { ...event } : {};
-      const returned = has(name) ? handlers[name]?.(state, event) : event[event['isJson'] ? 'body' : 'bodyRaw'];
-      if (returned !== undefined) state = returned;
-      if (Object.keys(given).some((field) => event[field] !== given[field])) parts.warn('event-field');
-    }
-
-    const [own = null, shared = null] = sharesState && Array.isArray(state) ? (state as unknown[]) : [state];
-    const ownJson = stringify(own, 'the state');
-    const sharedJson = shared === null ? '' : stringify(shared, 'the shared state');
-    // KurrentDB transforms a state only if its JSON has changed, which matters with a snapshot.
-    const kept = ownJson === oldJson ? oldResult : undefined;
-    const result = run.transforms ? (kept ?? resultOf(parts, run, state)) : own === null ? '' : ownJson;
-    const stored = hasSnapshots ? parts.withSnapshot(ownJson, state, run.transforms ? result : null) : ownJson;
-    run.last = { key: `${header[9]}\n${stored}\n${sharedJson || (sharedText ?? '')}`, state };
-    return `${stored}\n${result}\n${sharedJson}`;
-  }
-
-  function inTrial(use: (run: Run) => string): string {
+  const shadowed = (task: Task) => (input: Input) => {
     takeAdditions();
-    trial?.putBack?.();
-    const run = trial?.run ?? { ...begin(), isTrial: true };
-    const text = use(run);
-    trial = { run, putBack: takeAdditions() };
+    shadow?.putBack?.();
+    const run = shadow?.run ?? { ...begin(), memory: { key: '', state: null } };
+    const text = task(run, input, eventOf(input, run.category));
+    if (input.hasChanged?.() === true) parts.warn('event-field');
+    shadow = { run, putBack: takeAdditions() };
     return text;
-  }
+  };
 
   return {
     load(topLevel) {
       script = topLevel;
-      const { calls, handlers, sharesState } = begin();
+      const { declared, handlers, sharesState } = begin();
       seal(true);
       const names = Object.keys(handlers).filter((name) => typeof handlers[name] === 'function');
-      const others = calls.filter(([name]) => !/^(?:when|on_)/.test(name));
+      const others = declared.calls.filter(([name]) => !/^(?:when|on_)/.test(name));
       return JSON.stringify({ calls: others, handlers: names, sharesState }, (_, value: unknown) =>
         typeof value === 'function' ? { function: true } : (value ?? null),
       );
     },
-    partition: (header, data) => partition(begin(), header, data),
-    handle: (...values) => handle(begin(), ...values),
-    partitionInTrial: (header, data) => inTrial((run) => partition(run, header, data)),
-    handleInTrial: (...values) => inTrial((run) => handle(run, ...values)),
-    endTrial() {
-      trial = null;
+    partition: isolated(partition),
+    handle: isolated(handle),
+    partitionInShadow: shadowed(partition),
+    handleInShadow: shadowed(handle),
+    endShadow() {
+      shadow = null;
       takeAdditions();
       return '';
     },

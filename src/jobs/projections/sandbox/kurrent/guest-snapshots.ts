@@ -26,7 +26,8 @@ export function snapshots({ stringify, wasLossy }: ExactValues, mostSize: number
     if (!isTransformed && !wasLossy()) return json;
     const numbers = new Map<unknown, number>();
     let room = mostSize;
-    function encode(value: unknown, depth: number): unknown {
+    // A declaration would be hoisted, and so be created for each event.
+    const encode = (value: unknown, depth: number): unknown => {
       room -= typeof value === 'string' ? 4 + value.length : 4;
       if (depth > MOST_DEPTH) room = -1;
       if (room < 0 || value === null) return null;
@@ -55,7 +56,7 @@ export function snapshots({ stringify, wasLossy }: ExactValues, mostSize: number
           room = -1;
           return null;
       }
-    }
+    };
     const root = encode(state, 0);
     if (room < 0) return json;
     const text = [json, JSON.stringify(root), ...(result === null ? [] : [result])].join('\t');

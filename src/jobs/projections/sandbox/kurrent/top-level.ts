@@ -18,5 +18,5 @@ export function kurrentTopLevel(code: string, compiles: (code: string) => boolea
   // KurrentDB defines these after the top level, and so replaces every stand-in.
   const late = names.filter((name) => name === 'emit' || name === 'linkTo');
   const replacements = late.map((name) => `${name} = globalThis.${name};`).join('');
-  return `() => ((${names.join()}) => {${code}\n;${replacements}})(${names.join()})`;
+  return `((${names.join()}) => {${code}\n;${replacements}}).bind(null, ${names.join()})`;
 }

@@ -28,11 +28,14 @@ export interface Deletion {
 }
 
 /** The next events, or the next deletion. Nothing else waits below the position `end`. */
-export interface Portion {
+export interface Batch {
   readonly events: readonly RecordedEvent[];
   readonly deletion?: Deletion;
   readonly end: number;
 }
+
+/** `isLive` says whether the batch comes from the recent appends, and not from the store. */
+export type FeedBatch = Batch & { readonly isLive: boolean };
 
 /** Where a feed finds its events. */
 export interface FeedParts {
@@ -40,7 +43,7 @@ export interface FeedParts {
   readonly recent: RecentAppends;
 }
 
-const PORTION_EVENTS = 1000;
+const BATCH_EVENTS = 1000;
 /** For fewer positions than this, a scan costs less than opening an index. */
 const INDEX_FROM = 10_000;
 
@@ -81,25 +84,25 @@ export class Feed {
   }
 
   /**
-   * Yields what waits from a position on, up to `until` or the end of the store. Portions may be
+   * Yields what waits from a position on, up to `until` or the end of the store. Batches may be
    * empty. From `liveFrom` on, they have removed events too, as far as the recent appends reach.
    */
-  async *from(position: number, liveFrom: number, until = Infinity): AsyncGenerator<Portion & { isLive: boolean }> {
+  async *from(position: number, liveFrom: number, until = Infinity): AsyncGenerator<FeedBatch, void> {
     const { store, recent } = this.#parts;
     const end = Math.min(store.appliedEnd, until);
     for (let next = position; next < end;) {
       const storeEnd = Math.min(end, Math.max(liveFrom, recent.firstHeld(end)));
       const isLive = next >= storeEnd;
-      const portions = isLive ? this.#portions(next, end, recent.since(next)) : this.#portions(next, storeEnd, null);
-      for await (const portion of portions) {
-        next = portion.end;
-        yield { ...portion, isLive };
+      const batches = isLive ? this.#batches(next, end, recent.since(next)) : this.#batches(next, storeEnd, null);
+      for await (const batch of batches) {
+        next = batch.end;
+        yield { ...batch, isLive };
       }
     }
   }
 
   /** Yields what waits between two positions. Without appends, it reads the store. */
-  async *#portions(position: number, until: number, held: readonly StoredAppend[] | null): AsyncGenerator<Portion> {
+  async *#batches(position: number, until: number, held: readonly StoredAppend[] | null): AsyncGenerator<Batch> {
     const { store } = this.#parts;
     const [index, lookups] = until - position < INDEX_FROM ? [null, []] : [this.#index, this.#categories];
     let end = position;
@@ -131,7 +134,7 @@ export class Feed {
             events = [];
             yield { events: [], deletion: deletionAt(event, event.streamId, retention), end: event.position };
           }
-          if (events.push(event) < PORTION_EVENTS) continue;
+          if (events.push(event) < BATCH_EVENTS) continue;
           yield { events, end: event.position + 1 };
           events = [];
         }

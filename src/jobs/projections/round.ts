@@ -22,6 +22,8 @@ import { ancestorsOf, causeOf, outputEvent, partitionResultStream, resultStream,
 import { RESULT_TAG, validateChain, validateTarget, withCorrelation } from './output.ts';
 import type { Cause } from './output.ts';
 import type { OwnerRights } from './owner-rights.ts';
+import { FEW_EVENTS } from './read-ahead.ts';
+import type { ReadAhead } from './read-ahead.ts';
 import type { Checkpoint, Definition } from './records.ts';
 import { kurrentStateJson } from './sandbox/script.ts';
 import type { FoldHost, ScriptFault, ScriptInput, Step } from './sandbox/script.ts';
@@ -70,7 +72,7 @@ export class Round implements Reading {
   /** The projections whose output it has handled. */
   readonly upstream = new Set<string>();
   /** The end of the store before it has read anything. */
-  readonly readAt: number;
+  readAt: number;
   /** Whether it has left out an event that a later attempt might get. */
   hasPassedOver = false;
   logs: readonly string[] = [];
@@ -80,6 +82,8 @@ export class Round implements Reading {
   readonly #committing: Transaction | undefined;
   /** The stored states that the script's current call has got. */
   readonly #loaded = new Map<string, PartitionState>();
+  /** Unlike `handledEvents`, this includes the events that have reached no handler. */
+  #foldedEvents = 0;
   readonly #writable = new Set<string>();
   /** It is null without a backlog. */
   readonly #isInBacklog: ((input: ScriptInput) => boolean) | null;
@@ -95,13 +99,16 @@ export class Round implements Reading {
   }
 
   /** Handles events until none waits, the transaction is full, one fails or `isLate` says so. */
-  async run(isLate: () => boolean): Promise<void> {
+  async run(reader: ReadAhead, isLate: () => boolean): Promise<void> {
     const { feed, rights, signal, checkpoint, liveFrom } = this.#parts;
     await rights.checkSource(feed.script.definition);
     const from = this.end;
     const until = checkpoint.backlog?.until ?? Math.max(from, checkpoint.emptyAt) + SEARCHED_MAX;
     const isDue = this.#isInBacklog ?? (() => true);
-    for await (const { events, deletion, end, isLive } of feed.from(from, liveFrom, until)) {
+    reader.open(() => feed.from(from, liveFrom, until), this.readAt);
+    this.readAt = reader.openedAt;
+    for (let batch = await reader.take(); batch !== null; batch = await reader.take()) {
+      const { events, deletion, end, isLive } = batch;
       signal.throwIfAborted();
       if (!isLive && end > checkpoint.emptyAt && checkpoint.backlog === null) {
         this.storeEnd = end;
@@ -113,7 +120,10 @@ export class Round implements Reading {
           : !isDue(deletion.input) ||
             (checkpoint.imported !== null && this.#isImportedDeletion(deletion.input)) ||
             (await this.#delete(deletion));
-      if (!isDone) return;
+      if (!isDone) {
+        reader.putBack(batch, this.end);
+        return;
+      }
       this.end = end;
       if (this.transaction.isFull || (end > from && isLate())) return;
     }
@@ -200,7 +210,7 @@ export class Round implements Reading {
     let inputs = await rights.visible(all);
     this.hasPassedOver ||= inputs.length < all.length;
     while (inputs.length > 0) {
-      const { consumed, steps, fault } = await feed.script.fold(inputs, this.#host);
+      const { consumed, steps, fault } = await feed.script.fold(inputs.slice(0, this.#eventsThatFit), this.#host);
       for (const step of steps) {
         const input = defined(inputs[step.index], 'the input of a step');
         if (this.transaction.isFull) return this.#endBefore(input, null);
@@ -210,10 +220,19 @@ export class Round implements Reading {
         if (refusal !== null) return this.#endBefore(input, { message: refusal.message, line: null });
         this.#take(step, before, input, output);
       }
+      this.#foldedEvents += consumed;
       inputs = inputs.slice(consumed);
-      if (inputs[0] !== undefined && (fault !== null || isLate())) return this.#endBefore(inputs[0], fault);
+      if (inputs[0] !== undefined && (fault !== null || this.transaction.isFull || isLate()))
+        return this.#endBefore(inputs[0], fault);
     }
     return true;
+  }
+
+  /** Estimates the events that will fill the transaction. The script would handle more in vain. */
+  get #eventsThatFit(): number {
+    const { fullness } = this.transaction;
+    if (fullness === 0) return Infinity;
+    return FEW_EVENTS + Math.ceil(this.#foldedEvents * Math.max(0, 1 / fullness - 1));
   }
 
   #take(step: Step, before: PartitionState, input: ScriptInput, output: readonly Output[]): void {

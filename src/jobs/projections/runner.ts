@@ -32,6 +32,7 @@ import { markedId } from './output.ts';
 import { OwnerRights } from './owner-rights.ts';
 import { Progress } from './progress.ts';
 import type { WriteParts } from './progress.ts';
+import { ReadAhead } from './read-ahead.ts';
 import { completeEnd, creationParts, definitionPart, firstCheckpoint, movedTo, withUpstream } from './records.ts';
 import type { Checkpoint, Definition, StoredProjection } from './records.ts';
 import { LOGS_MAX, Round } from './round.ts';
@@ -289,11 +290,16 @@ export class Runner {
   async #fold(feed: Feed): Promise<void> {
     const hasBacklog = this.checkpoint.backlog !== null;
     let round = this.#newRound(feed, completeEnd(this.checkpoint));
-    await round.run(this.#timer());
-    while (!hasBacklog && round.fault === null && round.handledEvents >= BUSY_EVENTS && !this.#isAwaited) {
-      const next = this.#newRound(feed, round.end, round.transaction);
-      await allEnded([next.run(this.#timer()), this.#store(round, feed)]);
-      round = next;
+    const reader = new ReadAhead();
+    try {
+      await round.run(reader, this.#timer());
+      while (!hasBacklog && round.fault === null && round.handledEvents >= BUSY_EVENTS && !this.#isAwaited) {
+        const next = this.#newRound(feed, round.end, round.transaction);
+        await allEnded([next.run(reader, this.#timer()), this.#store(round, feed)]);
+        round = next;
+      }
+    } finally {
+      await reader.close();
     }
     await this.#store(round, feed);
   }

@@ -39,9 +39,13 @@ export class Transaction {
   readonly #output: Output[] = [];
   #bytes = 0;
 
-  /** Whether it takes no further step. */
+  /** How full the transaction is. From 1 on, it takes no further step. */
+  get fullness(): number {
+    return Math.max((this.states.size + this.#output.length) / ITEMS_MAX, this.#bytes / BYTES_MAX);
+  }
+
   get isFull(): boolean {
-    return this.states.size + this.#output.length >= ITEMS_MAX || this.#bytes >= BYTES_MAX;
+    return this.fullness >= 1;
   }
 
   setState(partition: string, before: PartitionState, after: PartitionState): void {

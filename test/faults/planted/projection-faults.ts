@@ -79,6 +79,13 @@ export const PROJECTION_FAULTS: readonly PlantedFault[] = [
     caughtBy: { scenario: 'server projections catch up' },
   },
   {
+    name: 'projection-drops-rest-of-batch',
+    mistake: 'the events for which a transaction had no room reach no later round',
+    find: 'reader.putBack(batch, this.end);',
+    replace: '',
+    caughtBy: { file: 'integration/projections/rounds.test.ts', test: 'handles each event once' },
+  },
+  {
     name: 'deleted-partition-keeps-state',
     mistake: 'a deleted partition leaves a state beside its marker',
     find: 'removals.length > 0 && this.#parts.mayTruncate()',

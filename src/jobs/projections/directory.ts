@@ -125,7 +125,7 @@ export class Directory implements JobInstance {
       const version = revised.version + (isDeepStrictEqual(revised, runner.definition) ? 0 : 1);
       return this.#withScript(revised, (script) =>
         runner.change(() => {
-          const { isMixed, handledEvents } = runner.checkpoint;
+          const { needsResetAfterErasure, handledEvents } = runner.checkpoint;
           const { source, partitioning, sharedPartition } = script.definition;
           const isAlike =
             old?.partitioning === partitioning &&
@@ -139,7 +139,7 @@ export class Directory implements JobInstance {
           const checkpoint = {
             ...backlog,
             warnings,
-            isMixed: isMixed || (handledEvents > 0 && !isAlike),
+            needsResetAfterErasure: needsResetAfterErasure || (handledEvents > 0 && !isAlike),
             ...change,
           };
           // A reset may have changed the id while the script was loaded.
@@ -159,7 +159,7 @@ export class Directory implements JobInstance {
     const wasEverUsed = isInUse || (await namesEverUsed(store).next()).done !== true;
     const erasure = wasEverUsed ? await this.#erasureAt(position) : null;
     if (erasure === null) return { holding: [], sweeping: [], pending: [], abandoned, position };
-    const subjects = [...this.runners, ...sweeps.running.map((sweep) => ({ ...sweep, feed: null, problem: null }))];
+    const subjects = [...this.runners, ...sweeps.running.map((sweep) => ({ ...sweep, feed: null, lastError: null }))];
     const found = { ...reachOf(erasure, subjects, abandoned), abandoned };
     // The position must stand still, or a wait would never end while others go on erasing.
     const known = this.#reaches.get(position);
@@ -195,7 +195,7 @@ export class Directory implements JobInstance {
     this.#listeners = [store.onApplied(this.#applied), store.keepCurrent?.() ?? (() => undefined)];
     const end = await this.#readErasuresEnd();
     this.#erasuresEnd = Math.max(this.#erasuresEnd, end);
-    runner.concernEnd = this.#erasuresEnd;
+    runner.relevantErasuresEnd = this.#erasuresEnd;
     runner.changes.changed();
   }
 
@@ -207,7 +207,7 @@ export class Directory implements JobInstance {
       const concernsAll = revision !== this.#erasuresEnd || !isSystemStream(streamId);
       this.#erasuresEnd = revision + 1;
       for (const runner of this.#runners.values()) {
-        if (concernsAll || streamId.startsWith(runner.states.prefix)) runner.concernEnd = revision + 1;
+        if (concernsAll || streamId.startsWith(runner.states.prefix)) runner.relevantErasuresEnd = revision + 1;
       }
     }
     for (const { changes } of this.#runners.values()) changes.changed();

@@ -103,14 +103,9 @@ export class Feed {
 
   /** Yields what waits between two positions. Without appends, it reads the store. */
   async *#batches(position: number, until: number, held: readonly StoredAppend[] | null): AsyncGenerator<Batch> {
-    const { store } = this.#parts;
-    const [index, lookups] = until - position < INDEX_FROM ? [null, []] : [this.#index, this.#categories];
     let end = position;
-    const needsSystem = this.isPerStream && ((streamId: string) => this.#subjectOf(streamId) !== null);
-    const chunks =
-      held === null ? openAll(store, index, 'forwards', false, needsSystem, lookups).open(position) : [held];
     const retentions = new Map<string, Retention>();
-    for await (const chunk of chunks) {
+    for await (const chunk of held === null ? this.#read(position, until) : [held]) {
       // Only a change of metadata among the recent appends can replace an earlier deletion.
       if (this.isPerStream && (held?.some(({ isSystem }) => isSystem) ?? true))
         await this.#addRetentions(chunk, retentions);
@@ -118,7 +113,7 @@ export class Feed {
       for (const append of chunk) {
         const { firstPosition, count, isSystem } = append;
         if (firstPosition >= until) break;
-        const deletion = isSystem && this.isPerStream ? this.#deletionIn(append) : null;
+        const deletion = this.#deletionIn(append);
         if (deletion !== null) {
           yield { events, end: firstPosition };
           events = [];
@@ -146,6 +141,12 @@ export class Feed {
     yield { events: [], end: Math.max(end, until) };
   }
 
+  #read(position: number, until: number): AsyncIterable<readonly StoredAppend[]> {
+    const [index, lookups] = until - position < INDEX_FROM ? [null, []] : [this.#index, this.#categories];
+    const needsSystem = this.isPerStream && ((streamId: string) => this.#subjectOf(streamId) !== null);
+    return openAll(this.#parts.store, index, 'forwards', false, needsSystem, lookups).open(position);
+  }
+
   /** Adds the streams of the chunk that `known` lacks, if they may have been deleted. */
   async #addRetentions(chunk: readonly StoredAppend[], known: Map<string, Retention>): Promise<void> {
     const unknown = chunk.filter(
@@ -164,7 +165,7 @@ export class Feed {
   }
 
   #deletionIn(append: StoredAppend): Deletion | null {
-    const streamId = this.#subjectOf(append.streamId);
+    const streamId = append.isSystem && this.isPerStream ? this.#subjectOf(append.streamId) : null;
     if (streamId === null) return null;
     const event = append.event(append.count - 1);
     const retention = decodeRetention(event.metadata);

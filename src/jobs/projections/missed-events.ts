@@ -19,46 +19,46 @@ import type { Checkpoint } from './records.ts';
 /** What a round has read after its checkpoint. */
 export interface Reading {
   readonly end: number;
-  /** It has read the store below this position, and from there on the recent appends. */
+  /** The round has read the store below this position, and from there on the recent appends. */
   readonly storeEnd: number;
-  /** The positions of the events that it has found in the store. */
+  /** The positions of the events that the round has found in the store. */
   readonly found: ReadonlySet<number>;
   /** Whether a link from after the creation or last reset has led to no event. */
   readonly hasDeadLink: boolean;
 }
 
-type Missed = Pick<Checkpoint, 'missedAt' | 'unsure'>;
+type Missed = Pick<Checkpoint, 'missedAt' | 'suspectRange'>;
 
 /** Returns the members of the checkpoint that follows the round. */
 export async function findMissed(store: StoreReads, feed: Feed, before: Checkpoint, round: Reading): Promise<Missed> {
-  let { missedAt, unsure } = before;
+  let { missedAt, suspectRange } = before;
   if (round.hasDeadLink) missedAt = round.end - 1;
-  // Among the events from before its beginning, a removed one does not show when it was removed.
-  if (before.end < before.emptyAt) unsure = { below: before.emptyAt, until: store.appliedEnd };
+  // An event that is older than the projection may have been removed before or after its creation.
+  if (before.end < before.emptyAt) suspectRange = { below: before.emptyAt, until: store.appliedEnd };
   const from = Math.max(before.end, before.emptyAt);
   const storeEnd = Math.min(round.end, round.storeEnd);
-  const end = (): number => Math.max(storeEnd, Math.min(round.end, unsure.until));
-  if (from >= end() || !(await mayHaveMetadata(store, feed.script.filter))) return { missedAt, unsure };
+  const end = (): number => Math.max(storeEnd, Math.min(round.end, suspectRange.until));
+  if (from >= end() || !(await mayHaveMetadata(store, feed.script.filter))) return { missedAt, suspectRange };
   const isAbsent = (position: number): boolean => position >= from && position < storeEnd && !round.found.has(position);
   for await (const chunk of store.records(from)) {
     for (const item of chunk) {
       const { firstPosition } = item;
-      if (firstPosition >= end()) return { missedAt, unsure };
+      if (firstPosition >= end()) return { missedAt, suspectRange };
       const last = Math.min(firstPosition + item.count, end()) - 1;
       if (item instanceof RemovedRange) {
         // Only a deletion leaves no stream id behind, and the projection will get to that deletion.
-        if (firstPosition < storeEnd) unsure = { below: last + 1, until: store.appliedEnd };
+        if (firstPosition < storeEnd) suspectRange = { below: last + 1, until: store.appliedEnd };
       } else if (isSource(feed, item.streamId)) {
         if (!isAbsent(Math.max(from, firstPosition))) continue;
         const isMissed =
           item instanceof RecordStub || eventsOf(item).some((event) => isAbsent(event.position) && feed.selects(event));
         if (isMissed) missedAt = last;
-      } else if (firstPosition < unsure.until && (await removesBelow(store, feed, item, unsure.below))) {
+      } else if (firstPosition < suspectRange.until && (await removesBelow(store, feed, item, suspectRange.below))) {
         missedAt = last;
       }
     }
   }
-  return { missedAt, unsure };
+  return { missedAt, suspectRange };
 }
 
 /** Returns the warning for the status, if there is one. */

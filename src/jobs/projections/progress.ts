@@ -107,7 +107,7 @@ export class Progress {
 
   /** Passes over events or erasures that have no effect. */
   async advance(
-    change: Partial<Pick<Checkpoint, 'end' | 'backlog' | 'unsure' | 'erasuresEnd' | 'deferredFrom'>>,
+    change: Partial<Pick<Checkpoint, 'end' | 'backlog' | 'suspectRange' | 'erasuresEnd' | 'deferredFrom'>>,
   ): Promise<void> {
     this.#current = { ...this.#current, ...change };
     const passed = completeEnd(this.#current) - completeEnd(this.#stored);

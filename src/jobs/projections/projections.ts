@@ -46,7 +46,7 @@ export interface ProjectionsOptions extends Pick<SandboxOptions, 'memoryFor'> {
   readonly logger: Logger;
   /** The bytes for caches and for transactions, besides the sandbox. Default: 64 MiB. */
   readonly memory?: number;
-  /** Pays for those bytes and for the loaded scripts, and so limits the number of projections. */
+  /** Pays for caches, transactions and loaded scripts, and so limits the number of projections. */
   readonly budget?: ByteBudget;
 }
 
@@ -66,7 +66,7 @@ export interface NewProjection extends Pick<
   readonly tracksStreams?: boolean;
 }
 
-/** What is undefined stays as it is. */
+/** An update keeps each setting that is undefined here. */
 export interface ProjectionUpdate {
   readonly script?: string | undefined;
   readonly emit?: boolean | undefined;
@@ -316,10 +316,10 @@ async function until({ parts }: Directory, runner: Runner, call: ProjectionCall,
 
 /** Returns whether to read an erased state again. Throws if waiting would not help. */
 function mayBeRebuilt(runner: Runner, before: Checkpoint, erased: ErasedState): boolean {
-  const { checkpoint, problem, hasErasureWork, definition } = runner;
+  const { checkpoint, lastError, hasErasureWork, definition } = runner;
   if (checkpoint !== before) return true;
-  if (hasErasureWork && problem === null) return false;
-  const reason = hasErasureWork ? `a state was erased, and cannot be rebuilt yet: ${problem}` : erased.message;
+  if (hasErasureWork && lastError === null) return false;
+  const reason = hasErasureWork ? `a state was erased, and cannot be rebuilt yet: ${lastError}` : erased.message;
   throw projectionError('PROJECTION_NOT_READY', definition.name, `cannot answer: ${reason}`);
 }
 

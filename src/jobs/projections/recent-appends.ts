@@ -67,12 +67,12 @@ export class RecentAppends {
     this.#from = position;
   }
 
-  /** Returns the position from which it has all appends up to `end`. */
+  /** Returns the position from which all appends up to `end` are in memory. */
   firstHeld(end: number): number {
     return this.#end < end ? end : Math.min(this.#from, end);
   }
 
-  /** Returns the appends that it has with events at `from` or later. */
+  /** Returns the appends in memory that have events at `from` or later. */
   since(from: number): readonly StoredAppend[] {
     return this.#batches
       .slice(this.#batches.findLastIndex(({ end }) => end <= from) + 1)

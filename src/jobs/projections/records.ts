@@ -30,7 +30,7 @@ export interface Definition {
   readonly emit: boolean;
   /** Whether the script runs under KurrentDB's rules. Release 0.3.0 would ignore this member. */
   readonly kurrentRules?: boolean | undefined;
-  /** Whether it would have got those rules, had all members known them. */
+  /** Whether the projection would have got KurrentDB's rules, had all members known them. */
   readonly lacksKurrentRules?: boolean | undefined;
   /** Whether the projection lists the streams that it creates, for KurrentDB's clients. */
   readonly tracksStreams: boolean;
@@ -51,9 +51,9 @@ export interface Covered {
 export interface Backlog {
   readonly from: number;
   readonly until: number;
-  /** Replaces the checkpoint's, because an earlier import had no output of the added source. */
+  /** Replaces the checkpoint's `emitFrom`, because no import had output of the added source. */
   readonly emitFrom: number;
-  /** As in {@link Covered}. */
+  /** The backlog counts only while the checkpoint has the same value, which is until a reset. */
   readonly emptyAt: number;
 }
 
@@ -73,7 +73,7 @@ export interface Checkpoint {
   readonly emitFrom?: number;
   /** How far the take-over of its states from another store has got; see `imported-states.ts`. */
   readonly imported: 'incomplete' | 'complete' | 'started' | null;
-  /** Deletions up to this time, in microseconds, repeat those of that store. A reset keeps it. */
+  /** Deletions up to this time, in microseconds, were imported too. A reset keeps the time. */
   readonly importedAt?: number;
   /** The position of the fault that was skipped last. */
   readonly skipped: number | null;
@@ -87,26 +87,33 @@ export interface Checkpoint {
   readonly deferredFrom: number | null;
   /** The end of the store when the projection last had no states and no output. */
   readonly emptyAt: number;
-  /** The end of the store when it had last erased the results of a partition. */
+  /** The end of the store when the projection last erased the results of a partition. */
   readonly erasedAt: number;
-  /** The projections whose output it has handled since {@link emptyAt}. */
+  /** The projections whose output this one has handled since {@link emptyAt}. */
   readonly upstream: readonly Upstream[];
   readonly hasEmitted: boolean;
   /** The names of the warnings that events have caused since the last reset or new script. */
   readonly warnings: readonly string[];
   /**
-   * Whether it may hold data of streams outside its source, or outside their own partitions. That
-   * happens through links, the output of other projections, and earlier scripts.
+   * Whether states may hold data of streams outside the source, or outside their own partitions.
+   * That happens through links, the output of other projections, and earlier scripts.
    */
-  readonly isMixed: boolean;
+  readonly needsResetAfterErasure: boolean;
   /** Whether only a reset can go on: a salvage has renumbered the events, or states are erased. */
   readonly isLost: boolean;
-  /** Events up to this position may have been removed before it got to them. */
+  /** Events up to this position may have been removed before the projection got to them. */
   readonly missedAt: number | null;
-  /** A removal before the position `until` may have hidden events below `below` from it. */
-  readonly unsure: { readonly below: number; readonly until: number };
+  /** A removal before the position `until` may have hidden events below the position `below`. */
+  readonly suspectRange: { readonly below: number; readonly until: number };
   /** The reset or deletion that is under way. */
   readonly clearing: { readonly extent: Extent; readonly deletes: boolean } | null;
+}
+
+/** The JSON of a checkpoint. Two of its members have other names than in the code. */
+interface StoredCheckpoint extends Omit<Checkpoint, 'needsResetAfterErasure' | 'suspectRange'> {
+  readonly isMixed?: boolean;
+  readonly unsure?: Checkpoint['suspectRange'];
+  readonly isReplaying?: boolean;
 }
 
 /** A projection as the store has it. `revision` is that of the checkpoint. */
@@ -151,10 +158,10 @@ export function firstCheckpoint(known: Pick<Checkpoint, 'isStarted' | 'emptyAt' 
     upstream: [],
     hasEmitted: false,
     warnings: [],
-    isMixed: false,
+    needsResetAfterErasure: false,
     isLost: false,
     missedAt: null,
-    unsure: { below: 0, until: 0 },
+    suspectRange: { below: 0, until: 0 },
     clearing: null,
   };
 }
@@ -199,9 +206,11 @@ export function isBeforeOutput({ end, clearing, emitFrom = 0 }: Checkpoint): boo
 
 /** Returns the part that replaces the checkpoint. */
 export function checkpointPart(name: string, checkpoint: Checkpoint, expectedVersion: ExpectedVersion): StreamAppend {
+  const { needsResetAfterErasure: isMixed, suspectRange: unsure, ...others } = checkpoint;
+  const members: StoredCheckpoint = { ...others, isMixed, unsure };
   // Release 0.3.0 would emit the history again, so it must take the projection for a stopped one.
   const isHidden = checkpoint.isStarted && isBeforeOutput(checkpoint);
-  const stored = isHidden ? { ...checkpoint, isStarted: false, isReplaying: true } : checkpoint;
+  const stored = isHidden ? { ...members, isStarted: false, isReplaying: true } : members;
   return { streamId: checkpointStream(name), events: [jsonEvent(CHECKPOINT_TYPE, stored)], expectedVersion };
 }
 
@@ -232,16 +241,26 @@ export async function readProjections(store: StoreReads): Promise<StoredProjecti
     const definition = await newestEvent(store, DEFINITIONS + name);
     // Other events are inherited from a release without system streams.
     if (checkpoint?.type !== CHECKPOINT_TYPE || definition?.type !== DEFINITION_TYPE) continue;
-    const { isReplaying = false, ...stored } = jsonOf(checkpoint) as Checkpoint & { isReplaying?: boolean };
-    // A reset by release 0.4.0 keeps the backlog.
-    const backlog = stored.backlog?.emptyAt === stored.emptyAt && !stored.isLost ? stored.backlog : null;
     found.push({
       definition: jsonOf(definition) as Definition,
-      checkpoint: { ...firstCheckpoint(stored), ...stored, backlog, isStarted: stored.isStarted || isReplaying },
+      checkpoint: checkpointOf(jsonOf(checkpoint) as StoredCheckpoint),
       revision: checkpoint.revision,
     });
   }
   return found;
+}
+
+function checkpointOf({ isReplaying = false, isMixed = false, unsure, ...stored }: StoredCheckpoint): Checkpoint {
+  const defaults = firstCheckpoint(stored);
+  return {
+    ...defaults,
+    ...stored,
+    // A reset by release 0.4.0 keeps the backlog.
+    backlog: stored.backlog?.emptyAt === stored.emptyAt && !stored.isLost ? stored.backlog : null,
+    isStarted: stored.isStarted || isReplaying,
+    needsResetAfterErasure: isMixed,
+    suspectRange: unsure ?? defaults.suspectRange,
+  };
 }
 
 /** Yields the name of every projection that ever existed. Metadata outlasts a deleted stream. */

@@ -66,14 +66,15 @@ export class Round implements Reading {
   hasDeadLink = false;
   readonly found = new Set<number>();
   handledEvents = 0;
-  /** These two are as in the checkpoint, for this round alone. */
+  /** Whether the script has called `emit` or `linkTo` in this round. */
   hasEmitted = false;
-  isMixed = false;
-  /** The projections whose output it has handled. */
+  /** Whether this round has followed a link, or has handled the output of a projection. */
+  needsResetAfterErasure = false;
+  /** The projections whose output this round has handled. */
   readonly upstream = new Set<string>();
-  /** The end of the store before it has read anything. */
+  /** The end of the store before the events of this round were read. */
   readAt: number;
-  /** Whether it has left out an event that a later attempt might get. */
+  /** Whether this round has left out an event that a later attempt might get. */
   hasPassedOver = false;
   logs: readonly string[] = [];
   /** The round has ended before this event. */
@@ -85,7 +86,7 @@ export class Round implements Reading {
   /** Unlike `handledEvents`, this includes the events that have reached no handler. */
   #foldedEvents = 0;
   readonly #writable = new Set<string>();
-  /** It is null without a backlog. */
+  /** Tests whether an input waits in the backlog. It is null without a backlog. */
   readonly #isInBacklog: ((input: ScriptInput) => boolean) | null;
 
   /** `committing` is the transaction of the round before, if that may not be stored yet. */
@@ -182,7 +183,7 @@ export class Round implements Reading {
   #noteAuthor(event: RecordedEvent): readonly string[] {
     const ancestors = ancestorsOf(event);
     if (ancestors[0] !== undefined) this.upstream.add(ancestors[0]);
-    this.isMixed ||= ancestors.length > 0;
+    this.needsResetAfterErasure ||= ancestors.length > 0;
     return ancestors;
   }
 
@@ -314,7 +315,7 @@ export class Round implements Reading {
       const isFound = event?.revision === revision && !ancestorsOf(event).includes(definition.name);
       const [visible = null] = isFound ? await rights.visible([event]) : [];
       this.hasDeadLink ||= event?.revision !== revision && this.end >= this.#parts.checkpoint.emptyAt;
-      this.isMixed ||= isFound;
+      this.needsResetAfterErasure ||= isFound;
       this.hasPassedOver ||= visible === null;
       if (visible !== null) this.#noteAuthor(visible);
       return visible;

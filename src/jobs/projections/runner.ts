@@ -73,8 +73,8 @@ export interface Change {
  * A round ends after about this time. The longer it lasts, the fewer states it stores per event.
  */
 const ROUND_MILLIS = 1000;
-/** The same while other work waits. */
-const AWAITED_MILLIS = 100;
+/** A round ends after about this time if a change, an erasure or another projection waits. */
+const CONTENDED_ROUND_MILLIS = 100;
 /** After a round with this many events, the next round begins at once. */
 const BUSY_EVENTS = 50;
 /**
@@ -83,7 +83,7 @@ const BUSY_EVENTS = 50;
 const PACE_MILLIS = 15;
 /** The pause after a failed step grows by this much each time, up to {@link FAILURES_MAX} times. */
 const RETRY_MILLIS = 200;
-/** A failure that usually passes counts as a problem after so many steps in a row. */
+/** A transient failure is reported once this many steps in a row have failed. */
 const FAILURES_MAX = 5;
 const TASK = 'run a server projection';
 
@@ -93,21 +93,21 @@ export const SPARE_SCRIPTS = 1;
 export class Runner {
   states: States;
   /** The erasures from this revision on are only of system streams, and not of its own states. */
-  concernEnd: number;
+  relevantErasuresEnd: number;
   /** Wakes whoever waits for the store, or for a change of this runner. */
   readonly changes = new ConditionWaiters();
   definition: Definition;
-  /** It is null until the script is loaded. */
+  /** The feed is null until the script is loaded. */
   feed: Feed | null;
   fault: Fault | null = null;
-  /** Why the steps fail. */
-  problem: string | null = null;
+  /** Why the last step has failed, for users. It is null after a step has succeeded. */
+  lastError: string | null = null;
   logs: readonly string[] = [];
   /** Whether the projection is deleted. */
   isGone = false;
   readonly #parts: RunnerParts;
   readonly #progress: Progress;
-  readonly #alone = new ConcurrencyLimit(1);
+  readonly #mutex = new ConcurrencyLimit(1);
   readonly #failureLog: FailureLog;
   #removals: Removals | null = null;
   #tombstoned: string | null = null;
@@ -118,7 +118,7 @@ export class Runner {
     this.#parts = parts;
     this.#progress = new Progress(parts, stored);
     this.definition = stored.definition;
-    this.concernEnd = parts.erasuresEnd();
+    this.relevantErasuresEnd = parts.erasuresEnd();
     this.#failureLog = new FailureLog(TASK, parts, { projection: stored.definition.name });
     this.states = new States(stored.definition.id, parts.store, parts.cache);
     this.feed = script && new Feed(stored.definition.name, script, parts);
@@ -133,11 +133,11 @@ export class Runner {
     if (clearing !== null) return clearing.deletes ? 'deleting' : 'resetting';
     if (!isStarted) return 'stopped';
     if (this.fault !== null) return 'faulted';
-    return this.problem === null ? 'running' : 'blocked';
+    return this.lastError === null ? 'running' : 'blocked';
   }
 
   /**
-   * It gets removed events only from this position on, since which it has run without a pause. So a
+   * The script gets removed events only from this position on, since which it has not paused. So a
    * user can still get past a fault by deleting the event, and a reset never brings an event back.
    */
   get liveFrom(): number {
@@ -150,10 +150,11 @@ export class Runner {
    * PROJECTION_NOT_READY if that needs the script, and the script cannot be loaded.
    */
   hasFollowed(erasuresEnd: number): boolean {
-    const { checkpoint, feed, problem } = this;
-    if (checkpoint.erasuresEnd >= Math.min(erasuresEnd, this.concernEnd) || checkpoint.clearing !== null) return true;
-    if (feed !== null || problem === null) return feed?.isPerStream === false;
-    throw projectionError('PROJECTION_NOT_READY', this.definition.name, `cannot follow an erasure: ${problem}`);
+    const { checkpoint, feed, lastError } = this;
+    if (checkpoint.erasuresEnd >= Math.min(erasuresEnd, this.relevantErasuresEnd) || checkpoint.clearing !== null)
+      return true;
+    if (feed !== null || lastError === null) return feed?.isPerStream === false;
+    throw projectionError('PROJECTION_NOT_READY', this.definition.name, `cannot follow an erasure: ${lastError}`);
   }
 
   /** Throws PROJECTION_NOT_READY if the states and the position do not fit the events. */
@@ -174,8 +175,8 @@ export class Runner {
       try {
         await this.changes.until(() => this.#hasWork() || null, signal);
         const began = clock.monotonicMillis();
-        await turns.run(() => this.#alone.run(() => this.#step()));
-        this.problem = null;
+        await turns.run(() => this.#mutex.run(() => this.#step()));
+        this.lastError = null;
         this.#failures = 0;
         this.#failureLog.succeeded();
         pauseMillis = began + PACE_MILLIS - clock.monotonicMillis();
@@ -187,12 +188,12 @@ export class Runner {
       // Only the end of the instance rejects the delay, and that also ends the loop.
       if (pauseMillis > 0) await delay(clock, pauseMillis, signal).catch(() => undefined);
     }
-    await this.#alone.run(() => Promise.resolve(this.feed?.script.close()));
+    await this.#mutex.run(() => Promise.resolve(this.feed?.script.close()));
   }
 
   /** Stores what `decide` returns, between two steps. A faulted projection then tries again. */
   change(decide: () => Change | null): Promise<void> {
-    return this.#alone.run(async () => {
+    return this.#mutex.run(async () => {
       const { name } = this.definition;
       if (this.status === 'deleting') throw projectionError('PROJECTION_NOT_FOUND', name, 'is being deleted');
       const change = decide();
@@ -214,14 +215,14 @@ export class Runner {
       }
       this.#removals = null;
       this.fault = null;
-      this.problem = null;
+      this.lastError = null;
       this.changes.changed();
     });
   }
 
   /** Stores one step of a take-over, which the caller has validated. */
   import(step: ServerProjectionImport, change: Partial<Checkpoint>): Promise<void> {
-    return this.#alone.run(async () => {
+    return this.#mutex.run(async () => {
       const { store, access } = this.#parts;
       const { definition, states } = this;
       checkImportable(this);
@@ -246,8 +247,10 @@ export class Runner {
   }
 
   /** Whether a change, an erasure or another projection waits for the end of this step. */
-  get #isAwaited(): boolean {
-    return this.#alone.isAwaited || this.#parts.turns.isAwaited || this.checkpoint.erasuresEnd < this.concernEnd;
+  get #isContended(): boolean {
+    return (
+      this.#mutex.isAwaited || this.#parts.turns.isAwaited || this.checkpoint.erasuresEnd < this.relevantErasuresEnd
+    );
   }
 
   #hasWork(): boolean {
@@ -293,7 +296,7 @@ export class Runner {
     const reader = new ReadAhead();
     try {
       await round.run(reader, this.#timer());
-      while (!hasBacklog && round.fault === null && round.handledEvents >= BUSY_EVENTS && !this.#isAwaited) {
+      while (!hasBacklog && round.fault === null && round.handledEvents >= BUSY_EVENTS && !this.#isContended) {
         const next = this.#newRound(feed, round.end, round.transaction);
         await allEnded([next.run(reader, this.#timer()), this.#store(round, feed)]);
         round = next;
@@ -305,19 +308,22 @@ export class Runner {
   }
 
   async #store(round: Round, feed: Feed): Promise<void> {
-    const { end, handledEvents, hasEmitted, isMixed, fault } = round;
+    const { end, handledEvents, hasEmitted, fault } = round;
     const before = this.checkpoint;
     // Like a new projection, a new source has not missed the events that were removed before.
-    const { missedAt, unsure } = before.backlog ? before : await findMissed(this.#parts.store, feed, before, round);
+    const { missedAt, suspectRange } = before.backlog
+      ? before
+      : await findMissed(this.#parts.store, feed, before, round);
     const hasPassedOver = round.hasPassedOver || missedAt !== before.missedAt;
-    if (handledEvents === 0 && round.transaction.states.size === 0 && !hasPassedOver && (before.isMixed || !isMixed)) {
-      await this.#progress.advance({ ...movedTo(before, end), unsure });
+    const hasNewOrigins = round.needsResetAfterErasure && !before.needsResetAfterErasure;
+    if (handledEvents === 0 && round.transaction.states.size === 0 && !hasPassedOver && !hasNewOrigins) {
+      await this.#progress.advance({ ...movedTo(before, end), suspectRange });
     } else {
       this.#checkRoom();
       await this.#commit(round, {
         ...movedTo(before, end),
         missedAt,
-        unsure,
+        suspectRange,
         handledEvents: before.handledEvents + handledEvents,
         warnings: [...new Set([...before.warnings, ...(this.feed?.script.warnings ?? [])])],
         hasEmitted: before.hasEmitted || hasEmitted,
@@ -325,7 +331,7 @@ export class Runner {
     }
     this.logs = [...this.logs, ...round.logs].slice(-LOGS_MAX);
     this.fault = fault;
-    this.problem = null;
+    this.lastError = null;
     this.changes.changed();
     if (fault === null) return;
     countFailures(TASK, 1);
@@ -341,10 +347,12 @@ export class Runner {
 
   async #commit(round: Round, change: Partial<Checkpoint>): Promise<void> {
     const { transaction } = round;
-    const isMixed = this.checkpoint.isMixed || round.isMixed;
-    const upstream = withUpstream(this.checkpoint.upstream, round.upstream, round.readAt);
+    const origins = {
+      needsResetAfterErasure: this.checkpoint.needsResetAfterErasure || round.needsResetAfterErasure,
+      upstream: withUpstream(this.checkpoint.upstream, round.upstream, round.readAt),
+    };
     const parts = await transaction.parts(this.definition, this.states, this.#parts.store);
-    await this.#progress.commit({ ...change, isMixed, upstream }, parts, () => {
+    await this.#progress.commit({ ...change, ...origins }, parts, () => {
       for (const [partition, state] of transaction.states) this.states.remember(partition, state);
     });
     // A truncation reaches only events that are stored, so it needs a transaction of its own.
@@ -373,9 +381,9 @@ export class Runner {
   }
 
   #followerParts(feed: Feed): FollowerParts {
-    const { definition, states, concernEnd } = this;
+    const { definition, states, relevantErasuresEnd } = this;
     const { store } = this.#parts;
-    return { definition, feed, states, concernEnd, progress: this.#progress, store, isLate: this.#timer() };
+    return { definition, feed, states, relevantErasuresEnd, progress: this.#progress, store, isLate: this.#timer() };
   }
 
   async #clear({ extent, deletes }: NonNullable<Checkpoint['clearing']>): Promise<void> {
@@ -440,7 +448,7 @@ export class Runner {
   #timer(): () => boolean {
     const { clock } = this.#parts;
     const began = clock.monotonicMillis();
-    return () => clock.monotonicMillis() - began >= (this.#isAwaited ? AWAITED_MILLIS : ROUND_MILLIS);
+    return () => clock.monotonicMillis() - began >= (this.#isContended ? CONTENDED_ROUND_MILLIS : ROUND_MILLIS);
   }
 
   #failed(error: unknown): void {
@@ -450,15 +458,15 @@ export class Runner {
     if (isStoreError(error)) {
       if (error.is('STREAM_TOMBSTONED')) this.#tombstoned = error.details.streamId;
       // A runner that has ended cannot count its failures in a row, so it reports the first one.
-      const mayPass = (error.retryable || PASSING.has(error.code)) && this.#failures < FAILURES_MAX;
-      if (mayPass && (!signal.aborted || error.is('NOT_LEADER'))) return;
+      const isTransient = (error.retryable || TRANSIENT.has(error.code)) && this.#failures < FAILURES_MAX;
+      if (isTransient && (!signal.aborted || error.is('NOT_LEADER'))) return;
     }
     // Errors of the storage name files of the server, which only its log may do.
     const isShown = error instanceof ErasedState || (isStoreError(error) && !error.code.startsWith('STORAGE_'));
-    this.problem = isShown ? errorMessage(error) : "internal error; see the server's log";
+    this.lastError = isShown ? errorMessage(error) : "internal error; see the server's log";
     this.#failureLog.failed(error, isShown ? 'warn' : 'error');
   }
 }
 
 /** The next step takes the cause of these errors into account. */
-const PASSING: ReadonlySet<string> = new Set(['STREAM_TOMBSTONED', 'WRONG_EXPECTED_VERSION']);
+const TRANSIENT: ReadonlySet<string> = new Set(['STREAM_TOMBSTONED', 'WRONG_EXPECTED_VERSION']);

@@ -25,8 +25,8 @@ export const PROJECTION_FAULTS: readonly PlantedFault[] = [
   {
     name: 'projection-output-apart',
     mistake: 'the checkpoint of a projection is stored before its output',
-    find: 'await this.#progress.commit({ ...change, isMixed, upstream }, parts,',
-    replace: 'await this.#progress.commit(change); await this.#progress.commit({ isMixed, upstream }, parts,',
+    find: 'await this.#progress.commit({ ...change, ...origins }, parts,',
+    replace: 'await this.#progress.commit(change); await this.#progress.commit(origins, parts,',
     caughtBy: ONCE,
   },
   {

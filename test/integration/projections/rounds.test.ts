@@ -1,7 +1,8 @@
 // Rounds share one read, and end in the middle of its batches. TEST_SEED repeats a run.
 import { expect, it } from 'vitest';
+import { readProjections } from '../../../src/jobs/projections/records.ts';
 import { Scene } from '../../support/projections/scene.ts';
-import { add, inStatus, texts } from '../../support/projections/scripts.ts';
+import { add, collected, collecting, inStatus, texts } from '../../support/projections/scripts.ts';
 import { SAMPLE_SEED } from '../../support/runs.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 
@@ -23,4 +24,17 @@ it(`handles each event once, wherever a transaction is full or an event fails (s
   await projections.skip('p', fault?.position ?? -1);
   expect(await projections.state('p', { atLeast: 'end' })).toMatchObject({ state: counts.length - 1 });
   expect(await texts(client, 'out')).toEqual(counts.flatMap((length, at) => Array.from({ length }, () => String(at))));
+});
+
+it('stores and reads a checkpoint with the names that releases know', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await add(client, 'in', 1);
+  await client.append('links', [{ type: '$>', data: Buffer.from('0@in') }]);
+  await client.serverProjections.create('p', collecting('fromStream("links")'));
+  await collected(client, 'p');
+  expect(await scene.holds('"isMixed":true,"unsure":{"below":2,')).toBe(true);
+  expect(await readProjections(scene.store)).toMatchObject([
+    { checkpoint: { needsResetAfterErasure: true, suspectRange: { below: 2 } } },
+  ]);
 });

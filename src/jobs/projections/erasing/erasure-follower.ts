@@ -24,7 +24,7 @@ export interface FollowerParts {
   readonly progress: Progress;
   readonly store: StoreReads;
   /** The erasures from this revision on are known not to concern the projection. */
-  readonly concernEnd: number;
+  readonly relevantErasuresEnd: number;
   /** Says when to leave the remaining erasures to the next step. */
   readonly isLate: () => boolean;
 }
@@ -40,14 +40,18 @@ const PASSED_MIN = 1000;
  * that the script may have got.
  */
 export async function followErasures(parts: FollowerParts, end: number, onErased: () => void): Promise<void> {
-  const { definition, feed, states, progress, store, concernEnd, isLate } = parts;
+  const { definition, feed, states, progress, store, relevantErasuresEnd, isLate } = parts;
   const from = progress.current.erasuresEnd;
   if (from >= end) return;
-  for await (const [event, streamId] of erasuresIn(store, from, Math.min(end, concernEnd))) {
+  for await (const [event, streamId] of erasuresIn(store, from, Math.min(end, relevantErasuresEnd))) {
     const before = progress.current;
     if (streamId?.startsWith(states.prefix) === true) {
       await noteErasedStates(parts, event, streamId);
-    } else if (streamId !== null && !isSystemStream(streamId) && (progress.current.isMixed || feed.mayRead(streamId))) {
+    } else if (
+      streamId !== null &&
+      !isSystemStream(streamId) &&
+      (progress.current.needsResetAfterErasure || feed.mayRead(streamId))
+    ) {
       const origin = originOf(event);
       const via = origin === null ? [] : [origin.projection, ...(origin.via ?? [])];
       if (!via.includes(definition.name)) {

@@ -12,7 +12,7 @@ import type { StoredProjection } from '../records.ts';
 /** A projection, as its runner has it, or a sweep. */
 interface Subject extends Pick<StoredProjection, 'definition' | 'checkpoint'> {
   readonly feed: Feed | null;
-  readonly problem: string | null;
+  readonly lastError: string | null;
 }
 
 /** An event of `$erasures`, with the stream that it erases. */
@@ -27,7 +27,7 @@ export interface PlacedErasure {
 export interface Reach {
   /** The projections that may hold derived data until they are reset in this order. */
   readonly holding: readonly string[];
-  /** Those of them that need no reset, because only their old states are left to sweep. */
+  /** The projections that need no reset, because only their old states are left to sweep. */
   readonly sweeping: readonly string[];
   /** The projections that have not followed the erasure yet. */
   readonly pending: readonly string[];
@@ -56,17 +56,17 @@ export function reachOf(erasure: PlacedErasure, subjects: readonly Subject[], ab
   return { holding: [...toReset, ...sweeping], sweeping, pending: pending.map(({ definition }) => definition.name) };
 }
 
-function isPending({ checkpoint, problem }: Subject, { position, revision }: PlacedErasure): boolean {
+function isPending({ checkpoint, lastError }: Subject, { position, revision }: PlacedErasure): boolean {
   const { emptyAt, erasuresEnd, clearing } = checkpoint;
-  return emptyAt <= position && erasuresEnd <= revision && problem === null && clearing === null;
+  return emptyAt <= position && erasuresEnd <= revision && lastError === null && clearing === null;
 }
 
 function hasReadErased({ checkpoint, feed }: Subject, { position, revision, streamId }: PlacedErasure): boolean {
-  const { emptyAt, erasuresEnd, handledEvents, hasEmitted, isMixed, imported } = checkpoint;
+  const { emptyAt, erasuresEnd, handledEvents, hasEmitted, needsResetAfterErasure, imported } = checkpoint;
   // Nothing tells which scripts and links have fed the states in the other store.
   if (imported !== null) return true;
   if (emptyAt > position || handledEvents === 0) return false;
-  if (isMixed || feed === null) return true;
+  if (needsResetAfterErasure || feed === null) return true;
   return (streamId === null || feed.mayRead(streamId)) && (!feed.isPerStream || erasuresEnd <= revision || hasEmitted);
 }
 

@@ -30,8 +30,8 @@ export interface SweepParts extends WriteParts {
  */
 const BEGIN_SHARE = 1 / 128;
 /**
- * A burst ends at this part, or after this time. Each round compacts whole files, so it should have
- * as many erasures as the machine can do quickly.
+ * A burst ends at this part of the memory for erasures, or after `BURST_MILLIS`. Each round
+ * compacts whole files, so it should have as many erasures as the machine can do quickly.
  */
 const END_SHARE = 1 / 16;
 const BURST_MILLIS = 3000;

@@ -75,14 +75,6 @@ export function definitionOf(calls: readonly Call[], code: string): ScriptDefini
 
   let chosen: z.infer<typeof options> = {};
   for (const [, [given]] of all(/options/)) chosen = { ...chosen, ...checked(options, given, 'options()') };
-  const outputTo = single(/outputTo/);
-  const targets = z.tuple([text, text.includes('{0}').nullish()]);
-  const [resultStream = chosen.resultStreamName ?? null, partitionResultStream = null] = outputTo
-    ? checked(targets, outputTo[1], 'outputTo()')
-    : [];
-  for (const stream of [resultStream, partitionResultStream]) {
-    if (stream !== null) validateStreamId(stream, () => 'script: the result stream');
-  }
   return {
     kurrentRules: false,
     source,
@@ -92,13 +84,26 @@ export function definitionOf(calls: readonly Call[], code: string): ScriptDefini
     partitioning: partitioner === undefined ? 'none' : partitioner === 'foreachStream' ? 'stream' : 'custom',
     transforms: all(/transformBy|filterBy/).length > 0,
     outputsResults: all(/output/).length > 0,
-    resultStream,
-    partitionResultStream,
+    ...resultStreamsOf(single(/outputTo/), chosen.resultStreamName),
     repeatsResults: true,
     keepsDeleted: false,
     sharedPartition: null,
     warnings: USES_LOCALE.test(code) ? ['locale'] : [],
   };
+}
+
+function resultStreamsOf(
+  outputTo: Call | undefined,
+  option: string | null = null,
+): Pick<ScriptDefinition, 'resultStream' | 'partitionResultStream'> {
+  const targets = z.tuple([text, text.includes('{0}').nullish()]);
+  const [resultStream = option, partitionResultStream = null] = outputTo
+    ? checked(targets, outputTo[1], 'outputTo()')
+    : [];
+  for (const stream of [resultStream, partitionResultStream]) {
+    if (stream !== null) validateStreamId(stream, () => 'script: the result stream');
+  }
+  return { resultStream, partitionResultStream };
 }
 
 function handlersOf(handlers: unknown): string[] {

@@ -16,8 +16,8 @@ import type { Guest } from './guest/handling.ts';
 import { guestProgram } from './guest/program.ts';
 import { batchFrom, columnOf } from './headers.ts';
 import type { Headers } from './headers.ts';
-import { isSameOutcome, isShadowDue } from './kurrent/shadow-execution.ts';
-import type { Outcome } from './kurrent/shadow-execution.ts';
+import { isSameResult, isShadowDue } from './kurrent/shadow-execution.ts';
+import type { CallResult } from './kurrent/shadow-execution.ts';
 import { kurrentTopLevel } from './kurrent/top-level.ts';
 import type { Request, SentEvent } from './messages.ts';
 import { scriptLimits, stateJson } from './script.ts';
@@ -164,7 +164,7 @@ export class Machine {
   }
 
   /** Passes an event to the guest, and leaves its account in `#usage`. */
-  #run(name: 'partition' | 'handle', event: SentEvent, state: string | null, shared: string | null): Outcome[0] {
+  #run(name: 'partition' | 'handle', event: SentEvent, state: string | null, shared: string | null): CallResult[0] {
     const began = systemClock.monotonicMillis();
     const outcome = this.#attempt(name, event, state, shared);
     this.#freeMemory();
@@ -172,7 +172,7 @@ export class Machine {
     if (!isShadowDue(this.#calls++, systemClock.monotonicMillis() - began)) return outcome[0];
     const usage = this.#usage;
     try {
-      if (!isSameOutcome(outcome, this.#attempt(`${name}InShadow`, event, state, shared))) this.warnings.add('memory');
+      if (!isSameResult(outcome, this.#attempt(`${name}InShadow`, event, state, shared))) this.warnings.add('memory');
     } catch {
       // The real call has succeeded, so a failure of its shadow is a different outcome too.
       this.warnings.add('memory');
@@ -182,7 +182,7 @@ export class Machine {
     return outcome[0];
   }
 
-  #attempt(method: Method, event: SentEvent, state: string | null, shared: string | null): Outcome {
+  #attempt(method: Method, event: SentEvent, state: string | null, shared: string | null): CallResult {
     this.#usage = new Usage();
     this.#usage.event = event;
     this.#usage.mayEmit = method.startsWith('handle');

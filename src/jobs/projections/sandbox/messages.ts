@@ -16,7 +16,7 @@ export type DataKind = 'json' | 'large json' | 'other' | 'too large' | 'deletion
 
 /** An event for a script. */
 export interface SentEvent {
-  /** Its index in the caller's batch. */
+  /** The event's index in the caller's batch. */
   readonly index: number;
   readonly streamId: string;
   readonly type: string;
@@ -26,7 +26,7 @@ export interface SentEvent {
   readonly createdAt: number;
   readonly tags: readonly string[];
   readonly kind: DataKind;
-  /** Null: it is no UTF-8, or too large. */
+  /** Null: the data is no UTF-8, or too large. */
   readonly data: string | null;
   /** Whether the event is left out unless its data is valid JSON. */
   readonly mustBeJson?: boolean;
@@ -47,7 +47,7 @@ export interface Yields {
 export interface Request<Task extends keyof Yields = keyof Yields> {
   readonly task: Task;
   readonly scriptId: number;
-  /** Each request has it, because the thread may be a new one. */
+  /** Each request has the script's code, because the thread may be a new one. */
   readonly code: string;
   readonly kurrentRules: boolean;
   /** The key of the shared state in `states`. */
@@ -57,13 +57,13 @@ export interface Request<Task extends keyof Yields = keyof Yields> {
 }
 
 export interface Answer<Task extends keyof Yields = keyof Yields> {
-  /** One for each of the first events. */
+  /** Has one value for each event that the thread has finished. */
   readonly values: readonly Yields[Task][];
-  /** What happened at the next event. */
+  /** Why the event after the last value has failed. */
   readonly fault: ScriptFault | null;
   readonly warnings?: ReadonlySet<ScriptWarning>;
   /** The thread holds too much memory, and must be replaced. */
-  readonly isSpent: boolean;
+  readonly needsRestart: boolean;
 }
 
 /** Returns about how many bytes the step holds. */

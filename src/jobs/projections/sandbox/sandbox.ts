@@ -11,9 +11,9 @@ import { faultText, scriptLimits } from './script.ts';
 import type { Script } from './script.ts';
 import { ScriptThread } from './thread.ts';
 
-/** The most that the thread takes, when a script is at its limits. */
+/** The most memory that the thread takes, when a script is at its limits. */
 const THREAD_BYTES = 128 * MiB;
-/** What each loaded script takes besides. */
+/** The memory that each loaded script takes in addition to the thread. */
 const SCRIPT_BYTES = 1 * MiB;
 /** A sandbox without a budget has room for this many scripts. */
 const DEFAULT_SCRIPTS = 1000;

@@ -26,13 +26,13 @@ export const scriptLimits = {
   dataBytes: 4 * MiB,
   /** A state or a result, as JSON. */
   stateBytes: 1 * MiB,
-  /** A state with a snapshot. Both and the result fit `stateBytes`, at 3 bytes a character. */
+  /** A longer state gets no snapshot, so that state, snapshot and result fit `stateBytes`. */
   snapshotCharacters: 100_000,
   /** The events and links that one event causes. */
   emittedEvents: 1000,
-  /** Their streams. A transaction also needs room for the state, results and checkpoint. */
+  /** The streams that one event writes to. States, results and the checkpoint need room too. */
   emittedStreams: 90,
-  /** Their stream ids, types, data and metadata. */
+  /** The stream ids, types, data and metadata of all that one event emits. */
   emittedBytes: 4 * MiB,
 } as const;
 
@@ -87,7 +87,7 @@ export interface Step {
   readonly partition: string;
   /** The state after the event. {@link stateJson} returns its JSON. */
   readonly state: string;
-  /** Whether it differs from the state before. A partition's first state always does. */
+  /** Whether the event has changed the state. A partition's first state counts as a change. */
   readonly isChanged: boolean;
   /** The state after `transformBy`, as JSON. Null: `filterBy` has refused it. */
   readonly result: string | null;

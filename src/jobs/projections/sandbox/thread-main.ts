@@ -13,7 +13,7 @@ import type { Answer, Request, ThreadData, Yields } from './messages.ts';
 import type { ScriptFault } from './script.ts';
 import { findUnsupported, hasTypeArguments, withoutTypes } from './script-text.ts';
 
-/** Node's types lack it. */
+/** Node's types lack `WebAssembly`. */
 declare const WebAssembly: { readonly Module: new (bytes: Uint8Array) => object };
 
 const SLICE_MS = 20;
@@ -21,9 +21,9 @@ const SLICE_BYTES = 2 * MiB;
 /** The memory of an instance whose script needs little. Less than half of it is resident. */
 const INSTANCE_BYTES = 2 * MiB;
 /** Only the end of the thread surely frees what instances have grown by, or have left behind. */
-const MOST_EXTRA_BYTES = 32 * MiB;
+const EXTRA_BYTES_MAX = 32 * MiB;
 
-type Outcome = Omit<Answer, 'isSpent'>;
+type Outcome = Omit<Answer, 'needsRestart'>;
 
 const port = defined(parentPort, 'a parent thread');
 const { wasm, current } = workerData as ThreadData;
@@ -36,10 +36,10 @@ function drop(scriptId: number): void {
   machines.delete(scriptId);
 }
 
-function isSpent(): boolean {
+function needsRestart(): boolean {
   let bytes = droppedBytes;
   for (const { memoryBytes } of machines.values()) bytes += Math.max(0, memoryBytes - INSTANCE_BYTES);
-  return bytes > MOST_EXTRA_BYTES;
+  return bytes > EXTRA_BYTES_MAX;
 }
 
 async function run({ task, scriptId, code, kurrentRules, sharedPartition, events, states }: Request): Promise<Outcome> {
@@ -99,7 +99,7 @@ port.on('message', (request: Request | number) => {
     return;
   }
   void (request.task === 'load' ? load(request) : run(request)).then((outcome) => {
-    port.postMessage({ ...outcome, isSpent: isSpent() } satisfies Answer);
+    port.postMessage({ ...outcome, needsRestart: needsRestart() } satisfies Answer);
   });
 });
 port.postMessage('ready');

@@ -59,12 +59,12 @@ export class ScriptThread {
 
   async #answer(request: Request): Promise<Answer> {
     const answer = await this.#exchange(request);
-    if (typeof answer === 'string' || answer.isSpent) await this.#end();
+    if (typeof answer === 'string' || answer.needsRestart) await this.#end();
     if (typeof answer !== 'string') return answer;
     // The outcome of the events before the fatal one has gone with the thread.
     const events = request.events.slice(0, Atomics.load(this.#current, 0));
     const before =
-      events.length > 0 ? await this.#answer({ ...request, events }) : { values: [], fault: null, isSpent: false };
+      events.length > 0 ? await this.#answer({ ...request, events }) : { values: [], fault: null, needsRestart: false };
     return before.values.length < events.length ? before : { ...before, fault: { message: answer, line: null } };
   }
 

@@ -21,15 +21,18 @@ export async function scriptWarnings({ definition, checkpoint, feed }: Runner, s
   if (script?.kurrentRules === true && list !== undefined) {
     if ((await newestEvent(store, list).catch(nullIfTombstoned))?.type === LINK_TYPE) names.add('stream-list');
   }
-  const warnings = [...names].map(warningText);
+  return [...[...names].map(warningText), ...(await absentSourceWarnings(script, store))];
+}
+
+async function absentSourceWarnings(script: ScriptDefinition | undefined, store: StoreReads): Promise<string[]> {
   const reserved = script?.source?.streams.filter((streamId) => streamId.startsWith(SYSTEM_PREFIX)) ?? [];
-  if (reserved.length === 0) return warnings;
+  if (reserved.length === 0) return [];
   const { heads } = await store.loadForDecision({ streams: new Map(reserved.map((streamId) => [streamId, []])) });
   const absent = reserved.find((streamId) => !heads.has(streamId));
-  if (absent === undefined) return warnings;
+  if (absent === undefined) return [];
   const advice =
     "of KurrentDB's system streams, this store has only categories, types, results and those of enabled system projections";
-  return [...warnings, `the source "${absent}" does not exist; ${advice}`];
+  return [`the source "${absent}" does not exist; ${advice}`];
 }
 
 /** Returns whether KurrentDB would pass the metadata of some stream to the script, as an event. */

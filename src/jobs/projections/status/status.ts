@@ -28,7 +28,7 @@ export async function describe(runner: Runner, parts: StatusParts): Promise<Serv
 
 /** Returns what needs no read of the store. */
 export function factsOf(runner: Runner): Omit<ServerProjection, keyof Lag | 'warnings'> {
-  const { definition, checkpoint, status, fault, problem, logs } = runner;
+  const { definition, checkpoint, status, fault, lastError, logs } = runner;
   const { name, script, emit, version, owner } = definition;
   const [end, handledEvents] =
     checkpoint.clearing === null ? [completeEnd(checkpoint), checkpoint.handledEvents] : [0, 0];
@@ -41,7 +41,7 @@ export function factsOf(runner: Runner): Omit<ServerProjection, keyof Lag | 'war
     owner: owner.user,
     version,
     status,
-    error: fault === null ? problem : faultText(fault),
+    error: fault === null ? lastError : faultText(fault),
     fault: fault && { position: fault.position, streamId: fault.streamId, revision: fault.revision, line: fault.line },
     position: end === 0 ? null : end - 1,
     handledEvents,

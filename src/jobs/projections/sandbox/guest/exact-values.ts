@@ -15,11 +15,11 @@ export interface ExactValues {
 }
 
 /**
- * `mostLength`: longer JSON exceeds every limit, and is not copied out of QuickJS. Under
+ * `lengthMax`: longer JSON exceeds every limit, and is not copied out of QuickJS. Under
  * KurrentDB's rules, NaN and Infinity become null, and a Map or Set becomes `{}`.
  */
 export function exactValues(
-  mostLength: number,
+  lengthMax: number,
   kurrentRules: boolean,
   warn: (warning: 'date' | 'collection') => void,
 ): ExactValues {
@@ -31,7 +31,7 @@ export function exactValues(
   let isLossy = false;
   const seen = new Set<object>();
   /** Bounds the memory of `seen`. */
-  const MOST_SEEN = 25_000;
+  const SEEN_MAX = 25_000;
 
   function revive(_: string, value: unknown, context?: { readonly source: string }): unknown {
     if (typeof value !== 'number' || Math.abs(value) <= safe || context === undefined) return value;
@@ -46,7 +46,7 @@ export function exactValues(
     if (kurrentRules) {
       // An event lists its parsed fields when it is stored; see `kurrent/guest-event.ts`.
       (value as { [listFields]?: () => void })[listFields]?.();
-      isLossy ||= tag in value || seen.has(value) || seen.add(value).size > MOST_SEEN;
+      isLossy ||= tag in value || seen.has(value) || seen.add(value).size > SEEN_MAX;
     }
     if (!(tag in value)) return;
     if (kurrentRules && (value instanceof Map || value instanceof Set)) warn('collection');
@@ -86,7 +86,7 @@ export function exactValues(
       const text: unknown = stringify(value, replace);
       seen.clear();
       if (typeof text !== 'string') return refuse('', typeof value);
-      if (text.length > mostLength) throw new Error(`${name} is too large: it has ${text.length} characters`);
+      if (text.length > lengthMax) throw new Error(`${name} is too large: it has ${text.length} characters`);
       return text;
     },
   };

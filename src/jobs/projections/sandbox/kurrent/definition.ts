@@ -41,7 +41,7 @@ export function readKurrentDefinition(loadedText: string, code: string): ScriptD
 
   const includesLinks = own.includesLinks && own.types === null;
   const reads = (pattern: RegExp): boolean => streams.some((stream) => pattern.test(String(stream)));
-  const doubts: Partial<Record<ScriptWarning, boolean>> = {
+  const applies: Partial<Record<ScriptWarning, boolean>> = {
     'no-source': !has(/^from/),
     'output-to': has(/outputTo/) && !has(/outputState|transform|filterBy/),
     'any-first': handlers.includes('$any') && handlers.indexOf('$any') < handlers.indexOf(types.at(-1) ?? ''),
@@ -64,7 +64,7 @@ export function readKurrentDefinition(loadedText: string, code: string): ScriptD
     repeatsResults: false,
     keepsDeleted: true,
     sharedPartition: !sharesState ? null : own.partitioning === 'none' ? '$shared' : '',
-    warnings: [...own.warnings, ...(Object.keys(doubts) as ScriptWarning[]).filter((name) => doubts[name])],
+    warnings: [...own.warnings, ...(Object.keys(applies) as ScriptWarning[]).filter((name) => applies[name])],
   };
 }
 

@@ -9,7 +9,7 @@ import type { kurrentEvents } from './guest-event.ts';
 import type { Snapshots } from './guest-snapshots.ts';
 
 /** One run of the top level. */
-interface Run {
+interface TopLevel {
   readonly declared: Declared;
   readonly handlers: Readonly<Record<string, Callback>>;
   readonly sharesState: boolean;
@@ -20,7 +20,7 @@ interface Run {
   readonly memory: { key: string; state: unknown } | null;
 }
 
-type Task = (run: Run, input: Input, event: GuestEvent) => string;
+type Task = (top: TopLevel, input: Input, event: GuestEvent) => string;
 
 /** Returns what a run of the top level does with an event. */
 export function kurrentTasks(parts: GuestParts & Snapshots): Record<'partition' | 'handle', Task> {
@@ -47,7 +47,7 @@ export function kurrentTasks(parts: GuestParts & Snapshots): Record<'partition' 
     return JSON.stringify(isKey ? String(key).slice(0, 100_000) : null);
   };
 
-  function restore({ handlers }: Run, input: Input, json: string | null, init: string): unknown {
+  function restore({ handlers }: TopLevel, input: Input, json: string | null, init: string): unknown {
     if (json !== null) return parse(json, input.hasLongNumbers);
     return typeof handlers[init] === 'function' ? handlers[init]() : {};
   }
@@ -55,19 +55,19 @@ export function kurrentTasks(parts: GuestParts & Snapshots): Record<'partition' 
   const memoryKey = (input: Input, state: string | null, shared = ''): string =>
     `${input.headers.partition[input.at]}\n${state}\n${shared || (input.shared ?? '')}`;
 
-  function stateBefore(run: Run, input: Input, event: GuestEvent, json?: string, snapshot?: string): unknown {
-    const { handlers, memory } = run;
+  function stateBefore(top: TopLevel, input: Input, event: GuestEvent, json?: string, snapshot?: string): unknown {
+    const { handlers, memory } = top;
     if (memory !== null && memory.key === memoryKey(input, input.state)) return memory.state;
     // A partition whose state has become null begins anew.
     const isNew = json === undefined || (input.state === 'null' && input.headers.partition[input.at] !== '');
-    const own = snapshot === undefined ? restore(run, input, isNew ? null : json, '$init') : fromSnapshot(snapshot);
-    const state = run.sharesState ? [own, restore(run, input, input.shared, '$initShared')] : own;
+    const own = snapshot === undefined ? restore(top, input, isNew ? null : json, '$init') : fromSnapshot(snapshot);
+    const state = top.sharesState ? [own, restore(top, input, input.shared, '$initShared')] : own;
     if (isNew && typeof handlers['$created'] === 'function' && input.kind !== 'deletion')
       handlers['$created'](state, event);
     return state;
   }
 
-  function stateAfter({ handlers }: Run, input: Input, event: GuestEvent, state: unknown): unknown {
+  function stateAfter({ handlers }: TopLevel, input: Input, event: GuestEvent, state: unknown): unknown {
     const type = input.headers.type[input.at] ?? '';
     if (input.kind === 'deletion') {
       handlers['$deleted']?.(state, null, input.headers.partition[input.at], false);
@@ -79,11 +79,11 @@ export function kurrentTasks(parts: GuestParts & Snapshots): Record<'partition' 
     return returned === undefined ? state : returned;
   }
 
-  const handle: Task = (run, input, event) => {
-    const { declared, sharesState, memory } = run;
-    const hasSnapshots = input.headers.partition[input.at] === '' && run.hasOneState;
+  const handle: Task = (top, input, event) => {
+    const { declared, sharesState, memory } = top;
+    const hasSnapshots = input.headers.partition[input.at] === '' && top.hasOneState;
     const { 0: oldJson, 1: snapshot, 2: oldResult } = input.state?.split('\t', hasSnapshots ? 3 : 1) ?? [];
-    const state = stateAfter(run, input, event, stateBefore(run, input, event, oldJson, snapshot));
+    const state = stateAfter(top, input, event, stateBefore(top, input, event, oldJson, snapshot));
 
     const { 0: own = null, 1: shared = null } = sharesState && Array.isArray(state) ? (state as unknown[]) : [state];
     const ownJson = stringify(own, 'the state');
@@ -110,10 +110,10 @@ export function kurrentHandling(
   const { declare, seal, takeAdditions } = parts;
   const eventOf = eventsOf(parts);
   let script = (): void => undefined;
-  let shadow: { readonly run: Run; readonly putBack: (() => void) | null } | null = null;
+  let shadow: { readonly top: TopLevel; readonly putBack: (() => void) | null } | null = null;
 
   /** Runs the top level, and joins the handlers of all its calls. */
-  function begin(): Run {
+  function begin(): TopLevel {
     takeAdditions();
     const declared = declare(script);
     const handlers = Object.create(null) as Record<string, Callback>;
@@ -134,17 +134,17 @@ export function kurrentHandling(
   }
 
   const isolated = (task: Task) => (input: Input) => {
-    const run = begin();
-    return task(run, input, eventOf(input, run.category));
+    const top = begin();
+    return task(top, input, eventOf(input, top.category));
   };
 
   const shadowed = (task: Task) => (input: Input) => {
     takeAdditions();
     shadow?.putBack?.();
-    const run = shadow?.run ?? { ...begin(), memory: { key: '', state: null } };
-    const text = task(run, input, eventOf(input, run.category));
+    const top = shadow?.top ?? { ...begin(), memory: { key: '', state: null } };
+    const text = task(top, input, eventOf(input, top.category));
     if (input.hasChanged?.() === true) parts.warn('event-field');
-    shadow = { run, putBack: takeAdditions() };
+    shadow = { top, putBack: takeAdditions() };
     return text;
   };
 

@@ -16,20 +16,20 @@ export interface Snapshots {
   readonly fromSnapshot: (text: string) => unknown;
 }
 
-/** `mostSize` bounds the work for one state. A value counts 4, and a text also its length. */
-export function snapshots({ stringify, wasLossy }: ExactValues, mostSize: number): Snapshots {
-  const MOST_DEPTH = 64;
+/** `sizeMax` bounds the work for one state. A value counts 4, and a text also its length. */
+export function snapshots({ stringify, wasLossy }: ExactValues, sizeMax: number): Snapshots {
+  const DEPTH_MAX = 64;
 
   function withSnapshot(json: string, state: unknown, result: string | null): string {
-    if (json.length > mostSize) return json;
+    if (json.length > sizeMax) return json;
     const isTransformed = result !== null && stringify(state, 'the state') !== json;
     if (!isTransformed && !wasLossy()) return json;
     const numbers = new Map<unknown, number>();
-    let room = mostSize;
+    let room = sizeMax;
     // A declaration would be hoisted, and so be created for each event.
     const encode = (value: unknown, depth: number): unknown => {
       room -= typeof value === 'string' ? 4 + value.length : 4;
-      if (depth > MOST_DEPTH) room = -1;
+      if (depth > DEPTH_MAX) room = -1;
       if (room < 0 || value === null) return null;
       if (typeof value === 'string' || typeof value === 'boolean' || Number.isFinite(value)) return value;
       if (typeof value === 'bigint') return ['bigint', String(value)];
@@ -60,7 +60,7 @@ export function snapshots({ stringify, wasLossy }: ExactValues, mostSize: number
     const root = encode(state, 0);
     if (room < 0) return json;
     const text = [json, JSON.stringify(root), ...(result === null ? [] : [result])].join('\t');
-    return text.length > 3 * mostSize ? json : text;
+    return text.length > 3 * sizeMax ? json : text;
   }
 
   function fromSnapshot(text: string): unknown {

@@ -10,7 +10,7 @@ import { stateJson } from '../script.ts';
 import type { Emitted } from '../script.ts';
 
 /** What the guest has returned for an event, and what the script has emitted. */
-export type Outcome = readonly [
+export type CallResult = readonly [
   lines: readonly [state: string, result: string, shared: string],
   emitted: readonly Emitted[],
 ];
@@ -24,8 +24,8 @@ export function isShadowDue(calls: number, millis: number): boolean {
 }
 
 /** Compares two outcomes. The order of the members of an object does not count. */
-export function isSameOutcome(first: Outcome, second: Outcome): boolean {
-  const valuesOf = ([lines, emitted]: Outcome): unknown[] =>
+export function isSameResult(first: CallResult, second: CallResult): boolean {
+  const valuesOf = ([lines, emitted]: CallResult): unknown[] =>
     [...lines.map(stateJson), ...emitted.flatMap((one) => [one.streamId, one.type, one.data, one.metadata])].map(
       (part) => (isJsonText(part) ? (JSON.parse(part) as unknown) : part),
     );

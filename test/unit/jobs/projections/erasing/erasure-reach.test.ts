@@ -14,7 +14,7 @@ it.each([
     definition: { name } as Definition,
     checkpoint: { ...first, upstream: withUpstream([], name === 'reader' ? writers : [], 20) },
     feed: null,
-    problem: null,
+    lastError: null,
   }));
   expect(reachOf({ streamId: 'a', revision: 0, position: 5 }, subjects, []).holding).toEqual(holding);
 });

@@ -5,7 +5,7 @@
  * Invariant: it lasts no longer than one step of its runner. So no erasure is followed, and no
  * change is made, between reading an event and handling it.
  */
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { yieldToEventLoop } from '../../lib/clock.ts';
 import type { FeedBatch } from './feed.ts';
 
 /** A script handles this many events in about the time of one round trip to its thread. */
@@ -34,7 +34,8 @@ export class ReadAhead {
     const batch = (await (this.#fetching ?? source.next())).value ?? null;
     if (batch === null) this.#source = null;
     // Decoding occupies this thread, so the caller first gets a turn to start the script.
-    this.#fetching = batch !== null && batch.events.length >= FEW_EVENTS ? nextTurn().then(() => source.next()) : null;
+    this.#fetching =
+      batch !== null && batch.events.length >= FEW_EVENTS ? yieldToEventLoop().then(() => source.next()) : null;
     // The next call throws a failure. Without such a call, the next step reads the batch again.
     this.#fetching?.catch(() => undefined);
     return batch;

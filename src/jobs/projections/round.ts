@@ -336,8 +336,9 @@ export class Round implements Reading {
   }
 
   #outputOf({ emitted, partition, result }: Step, before: PartitionState, input: ScriptInput): Output[] {
-    const cause = causeOf(input);
     const { kurrentRules, outputsResults } = this.#parts.feed.script.definition;
+    if (emitted.length === 0 && !outputsResults) return [];
+    const cause = causeOf(input);
     const correlatesResult = kurrentRules && outputsResults && input.isDeletion !== true;
     const correlated = emitted.length > 0 || correlatesResult ? withCorrelation(cause, input) : cause;
     const output = emitted.map((one) => {

@@ -87,12 +87,11 @@ describe.each([false, true])(`with the seed ${SAMPLE_SEED} and KurrentDB's rules
   );
 
   it('each event of a batch has the whole limits of steps and memory', async () => {
-    // A call of log() counts as 200 steps.
     const text =
-      'fromAll().when({ A(s, e) { e.body.held = new ArrayBuffer(2e7); for (let n = e.body.n; n--;) log() } })';
+      'fromAll().when({ A(s, e) { e.body.held = new ArrayBuffer(2e7); for (let n = e.body.n; n--;) e.isJson } })';
     const all = await outcomes(
       text,
-      [30_000, 30_000, 60_000].map((n) => ({ data: `{"n":${n}}` })),
+      [3e6, 3e6, 11e6].map((n) => ({ data: `{"n":${n}}` })),
     );
     expect(all.map(({ message }) => message)).toEqual([
       undefined,
@@ -105,7 +104,7 @@ describe.each([false, true])(`with the seed ${SAMPLE_SEED} and KurrentDB's rules
     const random = new SeededRandom(SAMPLE_SEED);
     const text = `const uses = [${USES.map((use) => `(e) => ${use}`).join()}];
       fromAll().when({ $any: (s, e) => e.eventType.split(',').map((at) => uses[at](e)) });`;
-    const events = Array.from({ length: 150 }, () => ({
+    const events = Array.from({ length: 100 }, () => ({
       type: Array.from({ length: 4 }, () => random.below(USES.length)).join(),
       data: '{"n":1}',
       metadata: Buffer.from('{"m":1}'),

@@ -8,7 +8,9 @@ import { isJsonText } from '../../../lib/text/json-scanner.ts';
 import type { DataKind, SentEvent } from './messages.ts';
 
 /** A batch ends at about this many characters, because it takes a part of the script's memory. */
-const BATCH_LENGTH = 32 * KiB;
+const BATCH_LENGTH = 24 * KiB;
+/** Each copy of a text into QuickJS has a high fixed cost, which texts up to this length avoid. */
+export const SHORT_LENGTH = 4 * KiB;
 /** Longer data is parsed only if the script uses it, because parsed JSON takes much memory. */
 const EAGER_LENGTH = 64 * KiB;
 
@@ -24,10 +26,16 @@ export function batchFrom(all: readonly SentEvent[], first: number): SentEvent[]
   for (let next = all[first]; next !== undefined && length < BATCH_LENGTH; next = all[first + events.length]) {
     const { streamId, type, partition, metadata, linkMetadata, tags } = next;
     length += 100 + streamId.length + type.length + partition.length + metadata.length + linkMetadata.length;
+    length += shortData(next).length;
     for (const tag of tags) length += 20 + tag.length;
     events.push(next);
   }
   return events;
+}
+
+/** Returns the data that goes into QuickJS together with that of its batch, or else "". */
+export function shortData({ data }: SentEvent): string {
+  return data !== null && data.length <= SHORT_LENGTH ? data : '';
 }
 
 /** Returns one field of all events. */

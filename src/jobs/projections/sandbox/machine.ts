@@ -1,7 +1,7 @@
 /**
  * One script in its own instance of QuickJS. All limits are enforced here, outside of QuickJS.
  *
- * Invariant: the instance holds the data of one event and one state at a time, and at most
+ * Invariant: the instance holds one event and one state at a time, and at most
  * {@link IDLE_BYTES} between events. Each event has a call of its own, for which the limits count.
  */
 import { createHash } from 'node:crypto';
@@ -14,7 +14,7 @@ import { errorMessage } from '../../../lib/error-message.ts';
 import { KiB, MiB } from '../../../lib/sizes.ts';
 import type { Guest } from './guest/handling.ts';
 import { guestProgram } from './guest/program.ts';
-import { batchFrom, columnOf } from './headers.ts';
+import { batchFrom, columnOf, SHORT_LENGTH, shortData } from './headers.ts';
 import type { Headers } from './headers.ts';
 import { isSameResult, isShadowDue } from './kurrent/shadow-execution.ts';
 import type { CallResult } from './kurrent/shadow-execution.ts';
@@ -31,7 +31,7 @@ const STEPS_PER_HOST_CALL = 200;
 const LOGS_PER_EVENT = 10;
 /** Finds every integer beyond 2^53, but no time in microseconds. */
 const LONG_NUMBER = /(?<![\d."])(?:9|\d\d)\d{15}/;
-/** The most that garbage, headers and a shadow execution may hold between events. */
+/** The most that garbage, a batch and a shadow execution may hold between events. */
 const IDLE_BYTES = 2 * MiB;
 const BIGINT_ADVICE =
   'an integer beyond 2^53 is a BigInt: write Number(value) / 1000, or value / 1000n to keep its digits';
@@ -66,6 +66,10 @@ export class Machine {
   #batch: readonly SentEvent[] = [];
   /** The index of the current event in the batch. */
   #at = 0;
+  /** The offset of the current event's data in the joined data of the batch. */
+  #dataAt = 0;
+  /** The short text that the guest has returned last. Often it is the next event's state. */
+  #last: string | undefined;
   #lines = 0;
   #calls = 0;
 
@@ -110,11 +114,13 @@ export class Machine {
       for (let first = 0; first < events.length; first += this.#batch.length) {
         this.#batch = batchFrom(events, first);
         this.#usage = new Usage();
-        this.#call('nextBatch', []);
+        this.#call('nextBatch', [this.#vm.newString(this.#batch.map(shortData).join(''))]);
+        this.#dataAt = 0;
         this.#at = 0;
         for (const event of this.#batch) {
           yield event;
           this.#at += 1;
+          this.#dataAt += shortData(event).length;
         }
       }
     } finally {
@@ -188,10 +194,22 @@ export class Machine {
     this.#usage.mayEmit = method.startsWith('handle');
     const { data, metadata, linkMetadata } = event;
     const hasLongNumbers = [data, metadata, linkMetadata, state, shared].some((text) => text && LONG_NUMBER.test(text));
+    const dataEnd = this.#dataAt + shortData(event).length;
+    const values = [
+      this.#at,
+      hasLongNumbers,
+      dataEnd > this.#dataAt ? this.#dataAt : data,
+      dataEnd,
+      state === this.#last || state,
+      shared,
+    ];
+    // After a failure it is unknown what the guest has kept.
+    this.#last = undefined;
     const text = this.#call(
       method,
-      [this.#at, hasLongNumbers, data, state, shared].map((one) => this.#vm.hostToHandle(one)),
+      values.map((value) => this.#vm.hostToHandle(value)),
     );
+    if (text.length <= SHORT_LENGTH) this.#last = text;
     const [first = '', result = first, sharedAfter = ''] = text.includes('\n') ? text.split('\n') : [text];
     return [[first, result, sharedAfter], this.#usage.emitted];
   }

@@ -5,9 +5,9 @@
 import type { Headers } from '../headers.ts';
 import type { DataKind } from '../messages.ts';
 import type { ScriptWarning } from '../warnings.ts';
-import type { Callback, Declared } from './declarations.ts';
+import type { Callback, Declare, Declared } from './declarations.ts';
+import type { WithData } from './event-data.ts';
 import type { ExactValues } from './exact-values.ts';
-import type { EventOf, fieldReaders, LazyEvents, Readers } from './lazy-event.ts';
 import type { LockDown } from './lock-down.ts';
 
 /** An event, and the states before it. */
@@ -20,16 +20,6 @@ export interface Input {
   readonly data: string | null;
   readonly state: string | null;
   readonly shared: string | null;
-  /** The parsed data. It is undefined if the data is no JSON, or is large and still unused. */
-  json?: unknown;
-  /** These fields of the event are kept here once they have a value. */
-  body?: unknown;
-  metadata?: unknown;
-  linkMetadata?: unknown;
-  tags?: unknown;
-  category?: string | null | undefined;
-  /** Returns whether the script has assigned to a field of the materialized event. */
-  hasChanged?: () => boolean;
 }
 
 /** What the thread calls, through {@link exposed}. */
@@ -48,35 +38,42 @@ export interface Guest {
 
 /** What the other functions of the guest provide. */
 export interface GuestParts extends ExactValues, LockDown {
-  readonly readers: ReturnType<typeof fieldReaders>;
-  readonly lazyEvents: LazyEvents;
-  readonly declare: (topLevel: () => void) => Declared;
+  readonly withData: WithData;
+  readonly declare: Declare;
   readonly warn: (warning: ScriptWarning) => void;
 }
 
-/** Returns a function that creates events. */
-export function defaultEvents(parts: GuestParts): EventOf {
-  const { parseIfValid, lazyEvents } = parts;
-  const readers: Readers = parts.readers;
-  return lazyEvents(readers, (event, input) => {
-    for (const name in readers) event[name] = readers[name]?.(input);
-    if (input.kind !== 'large json') return;
-    const onDemand = (name: string): PropertyDescriptor => ({
-      get: () => (input.json ??= parseIfValid(input.data, input.hasLongNumbers)),
-      set: (value: unknown) => Reflect.defineProperty(event, name, { value, writable: true }),
-    });
-    Object.defineProperties(event, { data: onDemand('data'), body: onDemand('body') });
-  });
-}
-
 /** Returns the guest. */
-export function handling(parts: GuestParts, eventsOf: typeof defaultEvents): Guest {
-  const { parse, stringify, declare, seal, takeAdditions } = parts;
-  const eventOf = eventsOf(parts);
+export function handling(parts: GuestParts): Guest {
+  const { parse, parseIfValid, stringify, withData, declare, seal, takeAdditions } = parts;
   let script = (): void => undefined;
   const fail = (message: string): never => {
     throw new Error(message);
   };
+
+  function eventOf({ headers, at, kind, hasLongNumbers, data }: Input): object {
+    const metadataRaw = headers.metadata[at];
+    const linkMetadataRaw = headers.linkMetadata[at];
+    const event = {
+      streamId: headers.streamId[at],
+      eventType: headers.type[at],
+      sequenceNumber: headers.revision[at],
+      position: headers.position[at],
+      eventId: headers.id[at],
+      created: headers.created[at],
+      tags: headers.tags[at]?.length ? headers.tags[at].slice() : [],
+      metadataRaw,
+      metadata: parseIfValid(metadataRaw, hasLongNumbers) ?? null,
+      linkMetadataRaw,
+      linkMetadata: parseIfValid(linkMetadataRaw, hasLongNumbers) ?? null,
+      partition: headers.partition[at],
+      isJson: false,
+      data: null,
+      body: null,
+      bodyRaw: data,
+    };
+    return withData(event, kind, hasLongNumbers);
+  }
 
   /** Returns the JSON of the transformed state, or "" if there is no result. */
   function resultOf(calls: Declared['calls'], state: unknown): string {
@@ -95,7 +92,7 @@ export function handling(parts: GuestParts, eventsOf: typeof defaultEvents): Gue
   return {
     load(topLevel) {
       script = topLevel;
-      const { calls } = declare(script);
+      const { calls } = declare(script, true);
       seal(false);
       return JSON.stringify(calls, (_, value: unknown) =>
         typeof value === 'function' ? { function: true } : (value ?? null),
@@ -111,7 +108,7 @@ export function handling(parts: GuestParts, eventsOf: typeof defaultEvents): Gue
     },
     handle(input) {
       takeAdditions();
-      const { calls, handlers = {}, transforms = false } = declare(script);
+      const { calls, handlers = {}, transforms } = declare(script);
       const { headers, at } = input;
       const type = headers.type[at] ?? '';
       const isNamed = Object.hasOwn(handlers, type) && type !== '$init' && type !== '$deleted';
@@ -126,27 +123,40 @@ export function handling(parts: GuestParts, eventsOf: typeof defaultEvents): Gue
 }
 
 /**
- * Returns the guest's methods in the form in which the thread calls them: the fields of an input are
- * arguments, and `nextBatch` drops the columns. Whatever a method throws becomes a short error,
- * because the library copies all of it.
+ * Returns the guest's methods as the thread calls them. The fields of an input are arguments,
+ * and `nextBatch` takes the joined data of a batch. Data that is a number is an offset
+ * into that text, and the state `true` is the text that the last call has returned. Whatever a
+ * method throws becomes a short error, because the library copies all of it.
  */
 export function exposed(
   guest: Record<keyof Guest, (value: unknown) => string>,
   column: (field: unknown) => string,
+  shortLength: number,
 ): object {
   const short = (value: unknown): string => String(value).slice(0, 2000);
   const fetching = new Proxy(Object.create(null) as object, {
     get: (_, field, columns: Record<PropertyKey, unknown>) => (columns[field] = JSON.parse(column(field)) as unknown),
   });
   let headers = { kind: [] };
+  let joined = '';
+  let last = '';
   const methods: Record<string, Callback> = {
-    nextBatch: () => void (headers = Object.create(fetching) as typeof headers),
+    nextBatch(data) {
+      headers = Object.create(fetching) as typeof headers;
+      joined = data as string;
+    },
   };
   for (const [name, run] of Object.entries(guest)) {
-    methods[name] = (at, hasLongNumbers, data, state, shared) => {
+    methods[name] = (first, hasLongNumbers, givenData, dataEnd, givenState, shared) => {
       try {
-        if (typeof at !== 'number') return run(at);
-        return run({ headers, at, kind: headers.kind[at], hasLongNumbers, data, state, shared });
+        if (typeof first !== 'number') return run(first);
+        // The library passes a float, which QuickJS would turn into text to index an array.
+        const at = first | 0;
+        const data = typeof givenData === 'number' ? joined.slice(givenData, dataEnd as number) : givenData;
+        const state = givenState === true ? last : givenState;
+        const text = run({ headers, at, kind: headers.kind[at], hasLongNumbers, data, state, shared });
+        last = text.length > shortLength ? '' : text;
+        return text;
       } catch (thrown) {
         const { name: kind = 'Error', message = thrown, stack = '' } = Object(thrown) as Record<string, unknown>;
         throw Object.defineProperties(new Error(short(message)), {

@@ -3,7 +3,7 @@
  * Each function runs inside QuickJS from its text, so it may use nothing else of this module.
  */
 import type { Write } from '../guest/effects.ts';
-import type { GuestEvent } from '../guest/lazy-event.ts';
+import type { GuestEvent } from '../guest/event-data.ts';
 import type { ScriptWarning } from '../warnings.ts';
 
 /** Defines `linkStreamTo` and `copyTo`. */

@@ -3,9 +3,9 @@
  * Each function runs inside QuickJS from its text, so it may use nothing else of this module.
  */
 import type { Callback, Declared } from '../guest/declarations.ts';
+import type { GuestEvent } from '../guest/event-data.ts';
 import type { Guest, GuestParts, Input } from '../guest/handling.ts';
-import type { GuestEvent } from '../guest/lazy-event.ts';
-import type { kurrentEvents } from './guest-event.ts';
+import type { EventOf, LazyInput } from './guest-event.ts';
 import type { Snapshots } from './guest-snapshots.ts';
 
 /** One run of the top level. */
@@ -13,17 +13,15 @@ interface TopLevel {
   readonly declared: Declared;
   readonly handlers: Readonly<Record<string, Callback>>;
   readonly sharesState: boolean;
-  /** Whether the script has neither `partitionBy` nor a shared state. */
-  readonly hasOneState: boolean;
-  readonly category: string | null;
   /** A shadow execution keeps the last state here. `key` has its partition and its stored text. */
   readonly memory: { key: string; state: unknown } | null;
 }
 
 type Task = (top: TopLevel, input: Input, event: GuestEvent) => string;
+type Tasks = Record<'partition' | 'handle', Task>;
 
 /** Returns what a run of the top level does with an event. */
-export function kurrentTasks(parts: GuestParts & Snapshots): Record<'partition' | 'handle', Task> {
+export function kurrentTasks(parts: GuestParts & Snapshots): Tasks {
   const { parse, stringify, fromSnapshot, withSnapshot } = parts;
   const specialHandlers = new Set(['$init', '$initShared', '$created', '$deleted']);
 
@@ -79,9 +77,12 @@ export function kurrentTasks(parts: GuestParts & Snapshots): Record<'partition' 
     return returned === undefined ? state : returned;
   }
 
+  const isOnlyState = ({ sharesState, declared }: TopLevel, { headers, at }: Input): boolean =>
+    headers.partition[at] === '' && !sharesState && !declared.partitionBy;
+
   const handle: Task = (top, input, event) => {
     const { declared, sharesState, memory } = top;
-    const hasSnapshots = input.headers.partition[input.at] === '' && top.hasOneState;
+    const hasSnapshots = isOnlyState(top, input);
     const { 0: oldJson, 1: snapshot, 2: oldResult } = input.state?.split('\t', hasSnapshots ? 3 : 1) ?? [];
     const state = stateAfter(top, input, event, stateBefore(top, input, event, oldJson, snapshot));
 
@@ -101,49 +102,41 @@ export function kurrentTasks(parts: GuestParts & Snapshots): Record<'partition' 
 }
 
 /** Only this guest has the calls of a shadow execution; see `shadow-execution.ts`. */
-export function kurrentHandling(
-  parts: GuestParts & Snapshots,
-  eventsOf: typeof kurrentEvents,
-  tasksOf: typeof kurrentTasks,
-): Guest {
-  const { partition, handle } = tasksOf(parts);
+export function kurrentHandling(parts: GuestParts, eventOf: EventOf, { partition, handle }: Tasks): Guest {
   const { declare, seal, takeAdditions } = parts;
-  const eventOf = eventsOf(parts);
   let script = (): void => undefined;
   let shadow: { readonly top: TopLevel; readonly putBack: (() => void) | null } | null = null;
 
   /** Runs the top level, and joins the handlers of all its calls. */
-  function begin(): TopLevel {
+  function begin(recordsAll?: boolean): TopLevel {
     takeAdditions();
-    const declared = declare(script);
+    const declared = declare(script, recordsAll);
     const handlers = Object.create(null) as Record<string, Callback>;
     let sharesState = false;
-    let category: string | null = null;
-    // In QuickJS, a pattern for an object is much faster than a pattern for an array.
-    for (const { 0: name, 1: values } of declared.calls) {
-      const { 0: first, 1: second } = values;
+    // In QuickJS, iterators are slow, and so are patterns for arrays.
+    for (let at = 0, call = declared.calls[0]; call; call = declared.calls[++at]) {
+      const { 0: name, 1: values } = call;
+      const first = values[0];
       if (name === 'when') Object.assign(handlers, first);
-      else if (name === 'on_event') handlers[String(first)] = second as Callback;
+      else if (name === 'on_event') handlers[String(first)] = values[1] as Callback;
       else if (name === 'on_any' || name === 'whenAny') handlers['$any'] = first as Callback;
       else if (name === 'options') sharesState ||= (first as { biState?: unknown } | undefined)?.biState === true;
-      else if (name.startsWith('fromCategor') && typeof first === 'string' && second === undefined) category = first;
     }
     sharesState ||= typeof handlers['$initShared'] === 'function';
-    const hasOneState = !sharesState && declared.partitionBy === undefined;
-    return { declared, handlers, category, sharesState, hasOneState, memory: null };
+    return { declared, handlers, sharesState, memory: null };
   }
 
   const isolated = (task: Task) => (input: Input) => {
     const top = begin();
-    return task(top, input, eventOf(input, top.category));
+    return task(top, input, eventOf(input, top.declared.category));
   };
 
   const shadowed = (task: Task) => (input: Input) => {
     takeAdditions();
     shadow?.putBack?.();
     const top = shadow?.top ?? { ...begin(), memory: { key: '', state: null } };
-    const text = task(top, input, eventOf(input, top.category));
-    if (input.hasChanged?.() === true) parts.warn('event-field');
+    const text = task(top, input, eventOf(input, top.declared.category));
+    if ((input as LazyInput).hasChanged?.() === true) parts.warn('event-field');
     shadow = { top, putBack: takeAdditions() };
     return text;
   };
@@ -151,7 +144,7 @@ export function kurrentHandling(
   return {
     load(topLevel) {
       script = topLevel;
-      const { declared, handlers, sharesState } = begin();
+      const { declared, handlers, sharesState } = begin(true);
       seal(true);
       const names = Object.keys(handlers).filter((name) => typeof handlers[name] === 'function');
       const others = declared.calls.filter(([name]) => !/^(?:when|on_)/.test(name));

@@ -253,7 +253,7 @@ describe('the operator', () => {
       ['deletecollection', 'services'],
       ['delete', 'persistentvolumes'],
     ]) {
-      await expect(plane.kubectl(['auth', 'can-i', ...what, '--namespace', 'shop', ...as])).rejects.toThrow();
+      await expect(plane.kubectl(['auth', 'can-i', ...what, '--namespace', 'shop', ...as])).rejects.toThrow(/^no\b/m);
     }
   });
 
@@ -262,7 +262,7 @@ describe('the operator', () => {
     const may = (namespace: string): Promise<string> =>
       plane.kubectl(['auth', 'can-i', 'create', 'statefulsets.apps', '--namespace', namespace, '--as', ACCOUNT]);
     expect(await may('shop')).toContain('yes');
-    await expect(may('stage')).rejects.toThrow();
+    await expect(may('stage')).rejects.toThrow(/^no\b/m);
     await ofOperator('upgrade', '--reset-values');
     expect(await may('stage')).toContain('yes');
   });
@@ -272,11 +272,11 @@ describe('the operator', () => {
     const may = (verb: string, what: string): Promise<string> =>
       plane.kubectl(['auth', 'can-i', verb, what, '--namespace', 'shop', '--as', ACCOUNT]);
     expect(await may('get', 'secrets/shown')).toContain('yes');
-    await expect(may('get', 'secrets/other')).rejects.toThrow();
-    await expect(may('list', 'secrets')).rejects.toThrow();
+    await expect(may('get', 'secrets/other')).rejects.toThrow(/^no\b/m);
+    await expect(may('list', 'secrets')).rejects.toThrow(/^no\b/m);
     await ofOperator('upgrade', '--reset-values');
     expect(await may('get', 'secrets/other')).toContain('yes');
-    await expect(may('list', 'secrets')).rejects.toThrow();
+    await expect(may('list', 'secrets')).rejects.toThrow(/^no\b/m);
   });
 
   it('lets members patch only the pods of their own cluster', async () => {
@@ -294,9 +294,9 @@ describe('the operator', () => {
       ]);
     expect(await may('patch', 'pods/labelled-3-0')).toContain('yes');
     expect(await may('list', 'pods')).toContain('yes');
-    await expect(may('patch', 'pods/other-1-0')).rejects.toThrow();
-    await expect(may('delete', 'pods/labelled-3-0')).rejects.toThrow();
-    await expect(may('get', 'secrets/any')).rejects.toThrow();
+    await expect(may('patch', 'pods/other-1-0')).rejects.toThrow(/^no\b/m);
+    await expect(may('delete', 'pods/labelled-3-0')).rejects.toThrow(/^no\b/m);
+    await expect(may('get', 'secrets/any')).rejects.toThrow(/^no\b/m);
   });
 });
 

@@ -63,7 +63,9 @@ describe('members that are all paused', { timeout: 180_000 }, () => {
           () => client.append('s', [{ type: 'b' }], { deadlineMillis }),
         ]) {
           const started = performance.now();
-          await expect(call()).rejects.toThrow();
+          await expect(call()).rejects.toMatchObject({
+            name: expect.stringMatching(/^(?:Unavailable|DeadlineExceeded)Error$/) as unknown,
+          });
           expect(performance.now() - started).toBeLessThan(deadlineMillis + 1_500);
         }
       }

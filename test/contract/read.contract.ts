@@ -259,7 +259,7 @@ export function readContract(name: string, open: () => Promise<ReadSubject>): vo
       const batches = subject.client.readStream(read, abort.signal)[Symbol.asyncIterator]();
       expect((await batches.next()).done).toBe(false);
       abort.abort(new Error('enough'));
-      await expect(batches.next()).rejects.toThrow();
+      await expect(batches.next()).rejects.toThrow('enough');
     });
 
     it('list streams by prefix, in pages, in the byte order of their ids', async () => {

@@ -54,7 +54,9 @@ describe('a query of all members', () => {
     const address = targetOf(gone)[1];
     for (let round = 0; round < 2; round++) {
       expect((await ask()).get(gone.name)).toMatchObject({ kind: 'unreachable' });
-      await expect(pool.clientOf('shop/store', address).status(limits)).rejects.toThrow();
+      await expect(pool.clientOf('shop/store', address).status(limits)).rejects.toMatchObject({
+        name: expect.stringMatching(/^(?:Unavailable|DeadlineExceeded)Error$/) as unknown,
+      });
     }
   });
 

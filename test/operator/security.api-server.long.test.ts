@@ -93,14 +93,20 @@ it('are turned on in two rolling updates, and not at once', { timeout: 3 * SETTL
   expect(await stopSecured()).toBeGreaterThan(0);
 
   const { tls = {} } = secured();
-  const refused: [string, ClientOptions][] = [
-    ['without TLS', { connectMillis: 1 }],
-    ['without a user', { tls }],
-    ['with a wrong password', { tls, credentials: { username: 'admin', password: 'wrong horse' } }],
+  const refused: [string, ClientOptions, RegExp][] = [
+    ['without TLS', { connectMillis: 1 }, /^(?:Unavailable|DeadlineExceeded)Error$/],
+    ['without a user', { tls }, /^UnauthenticatedError$/],
+    [
+      'with a wrong password',
+      { tls, credentials: { username: 'admin', password: 'wrong horse' } },
+      /^UnauthenticatedError$/,
+    ],
   ];
-  for (const [what, options] of refused) {
+  for (const [what, options, name] of refused) {
     const stranger = open({ ...options, deadlineMillis: 5_000 });
-    await expect(stranger.append('orders', [{ type: 'placed' }]), what).rejects.toThrow();
+    await expect(stranger.append('orders', [{ type: 'placed' }]), what).rejects.toMatchObject({
+      name: expect.stringMatching(name) as unknown,
+    });
     stranger.close();
   }
 });

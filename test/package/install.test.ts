@@ -102,7 +102,7 @@ describe('installed from the tarball', () => {
     server.kill('SIGKILL');
     // It resolves when the last process has closed standard error.
     expect((await server.exited).signal).toBe('SIGKILL');
-    await expect(fetch(`${server.metricsUrl}/readyz`)).rejects.toThrow();
+    await expect(fetch(`${server.metricsUrl}/readyz`)).rejects.toThrow('fetch failed');
   });
 
   it('names the Node that it needs if it cannot download it', async () => {

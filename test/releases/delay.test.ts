@@ -41,7 +41,9 @@ it('0.4.0 refuses a delay, delivers nothing early, and leaves the consumer group
   for (const webhook of [undefined, { url: `http://${node.address}/`, secret: `whsec_${'A'.repeat(32)}` }]) {
     await expect(client.groups.ensure('new', { settings, webhook })).rejects.toThrow('version 0.5.0 or later');
   }
-  await expect(old.groups.create('late', {}, { deadlineMillis: 500 })).rejects.toThrow();
+  await expect(old.groups.create('late', {}, { deadlineMillis: 500 })).rejects.toThrow(
+    /changed by another leader|deadline/i,
+  );
   expect(await Array.fromAsync(client.groups.list())).toEqual([]);
   await client.groups.create('plain');
   await expect(client.groups.update('plain', settings)).rejects.toThrow('cannot be added');

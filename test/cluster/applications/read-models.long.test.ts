@@ -69,7 +69,7 @@ describe('a read model in PostgreSQL', () => {
           () => checkpoint,
         ),
       );
-      await expect(work).rejects.toThrow();
+      await expect(work).rejects.toThrow(/connection|ECONNRESET|EPIPE|transaction is aborted/i);
     }
     expect(await database.checkpoint('n')).toBeNull();
     await database.transaction('n', () => Promise.resolve(checkpoint));

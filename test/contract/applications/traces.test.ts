@@ -100,7 +100,9 @@ describe('an append', () => {
   });
 
   it('shows its error', async () => {
-    await expect(client.append('cart', [{ type: 'a' }], { expectedVersion: 3 })).rejects.toThrow();
+    await expect(client.append('cart', [{ type: 'a' }], { expectedVersion: 3 })).rejects.toMatchObject({
+      code: 'WRONG_EXPECTED_VERSION',
+    });
     expect(span('append').status.code).toBe(SpanStatusCode.ERROR);
     expect(span('append').attributes['error.type']).toBe('WRONG_EXPECTED_VERSION');
   });
@@ -120,7 +122,7 @@ it('a read is one span, also when it is left early; a missing stream is no error
   await client.append('cart', [{ type: 'a' }, { type: 'b' }]);
   for await (const event of client.readStream('cart')) if (event.type === 'a') break;
   await expect(client.readStream('none').toArray()).rejects.toThrow(StreamNotFoundError);
-  await expect(client.readAll({ from: 99 }).toArray()).rejects.toThrow();
+  await expect(client.readAll({ from: 99 }).toArray()).rejects.toMatchObject({ name: 'BeyondEndError' });
   expect(span('read').attributes).toMatchObject({
     'messaging.destination.name': 'cart',
     'messaging.batch.message_count': 2,

@@ -164,7 +164,9 @@ describe('a port with TLS', () => {
     const service = await startSecured();
     await service.as().access.setUser('operator', { roles: ['reader'] });
     const url = `https://localhost:${(await webOfTest(service, { upgrade, needsTls: true })).port}`;
-    await expect(new ApiClient(url, { ca }).with(basic(ADMIN)).send('GET /me')).rejects.toThrow();
+    await expect(new ApiClient(url, { ca }).with(basic(ADMIN)).send('GET /me')).rejects.toThrow(
+      /certificate required|socket hang up|ECONNRESET|EPIPE/,
+    );
     await eventually('the report', () => refused.includes('it has no certificate'));
     const certified = new ApiClient(url, { ca, cert: client['tls.crt'], key: client['tls.key'] });
     expect(await certified.ok('GET /me')).toMatchObject({ user: 'operator', by: 'certificate', roles: ['reader'] });

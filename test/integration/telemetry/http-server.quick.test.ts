@@ -104,7 +104,7 @@ describe('the HTTP server', () => {
 
   it('survives a failure of the metrics', async () => {
     const { url } = await start({ print: () => Promise.reject(new Error('no')) });
-    await expect(fetch(`${url}/metrics`)).rejects.toThrow();
+    await expect(fetch(`${url}/metrics`)).rejects.toThrow('fetch failed');
     expect((await fetch(`${url}/livez`)).status).toBe(200);
   });
 
@@ -122,6 +122,6 @@ describe('the HTTP server', () => {
     await (await fetch(`${url}/livez`)).text();
     await server.stop();
     running.pop();
-    await expect(fetch(`${url}/livez`)).rejects.toThrow();
+    await expect(fetch(`${url}/livez`)).rejects.toThrow('fetch failed');
   });
 });

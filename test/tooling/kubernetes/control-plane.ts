@@ -165,7 +165,7 @@ export class ControlPlane {
 
   /**
    * Runs kubectl as the administrator and returns its standard output. The error contains its
-   * standard error.
+   * standard error and its standard output.
    */
   kubectl(args: readonly string[], input = ''): Promise<string> {
     return new Promise((resolve, reject) => {
@@ -173,7 +173,12 @@ export class ControlPlane {
       const options = { env: environment, timeout: KUBECTL_MILLIS, maxBuffer: 64 * 1024 * 1024 };
       const child = execFile(this.programs.kubectl, args, options, (error, stdout, stderr) => {
         if (error === null) resolve(stdout);
-        else reject(new Error(`kubectl ${args.join(' ')}: ${stderr.trim() || error.message}`, { cause: error }));
+        else
+          reject(
+            new Error(`kubectl ${args.join(' ')}: ${stderr.trim() || error.message}\n${stdout}`.trim(), {
+              cause: error,
+            }),
+          );
       });
       child.stdin?.end(input);
     });

@@ -85,7 +85,7 @@ describe('the lists of a session', () => {
     const half = bytes.length / 2;
     for (let length = 1; length < bytes.length; length++) {
       if (length === half) continue;
-      expect(() => decodeAnswers(bytes.subarray(0, length)), `first ${length} bytes`).toThrow();
+      expect(() => decodeAnswers(bytes.subarray(0, length)), `first ${length} bytes`).toThrow(RangeError);
     }
   });
 });

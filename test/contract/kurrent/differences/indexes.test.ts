@@ -82,9 +82,12 @@ it.each([
   [eventTypeFilter({ regex: 'a+|'.repeat(500) }), 'only a list of plain names'],
 ])('a filter that cannot work is an error: %#', async (filter, message) => {
   const { client } = await scene();
-  await expect(take(client.readAll({ filter }))).rejects.toThrow();
+  // For a read, the client replaces the message of the status NOT_FOUND.
+  const ofRead = message.includes('not found') ? 'StreamNotFoundError' : message;
+  await expect(take(client.readAll({ filter }))).rejects.toThrow(ofRead);
   await expect(take(client.subscribeToAll({ filter }))).rejects.toThrow(message);
-  await expect(client.createPersistentSubscriptionToAll('g', SETTINGS, { filter })).rejects.toThrow();
+  const ofGroup = message.includes('$idx-user-') ? 'names an index of a field' : message;
+  await expect(client.createPersistentSubscriptionToAll('g', SETTINGS, { filter })).rejects.toThrow(ofGroup);
 });
 
 it.each([

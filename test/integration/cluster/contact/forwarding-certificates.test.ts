@@ -60,7 +60,7 @@ it('are reported as impossible if no certificate fits, and members do not become
   }));
   expect(await a.readyz()).toMatch(/^ok; .*cannot forward.*--tls-client-authority/);
   expect(a.log).toContain('cannot forward');
-  await expect(append(a, issue(ours, ['server', 'client']))).rejects.toThrow();
+  await expect(append(a, issue(ours, ['server', 'client']))).rejects.toThrow(/alert|socket hang up|ECONNRESET|EPIPE/);
 });
 
 it('name the leader and the reason to a user who signs in by certificate', async () => {

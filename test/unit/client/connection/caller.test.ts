@@ -14,10 +14,10 @@ import { ManualClock } from '../../../support/manual-clock.ts';
 const METHOD = { path: '/x', requestSerialize: () => new Uint8Array(0), responseDeserialize: String };
 
 describe('an append that ends while its member is being connected', () => {
-  it.each<[string, (abort: AbortSignal) => CallOptions]>([
-    ['at its deadline', () => ({ deadlineMillis: 500 })],
-    ['because its caller aborts it', (signal) => ({ signal })],
-  ])('%s makes the next one use another member, once the attempt has failed', async (_name, optionsOf) => {
+  it.each<[string, (abort: AbortSignal) => CallOptions, string]>([
+    ['at its deadline', () => ({ deadlineMillis: 500 }), 'no answer within the deadline'],
+    ['because its caller aborts it', (signal) => ({ signal }), 'enough'],
+  ])('%s makes the next one use another member, once the attempt has failed', async (_name, optionsOf, message) => {
     const clock = new ManualClock();
     const options = { tls: null, clock, connectMillis: Infinity, discover: false, useProxy: false };
     const endpoints = new Endpoints(['a.example:4000', 'b.example:4000'], options);
@@ -33,7 +33,7 @@ describe('an append that ends while its member is being connected', () => {
     const call = caller.call(METHOD, {}, optionsOf(aborted.signal), 'append');
     clock.advance(500);
     aborted.abort(new Error('enough'));
-    await expect(call).rejects.toThrow();
+    await expect(call).rejects.toThrow(message);
     attempt.reject(new NotConnected('no answer'));
     await yieldToEventLoop();
     expect(endpoints.next('append').address).toBe('b.example:4000');

@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { checkSnapshot, confStateProblem } from '../../../../src/cluster/checks/snapshot-check.ts';
 import { NO_SECRETS } from '../../../../src/cluster/membership/cluster-secrets.ts';
 import { encodeSnapshotFacts } from '../../../../src/cluster/membership/configuration.ts';
+import { InvariantViolation } from '../../../../src/lib/assert.ts';
 import type { ConfState, Message, Snapshot } from '../../../../src/raft/messages.ts';
 import { MessageType, newMessage } from '../../../../src/raft/messages.ts';
 import { restoreMembership } from '../../../../src/raft/conf-change/changer.ts';
@@ -93,7 +94,7 @@ describe('a configuration', () => {
           passed += 1;
           restoreMembership(confState, defaults);
         } else if (!/no voter|twice/.test(problem)) {
-          expect(() => restoreMembership(confState, defaults), problem).toThrow();
+          expect(() => restoreMembership(confState, defaults), problem).toThrow(InvariantViolation);
         }
       }),
       { numRuns: runs(20_000) },

@@ -32,7 +32,7 @@ interface Flags extends ServerFlags {
 /** What a subcommand works with. */
 interface Invocation {
   readonly indexes: IndexesClient;
-  /** It is empty if no name was given. */
+  /** The name of the index, or empty text if no name was given. */
   readonly name: string;
   readonly flags: Flags;
   readonly terminal: Terminal;

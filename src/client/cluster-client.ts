@@ -24,7 +24,10 @@ export interface ErasureProgress {
   readonly caveat?: string;
   /** The server projections that may hold derived data until they are reset in this order. */
   readonly projectionsToReset?: readonly string[];
-  /** Those of them that need no further reset: the server is still erasing their old states. */
+  /**
+   * The projections in `projectionsToReset` that need no further reset, because the server is
+   * already erasing their old states.
+   */
   readonly sweepingProjections?: readonly string[];
   /** The server projections for which the erasure still waits, if there are any. */
   readonly pendingProjections?: readonly string[];

@@ -49,15 +49,20 @@ export interface ClusterMember {
    */
   readonly version?: string | null;
   /**
-   * Why it cannot keep up, and serves only local reads: `log`, `state`, `leader`, `behind`, or a
-   * value of a later version. Null when it is not stuck.
+   * Why the member cannot keep up, and serves only local reads: `log`, `state`, `leader`, `behind`,
+   * or a value of a later version. Null when it is not stuck.
    */
   readonly stuck?: string | null;
-  /** Its priority for leadership. Null until it has reported it. */
+  /**
+   * The member's priority for leadership. It is null until the member has reported its priority.
+   */
   readonly priority?: number | null;
-  /** How many events of a snapshot it has received. Null when it receives none. */
+  /**
+   * How many events of a snapshot the member has received. It is null unless a snapshot is being
+   * sent.
+   */
   readonly snapshot?: { readonly received: number; readonly total: number } | null;
-  /** The features that its version lacks, such as `webhooks`. */
+  /** The features that the member's version lacks, such as `webhooks`. */
   readonly cannotRun?: readonly string[];
 }
 

@@ -58,7 +58,7 @@ export function eraseEventsRequest(
   };
 }
 
-/** Builds an EraseStreamRequest likewise. */
+/** Builds an EraseStreamRequest. Every attempt sends the same id, so retries erase once. */
 export function eraseStreamRequest(streamId: string, options: EraseStreamOptions): EraseStreamRequest {
   const tombstone = checkBoolean(options.tombstone ?? false, 'tombstone');
   return {

@@ -1,6 +1,6 @@
 /**
  * Manages server projections, and reads their states. Read models, which run in the application,
- * are in `projections/`.
+ * are in `read-models/`.
  */
 import { randomUUID } from 'node:crypto';
 import { PROJECTION_STATUSES } from '../domain/server-projection.ts';
@@ -31,7 +31,10 @@ export interface ServerProjectionChange {
   readonly kurrentRules?: boolean | undefined;
   /** Events before this position emit nothing, because an import has brought their output. */
   readonly emitFrom?: number | undefined;
-  /** What it had in another store. Rejects with PROJECTION_EXISTS if it was started here. */
+  /**
+   * The states and the position that the projection had in another store. The update rejects with
+   * PROJECTION_EXISTS if the projection was started here.
+   */
   readonly imported?: ServerProjectionImport | undefined;
   /** Also resets the projection, so that the new script never sees an old state. */
   readonly reset?: boolean | undefined;

@@ -29,7 +29,10 @@ export interface Setting<T> {
   readonly flagless?: true;
   /** Formats the value for the configuration file. */
   readonly print: (value: T) => string | number | boolean;
-  /** Only lists have this. It joins the texts of a repeated flag into one text. */
+  /**
+   * Joins the texts of a repeated flag into one text. Only settings that are lists have this
+   * function.
+   */
   readonly addUp?: (texts: readonly string[]) => string;
 }
 

@@ -119,7 +119,10 @@ export interface GroupStats {
   readonly stall: GroupStall | null;
   /** With a delay: the events that were removed before the consumer group got to them. */
   readonly removedEvents?: number | undefined;
-  /** With a delay: up to this many more were removed, of which too little is left to be sure. */
+  /**
+   * With a delay: up to this many more events were removed. Too little is left of them to tell
+   * whether the consumer group would have got them.
+   */
   readonly possiblyRemovedEvents?: number | undefined;
 }
 

@@ -39,21 +39,21 @@ export interface ServerProjection {
   readonly kurrentRules: boolean;
   /** Whether its states and position were taken over from another store. A reset drops them. */
   readonly imported: boolean;
-  /** The user with whose rights it runs. The name is empty without authentication. */
+  /** The user with whose rights the projection runs. The name is empty without authentication. */
   readonly owner: string;
   /** The number of updates. */
   readonly version: number;
   readonly status: ServerProjectionStatus;
-  /** Why it is faulted or blocked. */
+  /** Why the projection is faulted or blocked. */
   readonly error: string | null;
   readonly fault: ServerProjectionFault | null;
   /** The effects of all events up to this position are stored. It is null at the beginning. */
   readonly position: number | null;
   /** The events that have reached a handler since the creation or the last reset. */
   readonly handledEvents: number;
-  /** The positions from the oldest event that waits for it to the end of the store. */
+  /** The positions from the oldest event that waits for the projection to the end of the store. */
   readonly lagPositions: number;
-  /** The age of that event, or 0 if no event waits. */
+  /** The age of the oldest event that waits for the projection, or 0 if no event waits. */
   readonly lagMillis: number;
   /** The newest messages of `log` on this leader. Lists leave them out. */
   readonly logs: readonly string[];
@@ -73,13 +73,18 @@ export interface ServerProjectionImport {
   readonly states: { partition: string; state: string; result: string }[];
   /** The newest event of each partition's result stream, which then goes on at that revision. */
   readonly results: { partition: string; revision: number; type: string; text: string }[];
-  /** The position at which the projection goes on. After a step without it, it cannot start. */
+  /**
+   * The position at which the projection resumes. After a step that lacks this field, the
+   * projection cannot start.
+   */
   readonly resumeAt?: number | undefined;
-  /** Brings nothing, but lets `emitFrom` also hold back the output of all deletions so far. */
+  /** Imports no states, but lets `emitFrom` also suppress the output of all deletions so far. */
   readonly rebuilds?: boolean | undefined;
 }
 
-/** A step is one transaction, for which other appends wait. */
+/**
+ * The limits of one step of a take-over. A step is one transaction, for which other appends wait.
+ */
 export const IMPORT_STEP = { itemsMax: 1000, bytesMax: 4 * MiB } as const;
 
 export const CHECKPOINT_TYPE = '$projection-checkpoint';
@@ -89,7 +94,9 @@ export const LOST_CHECKPOINT = { isLost: true, isMixed: true, end: 0, erasuresEn
 
 /** Under our own rules, only the names of built-in projections begin with `$`. */
 const NAME = /^\$?[\p{L}\p{N}_][\p{L}\p{M}\p{N}_.:@ -]*(?<! )$/u;
-/** Under KurrentDB's rules, these count as letters. Generated names of types have them. */
+/**
+ * Under KurrentDB's rules, these characters count as letters. Generated names of types have them.
+ */
 const MORE_LETTERS = /[+/<>#,()[\]=$&|~!`]/g;
 
 /** Returns the name. Throws INVALID_ARGUMENT. */

@@ -44,9 +44,9 @@ export interface GrpcServerOptions {
   readonly pipeline: EventPipeline;
   /** Without them, there is no ConsumerGroups service. */
   readonly groups?: ConsumerGroups;
-  /** Without them, there is no Projections service. */
+  /** If this is absent, the server has no Projections service. */
   readonly projections?: Projections;
-  /** Without it, there is no Indexes service. */
+  /** If this is absent, the server has no Indexes service. */
   readonly indexes?: IndexCatalog;
   readonly logger: Logger;
   readonly clock: Clock;

@@ -48,7 +48,7 @@ export async function dialTcp({ host, port }: HostPort, options: DialOptions): P
   return dialAddresses(await unlessAborted(options.signal, () => resolveHost(host)), port, options);
 }
 
-/** Likewise, for IP addresses; at least one. */
+/** Like {@link dialTcp}, for IP addresses. The list must not be empty. */
 export async function dialAddresses(addresses: readonly string[], port: number, options: DialOptions): Promise<Socket> {
   options.signal?.throwIfAborted();
   return new Race(interleaved(addresses), port, options).run();

@@ -94,7 +94,10 @@ export class GuardedPipeline implements CallerPipeline {
     return asked.condition === null ? this.#append(asked, signal) : this.#appendIf(asked.condition, asked, signal);
   }
 
-  /** Only the decision knows whether a part removes events, so the part brings its refusal. */
+  /**
+   * Guards an imported append. Only the leader's decision shows whether a part removes events, so
+   * the part carries the error to raise in that case.
+   */
   async #import(asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
     if (this.identity !== null) await this.#parts.caughtUp(signal);
     const rights = this.#caller.rights();

@@ -16,7 +16,10 @@ export function callerRights(granted: Rights, move: MoveState | null): Rights {
   throw new StoreError('PERMISSION_DENIED', MOVING, permissionDenied(granted.user, 'read', 'any stream').details);
 }
 
-/** The same for the owner of a job. Throws NOT_SERVING, so that the job waits and skips nothing. */
+/**
+ * Returns the rights of a job's owner to the content of the store. Throws NOT_SERVING without any,
+ * so that the job waits and skips nothing.
+ */
 export function jobRights(granted: Rights, move: MoveState | null): Rights {
   const rights = rightsWithMove(granted, move);
   if (rights === null || awaitsMove(rights)) throw notServing(MOVING);

@@ -22,7 +22,7 @@ export interface Owner {
 /** The owner of everything that is created without authentication. */
 export const NO_OWNER: Owner = { user: '' };
 
-/** These begin the names of the users and the roles that the Kubernetes operator keeps. */
+/** The prefixes of the names of the users and the roles that the Kubernetes operator manages. */
 export const DECLARED_USER_PREFIX = 'k8s.';
 export const DECLARED_ROLE_PREFIX = 'k8s-role.';
 

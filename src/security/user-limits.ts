@@ -101,7 +101,7 @@ export class UserLimits {
     usage.appendBytesPerSecond?.take(appendMemory(append));
   }
 
-  /** Those that count the connection, until it closes. */
+  /** Returns the usage records that count this connection until it closes. */
   #usagesOn(connection: ClientConnection): Set<Usage> {
     const known = this.#sharing.get(connection);
     if (known !== undefined) return known;

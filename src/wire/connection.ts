@@ -52,14 +52,15 @@ const HANDSHAKE_MILLIS = 2_500;
 const SLOW_FACTOR = 4;
 
 /**
- * A ping waits behind the data of its connection, so on a long or thin link a large message looks
- * like silence, and grpc-js does not show that bytes arrive. A retry then fails on one of its first
- * pings: those within this time. The successor of its connection waits longer for pings.
+ * A keepalive ping queues behind the data of its connection. So on a slow link, a large message
+ * makes the ping time out, and grpc-js does not show that bytes still arrive. If a ping fails that
+ * was sent within this time after a retry began, the link counts as slow, and the replacement
+ * connection gets a longer keepalive timeout.
  */
 const FIRST_PINGS_MILLIS = 5_000;
 const PATIENCE_STEP = 4;
 const PATIENCE_MAX = 16;
-/** The default of grpc-js. */
+/** The default keepalive timeout of grpc-js. */
 const PING_MILLIS = 20_000;
 
 const CLOSED = 'the client is closed';
@@ -100,8 +101,8 @@ export class Connection {
 
   /**
    * Resolves with the gRPC client once there is a connection. Rejects with {@link NotConnected}.
-   * Also resolves when the TLS handshake fails: the first call then reports the reason.
-   * `patience` multiplies the time limit of pings.
+   * Also resolves when the TLS handshake fails: the first call then reports the reason. The
+   * keepalive timeout is multiplied by `keepaliveMultiplier`.
    */
   open(patience = 1): Promise<Client> {
     this.#opening ??= this.#open(patience).finally(() => {
@@ -130,8 +131,9 @@ export class Connection {
   }
 
   /**
-   * Renews the connection if it was silent while another one broke. Connections often die together,
-   * as when a NAT forgets them, and a new connection takes less time than a ping that fails.
+   * Replaces this connection if another connection has broken, and this one had been silent for a
+   * keepalive timeout by then. Connections often die together, as when a NAT forgets them, and
+   * reconnecting is faster than waiting for a ping to fail.
    */
   renewIfSuspect(): void {
     const brokeAt = this.#options.lastBreak?.at ?? -Infinity;
@@ -210,8 +212,9 @@ export class Connection {
       if (client !== this.#client) return;
       const now = clock.monotonicMillis();
       const pingedAt = now - pingMillis;
-      // A successor lies unused until the retry has failed at the other members. For any other
-      // connection, a row of breaks more likely means a partition.
+      // A replacement connection is unused until the retry has failed at the other members, so the
+      // last break also counts as the start of a retry. For other connections, repeated breaks more
+      // likely mean a partition.
       const retryTimes = patience === 1 ? [openedAt] : [openedAt, lastBreak.at];
       const isEarly = retryTimes.some((at) => pingedAt >= at && pingedAt < at + FIRST_PINGS_MILLIS);
       lastBreak.at = now;

@@ -101,7 +101,10 @@ export interface MessageDecoder<T> {
   decode(reader: RequestReader): T;
 }
 
-/** The same decoder, for messages of bigints in which large numbers must be told apart. */
+/**
+ * Returns a decoder that keeps 64-bit numbers exact, for messages of bigints in which large numbers
+ * must be told apart.
+ */
 export function withLargeNumbers<T>(decoder: MessageDecoder<T>): MessageDecoder<T> {
   return {
     decode(reader) {

@@ -19,7 +19,10 @@ import type { Terminal } from '../terminal.ts';
 import { addLineagesFlags, openNamed, sizeText, warn, withTarget } from './archive-flags.ts';
 import type { LineagesFlags } from './archive-flags.ts';
 
-/** Altered files were modified last, so the newest files are read, up to these limits. */
+/**
+ * A listing checks only the most recently modified files, up to this many bytes. A file that was
+ * altered is among the newest.
+ */
 const CHECKED_BYTES = 4 * MiB;
 const CHECKED_FILES = 64;
 

@@ -41,7 +41,7 @@ export function addPruneCommand(backup: Command, terminal: Terminal): void {
 async function prune(flags: PruneFlags, terminal: Terminal): Promise<void> {
   const report = await withLineages(flags, terminal, (found) => {
     const storeTime = Math.max(...found.archives.map(currentAt)) + TICK_MICROS;
-    // Either clock may be ahead, and the earlier one keeps more.
+    // This machine's clock or the store's may be ahead. The earlier of the two times prunes less.
     const now = Math.min(terminal.clock.nowMicros(), storeTime);
     return pruneAll(found, { before: now - 1000 * flags.keep });
   });

@@ -59,8 +59,8 @@ export const EMPTY_SERVER_READY = 'empty server ready';
 const WARM_UP_SHARE = 0.25;
 
 /**
- * Other commands connect with these variables. Here they could make a script fail that has worked,
- * because released versions ignored them.
+ * Other commands connect with these variables. `bench` ignores them as released versions did,
+ * because using them could break a script that works.
  */
 const UNUSED_VARIABLES = [
   'GRAVEYAR_USERNAME',

@@ -143,7 +143,8 @@ async function showStatus(
   // Only the leader knows the health of the other members.
   const seen = own.leaderId === null ? null : await leadersView(client);
   const members = (seen ?? own.members).map((member) => {
-    // An older leader does not know what it lacks.
+    // A leader of an older release cannot name the features that members lack, so this member's own
+    // list is used.
     const { cannotRun = [] } = own.members.find(({ id }) => id === member.id) ?? {};
     return cannotRun.length === 0 ? member : { ...member, cannotRun };
   });

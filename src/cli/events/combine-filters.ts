@@ -35,7 +35,8 @@ export function combineFilters(kind: TextFilterKind, values: readonly string[], 
   const filter = textFilter(regex, pattern);
   // A quotation that `\Q` leaves open would swallow the next alternative.
   if (!pattern.includes('\\Q') && isValid(filter) && !needsNameList(pattern)) return { filter };
-  // The sum is too large, or has a look-ahead, which must stand at the start of a pattern.
+  // The combined pattern is too large, or has a look-ahead, which must stand at the start of a
+  // pattern.
   return { filter: textFilter(regex, '^'), matches: (event) => valid.some(({ one }) => matchesFilter(one, event)) };
 }
 

@@ -21,7 +21,10 @@ import { formatEventTime } from './event-time.ts';
 /** The event to which a link leads, in a form that means the same in another store. */
 export interface LinkedEvent {
   readonly id: string;
-  /** If the event is newer than its link: its place among the readable events of its stream. */
+  /**
+   * The index of the target among the readable events of its stream. It is set only if the target
+   * is newer than its link.
+   */
   readonly index?: number | undefined;
 }
 
@@ -43,7 +46,10 @@ export class EventLineError extends Error {
   override readonly name = 'EventLineError';
 }
 
-/** An unknown field or an invalid id, as they are in the rows of another system's table. */
+/**
+ * The error for an unknown field or an invalid id, which suggest that the line is a row of another
+ * system's table.
+ */
 export class ForeignLineError extends EventLineError {}
 
 function fieldError(field: string, message: string): EventLineError {

@@ -98,7 +98,8 @@ function readingsOf(text: string): readonly number[] {
   const wall = Date.parse(`${bare} UTC`) * 1000;
   const offsets = SHARED_ZONES[SHARED_NAME.exec(text)?.[0].toUpperCase() ?? ''];
   if (offsets === undefined) return text.includes(':') ? localReadings(wall) : [Date.parse(text) * 1000];
-  // In America, `Date` and the machine agree on what `date` has printed.
+  // `Date` reads the name as an American zone. That reading is taken if this machine has the same
+  // offset.
   const american = Date.parse(text) * 1000;
   if (american + localOffset(american) === wall) return [american];
   return offsets.map((hours) => wall - hours * HOUR_MICROS);

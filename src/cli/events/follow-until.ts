@@ -6,7 +6,10 @@ import { batchesOf, firstOf } from '../../client/commands/stream-events.ts';
 import type { GraveyarClient, RecordedEvent, SubscriptionTarget } from '../../client/index.ts';
 import type { Terminal } from '../terminal.ts';
 
-/** An event has its time a moment before it can be read, and clocks differ a little. */
+/**
+ * How long to wait beyond the end time. An event gets its time shortly before it can be read, and
+ * clocks differ a little.
+ */
 const GRACE_MILLIS = 1000;
 
 /** Yields the events before the time, in microseconds. Ends when this machine's clock passes it. */

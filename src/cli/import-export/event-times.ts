@@ -46,7 +46,7 @@ const UNITS = { day: 86_400, hour: 3600, minute: 60 };
 
 export class EventTimes {
   readonly #clock: Pick<Clock, 'nowMicros'>;
-  /** The event whose time all later ones must reach. */
+  /** The event with the latest time so far. No later event may get an earlier time. */
   #newest = { place: '', original: 0, time: 0 };
   #change: TimeChange | null = null;
   #changes: readonly TimeChange[];
@@ -115,7 +115,7 @@ export function tooOld(time: number, newest: number): string {
  * and the time from an earlier import stays. Throws EventLineError if the metadata cannot take it.
  */
 export function withOriginalTime<T extends ProposedEvent>(event: T, time: number): T {
-  // In Latin-1, every byte survives.
+  // Decoding as Latin-1 preserves every byte, also of metadata that is not valid UTF-8.
   const given = Buffer.from(event.metadata).toString('latin1');
   const text = given === '' || given === 'null' ? '{}' : given;
   const members = parseObject(text);

@@ -6,9 +6,15 @@ import { GraveyarError } from '../../client/index.ts';
 import type { GraveyarClient } from '../../client/index.ts';
 import { forEachStream, readEdge } from './read-streams.ts';
 
-/** The append reports these errors itself, or does not need what is missing. */
+/**
+ * The check ignores errors with these codes. The append reports them itself, or succeeds despite
+ * them.
+ */
 const LEFT_TO_APPEND = new Set(['STREAM_TOMBSTONED', 'PERMISSION_DENIED', 'INVALID_ARGUMENT', 'UNIMPLEMENTED']);
-/** Further streams are checked again for each batch, so that the memory stays bounded. */
+/**
+ * At most this many checked streams are remembered. Further streams are checked again for each
+ * batch.
+ */
 const CHECKED_MAX = 200_000;
 
 export class ForgottenIds {

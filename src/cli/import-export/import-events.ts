@@ -61,7 +61,10 @@ interface Line extends ImportedEvent, Pick<ParsedEvent, 'revision' | 'linkTarget
   readonly text: string | null;
 }
 
-/** Within a window, ids are compared, and only the last metadata of a stream counts. */
+/**
+ * To bound memory, the input is handled in windows of at most this many events. Repeated ids are
+ * detected within a window, and only its last metadata of each stream is set.
+ */
 const WINDOW_EVENTS = 200_000;
 const WINDOW_CHARACTERS = 64 * 1024 * 1024;
 const AGAIN = 'import the file again to continue: no event is appended twice';

@@ -76,7 +76,9 @@ export class OrderedWriter<T extends ImportedEvent> {
   #batch: T[] = [];
   #bytes = 0;
   #sending: Promise<void> = Promise.resolve();
-  /** Only for servers before 0.3.0, which take times in no transaction. */
+  /**
+   * This session is only for servers before 0.3.0, which accept no event times in a transaction.
+   */
   #session: AppendSession | null = null;
   #nextPosition: number | null = null;
   #highestPosition = -1;
@@ -123,8 +125,9 @@ export class OrderedWriter<T extends ImportedEvent> {
   }
 
   /**
-   * After a refusal, it tries half as many events. That finds the refused event, separates existing
-   * events from new ones, and arrives at the smaller transactions of servers before 0.3.0.
+   * Stores a batch. After a refusal, it tries half as many events. Halving finds the refused event,
+   * separates existing events from new ones, and reaches the smaller transaction limit of servers
+   * before 0.3.0.
    */
   async #store(given: readonly T[]): Promise<void> {
     const items = [...given];
@@ -178,7 +181,10 @@ export class OrderedWriter<T extends ImportedEvent> {
     return [await this.#session.append(streamId, events, { createdAt })];
   }
 
-  /** Servers before 0.3.0 change a time silently after a newer event, and the first one always. */
+  /**
+   * Checks that an event has kept its time. Servers before 0.3.0 silently change a time that is
+   * older than their newest event, and 0.1.0 ignores all times.
+   */
   async #assertTimeKept({ streamId, createdAt }: Part, from: number): Promise<void> {
     if (createdAt === undefined) return;
     try {

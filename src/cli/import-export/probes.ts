@@ -1,9 +1,9 @@
 /**
  * Asks the store what an import would meet there, without writing.
  *
- * The store has no lookup by id, but it checks rights and tombstones, and recognises a repeated
- * append, before it checks the expected version. So an append that expects an impossible version
- * finds all this, and never stores anything.
+ * A search by id needs the right to read, and older servers have none. But every server checks
+ * rights and tombstones, and recognises a repeated append, before it checks the expected version.
+ * So an append that expects an impossible version finds all this, and never stores anything.
  */
 import { PermissionDeniedError, WrongExpectedVersionError } from '../../client/index.ts';
 import type { GraveyarClient } from '../../client/index.ts';

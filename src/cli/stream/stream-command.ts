@@ -109,7 +109,7 @@ export function addStreamCommand(program: Command, terminal: Terminal): void {
   addEraseCommands(stream, terminal);
 }
 
-/** Returns what follows "the oldest" or "its newest". */
+/** Returns "event" or "N events", to follow words such as "the oldest". */
 function eventCount(count: number): string {
   return count === 1 ? 'event' : `${grouped(count)} events`;
 }

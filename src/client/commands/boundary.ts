@@ -32,13 +32,14 @@ export interface Folded<State> {
 export interface Boundary<State> {
   /** The stream that gets the new events. */
   readonly streamId: string;
-  /** Whether the state is of that stream, and so has a revision. */
+  /** Whether the state is folded from one stream, and so has a revision. */
   readonly isStream: boolean;
   readonly keys: TurnKeys;
   /** Returns a state that needs no call, and may be stale. Returns null if there is none. */
   cached(): Folded<State> | null;
   /**
-   * Returns a state with all that was acknowledged before the call, or before the given conflict.
+   * Returns a state that includes every event acknowledged before the call, or before the given
+   * conflict.
    */
   load(conflict?: Error): Promise<Folded<State>>;
   /** Returns whether a load would fold this new event. */

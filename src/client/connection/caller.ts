@@ -39,7 +39,10 @@ import type { Loaded } from '../../wire/lists/loads.ts';
 
 /** Timeout of the call that lists the members. */
 const LEARN_MILLIS = 5_000;
-/** The same, while other calls wait for the answer. */
+/**
+ * Timeout of the call that checks the cluster id of a new connection. Other calls wait for its
+ * answer.
+ */
 const CHECK_MILLIS = 2_000;
 
 /**

@@ -84,7 +84,7 @@ export class Endpoints {
   readonly #connections = new Map<string, Connection>();
   readonly #lastBreak = { at: -Infinity };
   readonly #reachability: Reachability;
-  /** Until when reads avoid an address, and for how long they have avoided it then. */
+  /** For each address that reads avoid: when that period ends, and its length in milliseconds. */
   readonly #avoided = new Map<string, { readonly until: number; readonly millis: number }>();
   /**
    * The discovered addresses, each with the time until which it is skipped. They are tried in this

@@ -33,8 +33,9 @@ export const IDLE_MILLIS = 250;
 export const SILENCE_MILLIS = 10_000;
 
 /**
- * A request without an answer. It is a class for the sake of the garbage collector. After a burst,
- * V8 would allocate an object literal as old for good, and each would keep young garbage alive.
+ * A request that waits for its answer. It is a class to avoid V8's pretenuring: after a burst, V8
+ * would allocate an object literal in the old generation for good, where dead requests keep young
+ * garbage alive.
  */
 class SharedRequest<Result> implements ListedRequest {
   readonly correlationId: number;

@@ -30,7 +30,7 @@ export interface ParkedEvent {
 export interface ParkedSelection {
   /** An empty list selects none. */
   readonly ids?: readonly number[];
-  /** Those that were parked before this time. */
+  /** Selects the events that were parked before this time. */
   readonly before?: ReadTime;
 }
 

@@ -28,7 +28,7 @@ export class Outage extends Error {}
 
 /** What the parts of one read model share. */
 export interface ReadModelParts extends ClientParts {
-  /** Like `warn`, for a finding that every look at the checkpoint repeats. */
+  /** Like `warn`, for a problem that every read of the checkpoint would report again. */
   readonly warnOnce: (message: string) => void;
 }
 
@@ -49,7 +49,7 @@ export class Claim {
     const { version, reset, takeOverMillis } = this.#definition;
     const { clock } = this.#parts;
     const beatMillis = takeOverMillis / BEATS;
-    // A claim may be one beat old when it is first seen.
+    // A claim may be one renewal interval old when it is first seen.
     const silentMillis = takeOverMillis - beatMillis;
     let seen: { claim: string | null; since: number } | undefined;
     for (let looks = 0; ; looks += 1) {

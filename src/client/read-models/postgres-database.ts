@@ -187,7 +187,8 @@ async function begin(query: Query, name: string, takeOver: TakeOver | undefined)
   if ((await query(TRY_LOCK, [name])).length > 0) return true;
   const ended = await query(END_FROZEN, [name, Math.max(SILENT_MILLIS_MIN, takeOver.silentMillis)]);
   if (ended.length === 0 && !takeOver.isUpgrade) return false;
-  // An ended session needs a moment to go, and a busy instance lets in only those that queue.
+  // A terminated session needs a moment to release the lock, and a busy instance passes the lock
+  // only to a session that waits for it.
   await query("set local lock_timeout = '1s'");
   try {
     await query(LOCK, [name]);

@@ -57,9 +57,15 @@ export class ReadModel {
   readonly #parts: ReadModelParts;
   readonly #definition: Definition;
   readonly #waiters: Waiters;
-  /** An event that the read model lacked, and until when the poll relies on that. */
+  /**
+   * The position of an event that the read model lacked, and the time until which polls do not ask
+   * the store again.
+   */
   #lacking = { position: -1, until: 0 };
-  /** Ends the message of a deadline while the poll cannot read the checkpoint. */
+  /**
+   * The last error in reading the checkpoint, as a suffix for the message of a missed deadline. It
+   * is empty after a success.
+   */
   #trouble = '';
 
   constructor(parts: ClientParts, definition: Definition) {

@@ -17,7 +17,7 @@ export interface SqliteConnection {
 const SQLITE_BUSY = 5;
 /** SQLITE_BUSY, SQLITE_NOMEM, SQLITE_IOERR, SQLITE_FULL and SQLITE_CANTOPEN. */
 const TRANSIENT_CODES = [SQLITE_BUSY, 7, 10, 13, 14];
-/** These errors have no codes of their own. */
+/** Matches the messages of setup errors, because SQLite has no separate codes for them. */
 const SETUP_ERRORS =
   /^(?:no such (?:table|column|function):|ON CONFLICT clause does not match|table .* has no column named) /u;
 const BUSY_MILLIS_MAX = 60_000;

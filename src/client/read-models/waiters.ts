@@ -2,8 +2,8 @@
  * Calls that wait for a read model to reach their positions. They share one poll, which runs only
  * while one of them waits.
  *
- * Invariant: a look settles only the calls that began before it. An earlier look may have missed
- * their append, or a rebuild.
+ * Invariant: a check of the progress settles only the calls that began before it. An earlier check
+ * may have missed their append, or a rebuild.
  */
 import type { Clock } from '../../lib/clock.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
@@ -37,7 +37,7 @@ export class Waiters {
     this.#look = look;
   }
 
-  /** Rejects with the signal's reason, or the error of a look. */
+  /** Rejects with the signal's reason, or the error of a check. */
   async until(position: number, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted();
     const { promise, resolve, reject } = withResolvers<undefined>();

@@ -51,7 +51,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
   readonly #streamId: string | undefined;
   #store: StoreIdentity | null = null;
   #examined: number | null = null;
-  /** It stays true if `onProgress` throws. That error is not the read's, so it is not retried. */
+  /** Whether `onProgress` is running, or has thrown. An error of that callback is not retried. */
   #isReporting = false;
 
   /** `streamId` is for the span; a read of the whole store has none. */

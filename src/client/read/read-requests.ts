@@ -106,7 +106,10 @@ export function allRead(options: ReadAllOptions): ReadMethod {
   };
 }
 
-/** Queries and searches for a value are often short. A load reports no position and no progress. */
+/**
+ * Returns whether to try the read as a load. Queries and searches for a value are often short, but
+ * a load reports no position and no progress.
+ */
 function isOftenShort({ filter, reportPosition, onProgress }: ReadAllOptions): boolean {
   if (reportPosition === true) return false;
   if (filter?.kind !== 'search') return filter?.kind === 'query';

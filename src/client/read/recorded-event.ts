@@ -32,7 +32,10 @@ export class RecordedEvent implements RecordedEventFields {
   createdAt = 0;
   /** The event was erased: it has no data, metadata, content type and tags. */
   erased = false;
-  /** Its place in `$all` of the store that `import --from` took it from. Other events have none. */
+  /**
+   * The event's place in `$all` of the store that `import --from` took it from. Other events have
+   * none.
+   */
   declare sourcePosition?: SourcePosition;
 
   /** When the event was appended, to the millisecond. */

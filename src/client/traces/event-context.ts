@@ -16,7 +16,7 @@ export interface EncodedPart {
   readonly events: readonly Event[];
 }
 
-/** The same events, as the application gave them. */
+/** The events of one part of an append, as the application gave them. */
 export interface GivenPart {
   readonly events: readonly NewEvent[];
 }

@@ -22,7 +22,10 @@ export interface MoveState {
   readonly importedEnd: number | null;
   /** To KurrentDB's clients, the positions up to this number are those of the source. */
   readonly positionBase: number;
-  /** The same for the revisions of `$ce-` and `$et-` streams. */
+  /**
+   * To KurrentDB's clients, the revisions of `$ce-` and `$et-` streams up to this number are those
+   * of the source.
+   */
   readonly revisionBase: number;
   /** The user who began the move, unless that was an administrator. */
   readonly importer: string | null;
@@ -30,7 +33,7 @@ export interface MoveState {
 
 /** The data of an event in {@link PROGRESS_STREAM}. */
 export interface MoveProgress {
-  /** Only the importer interprets it. */
+  /** The importer's checkpoint, which the server does not interpret. */
   readonly checkpoint: object;
   /** The last position of the source that the importer has seen. */
   readonly end: SourcePosition;

@@ -44,8 +44,9 @@ export class SourcePlaces {
   }
 
   /**
-   * Returns our position from which on exactly the imported events after the source's position lie.
-   * Returns null if the position is more than `slack` beyond what the importer has seen.
+   * Returns the position in this store that divides the imported events at the source's position:
+   * exactly the later events lie at or above the result. Returns null if the position is more than
+   * `slack` beyond what the importer has seen.
    */
   async after(position: SourcePosition, slack = 0): Promise<number | null> {
     const end = decodeState(await this.#reads.lastOf(MOVE_STREAM))?.importedEnd ?? Number.MAX_SAFE_INTEGER;

@@ -19,5 +19,5 @@ export const CORRELATION_KEYS = [
   'X-Correlation-ID',
 ];
 
-/** The same spellings for the causation id. */
+/** The spellings of the causation id's key, which mirror {@link CORRELATION_KEYS}. */
 export const CAUSATION_KEYS = CORRELATION_KEYS.map((key) => key.replace('orrelation', 'ausation'));

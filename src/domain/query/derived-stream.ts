@@ -22,7 +22,7 @@ export function derivedFilter(stream: string): Filter | null {
   return { kind: 'query', query: { items: [{ types: [stream.slice(EVENT_TYPE.length)], tags: [] }] } };
 }
 
-/** The same, validated. Throws INVALID_ARGUMENT. */
+/** Like {@link derivedFilter}, but validates the filter. Throws INVALID_ARGUMENT. */
 export function readDerivedFilter(stream: string): Filter | null {
   const filter = derivedFilter(stream);
   if (filter !== null) validateFilter(filter, 'stream_identifier');

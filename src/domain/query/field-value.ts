@@ -5,7 +5,7 @@
  */
 import { parseObject } from '../../lib/text/raw-members.ts';
 
-/** It drops a byte order mark, which serializers on Windows write. */
+/** This decoder drops a byte order mark, which serializers on Windows write. */
 const decoder = new TextDecoder();
 /** Finds the strings and, in its group, the other scalars of valid JSON. */
 const SCALARS = /"[^"\\]*(?:\\.[^"\\]*)*"|([\w.+-]+)/g;

@@ -13,7 +13,10 @@ export interface Lookup extends IndexedValues {
   readonly values: readonly string[];
 }
 
-/** Each value costs a search in each run of the index. */
+/**
+ * A lookup names at most this many categories, because each costs a search in each run of the
+ * index.
+ */
 const CATEGORIES_MAX = 16;
 const ANCHORED_GROUP = /^\^\((?:\?:)?([^()]*)\)(\$?)$/u;
 /** Without these characters, a pattern has no repetition, and each `|` ends an alternative. */

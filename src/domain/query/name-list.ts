@@ -13,7 +13,7 @@ export interface Alternatives {
   readonly rest: string | null;
 }
 
-/** RE2 is faster for shorter patterns. */
+/** RE2 runs patterns below this length by itself, because it is faster for them. */
 const SHORT = 256;
 const GROUP = /^(\^?)\((?:\?:)?(.*)\)(\$?)$/su;
 const TOKEN = /\\.|./gsu;
@@ -55,9 +55,14 @@ export class NameList {
   /** The work for each character of a text, in instructions of RE2. */
   readonly cost: number;
   readonly #masks: Readonly<Record<'first' | 'last' | 'dots' | 'none', Int32Array>>;
-  /** The characters that have each of the {@link digitsOf} a code point. */
+  /**
+   * For each value that {@link digitsOf} returns, the mask of the characters that have this digit.
+   */
   readonly #byDigit: (Int32Array | undefined)[] = [];
-  /** The characters up to which their names match the end of what was read. */
+  /**
+   * The state of shift-and. A character's bit is set if its name, up to that character, matches the
+   * end of the text read so far.
+   */
   readonly #state: Int32Array;
   /** Whether all names are anchored, so that no match can begin later in the text. */
   readonly #isAnchored: boolean;
@@ -123,7 +128,10 @@ function codeOf(token: string): number {
   return token === '$' ? END : (token.codePointAt(token.startsWith('\\') ? 1 : 0) ?? 0);
 }
 
-/** Three digits of 7 bits, in separate ranges. A mask for each code point could take 100 MB. */
+/**
+ * Splits a code point into three digits of 7 bits, in separate ranges. Masks are kept by digit,
+ * because a mask for each code point could take 100 MB.
+ */
 function digitsOf(code: number): number[] {
   return [code & 127, 128 + ((code >> 7) & 127), 256 + (code >> 14)];
 }

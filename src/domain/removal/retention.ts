@@ -23,7 +23,9 @@ export interface Retention {
   readonly forgottenBelow: number;
   /** An import has skipped revisions below this one. It is never above `removedBelow`. */
   readonly skippedBelow?: number | undefined;
-  /** When it was deleted last, in microseconds. Releases before 0.3.0 do not record that. */
+  /**
+   * When the stream was deleted last, in microseconds. Releases before 0.3.0 do not record that.
+   */
   readonly deletedAt?: number | undefined;
   /** Events created before this time are removed. Microseconds since the epoch. */
   readonly removedBefore: number;

@@ -151,7 +151,7 @@ function validatePart(part: StreamAppend, place: Place, checked: CheckedEvents):
 /** The `limit` detail of the error for an oversized append. */
 export const APPEND_BYTES_LIMIT = `${countText(limits.appendBytes)} bytes of data, metadata, types, content types and tags`;
 
-/** Likewise for an oversized event. */
+/** The `limit` detail of the error for an oversized event. */
 export const EVENT_BYTES_LIMIT = `at most ${countText(limits.eventBytes)} bytes of data and metadata`;
 
 function tooLarge(prefix: string): Error {

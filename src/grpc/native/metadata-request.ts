@@ -105,7 +105,7 @@ export interface Deletion {
   readonly id: string;
 }
 
-/** The same for a deletion that has no message. */
+/** Validates a deletion, and returns its append. `prefix` precedes field names in errors. */
 export function deletionOf({ streamId, expectedVersion, tombstone, id }: Deletion, prefix: string): StreamAppend {
   validateUserStreamId(streamId, () => `${prefix}stream_id`);
   const part = changePart(streamId, id, `${prefix}id`, expectedVersion, NO_BYTES);

@@ -258,7 +258,7 @@ export interface ServedParts {
   readonly groups: ConsumerGroups | null;
   /** Null: there is no Projections service. */
   readonly projections: Projections | null;
-  /** Without it, there is no Indexes service. */
+  /** If this is null, the server has no Indexes service. */
   readonly indexes: IndexCatalog | null;
   /** Null: there is no Cluster service. */
   readonly cluster: ServedCluster | null;

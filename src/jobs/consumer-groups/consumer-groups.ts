@@ -59,7 +59,7 @@ export interface NewGroup extends Pick<GroupDefinition, 'webhook'> {
   readonly aclNames?: readonly string[];
   /** The store that the start belongs to. Absent: any store will do. */
   readonly store?: StoreIdentity | undefined;
-  /** It is set for a persistent subscription that is taken over from KurrentDB. */
+  /** This is set for a persistent subscription that is taken over from KurrentDB. */
   readonly imported?: GroupImport;
 }
 
@@ -127,7 +127,7 @@ const OUTDATED: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 ]);
 
 export class ConsumerGroups {
-  /** It is empty unless {@link sampleLag} was called. */
+  /** The recent lag of the consumer groups. It is empty unless {@link sampleLag} was called. */
   readonly history: LagHistory;
   #cancelSample: CancelTimer | null = null;
   readonly #leadership: Leadership;

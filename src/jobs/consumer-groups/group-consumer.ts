@@ -40,20 +40,23 @@ export class GroupConsumer {
   readonly id: number;
   /** Chosen by the client, for people. */
   readonly name: string;
-  /** The user of its call. It is empty without authentication, and for a webhook. */
+  /** The user of the consumer's call. It is empty without authentication, and for a webhook. */
   user = '';
   /** How long it may hold an event. */
   readonly acknowledgeMillis: number;
   /** Whoever sets this must call {@link takeNotice} after each {@link next}. */
   acceptsNotices = false;
   /**
-   * Whether it consumes through KurrentDB's API. Then its leaving parks no event, a maximum count
+   * Whether the consumer uses KurrentDB's API. Then its leaving parks no event, a maximum count
    * spares the events that it waits for, and a restart of persistent subscriptions drops it.
    */
   isSubscriber = false;
-  /** How many deliveries it has got, including repeated ones. */
+  /** How many deliveries the consumer has got, including repeated ones. */
   delivered = 0;
-  /** How long it took to settle its last events, in milliseconds, if its call measures that. */
+  /**
+   * How long the consumer took to settle its last events, in milliseconds, if its call measures
+   * that.
+   */
   readonly settleMillis: number[] = [];
   readonly #host: ConsumerHost;
   #notice: Notice | null = null;
@@ -160,7 +163,7 @@ export class GroupConsumer {
     this.#host.changed();
   }
 
-  /** Likewise. */
+  /** Refuses a delivery. Does nothing if this consumer no longer holds the delivery. */
   refuse(delivery: number, refusal: Refusal, reason: string): void {
     this.#host.dispatcher.refuse(this.id, delivery, refusal, reason, this.#host.now());
     this.#host.changed();
@@ -184,9 +187,9 @@ export class GroupConsumer {
   }
 
   /**
-   * Leaves the consumer group. Others get the events that it has not settled. `clean`: it says so
-   * itself. Does nothing when it has left, or when the consumer group has ended. From now on,
-   * {@link next} rejects with `reason`.
+   * Leaves the consumer group. Others get the events that it has not settled. `clean` means that
+   * the consumer has ended its call itself. Does nothing when it has left, or when the consumer
+   * group has ended. From now on, {@link next} rejects with `reason`.
    */
   leave(clean: boolean, reason?: Error): void {
     if (this.#ended !== null) return;

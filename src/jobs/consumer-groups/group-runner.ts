@@ -60,7 +60,7 @@ export class GroupRunner implements ConsumerHost {
   readonly definition: GroupDefinition;
   readonly dispatcher: Dispatcher;
   readonly stalls: Stalls;
-  /** It is null without a delay. */
+  /** Counts the events that were removed during the delay. It is null without a delay. */
   readonly missed: MissedEvents | null;
   delivered = 0;
   /** Resolves when the consumer group has ended, and all that can be durable is. Never rejects. */

@@ -132,7 +132,7 @@ export class Pusher {
       } else {
         if (event.streamId === this.#hiddenStream) consumer.mayRead();
         if (this.#health.isSlow(event.position)) {
-          // It has waited for its turn, and full batches would crowd it out again and again.
+          // An event of the slow lane goes first, because full batches would otherwise starve it.
           batches.unshift([{ dispatched, event }]);
           continue;
         }

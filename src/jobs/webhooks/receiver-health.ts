@@ -44,7 +44,10 @@ const FAILED_IN_A_ROW_MAX = 10;
 const SLOW_SHARE = 1 / 4;
 const PAUSE_MILLIS_MIN = 100;
 const RETRY_AFTER_MILLIS_MAX = 3_600_000;
-/** This is twice the largest buffer. An event that is forgotten only takes one more attempt. */
+/**
+ * The failures of at most this many events are remembered, which is twice the largest buffer. An
+ * event that is forgotten only takes one more attempt.
+ */
 const REMEMBERED_MAX = 20_000;
 
 /** Classifies a status. */
@@ -70,7 +73,10 @@ export class ReceiverHealth {
   readonly #slowRequests: number;
   #begun = 0;
   #lastAccepted = 0;
-  /** The requests up to this number began before the last pause, so they bring no news. */
+  /**
+   * The requests up to this number began before the last pause, so their failures do not show a new
+   * outage.
+   */
   #beforePause = 0;
   #pauses = 0;
   #pausedUntil = 0;
@@ -163,7 +169,8 @@ export class ReceiverHealth {
       if (number > this.#beforePause) this.#slowFailures += 1;
       this.#slowResumeAt = now + this.#delay(Math.max(this.#pauses, this.#slowFailures + 1));
     } else if (this.#slowRequests < 1) {
-      // The lane has more than its share of the requests, so it gets only a share of the time.
+      // The slow lane's share is less than one request, so the lane is open only for that share of
+      // the time.
       const hasOtherWork = this.#lastAccepted > this.#lastSlowFailure;
       const owed = hasOtherWork ? (now - startedAt) * (1 / this.#slowRequests - 1) : 0;
       this.#slowResumeAt = now + Math.max(PAUSE_MILLIS_MIN, owed);

@@ -35,7 +35,10 @@ interface Route {
   readonly path: string;
 }
 
-/** The status alone decides, so the body gets little room and time. */
+/**
+ * At most this many bytes of a response body are read, because the status alone decides the
+ * outcome.
+ */
 const BODY_BYTES = 16 * 1024;
 const BODY_MILLIS = 1_000;
 /** Idle connections are closed before a firewall forgets them. */

@@ -11,7 +11,10 @@ import { KiB } from '../../lib/sizes.ts';
 
 /** A part of this size usually takes one system call. */
 export const PART_BYTES = 64 * KiB;
-/** A patient sender waits this long after the first part, and 1 ms after each further part. */
+/**
+ * With `isPaced`, the sender waits this long after the first part, and 1 ms after each further
+ * part.
+ */
 const PATIENCE_MILLIS = 100;
 
 /** Ends the request with the body, unless the receiver refuses it first. */

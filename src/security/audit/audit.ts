@@ -41,7 +41,7 @@ export interface AuditEntry {
 export const REFUSALS_MAX = 100;
 /** Longest target in an entry, in characters. */
 const TARGET_MAX = 500;
-/** Likewise for callers without credentials, who must not be able to store much text. */
+/** Longest target for callers without credentials, who must not be able to store much text. */
 export const STRANGER_TARGET_MAX = 200;
 /** Masks control characters, which take six bytes in JSON, and tokens sent as names by mistake. */
 const UNWANTED = new RegExp(`\\p{Cc}|\\p{Cs}|(?<=${TOKEN_PREFIX})[\\w-]+`, 'gu');

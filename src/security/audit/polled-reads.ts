@@ -15,7 +15,10 @@ export type Polling = 'reads' | 'lookups';
 
 /** How often the counts are reported. */
 export const POLLED_REPORT_MILLIS = 15 * 60_000;
-/** Further different reads are reported like those of other clients. */
+/**
+ * At most this many different reads are merged. Further reads are reported like those of other
+ * clients.
+ */
 export const POLLED_MAX = 500;
 
 export class PolledReads {

@@ -115,7 +115,10 @@ export class Authenticator {
     return { user: token.user, by: 'token', proof: token.id, expiresAt: token.expiresAt, address };
   }
 
-  /** A password gets the answer of a wrong one instead, which confirms no guess. */
+  /**
+   * Refuses a disabled user. A login by password gets the error for a wrong password instead, so
+   * that the answer confirms no guess.
+   */
   #refuseDisabled(user: string): void {
     if (this.#directory.enabledUser(user) === null) throw unauthenticated(`user "${user}" is disabled`);
   }

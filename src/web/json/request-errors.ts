@@ -11,7 +11,7 @@ class InvalidRequest extends StoreError<'INVALID_ARGUMENT'> {
   }
 }
 
-/** Gets the status 413. */
+/** The error for an oversized request body, which gets the status 413. */
 export class BodyTooLarge extends InvalidRequest {}
 
 /** The client has made up the name of the field, so the answer repeats that name unchanged. */

@@ -42,7 +42,10 @@ interface Sent {
 
 type Item = ImportedEvent & { readonly event: SourceEvent };
 
-/** A call for each stream would take longer than the copy, so later windows read fewer streams. */
+/**
+ * The number of streams that are compared at the start. Later windows compare fewer, because a call
+ * for each stream would take longer than the copy.
+ */
 const FIRST_SAMPLES = 256;
 const SAMPLES_PER_WINDOW = 16;
 const EVENTS_PER_SAMPLE = 32;

@@ -43,7 +43,10 @@ export interface StoreImportResult extends Omit<ImportResult, 'notes'>, Omit<Las
 
 const POLL_MILLIS = 200;
 const CHECKPOINT_MILLIS = 5000;
-/** A source must be quiet for so long before the last step, and longer once a writer was seen. */
+/**
+ * The source must have no writes for this long before the last step. The wait is longer once a
+ * writer was seen.
+ */
 const QUIET_MILLIS = 250;
 const QUIET_AFTER_WRITES_MILLIS = 2000;
 /** The import gives up if the source has changed this often while it should be quiet. */

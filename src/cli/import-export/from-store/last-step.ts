@@ -28,7 +28,10 @@ export interface LastStep extends Readonly<SettledStreams> {
   readonly findings: Findings;
 }
 
-/** A dry run makes only the calls to the source. The calls to the target take up to as long. */
+/**
+ * The factor by which a real last step is estimated to be slower than a dry run, which makes no
+ * calls to the target.
+ */
 const REAL_TO_DRY = 2;
 
 /** The result of an import that leaves the last step to a later one. */

@@ -1,5 +1,6 @@
 /**
- * Words the result of an import from another store. What needs a person comes first. Pure.
+ * Formats the result of an import from another store. Findings that need manual action come first.
+ * Pure.
  */
 import { printable } from '../../../lib/text/printable.ts';
 import { counted } from '../../../lib/text/quantities.ts';

@@ -40,7 +40,7 @@ const PAYLOADS = ['data', 'metadata'].flatMap((name) => [name, `${name}Text`, `$
 const FIELDS = ['stream', 'type', 'id', 'createdAt', ...PAYLOADS, 'contentType', 'tags', 'erased'];
 /** Every event needs these fields, and no erasure removes them. */
 const NAMES = ['stream', 'type'];
-/** An export writes these, and the store assigns its own. */
+/** An export writes these fields, but an import of a table ignores them. */
 const IGNORED = ['revision', 'position', 'linkTarget'];
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 const BYTEA = /^\\x[\da-f]*$/i;
@@ -50,7 +50,10 @@ export const TABLE_FLAGS = '--column, --data-from or --ignore-other-columns';
 
 const isEmpty = (raw: string): boolean => raw === 'null' || raw === '""';
 const quoted = (text: string): string => JSON.stringify(text);
-/** The forms of a payload fill the same part of an event. */
+/**
+ * Returns the part of an event that a field fills. For example, `dataText` and `dataBase64` both
+ * fill `data`.
+ */
 const partOf = (field: string): string => field.replace(/Text|Base64|Hex/, '');
 
 export class Columns {

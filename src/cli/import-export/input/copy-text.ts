@@ -8,7 +8,10 @@ import { EventLineError } from '../../events/event-line.ts';
 export const DOUBLED_BACKSLASHES =
   "the text format of psql's \\copy doubles backslashes; if the file comes from there, add --format copy-text";
 
-/** Shows doubled backslashes, so the lines before it may be valid JSON with the wrong text. */
+/**
+ * The error for a line with doubled backslashes. The lines before it may be valid JSON with the
+ * wrong text.
+ */
 export class GarbledLineError extends EventLineError {
   constructor(message = `not valid JSON: ${DOUBLED_BACKSLASHES}`) {
     super(message);
@@ -32,7 +35,8 @@ export function unescapeCopy(text: string): string {
 export async function* unescapeChunks(source: AsyncIterable<Uint8Array>): AsyncIterable<Uint8Array> {
   let rest = '';
   for await (const chunk of source) {
-    // In Latin-1, every byte survives, also of a character that the chunk cuts.
+    // Decoding as Latin-1 preserves every byte, also of a character that is split between two
+    // chunks.
     const text = rest + Buffer.from(chunk).toString('latin1');
     rest = /\\(?:x[\da-fA-F]?|[0-7]{0,2})$/.exec(text.replaceAll('\\\\', ' '))?.[0] ?? '';
     yield Buffer.from(unescapeCopy(text.slice(0, text.length - rest.length)), 'latin1');

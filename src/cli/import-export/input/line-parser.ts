@@ -40,7 +40,10 @@ export class LineParser {
   #isDerived = false;
   #lastTime = 0;
   #ambiguous: { readonly first: number; count: number } | null = null;
-  /** The first line whose escapes look doubled. False once the input is known not to be such. */
+  /**
+   * The first line whose backslashes look doubled. It is false once the input is known to have no
+   * doubled backslashes.
+   */
   #doubledAt: number | null | false = null;
   /** The number of the last line, from 1. */
   number = 0;

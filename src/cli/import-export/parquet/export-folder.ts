@@ -37,7 +37,7 @@ const MANIFEST = z.object({
   edition: z.string().optional(),
   /** The end of the source when the last export began. */
   end: COUNT,
-  /** The newest event below `end`. It reveals a store that was set back and has grown again. */
+  /** The newest event below `end`. It reveals a store that was rolled back and has grown again. */
   newest: z.object({ position: COUNT, createdAt: z.number() }).nullable(),
   /** The deletions and erasures below this position are applied to all files. */
   removalsEnd: COUNT,

@@ -33,7 +33,7 @@ export class ComparedCopy {
   readonly #writer: OrderedWriter<ImportedEvent & { readonly event: RecordedEvent }>;
   /** The next event of this store to compare. Null: there is none; undefined: it was not read. */
   #next: RecordedEvent | null | undefined;
-  /** The number of the store's own events before that one. */
+  /** The number of this store's system events before `#next`. */
   #own = 0;
   /** By stream: the revision below which metadata may have removed events here. */
   readonly #removedBelow = new Map<string, number>();

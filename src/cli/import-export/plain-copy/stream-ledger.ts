@@ -26,7 +26,10 @@ export interface LedgerEntry {
   count: number;
   /** By how much its revisions are lower here, because the other store has dropped events. */
   shift: number;
-  /** The revisions that it has dropped, from <= revision < to, each with the shift before them. */
+  /**
+   * The revisions that the source has dropped, from <= revision < to, each with the shift before
+   * them.
+   */
   gaps?: { readonly from: number; readonly to: number; readonly shift: number }[];
   /** `count` when its newest metadata deleted it; 0 if that is not a deletion. */
   deletedBelow: number;

@@ -1,6 +1,6 @@
 /**
- * Corrects the lines of an export before it is resumed, so that the file is that of an export in
- * one run. Invariant: whatever it cannot correct, it names in a warning or a note.
+ * Corrects the lines of an export before it is resumed, so that the file equals an uninterrupted
+ * export. Invariant: whatever it cannot correct, it names in a warning or a note.
  */
 import { createReadStream } from 'node:fs';
 import { open, realpath, rename, rm, stat } from 'node:fs/promises';

@@ -24,7 +24,10 @@ export class Constants {
     this.#initial = initial;
   }
 
-  /** Two separate folds of the same events share nothing but constants. */
+  /**
+   * Records the objects that two separate folds of the same events share. Such objects can only be
+   * constants.
+   */
   learn(one: Held<unknown>, other: Held<unknown>): void {
     const objects = new Set(objectsOf(one));
     for (const object of this.#initial) objects.delete(object);

@@ -21,7 +21,8 @@ export function contentsOf(object: object): Contents {
   if (types.isProxy(object)) return { isPlain: false, items: [], properties: [] };
   const items = itemsOf(object);
   const properties: unknown[] = [];
-  // Prototypes differ between realms, but their number does not. A class adds one.
+  // Prototypes differ between realms, but the length of the prototype chain does not. A class makes
+  // the chain longer.
   const prototypes = items === null ? 1 : types.isTypedArray(object) ? 3 : 2;
   let isPlain = prototypesOf(object) <= prototypes && items?.some((item) => typeof item === 'function') !== true;
   for (const key of keysOf(object)) {

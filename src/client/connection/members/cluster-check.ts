@@ -49,7 +49,10 @@ export class ClusterCheck {
     return client;
   }
 
-  /** Records the id that a member has reported. Returns false if the member is a stranger. */
+  /**
+   * Records the id that a member has reported. Returns false if the member belongs to another
+   * cluster.
+   */
   accepts({ address }: Connection, client: Client, clusterId: string): boolean {
     if (clusterId === '') return true;
     const isTrusted = !this.#endpoints.isDiscovered(address) || this.#verdicts.get(client) === 'same';

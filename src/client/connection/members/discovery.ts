@@ -8,7 +8,10 @@ import { defined } from '../../../lib/assert.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import type { Connection } from '../../../wire/connection.ts';
 
-/** A client that closes right after its only call is gone before the first listing. */
+/**
+ * The delay before the first listing. A client that closes right after its only call then makes no
+ * listing.
+ */
 const FIRST_MILLIS = 100;
 /** The pause after an incomplete listing. It doubles up to {@link REFRESH_MILLIS}. */
 const RETRY_MILLIS = 1_000;

@@ -96,7 +96,7 @@ class ConsumerCall extends ConsumingCall {
     }
   }
 
-  /** However a client leaves, the retry count of its events rises. */
+  /** The retry count of the held events rises even if the client ends its call cleanly. */
   override onReceiveHalfClose(): void {
     this.consumer?.leave(false);
     super.onReceiveHalfClose();

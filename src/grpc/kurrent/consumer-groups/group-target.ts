@@ -56,7 +56,7 @@ export function targetOf(name: string, source: GroupSource): GroupTarget {
   return { stream, group: name.startsWith(prefix) ? name.slice(prefix.length) : name };
 }
 
-/** The same for a name of which nothing else is known. */
+/** Splits a consumer group's name into KurrentDB's stream and group, without knowing its source. */
 export function splitName(name: string): GroupTarget {
   const at = name.lastIndexOf(SEPARATOR);
   return at < 0

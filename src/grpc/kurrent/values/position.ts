@@ -29,7 +29,10 @@ export interface WirePosition {
 /** A position as clients number it. The two numbers differ only for some imported events. */
 export type ClientPosition = SourcePosition;
 
-/** What a client names as a start: a position of `$all`, or else a revision of `view`, twice. */
+/**
+ * The start that a client names: a position of `$all`, or a revision of `view`. A revision is
+ * stored as both `commit` and `prepare`.
+ */
 export interface NamedPlace extends ClientPosition {
   readonly view: string | null;
 }
@@ -110,7 +113,10 @@ export class Positions {
     return state !== null && commit <= (view === null ? state.positionBase : state.revisionBase);
   }
 
-  /** Throws NOT_SERVING if a member that lags has taken the start for ours, unaware of a move. */
+  /**
+   * Throws NOT_SERVING if this member has read the start as a number of this store, and has learned
+   * of a move only afterwards.
+   */
   checkStart(): void {
     if (this.#hasAssumedNoMove && this.#move.state !== null) throw notServing('a move into this store has begun');
   }

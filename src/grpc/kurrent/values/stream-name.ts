@@ -16,7 +16,7 @@ export function readStreamName(identifier: StreamIdentifier | undefined): string
   return streamName.toString();
 }
 
-/** The same name as bytes. */
+/** Returns the message with a stream id as UTF-8. */
 export function writeStreamName(streamId: string): StreamIdentifier {
   return { streamName: Buffer.from(streamId) };
 }

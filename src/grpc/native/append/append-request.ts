@@ -41,7 +41,7 @@ export function readAppendEvent(message: Uint8Array): Append {
   return readIfCanonical(message) ?? decodeAppendEvent(message);
 }
 
-/** The same for a large message, without holding up the event loop. */
+/** Like {@link readAppendEvent}, for a large message. It does not block the event loop. */
 export async function readLargeAppendEvent(message: Uint8Array): Promise<Append> {
   return readIfCanonical(message) ?? decodeAppendEvent(message, await prepareEvents(message, EVENT_PATHS.append));
 }

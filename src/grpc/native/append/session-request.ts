@@ -82,7 +82,7 @@ export class SessionRequest {
     return this.#readIfCanonical() ?? this.#read(this.#reader, this.#end, NOTHING_PREPARED);
   }
 
-  /** The same, in slices of the event loop. */
+  /** Like {@link read}, for a large request. It does not block the event loop. */
   async readLarge(): Promise<SessionAppend> {
     const canonical = this.#readIfCanonical();
     if (canonical !== null) return canonical;

@@ -16,7 +16,10 @@ export interface Checkpoint {
   readonly postponed: readonly PostponedKey[];
   /** How many events are postponed, at most. */
   readonly postponedEvents: number;
-  /** Only a consumer group with a delay counts these. */
+  /**
+   * The events that were removed before they were due. Only a consumer group with a delay counts
+   * them.
+   */
   readonly missed?: Missed | undefined;
 }
 
@@ -25,7 +28,7 @@ export interface Missed {
   /** The places below this one are counted. */
   readonly end: number;
   readonly certain: number;
-  /** Up to this many more were removed. */
+  /** The number of further removed events that may have belonged to the consumer group. */
   readonly possible: number;
   /** The passed positions of which nothing is left, and which no stream has accounted for. */
   readonly unnamed: number;

@@ -116,7 +116,7 @@ export class Dispatcher {
     return this.#open.fixedBytes + this.#queue.bytes + this.parked.bytes + this.postponed.bytes;
   }
 
-  /** The same, and how many more events the consumer takes. */
+  /** Returns how many events the consumer holds, and how many more it has asked for. */
   loadOf(id: number): { readonly inFlight: number; readonly credits: number } {
     return { inFlight: this.heldBy(id), credits: this.#holders.creditsOf(id) };
   }
@@ -246,7 +246,7 @@ export class Dispatcher {
     if (entry !== null) this.#settle(entry);
   }
 
-  /** Likewise. */
+  /** Applies a refusal. Does nothing if the consumer no longer holds the delivery. */
   refuse(id: number, delivery: number, refusal: Refusal, reason: string, now: number): void {
     const entry = this.#holders.release(id, delivery);
     if (entry === null) return;

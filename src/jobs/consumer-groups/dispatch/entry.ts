@@ -36,7 +36,7 @@ export interface Entry {
   readonly createdAt: number;
   /** It was read from the source with all earlier ones of its key, and can be postponed. */
   isFresh: boolean;
-  /** Whether a consumer had already asked for it when it was read. */
+  /** Whether a consumer was already waiting for the event when the event was read. */
   wasAwaited: boolean;
   /** Null: not in memory. */
   content: Uint8Array | null;

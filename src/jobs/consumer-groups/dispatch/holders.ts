@@ -22,7 +22,7 @@ export interface Holder {
   deliveries: number;
   /** When it got the last one. Milliseconds of the monotonic clock. */
   gotAt: number;
-  /** It has given events back, and has not asked for more since. */
+  /** Whether the consumer has given events back, and has not asked for more since. */
   isPaused: boolean;
   /** By delivery. In the order in which they are due, because each gets the same time. */
   readonly held: Map<number, Entry>;

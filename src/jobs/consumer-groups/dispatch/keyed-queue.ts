@@ -17,7 +17,7 @@ interface Lane {
    * The event that was in the middle when the lane was last looked at by {@link KeyedQueue.trim}.
    */
   middle: Entry | null;
-  /** Likewise the first one. */
+  /** The event that was first when {@link KeyedQueue.trim} last looked at the lane. */
   first: Entry | null;
 }
 

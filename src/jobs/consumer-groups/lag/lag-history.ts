@@ -7,7 +7,7 @@ import type { GroupStatus } from '../group-status.ts';
 
 export const LAG_STEP_MILLIS = 15_000;
 const KEPT_SECONDS = 3_600;
-/** Three numbers, and the spare room of their arrays. */
+/** The memory of one sample: three numbers, and the spare capacity of their arrays. */
 const SAMPLE_BYTES = 36;
 
 /** Samples, oldest first, with an array for each value. `time` is in seconds since the epoch. */

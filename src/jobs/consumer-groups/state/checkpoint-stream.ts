@@ -61,7 +61,7 @@ export class CheckpointStream {
     return this.#fenced.part(startEvent(after, this.checkpoint.missed));
   }
 
-  /** Like {@link write}, for an imported consumer group that then has so many parked events. */
+  /** Like {@link write}, for an imported consumer group that then has `parked` parked events. */
   writeImported(parked: number, others: readonly StreamAppend[], signal: AbortSignal): Promise<void> {
     return this.#fenced.write(importEvent(this.checkpoint.after, parked), others, signal);
   }

@@ -128,7 +128,7 @@ export function isCount(value: unknown): value is number {
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0;
 }
 
-/** Likewise for a list. */
+/** Whether the value is an array of safe integers that are not negative. */
 export function isCounts(value: unknown): value is number[] {
   return Array.isArray(value) && value.every(isCount);
 }

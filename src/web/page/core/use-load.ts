@@ -37,7 +37,8 @@ export function useFeed<T>(feed: Feed<T>, inputs: unknown): Loaded<T> {
             error: error as Error,
             value: keeps && last.key === key ? last.value : undefined,
           }));
-          // What is missing may be created, and some proxies answer 404 while no member is ready.
+          // A missing object may still be created, and some proxies answer 404 while no member is
+          // ready.
           const isMissing = error instanceof ApiError && error.status === 404;
           if (!keeps && !isMissing) return;
           await sleep(RETRY_MILLIS, signal);

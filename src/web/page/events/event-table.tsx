@@ -1,6 +1,6 @@
 /**
- * A table of events whose rows open the drawer, and the drawer's way from row to row. A view has at
- * most one such table.
+ * A table of events whose rows open the drawer, and the drawer's navigation between rows. A view
+ * has at most one such table.
  */
 import type { VNode } from 'preact';
 import { useLayoutEffect, useState } from 'preact/hooks';
@@ -90,6 +90,7 @@ function step(by: number): void {
 function onKey({ key, target, altKey, ctrlKey, metaKey, shiftKey }: KeyboardEvent): void {
   const by = STEPS.get(key);
   if (by === undefined || altKey || ctrlKey || metaKey || shiftKey) return;
-  // The keys type in a dialog above the drawer, and the arrows scroll through bytes.
+  // Shortcuts are off while the user types in a dialog above the drawer, or scrolls through bytes
+  // with the arrow keys.
   if (document.querySelector('dialog:not(.drawer)') === null && !(target as Element).matches('.hex')) step(by);
 }

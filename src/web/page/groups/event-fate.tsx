@@ -14,7 +14,10 @@ import { Await } from '../parts/states.tsx';
 import { Badge, Text, Time } from '../parts/text.tsx';
 import { sleep } from '../time.ts';
 
-/** An event that nobody owes rarely changes, and the leader reads lists of parked events for it. */
+/**
+ * An event that is pending in no consumer group is polled less often. Its state rarely changes, and
+ * each poll makes the leader read lists of parked events.
+ */
 const POLL_MILLIS = { owed: 1_000, resting: 10_000 };
 const SHOWN_MAX = 50;
 

@@ -17,7 +17,10 @@ import type { SourceProjection, Tag } from './projection-records.ts';
 export interface SourceProgress {
   /** Null if the projection has no checkpoint. */
   readonly checkpoint: Tag | null;
-  /** The cause of its newest output, if that is ahead of the checkpoint. */
+  /**
+   * The tag of the event that caused the projection's newest output, if that tag is ahead of the
+   * checkpoint.
+   */
   ahead: Tag | null;
   /** Whether KurrentDB's engine V2 has written the checkpoint. */
   readonly isSecondEngine: boolean;
@@ -37,7 +40,7 @@ export async function readProgress(
 ): Promise<SourceProgress> {
   const event = await context.source.last(`${RESULTS_PREFIX}${projection.name}-checkpoint`);
   if (event?.type === '$ProjectionCheckpoint.V2') {
-    // That engine stores its output in one transaction with the checkpoint.
+    // KurrentDB's engine V2 stores its output in one transaction with the checkpoint.
     const { commitPosition, preparePosition } = parseObject(textOf(event.data)) ?? {};
     const position = positionOf(commitPosition, preparePosition);
     if (position !== null) return { checkpoint: { position, revisions: new Map() }, ahead: null, isSecondEngine: true };

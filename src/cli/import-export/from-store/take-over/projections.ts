@@ -29,7 +29,7 @@ export interface ImportedProjection {
   refusal: string | null;
 }
 
-/** A projection on its way here. */
+/** A projection of the source that is being imported. */
 interface Arrival extends SourceProjection {
   readonly outcome: ImportedProjection;
   readonly declared: ScriptDefinition;
@@ -37,7 +37,10 @@ interface Arrival extends SourceProjection {
 
 /** A projection that this store or this user cannot have must not fail the import of the events. */
 export const REFUSALS: ReadonlySet<string> = new Set(['INVALID_ARGUMENT', 'PERMISSION_DENIED', 'UNIMPLEMENTED']);
-/** The settings of system projections, without spacing, that this store follows. */
+/**
+ * The settings of KurrentDB's system projections that match this store's behaviour, without
+ * whitespace.
+ */
 const DEFAULT_QUERIES = ['', 'first-', '{"correlationIdProperty":"$correlationId"}'];
 
 /** Returns the projections of the source's users, and reports what becomes of each. */

@@ -7,7 +7,7 @@ import { isStoreError } from '../../../../domain/errors.ts';
 import { CompatibleError } from '../../../../grpc/kurrent/compatible-error.ts';
 import type { TakeOverContext } from './context.ts';
 
-/** Another attempt would end with the same code. */
+/** The codes of permanent refusals: another attempt would fail in the same way. */
 const REFUSALS: readonly string[] = ['INVALID_ARGUMENT', 'STREAM_TOMBSTONED'];
 
 /** Runs `work`, and reports a refusal. `subject` names the object, and begins a sentence. */

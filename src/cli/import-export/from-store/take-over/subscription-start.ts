@@ -21,7 +21,7 @@ import type { TakeOverContext } from './context.ts';
 export interface SourceSubscription extends GroupTarget {
   /** Its events in this store. */
   readonly source: GroupSource;
-  /** Where it began, as the source prints that. */
+  /** The start position of the subscription, as the source prints it. */
   readonly start: string;
   /** Reports a sentence, whose subject is the subscription. */
   readonly say: (predicate: string, needsPerson: boolean) => void;
@@ -92,7 +92,10 @@ export async function* existing(events: AsyncIterable<RecordedEvent>): AsyncGene
   }
 }
 
-/** Reads a position, or a revision, which then is both numbers. -1 stands for the end. */
+/**
+ * Parses a position or a revision. A revision is returned as both the commit and the prepare
+ * position. -1 stands for the end.
+ */
 function readPlace(text: string): SourcePosition {
   const [, commit, prepare] = /^"?(?:C:(-?\d{1,15})\/P:)?(-?\d{1,15})"?$/u.exec(text) ?? [];
   if (prepare === undefined) throw invalidArgument('its checkpoint or start', 'is neither a position nor a revision');

@@ -22,7 +22,10 @@ const ADMINS = '$admins';
 const OPS = '$ops';
 /** The role that stands for `$ops`. */
 const OPS_ROLE = 'kurrentdb-ops';
-/** Begins every changed name. A name that begins so in the source changes too. */
+/**
+ * The prefix of every name that the import changes. A name that has this prefix in the source is
+ * changed too.
+ */
 const RENAMED = 'imported-';
 const DEFAULT_PASSWORD = 'changeit';
 
@@ -36,7 +39,8 @@ const USER = z.object({
 /** Returns what a name in one of the source's ACLs becomes here. */
 export async function aclNamesOf(context: TakeOverContext): Promise<(name: string) => readonly string[]> {
   if (!context.takesOver) return (name) => [name];
-  // The source ignores its ACLs then, so they may admit users whom its policies deny.
+  // With stream policies, the source ignores its ACLs. So the ACLs may admit users whom the
+  // policies deny.
   if (await usesPolicies(context)) return () => [];
   const rename = await renaming(context);
   return (name) => [name === EVERYBODY || name === ADMINS ? name : rename(name)];

@@ -3,7 +3,7 @@
  */
 import { printable } from '../lib/text/printable.ts';
 
-export interface Column {
+export interface TextColumn {
   readonly title: string;
   readonly align?: 'left' | 'right';
 }
@@ -12,7 +12,7 @@ export interface Column {
  * Returns the lines of a table, without a newline at the end. Every row must have one cell per
  * column. Control characters in cells are escaped.
  */
-export function renderTable(columns: readonly Column[], given: readonly (readonly string[])[]): string {
+export function renderTable(columns: readonly TextColumn[], given: readonly (readonly string[])[]): string {
   const rows = given.map((row) => row.map(printable));
   const widths = columns.map(({ title }, at) =>
     rows.reduce((widest, row) => Math.max(widest, (row[at] ?? '').length), title.length),

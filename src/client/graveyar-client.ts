@@ -14,7 +14,7 @@ import { readDestination } from './connection/connection-string.ts';
 import { asNumber, checkBoolean, checkKeys, checkObject, checkMillis, checkText, checkWhole } from './arguments.ts';
 import { Authorization } from './connection/authorization.ts';
 import { Caller } from './connection/caller.ts';
-import type { UnaryMethod } from './connection/caller.ts';
+import type { UnaryMethodDefinition } from './connection/caller.ts';
 import { Removals } from './commands/removals.ts';
 import { ClusterClient } from './cluster-client.ts';
 import type { ErasureProgress } from './cluster-client.ts';
@@ -390,7 +390,7 @@ export class GraveyarClient {
 
   /** Makes a call that can remove events without changing the version that an append expects. */
   async #remove<Request extends object, Response>(
-    method: UnaryMethod<Request, Response>,
+    method: UnaryMethodDefinition<Request, Response>,
     request: () => NoInfer<Request>,
     options: CallOptions,
     streamId: string,

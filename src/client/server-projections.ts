@@ -9,7 +9,7 @@ import * as wire from '../wire/gen/graveyar/v1/projections.ts';
 import { checkBoolean, checkText, checkWhole, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import { malformed } from './cluster-state.ts';
-import type { Caller, UnaryMethod } from './connection/caller.ts';
+import type { Caller, UnaryMethodDefinition } from './connection/caller.ts';
 import { GraveyarError } from './errors.ts';
 
 /** Options of {@link ServerProjectionsClient.create}. */
@@ -176,7 +176,7 @@ export class ServerProjectionsClient {
   }
 
   async #change<Request extends ServerProjectionChange & { readonly name: string }>(
-    method: UnaryMethod<Request, { readonly knowsRules?: boolean; readonly knowsImport?: boolean }>,
+    method: UnaryMethodDefinition<Request, { readonly knowsRules?: boolean; readonly knowsImport?: boolean }>,
     request: Request,
     options: CallOptions,
   ): Promise<void> {

@@ -6,7 +6,7 @@ import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
 import { ConnectionSlots } from './connection-slots.ts';
-import type { Connection } from './connection-slots.ts';
+import type { ClosableSocket } from './connection-slots.ts';
 import { listen } from './listen.ts';
 import type { BoundAddress } from './listen.ts';
 
@@ -34,13 +34,13 @@ export interface ConnectionGateOptions {
 }
 
 /** Stands in for a socket that another thread serves. */
-export interface DistantConnection extends Connection {
+export interface DistantConnection extends ClosableSocket {
   /** Moves the socket to that thread. */
   handOver(): void;
 }
 
 /** The other end of a connection. A socket is one. */
-export type RemoteEnd = Pick<Connection, 'remoteAddress' | 'remotePort'>;
+export type RemoteEnd = Pick<ClosableSocket, 'remoteAddress' | 'remotePort'>;
 
 function keyOf({ remoteAddress, remotePort }: RemoteEnd): string {
   return `${remoteAddress ?? ''} ${remotePort ?? 0}`;
@@ -60,9 +60,9 @@ export class ConnectionGate {
   readonly #createServer: () => Server;
   readonly #slots: ConnectionSlots;
   readonly #clock: Clock;
-  readonly #acceptedAt = new WeakMap<Connection, number>();
+  readonly #acceptedAt = new WeakMap<ClosableSocket, number>();
   /** Open connections by {@link keyOf} their remote end. */
-  readonly #byRemote = new Map<string, Connection>();
+  readonly #byRemote = new Map<string, ClosableSocket>();
   readonly #accepted: (socket: Socket) => void;
   readonly #closed: ClosedConnection;
   /** Connections in other threads. Node's servers no longer count them. */
@@ -142,7 +142,7 @@ export class ConnectionGate {
   }
 
   /** Gives the connection a slot, or closes it and returns false. */
-  #take(socket: Connection): boolean {
+  #take(socket: ClosableSocket): boolean {
     if (!this.#slots.take(socket)) return false;
     this.#acceptedAt.set(socket, this.#clock.monotonicMillis());
     const remote = keyOf(socket);

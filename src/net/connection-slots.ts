@@ -8,7 +8,7 @@
  */
 
 /** An accepted socket, or what stands in for it. */
-export interface Connection {
+export interface ClosableSocket {
   readonly remoteAddress?: string | undefined;
   readonly remotePort?: number | undefined;
   readonly bytesRead: number;
@@ -27,26 +27,26 @@ interface Neighbours {
   readonly address: string;
   count: number;
   /** Idle ones, the longest idle first. */
-  readonly idle: Set<Connection>;
+  readonly idle: Set<ClosableSocket>;
 }
 
 export class ConnectionSlots {
   readonly #max: number;
-  readonly #refused: (socket: Connection) => void;
-  readonly #sockets = new Map<Connection, Neighbours>();
+  readonly #refused: (socket: ClosableSocket) => void;
+  readonly #sockets = new Map<ClosableSocket, Neighbours>();
   readonly #byAddress = new Map<string, Neighbours>();
 
   /**
    * `max`: maximum number of open connections. `refused` is called for each connection that is
    * closed for lack of a slot.
    */
-  constructor(max: number, refused: (socket: Connection) => void = () => undefined) {
+  constructor(max: number, refused: (socket: ClosableSocket) => void = () => undefined) {
     this.#max = max;
     this.#refused = refused;
   }
 
   /** All connections that have a slot. */
-  get sockets(): Iterable<Connection> {
+  get sockets(): Iterable<ClosableSocket> {
     return this.#sockets.keys();
   }
 
@@ -59,9 +59,9 @@ export class ConnectionSlots {
    * Gives a new connection a slot until it closes. It counts as idle until {@link busy}. Returns
    * false if there was no slot, in which case the connection has been closed.
    */
-  take(socket: Connection): boolean {
+  take(socket: ClosableSocket): boolean {
     const address = socket.remoteAddress ?? '';
-    const neighbours = this.#byAddress.get(address) ?? { address, count: 0, idle: new Set<Connection>() };
+    const neighbours = this.#byAddress.get(address) ?? { address, count: 0, idle: new Set<ClosableSocket>() };
     const free = this.#max - this.#sockets.size;
     if (neighbours.count >= SHARE_OF_FREE * free && !this.#closeOneOf(free > 0 ? neighbours : this.#mostIdle())) {
       socket.destroy();
@@ -79,17 +79,17 @@ export class ConnectionSlots {
   }
 
   /** Marks the connection as in use, so it keeps its slot. */
-  busy(socket: Connection): void {
+  busy(socket: ClosableSocket): void {
     this.#sockets.get(socket)?.idle.delete(socket);
   }
 
   /** Marks the connection as idle again. */
-  idle(socket: Connection): void {
+  idle(socket: ClosableSocket): void {
     this.#sockets.get(socket)?.idle.add(socket);
   }
 
   /** Closes idle connections for which `isSilent` holds. */
-  closeIdle(isSilent: (socket: Connection) => boolean): void {
+  closeIdle(isSilent: (socket: ClosableSocket) => boolean): void {
     for (const { idle } of this.#byAddress.values()) {
       for (const socket of [...idle]) if (isSilent(socket)) socket.destroy();
     }
@@ -112,7 +112,7 @@ export class ConnectionSlots {
     return true;
   }
 
-  #leave(socket: Connection): void {
+  #leave(socket: ClosableSocket): void {
     const neighbours = this.#sockets.get(socket);
     if (neighbours === undefined) return;
     this.#sockets.delete(socket);

@@ -8,7 +8,7 @@
 import { BlockList, isIP } from 'node:net';
 import type { HostPort } from './host-port.ts';
 
-export interface Destination {
+export interface AllowedDestination {
   /** A name, `*.domain`, `*`, or a set of addresses. */
   readonly hosts: string | BlockList;
   /** Null allows every port. */
@@ -33,7 +33,7 @@ export function isService(host: string): boolean {
 }
 
 /** Parses a name, `*.domain`, `*`, an address or a subnet, with an optional port. Null: invalid. */
-export function parseDestination(text: string): Destination | null {
+export function parseDestination(text: string): AllowedDestination | null {
   const [, bracketed, plain, digits] = /^(?:\[(.+)\]|([^:]+))(?::(\d+))?$/.exec(text) ?? [];
   const host = (bracketed ?? plain ?? text).toLowerCase();
   const port = digits === undefined ? null : Number(digits);
@@ -58,7 +58,7 @@ export function parseSubnet(text: string): BlockList | null {
  * another name (ExternalName) counts as an ordinary name.
  */
 export function allows(
-  list: readonly Destination[],
+  list: readonly AllowedDestination[],
   place: HostPort,
   address: string | null,
   isAlias = false,
@@ -76,7 +76,7 @@ export function allows(
 }
 
 /** Returns whether the list has the host's full name, without a wildcard. */
-export function namesExactly(list: readonly Destination[], place: HostPort): boolean {
+export function namesExactly(list: readonly AllowedDestination[], place: HostPort): boolean {
   if (place.host.startsWith('*')) return false;
   return list.some(({ hosts, port }) => hosts === place.host && (port ?? place.port) === place.port);
 }

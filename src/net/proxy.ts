@@ -14,7 +14,7 @@ export interface Proxy extends HostPort {
 }
 
 /** Environment variables. */
-export type Environment = Readonly<Record<string, string | undefined>>;
+export type ProxyEnvironment = Readonly<Record<string, string | undefined>>;
 
 const ownAddresses = new BlockList();
 ownAddresses.addSubnet('127.0.0.0', 8, 'ipv4');
@@ -27,7 +27,7 @@ ownAddresses.addAddress('::', 'ipv6');
  * The proxy for connections to `place`; null to connect directly. A value that is not an http URL
  * counts as not set.
  */
-export function proxyFor(place: HostPort, environment: Environment): Proxy | null {
+export function proxyFor(place: HostPort, environment: ProxyEnvironment): Proxy | null {
   const text = first(environment, ['grpc_proxy', 'https_proxy', 'http_proxy']);
   if (text === null || isThisMachine(place.host) || isExcluded(place, environment)) return null;
   const url = URL.parse(text);
@@ -45,7 +45,7 @@ export function proxyFor(place: HostPort, environment: Environment): Proxy | nul
  * Returns the proxy for a server's own HTTP requests, or null for a direct connection. Throws if
  * the variable is malformed.
  */
-export function httpProxyFor(endpoint: URL, environment: Environment): URL | null {
+export function httpProxyFor(endpoint: URL, environment: ProxyEnvironment): URL | null {
   // A proxy may be set for other programs, and be unable to reach a target that works without it.
   if (environment['NODE_USE_ENV_PROXY'] !== '1') return null;
   const variable = (name: string): string => first(environment, [name.toLowerCase(), name])?.trim() ?? '';
@@ -70,7 +70,7 @@ function decoded(text: string): string {
   }
 }
 
-function first(environment: Environment, names: readonly string[]): string | null {
+function first(environment: ProxyEnvironment, names: readonly string[]): string | null {
   return names.map((name) => environment[name] ?? '').find((value) => value !== '') ?? null;
 }
 
@@ -80,7 +80,7 @@ export function isThisMachine(host: string): boolean {
 }
 
 /** Whether `no_proxy` excludes this host and port from the proxy. */
-export function isExcluded({ host, port }: HostPort, environment: Environment): boolean {
+export function isExcluded({ host, port }: HostPort, environment: ProxyEnvironment): boolean {
   const list = first(environment, ['no_grpc_proxy', 'no_proxy', 'NO_PROXY']) ?? '';
   return list.split(/[\s,]+/).some((entry) => entry !== '' && matches(entry.toLowerCase(), host.toLowerCase(), port));
 }

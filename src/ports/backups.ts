@@ -2,7 +2,7 @@
  * The port behind what the Cluster service offers for backups: the records of a running store, and
  * the state of its continuous archive. Types only.
  */
-import type { Moments } from '../domain/removal/archive-checkpoint.ts';
+import type { ArchivePeriod } from '../domain/removal/archive-checkpoint.ts';
 import type { Ancestor, StoreIdentity } from '../domain/store-identity.ts';
 import type { PageItem } from '../record/removed-records.ts';
 
@@ -40,8 +40,8 @@ export interface ArchiveStatus {
   readonly target: string;
   readonly archivedEvents: number;
   readonly oldestUnarchivedMillis: number;
-  readonly restorable: Moments | null;
-  readonly lost: readonly Moments[];
+  readonly restorable: ArchivePeriod | null;
+  readonly lost: readonly ArchivePeriod[];
   /** Null means that archiving works. */
   readonly error: string | null;
 }
@@ -67,7 +67,7 @@ export interface Backups {
 }
 
 /** The moments that cannot be archived from this member, because its disk was full. */
-export interface Overrun extends Moments {
+export interface Overrun extends ArchivePeriod {
   /** The position of the first record that was reclaimed before it was archived. */
   readonly position: number;
 }

@@ -22,10 +22,10 @@ import type { AuditStreamOptions } from './audit/audit-trail.ts';
 import type { Polling } from './audit/polled-reads.ts';
 import { Authenticator } from './authentication/authenticator.ts';
 import { TrustedProxies } from './authentication/trusted-proxies.ts';
-import type { Caller, Credentials } from './caller.ts';
+import type { Caller, CallerCredentials } from './caller.ts';
 import { mayManage, mayUseProjection } from './decide.ts';
 import type { Rights } from './decide.ts';
-import { Directory, isBuiltIn } from './directory.ts';
+import { AccessDirectory, isBuiltIn } from './directory.ts';
 import { FirstAdministrator } from './accounts/first-administrator.ts';
 import { ConsumerGroupGuard } from './consumer-group-guard.ts';
 import { GuardedPipeline } from './guarded-pipeline.ts';
@@ -42,7 +42,7 @@ import { PasswordHasher } from './authentication/password-hasher.ts';
 import { NO_OWNER, ownerOf, rightsOfOwner } from './owner.ts';
 import type { Owner } from './owner.ts';
 import { matchesHidden, targetOf } from './role.ts';
-import type { Action, MethodAction, ProjectionAction } from './role.ts';
+import type { AccessAction, MethodAction, ProjectionAction } from './role.ts';
 import { NO_USER_LIMITS, UserLimits } from './user-limits.ts';
 import type { ClientConnection } from './user-limits.ts';
 
@@ -134,7 +134,7 @@ export class AccessControl {
   readonly proxies: TrustedProxies;
   readonly #ignoredMatch: GuardParts['ignoredMatch'];
   readonly #pipeline: ComposedPipeline;
-  readonly #directory = new Directory();
+  readonly #directory = new AccessDirectory();
   readonly #streams: Readonly<Record<AccessStream, SystemStream>>;
   /** The JWT issuer's keys. Null: no JWTs are accepted. */
   readonly #keys: IssuerKeys | null;
@@ -255,7 +255,7 @@ export class AccessControl {
    * The caller with these credentials, at once if possible. Throws or rejects with UNAUTHENTICATED,
    * with OVERLOADED, or with NOT_SERVING when this member cannot tell.
    */
-  authenticate(credentials: Credentials): Caller | Promise<Caller> {
+  authenticate(credentials: CallerCredentials): Caller | Promise<Caller> {
     const operator = this.#operatorToken?.recognize(credentials) ?? null;
     if (operator !== null) return operator;
     this.#assertFollowing();
@@ -275,7 +275,7 @@ export class AccessControl {
   }
 
   /** With some of the users, roles and tokens, this member would refuse valid calls. */
-  async #afterReading(reading: Promise<unknown>, credentials: Credentials): Promise<Caller> {
+  async #afterReading(reading: Promise<unknown>, credentials: CallerCredentials): Promise<Caller> {
     const late = (): Error => notServing('this member has not yet read its users, roles and tokens');
     await withDeadline(this.#clock, CATCH_UP_MILLIS, this.#stopped.signal, late, () => reading);
     return this.authenticate(credentials);
@@ -286,7 +286,7 @@ export class AccessControl {
    * just started. So it catches up before it refuses credentials, which it did with this `version`
    * of the directory. If it cannot catch up, its error has the refusal as `cause`.
    */
-  async #again(credentials: Credentials, error: unknown, version: number): Promise<Caller> {
+  async #again(credentials: CallerCredentials, error: unknown, version: number): Promise<Caller> {
     const isRefusal = isStoreError(error) && error.is('UNAUTHENTICATED');
     const isFinal = credentials.managesCluster === true && this.#mayBootstrap && this.#pipeline.identity === null;
     if (!isRefusal || !hasAny(credentials) || isFinal) throw error;
@@ -322,7 +322,7 @@ export class AccessControl {
   }
 
   /** Whether the caller may do this to the cluster, or to users. */
-  may(caller: Caller, action: Action): boolean {
+  may(caller: Caller, action: AccessAction): boolean {
     return mayManage(this.rightsOf(caller), action);
   }
 
@@ -398,7 +398,7 @@ export class AccessControl {
   /** Returns null without authentication, where every owner may do everything. */
   actingFor(owner: Owner): OwnerAccess | null {
     if (!this.required) return null;
-    const refuse = (action: Action, target: string): StoreError => permissionDenied(owner.user, action, target);
+    const refuse = (action: AccessAction, target: string): StoreError => permissionDenied(owner.user, action, target);
     const current = (): Rights => {
       this.#assertFollowing();
       const rights = rightsOfOwner(owner, this.#directory, this.#jwtRules);
@@ -477,7 +477,7 @@ export class AccessControl {
     throw notServing('the credentials of the call are no longer valid; retry with new ones');
   }
 
-  #refuse(caller: Caller, call: CallInfo, action: Action, target: string): ReturnType<typeof permissionDenied> {
+  #refuse(caller: Caller, call: CallInfo, action: AccessAction, target: string): ReturnType<typeof permissionDenied> {
     const { method, forwarded, client } = call;
     call.isLogged = true;
     this.audit.refused({ caller, address: caller.address, method, target, forwarded, client });
@@ -493,6 +493,6 @@ export class AccessControl {
   }
 }
 
-function hasAny(credentials: Credentials): boolean {
+function hasAny(credentials: CallerCredentials): boolean {
   return credentials.authorization !== null || credentials.certificateNames().length > 0;
 }

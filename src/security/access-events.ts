@@ -13,13 +13,13 @@ import { parseObject } from '../lib/text/raw-members.ts';
 import type { StoredPassword } from './authentication/password-hasher.ts';
 import type { DefaultAclChange } from './default-acl.ts';
 import { ACTIONS } from './role.ts';
-import type { Action, Grant, Role } from './role.ts';
+import type { AccessAction, StoredGrant, StoredRole } from './role.ts';
 
 /** The streams. Only the Access service appends to them. */
 export const ACCESS_STREAMS = ['$users', '$roles', '$tokens'] as const;
 export type AccessStream = (typeof ACCESS_STREAMS)[number];
 
-export interface User {
+export interface StoredUser {
   readonly name: string;
   readonly roles: readonly string[];
   /** Null: the user cannot sign in with a password. */
@@ -30,7 +30,7 @@ export interface User {
   readonly imported?: true;
 }
 
-export interface Token {
+export interface StoredToken {
   readonly id: string;
   readonly user: string;
   readonly description: string;
@@ -44,12 +44,12 @@ export interface Token {
 
 /** What one event says. */
 export type AccessChange =
-  | { readonly kind: 'user'; readonly value: User }
+  | { readonly kind: 'user'; readonly value: StoredUser }
   | { readonly kind: 'user-removed'; readonly value: { readonly name: string } }
-  | { readonly kind: 'role'; readonly value: Role }
+  | { readonly kind: 'role'; readonly value: StoredRole }
   | { readonly kind: 'role-removed'; readonly value: { readonly name: string } }
   | { readonly kind: 'role-defaults'; readonly value: DefaultAclChange }
-  | { readonly kind: 'token'; readonly value: Token }
+  | { readonly kind: 'token'; readonly value: StoredToken }
   | { readonly kind: 'token-revoked'; readonly value: { readonly id: string } };
 
 /** The stream that keeps the change. */
@@ -123,14 +123,14 @@ function readPassword(value: unknown): StoredPassword | null {
 }
 
 /** Leaves out actions that this version does not know. */
-function readGrant(value: unknown): Grant | null {
+function readGrant(value: unknown): StoredGrant | null {
   const { actions, streams } = (value ?? {}) as Readonly<Record<string, unknown>>;
   if (!isTexts(actions) || !isText(streams)) return null;
   return { actions: actions.filter(isAction), streams };
 }
 
 /** Whether the text names an action. */
-export function isAction(text: string): text is Action {
+export function isAction(text: string): text is AccessAction {
   return (ACTIONS as readonly string[]).includes(text);
 }
 

@@ -4,7 +4,7 @@
 import type { JwtIdentity } from './authentication/jwt/jwt-verifier.ts';
 
 /** What a client presents to authenticate a call. */
-export interface Credentials {
+export interface CallerCredentials {
   /** The header `authorization`. Null: none. */
   readonly authorization: string | null;
   /** The names in the client's certificate, which the server has verified. */

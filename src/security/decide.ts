@@ -11,14 +11,14 @@ import { isMoveStream, isSystemStream, subjectOf } from '../domain/removal/strea
 import { defaultNames, EVERYBODY, USER_STREAMS, viewOf, viewReaders } from './default-acl.ts';
 import type { DefaultAcl } from './default-acl.ts';
 import { ADMINISTRATOR, ALL_STREAMS, includes, matches, matchesAll } from './role.ts';
-import type { Action, Grant, GroupAction, ProjectionAction, StreamAction } from './role.ts';
+import type { AccessAction, StoredGrant, GroupAction, ProjectionAction, StreamAction } from './role.ts';
 
 /** What a user may do at the moment. */
 export interface Rights {
   readonly user: string;
   readonly roles: ReadonlySet<string>;
   /** The grants of all roles. */
-  readonly grants: readonly Grant[];
+  readonly grants: readonly StoredGrant[];
   /** The default ACL of the store, if it has one. It only adds to the grants. */
   readonly defaults?: DefaultAcl;
   /** The move into the store, if there is one. */
@@ -102,7 +102,7 @@ export function rightsWithMove(granted: Rights, move: MoveState | null): Rights 
   const rights = { ...granted, move };
   if (!awaitsMove(rights)) return rights;
   const backups = granted.grants.filter(({ actions }) => actions.includes('backup'));
-  const grants = backups.map(({ streams }): Grant => ({ actions: ['backup'], streams }));
+  const grants = backups.map(({ streams }): StoredGrant => ({ actions: ['backup'], streams }));
   return grants.length === 0 ? null : { user: granted.user, roles: granted.roles, grants, move };
 }
 
@@ -133,7 +133,7 @@ export function mayReadAll(rights: Rights): boolean {
 }
 
 /** Whether the user may do this to the cluster, or to some streams, groups or projections. */
-export function mayManage(rights: Rights, action: Action): boolean {
+export function mayManage(rights: Rights, action: AccessAction): boolean {
   if (action === 'group-consume' && rights.defaults !== undefined) return true;
   return isAdministrator(rights) || rights.grants.some(({ actions }) => includes(actions, action));
 }

@@ -2,23 +2,23 @@
  * All users, roles and tokens, and the default ACL, in memory. The same on every member, because
  * each folds the same events. Must not know where the events come from.
  */
-import type { AccessChange, Token, User } from './access-events.ts';
+import type { AccessChange, StoredToken, StoredUser } from './access-events.ts';
 import type { Rights } from './decide.ts';
 import { changedDefaults } from './default-acl.ts';
 import type { DefaultAcl } from './default-acl.ts';
 import { BUILT_IN_ROLES } from './role.ts';
-import type { Role } from './role.ts';
+import type { StoredRole } from './role.ts';
 
 /** A user, defined in the store or externally. */
-export type RoleHolder = Pick<User, 'name' | 'roles'>;
+export type RoleHolder = Pick<StoredUser, 'name' | 'roles'>;
 
-export class Directory {
-  readonly #users = new Map<string, User>();
+export class AccessDirectory {
+  readonly #users = new Map<string, StoredUser>();
   readonly #passwordTimes = new Map<string, number>();
   readonly #accounts = new Map<string, string>();
-  readonly #roles = new Map<string, Role>(BUILT_IN_ROLES.map((role) => [role.name, role]));
-  readonly #tokens = new Map<string, Token>();
-  readonly #tokensByHash = new Map<string, Token>();
+  readonly #roles = new Map<string, StoredRole>(BUILT_IN_ROLES.map((role) => [role.name, role]));
+  readonly #tokens = new Map<string, StoredToken>();
+  readonly #tokensByHash = new Map<string, StoredToken>();
   #defaults: DefaultAcl = new Map();
   #rights = new WeakMap<RoleHolder, Rights>();
   #version = 0;
@@ -28,11 +28,11 @@ export class Directory {
     return this.#version;
   }
 
-  get users(): readonly User[] {
+  get users(): readonly StoredUser[] {
     return [...this.#users.values()];
   }
 
-  get roles(): readonly Role[] {
+  get roles(): readonly StoredRole[] {
     return [...this.#roles.values()];
   }
 
@@ -42,16 +42,16 @@ export class Directory {
   }
 
   /** Includes expired tokens. */
-  get tokens(): readonly Token[] {
+  get tokens(): readonly StoredToken[] {
     return [...this.#tokens.values()];
   }
 
-  user(name: string): User | null {
+  user(name: string): StoredUser | null {
     return this.#users.get(name) ?? null;
   }
 
   /** The user, unless it is disabled. Only such a user has valid credentials, and rights. */
-  enabledUser(name: string): User | null {
+  enabledUser(name: string): StoredUser | null {
     const user = this.user(name);
     return user?.disabled === true ? null : user;
   }
@@ -66,11 +66,11 @@ export class Directory {
     return this.#accounts.get(name) ?? null;
   }
 
-  token(id: string): Token | null {
+  token(id: string): StoredToken | null {
     return this.#tokens.get(id) ?? null;
   }
 
-  tokenByHash(hash: string): Token | null {
+  tokenByHash(hash: string): StoredToken | null {
     return this.#tokensByHash.get(hash) ?? null;
   }
 

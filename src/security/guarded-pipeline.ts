@@ -46,7 +46,7 @@ import {
 import type { Rights, StreamNeed } from './decide.ts';
 import { viewOf } from './default-acl.ts';
 import type { CatchUp, OpenOperations } from './open-operations.ts';
-import type { Action } from './role.ts';
+import type { AccessAction } from './role.ts';
 
 /** What the guarded pipelines of all callers share. */
 export interface GuardParts {
@@ -68,7 +68,7 @@ export interface GuardedCaller {
   /** What it may do now. Throws NOT_SERVING when its credentials are no longer valid. */
   readonly rights: () => Rights;
   /** Records that the caller was refused this, and returns the error for it. */
-  readonly refuse: (action: Action, target: string) => StoreError;
+  readonly refuse: (action: AccessAction, target: string) => StoreError;
 }
 
 const NONE: ReadonlySet<string> = new Set();

@@ -8,7 +8,7 @@
 import type { JwtRules } from './authentication/jwt/jwt-verifier.ts';
 import type { Caller } from './caller.ts';
 import type { Rights } from './decide.ts';
-import type { Directory } from './directory.ts';
+import type { AccessDirectory } from './directory.ts';
 
 export interface Owner {
   /** The user's name. It is empty if the store did not authenticate its callers. */
@@ -35,13 +35,13 @@ export function declaredRoleOf(user: string): string {
  * Returns the owner of what the caller creates. The owner is the user and not the credentials, so
  * the work outlasts a password, token or certificate.
  */
-export function ownerOf({ user, jwt }: Caller, directory: Directory, rules: JwtRules | null): Owner {
+export function ownerOf({ user, jwt }: Caller, directory: AccessDirectory, rules: JwtRules | null): Owner {
   if (jwt === undefined) return { user, account: directory.accountOf(user) ?? '' };
   return { user, jwt: { issuer: rules?.issuer ?? '', groups: jwt.groups } };
 }
 
 /** Returns what the owner may do now, or a sentence that says why the owner has no rights. */
-export function rightsOfOwner(owner: Owner, directory: Directory, rules: JwtRules | null): Rights | string {
+export function rightsOfOwner(owner: Owner, directory: AccessDirectory, rules: JwtRules | null): Rights | string {
   const { user, account, jwt } = owner;
   if (user === '') return 'it has no owner, because it was set up without authentication';
   if (jwt === undefined) {
@@ -57,7 +57,7 @@ export function rightsOfOwner(owner: Owner, directory: Directory, rules: JwtRule
  * A later namesake of a person may be somebody else. The name of a GraveyarUser includes its
  * namespace, so its namesake is the same application, which was installed again.
  */
-function isDeclared(user: string, directory: Directory): boolean {
+function isDeclared(user: string, directory: AccessDirectory): boolean {
   return user.startsWith(DECLARED_USER_PREFIX) && directory.user(user)?.roles.includes(declaredRoleOf(user)) === true;
 }
 

@@ -23,10 +23,10 @@ export type StreamAction = (typeof STREAM_ACTIONS)[number];
 export type GroupAction = (typeof GROUP_ACTIONS)[number];
 export type ProjectionAction = (typeof PROJECTION_ACTIONS)[number];
 export type ClusterAction = (typeof CLUSTER_ACTIONS)[number];
-export type Action = (typeof ACTIONS)[number];
+export type AccessAction = (typeof ACTIONS)[number];
 
 /** An action that a method can demand before its request is read. */
-export type MethodAction = Exclude<Action, StreamAction>;
+export type MethodAction = Exclude<AccessAction, StreamAction>;
 
 /** Returns what the action is about, for the message of a refusal. */
 export function targetOf(action: MethodAction): string {
@@ -41,8 +41,8 @@ export function includes(actions: readonly string[], action: string): boolean {
 }
 
 /** Allows actions on the streams that a pattern matches. */
-export interface Grant {
-  readonly actions: readonly Action[];
+export interface StoredGrant {
+  readonly actions: readonly AccessAction[];
   /**
    * A stream id, or the beginning of ids followed by `*`. Never matches system streams. Has no
    * meaning for actions on the cluster.
@@ -50,9 +50,9 @@ export interface Grant {
   readonly streams: string;
 }
 
-export interface Role {
+export interface StoredRole {
   readonly name: string;
-  readonly grants: readonly Grant[];
+  readonly grants: readonly StoredGrant[];
 }
 
 /** Its holders may do everything, and only they may read system streams. */
@@ -62,7 +62,7 @@ export const ADMINISTRATOR = 'admin';
 export const ALL_STREAMS = '*';
 
 /** Roles that always exist and cannot be changed. */
-export const BUILT_IN_ROLES: readonly Role[] = [
+export const BUILT_IN_ROLES: readonly StoredRole[] = [
   { name: ADMINISTRATOR, grants: [{ actions: ACTIONS, streams: ALL_STREAMS }] },
   { name: 'operator', grants: [{ actions: ['cluster-read', 'cluster-admin'], streams: ALL_STREAMS }] },
   { name: 'reader', grants: [{ actions: ['read'], streams: ALL_STREAMS }] },
@@ -71,7 +71,7 @@ export const BUILT_IN_ROLES: readonly Role[] = [
 ];
 
 /** Returns whether the role has `match-hidden`, which a leader of an older release would ignore. */
-export function matchesHidden({ grants }: Role): boolean {
+export function matchesHidden({ grants }: StoredRole): boolean {
   return grants.some(({ actions }) => actions.includes('match-hidden'));
 }
 

@@ -6,9 +6,9 @@ import assert from 'node:assert/strict';
 import { inspect } from 'node:util';
 import { EventCodec } from '../client/typed/event-codec.ts';
 import type { DomainEvent, NewTypedEvent, TypedOptions } from '../client/typed/typed-event.ts';
-import { Rules } from '../client/commands/decider.ts';
+import { DeciderRunner } from '../client/commands/decider.ts';
 import type { Decider } from '../client/commands/decider.ts';
-import type { Held } from '../client/commands/state/held-state.ts';
+import type { HeldState } from '../client/commands/state/held-state.ts';
 
 /** What a command is expected to do. */
 export interface Outcome<E extends DomainEvent> {
@@ -31,9 +31,9 @@ export function given<State, Command, E extends DomainEvent, Input extends Domai
   options: NoInfer<Pick<TypedOptions<E>, 'schemas'>> = {},
 ): { readonly when: (command: Command) => Outcome<E | Input> } {
   const codec = new EventCodec<E>(options);
-  const rules = new Rules(decider, codec);
+  const rules = new DeciderRunner(decider, codec);
   const past = events.map((event, at) => codec.encode(event, `given[${at}]`));
-  const state = (): Held<State> => rules.afterNew(rules.initial(), past);
+  const state = (): HeldState<State> => rules.afterNew(rules.initial(), past);
   const stored = (all: unknown): unknown => JSON.parse(JSON.stringify(all));
   return {
     when: (command) => ({

@@ -14,7 +14,7 @@ export const LIVE_URL = /^[^?]*\/(events|streams\/[^/?]+)\/live(\?|$)/;
 const TRANSIENT_STATUSES = new Set([429, 503, 504]);
 
 /** Why a request has failed. */
-export interface Refusal {
+export interface HttpRefusal {
   readonly status: number;
   /** One of the store's error codes, or a canonical code of gRPC if the store has none. */
   readonly code: string;
@@ -26,12 +26,12 @@ export interface Refusal {
 }
 
 /** Returns the body for a refusal. */
-function refusalJson({ code, message, retryable = false, details }: Refusal): string {
+function refusalJson({ code, message, retryable = false, details }: HttpRefusal): string {
   return JSON.stringify({ error: { code, message, retryable, details } });
 }
 
 /** Answers with the refusal, or ends live events with it. */
-export function refuse(response: ServerResponse, refusal: Refusal): void {
+export function refuse(response: ServerResponse, refusal: HttpRefusal): void {
   const { req: request } = response;
   const json = refusalJson(refusal);
   if (!response.headersSent) {

@@ -8,7 +8,7 @@
 import type { IncomingHttpHeaders } from 'node:http';
 import { isIP, isIPv4 } from 'node:net';
 import { isEverywhere, isLoopback, parseHostPort } from '../net/host-port.ts';
-import type { Refusal } from './refusal.ts';
+import type { HttpRefusal } from './refusal.ts';
 
 /** Who may use the page and the API. */
 export interface WebPolicy {
@@ -43,9 +43,9 @@ export function whyClosedAt(address: string, { whyOnlyLoopback, grpcHost }: WebP
 }
 
 /** Returns null if the request may pass. */
-export function guardRequest({ socket, headers }: Arrival, isApi: boolean, policy: WebPolicy): Refusal | null {
+export function guardRequest({ socket, headers }: Arrival, isApi: boolean, policy: WebPolicy): HttpRefusal | null {
   const { host = '' } = headers;
-  const forbidden = (message: string): Refusal => ({ status: 403, code: 'PERMISSION_DENIED', message });
+  const forbidden = (message: string): HttpRefusal => ({ status: 403, code: 'PERMISSION_DENIED', message });
   const { own, isLocal } = endsOf(socket);
   const isProxied = PROXY_HEADERS.some((name) => name in headers);
   const whyClosed = (isLocal ? null : whyClosedAt(own, policy)) ?? whyClosedToProxy(isProxied, policy);

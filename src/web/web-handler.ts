@@ -12,7 +12,7 @@ import type { ApiParts, HttpApi } from './api/http-api.ts';
 import { pageFile } from './page-files.ts';
 import { STORE_NAME } from '../lib/page-headers.ts';
 import { LIVE_URL, refuse } from './refusal.ts';
-import type { Refusal } from './refusal.ts';
+import type { HttpRefusal } from './refusal.ts';
 import { guardRequest } from './request-guard.ts';
 import type { WebPolicy } from './request-guard.ts';
 
@@ -95,7 +95,7 @@ export class WebHandler {
   };
 
   /** Live events have no end, so they leave a share to other requests. */
-  #overload(isLive: boolean): Refusal | null {
+  #overload(isLive: boolean): HttpRefusal | null {
     const limit = Math.floor(this.#options.connectionsMax * (isLive ? 3 / 8 : 1 / 2));
     if (this.#open.size < limit) return null;
     const message = `the server takes ${limit} such HTTP requests at once; nothing was done, try again later`;

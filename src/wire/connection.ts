@@ -58,8 +58,8 @@ const SLOW_FACTOR = 4;
  * connection gets a longer keepalive timeout.
  */
 const FIRST_PINGS_MILLIS = 5_000;
-const PATIENCE_STEP = 4;
-const PATIENCE_MAX = 16;
+const KEEPALIVE_MULTIPLIER_STEP = 4;
+const KEEPALIVE_MULTIPLIER_MAX = 16;
 /** The default keepalive timeout of grpc-js. */
 const PING_MILLIS = 20_000;
 
@@ -74,7 +74,7 @@ export class Connection {
   readonly #sockets = new SocketSignals();
   /** When the connection was opened or last answered, on the monotonic clock. */
   #heardAt = -Infinity;
-  #patience = 1;
+  #keepaliveMultiplier = 1;
   #client: Client | null = null;
   #opening: Promise<Client> | null = null;
   #slowAttempt: Promise<unknown> | null = null;
@@ -104,8 +104,8 @@ export class Connection {
    * Also resolves when the TLS handshake fails: the first call then reports the reason. The
    * keepalive timeout is multiplied by `keepaliveMultiplier`.
    */
-  open(patience = 1): Promise<Client> {
-    this.#opening ??= this.#open(patience).finally(() => {
+  open(keepaliveMultiplier = 1): Promise<Client> {
+    this.#opening ??= this.#open(keepaliveMultiplier).finally(() => {
       this.#opening = null;
     });
     return this.#opening;
@@ -137,9 +137,9 @@ export class Connection {
    */
   renewIfSuspect(): void {
     const brokeAt = this.#options.lastBreak?.at ?? -Infinity;
-    if (brokeAt - this.#heardAt < this.#pingMillis(this.#patience)) return;
+    if (brokeAt - this.#heardAt < this.#pingMillis(this.#keepaliveMultiplier)) return;
     // A connection on a slow link would lose its longer time limit for pings.
-    if (this.#patience === 1 && this.#opening === null && this.ready !== null) this.renew();
+    if (this.#keepaliveMultiplier === 1 && this.#opening === null && this.ready !== null) this.renew();
   }
 
   /** Closes the connection and fails its calls. */
@@ -148,30 +148,30 @@ export class Connection {
     this.#sockets.abort(new NotConnected(CLOSED));
   }
 
-  #pingMillis(patience: number): number {
-    return patience * (this.#options.channel['grpc.keepalive_timeout_ms'] ?? PING_MILLIS);
+  #pingMillis(keepaliveMultiplier: number): number {
+    return keepaliveMultiplier * (this.#options.channel['grpc.keepalive_timeout_ms'] ?? PING_MILLIS);
   }
 
-  async #open(patience: number): Promise<Client> {
+  async #open(keepaliveMultiplier: number): Promise<Client> {
     const { signal } = this.#attempts;
     try {
-      return await this.#attempt(patience, 1);
+      return await this.#attempt(keepaliveMultiplier, 1);
     } catch (error) {
       // The slow attempt has won.
       if (signal.aborted && this.#client !== null) return this.#client;
-      if (error instanceof NotConnected && error.message === SILENCE) this.#openSlowly(patience);
+      if (error instanceof NotConnected && error.message === SILENCE) this.#openSlowly(keepaliveMultiplier);
       throw error;
     }
   }
 
   /** No call waits for this attempt. The usual attempts report why the host cannot be reached. */
-  #openSlowly(patience: number): void {
+  #openSlowly(keepaliveMultiplier: number): void {
     const ended = (): null => (this.#slowAttempt = null);
-    this.#slowAttempt ??= this.#attempt(patience, SLOW_FACTOR).then(ended, ended);
+    this.#slowAttempt ??= this.#attempt(keepaliveMultiplier, SLOW_FACTOR).then(ended, ended);
   }
 
   /** `factor` multiplies the time limits for connecting. */
-  async #attempt(patience: number, factor: number): Promise<Client> {
+  async #attempt(keepaliveMultiplier: number, factor: number): Promise<Client> {
     const { clock, proxy } = this.#options;
     const { signal } = this.#attempts;
     const address = await this.#reach(factor * ATTEMPT_MILLIS, signal);
@@ -179,7 +179,7 @@ export class Connection {
     // A disconnected client would wait before it reconnects.
     this.renew();
     const socket = new AbortController();
-    const client = this.#createClient(address, this.#pingMillis(patience), socket);
+    const client = this.#createClient(address, this.#pingMillis(keepaliveMultiplier), socket);
     const connect = (): Promise<void> => settled(client, socket.signal);
     const silence = (): Error => new NotConnected(SILENCE);
     try {
@@ -196,15 +196,15 @@ export class Connection {
     this.#attempts.abort(new NotConnected('connection reset'));
     this.#attempts = new AbortController();
     this.#sockets.add(socket);
-    this.#use(client, patience, factor > 1);
+    this.#use(client, keepaliveMultiplier, factor > 1);
     return client;
   }
 
   /** Makes the client the current one, and watches for its break. */
-  #use(client: Client, patience: number, wasSlow: boolean): void {
+  #use(client: Client, keepaliveMultiplier: number, wasSlow: boolean): void {
     this.#client = client;
-    this.#patience = patience;
-    const pingMillis = this.#pingMillis(patience);
+    this.#keepaliveMultiplier = keepaliveMultiplier;
+    const pingMillis = this.#pingMillis(keepaliveMultiplier);
     const { clock, lastBreak = { at: -Infinity } } = this.#options;
     const openedAt = clock.monotonicMillis();
     this.#heardAt = openedAt;
@@ -215,13 +215,13 @@ export class Connection {
       // A replacement connection is unused until the retry has failed at the other members, so the
       // last break also counts as the start of a retry. For other connections, repeated breaks more
       // likely mean a partition.
-      const retryTimes = patience === 1 ? [openedAt] : [openedAt, lastBreak.at];
+      const retryTimes = keepaliveMultiplier === 1 ? [openedAt] : [openedAt, lastBreak.at];
       const isEarly = retryTimes.some((at) => pingedAt >= at && pingedAt < at + FIRST_PINGS_MILLIS);
       lastBreak.at = now;
       if (!isEarly || pingedAt < openedAt) return;
       // Only an attempt at this moment tells a slow link from a host that is gone. If it fails, the
       // next call makes its own attempt, and reports why that fails.
-      const longer = Math.min(PATIENCE_STEP * patience, PATIENCE_MAX);
+      const longer = Math.min(KEEPALIVE_MULTIPLIER_STEP * keepaliveMultiplier, KEEPALIVE_MULTIPLIER_MAX);
       this.open(longer).catch(() => undefined);
       if (wasSlow) this.#openSlowly(longer);
     });

@@ -97,7 +97,7 @@ export function skip(reader: RequestReader, tag: number): void {
 }
 
 /** Decodes one message type, like the generated modules. */
-export interface MessageDecoder<T> {
+export interface ProtobufDecoder<T> {
   decode(reader: RequestReader): T;
 }
 
@@ -105,7 +105,7 @@ export interface MessageDecoder<T> {
  * Returns a decoder that keeps 64-bit numbers exact, for messages of bigints in which large numbers
  * must be told apart.
  */
-export function withLargeNumbers<T>(decoder: MessageDecoder<T>): MessageDecoder<T> {
+export function withLargeNumbers<T>(decoder: ProtobufDecoder<T>): ProtobufDecoder<T> {
   return {
     decode(reader) {
       reader.keepsLargeNumbers = true;
@@ -149,7 +149,7 @@ class CountingReader extends RequestReader {
 }
 
 /** Decodes a request message. Throws INVALID_ARGUMENT with the reason. */
-export function decodeRequest<T>(decoder: MessageDecoder<T>, message: Uint8Array, valuesMax = VALUES_MAX): T {
+export function decodeRequest<T>(decoder: ProtobufDecoder<T>, message: Uint8Array, valuesMax = VALUES_MAX): T {
   try {
     return decoder.decode(
       message.length > valuesMax ? new CountingReader(message, valuesMax) : new RequestReader(message),

@@ -22,7 +22,7 @@ export interface AccessFlags extends ServerFlags {
 }
 
 /** What a command prints. */
-export interface Outcome {
+export interface AccessCommandResult {
   /** With `--json`. */
   readonly value: unknown;
   readonly text: string;
@@ -32,7 +32,7 @@ export interface Outcome {
 export function runsAccess(
   command: Command,
   terminal: Terminal,
-  work: (client: GraveyarClient, argument: string, flags: AccessFlags) => Promise<Outcome>,
+  work: (client: GraveyarClient, argument: string, flags: AccessFlags) => Promise<AccessCommandResult>,
 ): void {
   addServerFlags(command.option('--json', 'print JSON')).action(async (...given: unknown[]) => {
     // Commander passes the argument if there is one, then the flags, then the command.
@@ -46,7 +46,10 @@ export function runsAccess(
 }
 
 /** Lists `items` as a table. */
-export function tableOf<T>(items: readonly T[], columns: Readonly<Record<string, (item: T) => string>>): Outcome {
+export function tableOf<T>(
+  items: readonly T[],
+  columns: Readonly<Record<string, (item: T) => string>>,
+): AccessCommandResult {
   const titles = Object.keys(columns).map((title) => ({ title }));
   const rows = items.map((item) => Object.values(columns).map((cell) => cell(item)));
   return { value: items, text: renderTable(titles, rows) };

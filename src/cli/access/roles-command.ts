@@ -9,7 +9,7 @@ import { SETTINGS } from '../../security/default-acl.ts';
 import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { runsAccess, tableOf } from './access-command.ts';
-import type { Outcome } from './access-command.ts';
+import type { AccessCommandResult } from './access-command.ts';
 
 const HELP = `
 A grant is a list of actions. For actions on streams, add "on" and a stream id, or a prefix of ids that ends with "*".
@@ -95,7 +95,7 @@ function addDefaultAclCommands(roles: Command, terminal: Terminal): void {
 }
 
 /** Programs expect a list of roles as JSON, so the default ACL looks like a built-in role. */
-async function listRoles({ access }: GraveyarClient): Promise<Outcome> {
+async function listRoles({ access }: GraveyarClient): Promise<AccessCommandResult> {
   const [roles, defaultAcl] = await Promise.all([access.roles(), access.defaultAcl()]);
   const { text } = tableOf<Role>(roles, {
     role: ({ name }) => name,

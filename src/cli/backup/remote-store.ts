@@ -24,7 +24,7 @@ import type { ServerFlags } from '../server-address.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** The default of `--timeout`: how long a backup waits while no member delivers records. */
-const PATIENCE_MILLIS = 30_000;
+const DEFAULT_TIMEOUT_MILLIS = 30_000;
 /** How long to wait for the leader's time. */
 const TIME_MILLIS = 5_000;
 const BACKOFF = { first: 50, longest: 1_000 };
@@ -148,14 +148,17 @@ export class RemoteStore {
   /** Yields the responses to `request()`, which is asked again after each failure. */
   async *#responses(request: () => ReadRecordsRequest): AsyncGenerator<ReadRecordsResponse> {
     const { clock, interrupted: signal } = this.#terminal;
-    const patience = this.#flags.timeout ?? PATIENCE_MILLIS;
+    const timeoutMillis = this.#flags.timeout ?? DEFAULT_TIMEOUT_MILLIS;
     const backoff = new Backoff(BACKOFF);
     let failingSince: number | null = null;
     let failures = 0;
     for (;;) {
       const client = defined(this.#clients[0], 'a client');
       try {
-        for await (const response of client.cluster[READ_RECORDS](request(), { signal, silenceMillis: patience })) {
+        for await (const response of client.cluster[READ_RECORDS](request(), {
+          signal,
+          silenceMillis: timeoutMillis,
+        })) {
           if (checksum(response.records) !== response.checksum) {
             throw new GraveyarError('UNAVAILABLE', 'records were damaged on their way from the server', true);
           }
@@ -173,7 +176,7 @@ export class RemoteStore {
         failingSince ??= clock.monotonicMillis();
         failures += 1;
         const hasAskedAll = failures >= this.#clients.length;
-        if (hasAskedAll && clock.monotonicMillis() - failingSince >= patience) throw explained(error);
+        if (hasAskedAll && clock.monotonicMillis() - failingSince >= timeoutMillis) throw explained(error);
         this.#clients = [...this.#clients.slice(1), client];
         if (hasAskedAll) await delay(clock, backoff.next(), signal);
       }

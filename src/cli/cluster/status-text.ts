@@ -26,8 +26,8 @@ export function statusText(state: ClusterState, nowMicros: number): string {
     ['leader', leader === undefined ? 'none known' : `${leader.name} at ${leader.clientAddress}`],
     ['health', healthText(state)],
     ...disksRow(state.members),
-    ...troubleRows({ name: 'this member', ...self, ...state }),
-    ...state.members.filter((member) => member !== self).flatMap(troubleRows),
+    ...problemRows({ name: 'this member', ...self, ...state }),
+    ...state.members.filter((member) => member !== self).flatMap(problemRows),
     ...priorityRows(state.members),
     ...(state.quarantine === null ? [] : [['serves', `no, quarantined: ${state.quarantine}`]]),
     ...(insecure.length === 0 ? [] : [['insecure', describeRisks(insecure)]]),
@@ -49,7 +49,7 @@ export function statusText(state: ClusterState, nowMicros: number): string {
 }
 
 /** Says whether a member is stuck, receives a snapshot, or lacks features. */
-function troubleRows(member: Pick<ClusterMember, 'name' | 'stuck' | 'snapshot' | 'cannotRun'>): string[][] {
+function problemRows(member: Pick<ClusterMember, 'name' | 'stuck' | 'snapshot' | 'cannotRun'>): string[][] {
   const { name, stuck = null, snapshot = null, cannotRun = [] } = member;
   const rows: string[][] = [];
   if (snapshot !== null)

@@ -16,7 +16,7 @@ interface Sought {
 }
 
 /** What the store says to an append. */
-export interface Probed {
+export interface ProbeResult {
   /** Whether the stream has any of the ids. */
   readonly exists: boolean;
   /** The revision of the first id, if the stream has all of them in this order. */
@@ -28,7 +28,7 @@ export interface Probed {
 }
 
 /** Rejects only if the server gives no answer about the stream. */
-export async function probe(client: GraveyarClient, stream: string, ids: readonly string[]): Promise<Probed> {
+export async function probe(client: GraveyarClient, stream: string, ids: readonly string[]): Promise<ProbeResult> {
   const events = ids.map((id) => ({ id, type: 'probe' }));
   try {
     const found = await client.append(stream, events, { expectedVersion: Number.MAX_SAFE_INTEGER });
@@ -42,8 +42,8 @@ export async function probe(client: GraveyarClient, stream: string, ids: readonl
 }
 
 /** Probes for each event, in order. The answers need not have revisions. */
-export async function probeEach(client: GraveyarClient, events: readonly Sought[]): Promise<readonly Probed[]> {
-  const answers: Probed[] = [];
+export async function probeEach(client: GraveyarClient, events: readonly Sought[]): Promise<readonly ProbeResult[]> {
+  const answers: ProbeResult[] = [];
   while (answers.length < events.length) {
     const next = events.slice(answers.length, answers.length + limits.streamsPerTransaction);
     const common = await probeTogether(client, next);
@@ -55,7 +55,7 @@ export async function probeEach(client: GraveyarClient, events: readonly Sought[
 }
 
 /** One transaction answers for all events if all are new, or all exist. Otherwise returns null. */
-async function probeTogether(client: GraveyarClient, events: readonly Sought[]): Promise<Probed | null> {
+async function probeTogether(client: GraveyarClient, events: readonly Sought[]): Promise<ProbeResult | null> {
   const parts = Array.from(
     Map.groupBy(events, ({ stream }) => stream),
     ([streamId, own]) => ({

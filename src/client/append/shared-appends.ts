@@ -22,8 +22,8 @@ import { LIST } from '../../wire/lists/requests.ts';
 import { callMetadata } from '../connection/call-metadata.ts';
 import { SILENCE_MILLIS } from '../connection/shared-call.ts';
 import type { SharedMethod } from '../connection/shared-call.ts';
-import { sharedLines } from '../connection/shared-line.ts';
-import type { SharedLine } from '../connection/shared-line.ts';
+import { multiplexers } from '../connection/multiplexer.ts';
+import type { Multiplexer } from '../connection/multiplexer.ts';
 
 /** How long appends are unary calls after the shared call did not work. */
 const UNARY_MILLIS = 60_000;
@@ -47,19 +47,19 @@ const APPENDS: SharedMethod<Written> = {
 };
 
 /** A kind of request: its field in a list, and its unary call. */
-export interface AppendKind<Result extends Written> {
+export interface AppendMethod<Result extends Written> {
   readonly tag: number;
   readonly path: string;
   readonly decode: (answer: Uint8Array) => Result;
 }
 
-export const APPEND: AppendKind<AppendResult> = {
+export const APPEND: AppendMethod<AppendResult> = {
   tag: LIST.request,
   path: EventStoreService.appendEvent.path,
   decode: (answer) => AppendEventResponse.decode(answer),
 };
 
-export const TRANSACTION: AppendKind<AppendTransactionResponse> = {
+export const TRANSACTION: AppendMethod<AppendTransactionResponse> = {
   tag: LIST.otherRequest,
   path: EventStoreService.appendTransaction.path,
   decode: (answer) => AppendTransactionResponse.decode(answer),
@@ -78,13 +78,13 @@ export interface AppendAttempt {
 
 export class SharedAppends {
   readonly #clock: Clock;
-  readonly #lineOf: (client: Client) => SharedLine<Written>;
+  readonly #multiplexerOf: (client: Client) => Multiplexer<Written>;
   /** Until when transactions are unary calls, because the leader is older. */
   #olderUntil = -Infinity;
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#lineOf = sharedLines(clock, APPENDS);
+    this.#multiplexerOf = multiplexers(clock, APPENDS);
   }
 
   /**
@@ -93,16 +93,16 @@ export class SharedAppends {
    */
   async append<Result extends Written>(
     client: Client,
-    kind: AppendKind<Result>,
+    kind: AppendMethod<Result>,
     request: Uint8Array,
     attempt: AppendAttempt,
   ): Promise<Result> {
     const { requiresLeader, authorization, deadline, signal } = attempt;
-    const line = this.#lineOf(client);
+    const multiplexer = this.#multiplexerOf(client);
     const isTransaction = kind.tag === TRANSACTION.tag;
     const isTooNew = isTransaction && this.#clock.monotonicMillis() < this.#olderUntil;
-    if (isTooNew || !line.admits(request)) return this.#unary(client, kind, request, attempt);
-    const shared = line.call(requiresLeader, authorization);
+    if (isTooNew || !multiplexer.admits(request)) return this.#unary(client, kind, request, attempt);
+    const shared = multiplexer.call(requiresLeader, authorization);
     try {
       // The server answers each kind of request with its own kind of result.
       return (await shared.send(request, deadline, signal, kind.tag)) as Result;
@@ -111,11 +111,11 @@ export class SharedAppends {
       const failedAt = this.#clock.monotonicMillis();
       const isUnknown = code === Code.UNIMPLEMENTED;
       // Some proxies forward nothing until the call ends.
-      const isStuck = !shared.isAnswered && failedAt - line.silentSince >= SILENCE_MILLIS;
-      if (isUnknown || (isStuck && GIVEN_UP.has(code))) line.pause(UNARY_MILLIS);
+      const isStuck = !shared.isAnswered && failedAt - multiplexer.silentSince >= SILENCE_MILLIS;
+      if (isUnknown || (isStuck && GIVEN_UP.has(code))) multiplexer.pause(UNARY_MILLIS);
       // A server that has no place for another streaming call still has some for unary calls.
       const isRefused = !shared.isAnswered && code === Code.RESOURCE_EXHAUSTED;
-      if (isRefused) line.pause(REFUSED_MILLIS);
+      if (isRefused) multiplexer.pause(REFUSED_MILLIS);
       const isOlder = isTransaction && code === Code.INVALID_ARGUMENT && details === NO_TRANSACTIONS;
       if (isOlder) this.#olderUntil = failedAt + UNARY_MILLIS;
       if (isUnknown || isRefused || isOlder) return this.#unary(client, kind, request, attempt);
@@ -125,7 +125,7 @@ export class SharedAppends {
 
   async #unary<Result extends Written>(
     client: Client,
-    kind: AppendKind<Result>,
+    kind: AppendMethod<Result>,
     request: Uint8Array,
     attempt: AppendAttempt,
   ): Promise<Result> {

@@ -6,7 +6,7 @@ import type { AppendResult } from '../../domain/append.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import type { CallOptions } from '../client-options.ts';
 import type { NewEvent } from '../new-event.ts';
-import type { Held } from './state/held-state.ts';
+import type { HeldState } from './state/held-state.ts';
 import type { TurnKeys } from './turns.ts';
 
 /** The options for the next call of a command. Throws when its deadline has passed. */
@@ -21,8 +21,8 @@ export interface EventRef {
 }
 
 /** A state, and the last event that was folded into it. `last` is null if there is none. */
-export interface Folded<State> {
-  readonly held: Held<State>;
+export interface FoldedState<State> {
+  readonly held: HeldState<State>;
   readonly last: EventRef | null;
   /** The store that the events came from, or null if that is unknown. */
   readonly store: StoreIdentity | null;
@@ -36,14 +36,14 @@ export interface Boundary<State> {
   readonly isStream: boolean;
   readonly keys: TurnKeys;
   /** Returns a state that needs no call, and may be stale. Returns null if there is none. */
-  cached(): Folded<State> | null;
+  cached(): FoldedState<State> | null;
   /**
    * Returns a state that includes every event acknowledged before the call, or before the given
    * conflict.
    */
-  load(conflict?: Error): Promise<Folded<State>>;
+  load(conflict?: Error): Promise<FoldedState<State>>;
   /** Returns whether a load would fold this new event. */
   includes(event: NewEvent): boolean;
   /** Appends unless the state that was returned last is stale. `next` is the state afterwards. */
-  append(events: readonly (NewEvent & { readonly id: string })[], next: Held<State>): Promise<AppendResult>;
+  append(events: readonly (NewEvent & { readonly id: string })[], next: HeldState<State>): Promise<AppendResult>;
 }

@@ -11,12 +11,12 @@ import { afterDoubt } from '../connection/retries.ts';
 import { AppendConditionFailedError, GraveyarError, StoreChangedError, WrongExpectedVersionError } from '../errors.ts';
 import type { Expected } from '../new-event.ts';
 import type { DomainEvent } from '../typed/typed-event.ts';
-import type { Boundary, Folded, NextCall } from './boundary.ts';
+import type { Boundary, FoldedState, NextCall } from './boundary.ts';
 import type { CommandTrace } from './command-trace.ts';
-import type { Rules } from './decider.ts';
+import type { DeciderRunner } from './decider.ts';
 
 /** A state and its revision. */
-export interface Loaded<State> {
+export interface LoadedState<State> {
   readonly state: State;
   /**
    * The revision of the state's last event. It is null if the state has no events, or is the state
@@ -28,7 +28,9 @@ export interface Loaded<State> {
 /** The outcome of a command, with the state after it; for a duplicate, the current state. */
 export interface CommandResult<State, E extends DomainEvent> {
   readonly state: State;
-  /** As in {@link Loaded}. A handler always sets it; mocks written for release 0.2.0 do not. */
+  /**
+   * As in {@link LoadedState}. A handler always sets it; mocks written for release 0.2.0 do not.
+   */
   readonly revision?: number | null;
   /**
    * The command's events. For a duplicate, these are the events that were stored the first time, as
@@ -47,7 +49,7 @@ export interface CommandResult<State, E extends DomainEvent> {
 /** What one command needs. */
 export interface CommandExecution<State, Command, E extends DomainEvent> {
   readonly command: Command;
-  readonly rules: Rules<State, Command, E>;
+  readonly rules: DeciderRunner<State, Command, E>;
   readonly boundary: Boundary<State>;
   readonly trace: CommandTrace;
   /** Whether the caller gave the id. Otherwise only this call can have applied the command. */
@@ -56,7 +58,7 @@ export interface CommandExecution<State, Command, E extends DomainEvent> {
   /**
    * Rejects if a restore has lost the expected version. Null means that the caller names no store.
    */
-  readonly checkOrigin: ((folded: Folded<State>) => Promise<void>) | null;
+  readonly checkOrigin: ((folded: FoldedState<State>) => Promise<void>) | null;
   /** The metadata for all events of the command, or null if there is none. */
   readonly metadata: object | null;
   readonly attemptsMax: number;
@@ -97,17 +99,17 @@ export async function runCommand<State, Command, E extends DomainEvent>(
 
 /** Returns a folded state as its caller gets it. */
 export function loadedOf<State, E extends DomainEvent>(
-  rules: Rules<State, never, E>,
+  rules: DeciderRunner<State, never, E>,
   { isStream }: Boundary<State>,
-  { held, last }: Folded<State>,
-): Loaded<State> {
+  { held, last }: FoldedState<State>,
+): LoadedState<State> {
   return { state: rules.take(held), revision: isStream ? (last?.revision ?? null) : null };
 }
 
 /** Resolves with the result, with a conflict, or with null if it needs a current state. */
 async function attempt<State, Command, E extends DomainEvent>(
   execution: CommandExecution<State, Command, E>,
-  folded: Folded<State>,
+  folded: FoldedState<State>,
   isCurrent: boolean,
 ): Promise<CommandResult<State, E> | Error | null> {
   const { rules, boundary, trace } = execution;

@@ -15,18 +15,18 @@ import type { Expected } from '../new-event.ts';
 import { checkStore } from '../read/read-requests.ts';
 import type { DomainEvent } from '../typed/typed-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
-import type { Boundary, Folded, NextCall } from './boundary.ts';
+import type { Boundary, FoldedState, NextCall } from './boundary.ts';
 import { metadataOf } from './command-metadata.ts';
 import type { CommandMetadata } from './command-metadata.ts';
 import { loadedOf, runCommand } from './command-execution.ts';
-import type { CommandResult, CommandExecution, Loaded } from './command-execution.ts';
+import type { CommandResult, CommandExecution, LoadedState } from './command-execution.ts';
 import { CommandTrace } from './command-trace.ts';
-import type { Rules } from './decider.ts';
+import type { DeciderRunner } from './decider.ts';
 import { queryBoundary } from './query-boundary.ts';
 import type { QueryTarget } from './query-boundary.ts';
-import { Snapshots } from './snapshots.ts';
+import { CommandSnapshots } from './snapshots.ts';
 import type { SnapshotOptions } from './snapshots.ts';
-import { StateCache } from './state-cache.ts';
+import { CommandStateCache } from './state-cache.ts';
 import type { CacheOptions } from './state-cache.ts';
 import { StreamBoundary } from './stream-boundary.ts';
 import type { StreamParts } from './stream-boundary.ts';
@@ -68,16 +68,17 @@ export interface CommandOptions extends CallOptions, CommandMetadata {
 /** Made by `TypedClient.commandHandler`. Keep one for each decider. */
 export class CommandHandler<State, Command, E extends DomainEvent> {
   readonly #parts: ClientParts;
-  readonly #rules: Rules<State, Command, E>;
+  readonly #rules: DeciderRunner<State, Command, E>;
   readonly #shared: StreamParts<State, E>;
   readonly #attemptsMax: number;
   readonly #turns = new Turns();
 
-  constructor(parts: ClientParts, rules: Rules<State, Command, E>, options: CommandHandlerOptions) {
+  constructor(parts: ClientParts, rules: DeciderRunner<State, Command, E>, options: CommandHandlerOptions) {
     checkKeys(options, ['attemptsMax', 'cache', 'snapshots'], 'options');
     this.#attemptsMax = checkWhole(options.attemptsMax ?? 20, 'options.attemptsMax', 1);
-    const cache = options.cache === undefined ? null : new StateCache<State>(options.cache, parts);
-    const snapshots = options.snapshots === undefined ? null : new Snapshots<State>(options.snapshots, parts, rules);
+    const cache = options.cache === undefined ? null : new CommandStateCache<State>(options.cache, parts);
+    const snapshots =
+      options.snapshots === undefined ? null : new CommandSnapshots<State>(options.snapshots, parts, rules);
     this.#parts = parts;
     this.#rules = rules;
     this.#shared = { client: parts.client, rules, cache, snapshots, lastStore: null };
@@ -136,7 +137,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
   async loadWithRevision(
     target: string | QueryTarget,
     options: CallOptions = {},
-  ): Promise<Loaded<State> & Pick<Folded<State>, 'store'>> {
+  ): Promise<LoadedState<State> & Pick<FoldedState<State>, 'store'>> {
     const boundary = this.#boundaryOf(target, this.#begin(options, 'the load'));
     boundary.cached();
     const folded = await boundary.load();

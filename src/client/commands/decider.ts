@@ -11,8 +11,8 @@ import type { DomainEvent, NewTypedEvent } from '../typed/typed-event.ts';
 import { UnreadableEventError } from '../typed/unreadable-event.ts';
 import { merged } from './command-metadata.ts';
 import type { Constants } from './state/constants.ts';
-import type { Held } from './state/held-state.ts';
-import { InitialState } from './state/initial-state.ts';
+import type { HeldState } from './state/held-state.ts';
+import { DeciderInitialState } from './state/initial-state.ts';
 
 /** An event that a decider returns. It gets its id from the command. */
 export type DecidedEvent<E extends DomainEvent> = NewTypedEvent<E> & { readonly id?: never };
@@ -44,11 +44,11 @@ export interface Decider<State, Command, E extends DomainEvent, Input extends Do
 }
 
 /** A decider with the codec of its events. */
-export class Rules<State, Command, E extends DomainEvent> {
+export class DeciderRunner<State, Command, E extends DomainEvent> {
   readonly #codec: EventCodec<E>;
   readonly #decider: Decider<State, Command, E, DomainEvent>;
   readonly #warn: ((message: string) => void) | undefined;
-  #knownInitial: InitialState<State> | null = null;
+  #knownInitial: DeciderInitialState<State> | null = null;
 
   /** Throws InvalidArgumentError. */
   constructor(
@@ -64,8 +64,8 @@ export class Rules<State, Command, E extends DomainEvent> {
     this.#warn = warn;
   }
 
-  get #initial(): InitialState<State> {
-    return (this.#knownInitial ??= new InitialState(() => this.#decider.initialState(), this.#warn));
+  get #initial(): DeciderInitialState<State> {
+    return (this.#knownInitial ??= new DeciderInitialState(() => this.#decider.initialState(), this.#warn));
   }
 
   /** The objects that the decider puts into several states. */
@@ -74,12 +74,12 @@ export class Rules<State, Command, E extends DomainEvent> {
   }
 
   /** Returns the state without events. */
-  initial(): Held<State> {
+  initial(): HeldState<State> {
     return this.#initial.held();
   }
 
   /** Returns the state for the caller to keep and change. */
-  take(held: Held<State>): State {
+  take(held: HeldState<State>): State {
     return this.#initial.take(held);
   }
 
@@ -93,7 +93,7 @@ export class Rules<State, Command, E extends DomainEvent> {
   }
 
   /** Returns the state after stored events. */
-  afterStored(held: Held<State>, events: readonly RecordedEvent[]): Held<State> {
+  afterStored(held: HeldState<State>, events: readonly RecordedEvent[]): HeldState<State> {
     return this.#after(held, events, (before, recorded) => {
       if (!recorded.erased) return this.#decider.evolve(before, this.contentOf(recorded));
       if (this.#decider.evolveErased !== undefined) return this.#decider.evolveErased(before, recorded.type);
@@ -102,12 +102,12 @@ export class Rules<State, Command, E extends DomainEvent> {
   }
 
   /** Returns the state that a load will give after these events are stored. */
-  afterNew(held: Held<State>, events: readonly NewEvent[]): Held<State> {
+  afterNew(held: HeldState<State>, events: readonly NewEvent[]): HeldState<State> {
     return this.#after(held, events, (before, event) => this.#decider.evolve(before, this.#codec.readBack(event)));
   }
 
   /** Passes what the decider returns to `use`, before its changes to the state are discarded. */
-  withDecision<T>(command: Command, held: Held<State>, use: (decided: unknown) => T): T {
+  withDecision<T>(command: Command, held: HeldState<State>, use: (decided: unknown) => T): T {
     return held.lend((state) => this.#initial.guard(() => use(this.#decider.decide(command, state))));
   }
 
@@ -115,7 +115,11 @@ export class Rules<State, Command, E extends DomainEvent> {
    * Returns the events of a command, as decided and as encoded, each with `metadata` unless that is
    * null. They share no object with the state. Throws what the decider throws.
    */
-  decide(command: Command, held: Held<State>, metadata: object | null): { events: DomainEvent[]; encoded: NewEvent[] } {
+  decide(
+    command: Command,
+    held: HeldState<State>,
+    metadata: object | null,
+  ): { events: DomainEvent[]; encoded: NewEvent[] } {
     return this.withDecision(command, held, (decided) => {
       if (isPromise(decided)) {
         decided.catch(() => undefined);
@@ -137,10 +141,10 @@ export class Rules<State, Command, E extends DomainEvent> {
   }
 
   #after<Event>(
-    held: Held<State>,
+    held: HeldState<State>,
     events: readonly Event[],
     evolve: (state: State, event: Event) => State,
-  ): Held<State> {
+  ): HeldState<State> {
     return events.length === 0 ? held : held.after((state) => this.#initial.fold(state, events, evolve));
   }
 }

@@ -12,8 +12,8 @@ import { queryMessage } from '../read/request-fields.ts';
 import type { QueryInput } from '../read/request-fields.ts';
 import type { DomainEvent } from '../typed/typed-event.ts';
 import type { UntypedClient } from '../typed/untyped-client.ts';
-import type { Boundary, Folded, NextCall } from './boundary.ts';
-import type { Rules } from './decider.ts';
+import type { Boundary, FoldedState, NextCall } from './boundary.ts';
+import type { DeciderRunner } from './decider.ts';
 import type { TurnKeys } from './turns.ts';
 
 /** Decides on the events of all streams that match `query`, and appends to `streamId`. */
@@ -25,15 +25,15 @@ export interface QueryTarget {
 /** Throws InvalidArgumentError. */
 export function queryBoundary<State, E extends DomainEvent>(
   client: UntypedClient,
-  rules: Rules<State, never, E>,
+  rules: DeciderRunner<State, never, E>,
   target: QueryTarget,
   nextCall: NextCall,
 ): Boundary<State> {
   checkKeys(target, ['streamId', 'query'], 'target');
   const streamId = checkText(target.streamId, 'target.streamId');
   const query = queryMessage(target.query, 'target.query');
-  let folded: Folded<State> | null = null;
-  const load = async (): Promise<Folded<State>> => {
+  let folded: FoldedState<State> | null = null;
+  const load = async (): Promise<FoldedState<State>> => {
     const read = client.readAll({ ...nextCall(), filter: { kind: 'query', query } });
     folded = { held: rules.initial(), last: null, store: null };
     try {

@@ -16,7 +16,7 @@ import type { Expected } from '../new-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
 import type { EventRef, NextCall } from './boundary.ts';
 import type { Constants, Places } from './state/constants.ts';
-import type { Held } from './state/held-state.ts';
+import type { HeldState } from './state/held-state.ts';
 import { stateFromJson, stateToJson } from './state/state-json.ts';
 import type { StateJson } from './state/state-json.ts';
 import { firstOf, refOf } from './stream-events.ts';
@@ -32,35 +32,35 @@ export interface SnapshotOptions {
 }
 
 /** A state, with the first and the last event in it. */
-export interface Snapshot<State> {
-  readonly held: Held<State>;
+export interface CommandSnapshot<State> {
+  readonly held: HeldState<State>;
   readonly first: EventRef;
   readonly last: EventRef;
 }
 
 /** A snapshot that was read. */
-interface Found<State> extends Snapshot<State> {
+interface Found<State> extends CommandSnapshot<State> {
   /** Returns an equal state that shares only constants with `held`. */
-  readonly parseAgain: () => Held<State>;
+  readonly parseAgain: () => HeldState<State>;
 }
 
 /** A snapshot to be stored. */
-interface Next<State> extends Snapshot<State> {
+interface Next<State> extends CommandSnapshot<State> {
   /**
    * Returns an equal state that shares only constants with `held`. Returns null if events were
    * removed or erased since.
    */
-  readonly foldAgain: () => Promise<Held<State> | null>;
+  readonly foldAgain: () => Promise<HeldState<State> | null>;
 }
 
-interface Stored<State> extends StateJson<State>, Omit<Snapshot<State>, 'held'> {
+interface Stored<State> extends StateJson<State>, Omit<CommandSnapshot<State>, 'held'> {
   readonly version: number;
   /** Snapshots of 0.2.0 lack this field. */
   readonly constants?: Places;
 }
 
 /** The snapshots of one command handler. */
-export class Snapshots<State> {
+export class CommandSnapshots<State> {
   readonly every: number;
   readonly #parts: ClientParts;
   readonly #rules: { readonly constants: Constants };
@@ -96,7 +96,7 @@ export class Snapshots<State> {
       if (stored?.version !== this.#version) return { snapshot: null, expected };
       const held = this.#stateOf(stored);
       if (held === null) return { snapshot: null, expected };
-      const parseAgain = (): Held<State> =>
+      const parseAgain = (): HeldState<State> =>
         defined(this.#stateOf(event?.json() as Stored<State>), 'unchanged constants');
       return {
         snapshot: { held, parseAgain, first: refOf(stored.first), last: refOf(stored.last) },
@@ -162,7 +162,7 @@ export class Snapshots<State> {
     }
   }
 
-  #stateOf(stored: Stored<State>): Held<State> | null {
+  #stateOf(stored: Stored<State>): HeldState<State> | null {
     return this.#rules.constants.putBack(stateFromJson(stored), stored.constants ?? {});
   }
 

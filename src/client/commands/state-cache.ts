@@ -8,7 +8,7 @@
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { checkKeys, checkWhole } from '../arguments.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
-import type { Folded } from './boundary.ts';
+import type { FoldedState } from './boundary.ts';
 import type { Removals } from './removals.ts';
 
 /** Keeps folded states in memory. A command on a cached stream takes one round trip. */
@@ -20,7 +20,7 @@ export interface CacheOptions {
 }
 
 /** When a load began. */
-export interface Origin {
+export interface CacheOrigin {
   /** On the monotonic clock. */
   readonly expires: number;
   /**
@@ -33,13 +33,13 @@ export interface Origin {
 }
 
 interface Entry<State> {
-  readonly folded: Folded<State>;
-  readonly origin: Origin;
+  readonly folded: FoldedState<State>;
+  readonly origin: CacheOrigin;
   readonly cancel: CancelTimer;
 }
 
 /** The cache of one command handler. */
-export class StateCache<State> {
+export class CommandStateCache<State> {
   readonly #clock: Clock;
   readonly #streamsMax: number;
   readonly #ageMillisMax: number;
@@ -59,7 +59,7 @@ export class StateCache<State> {
   }
 
   /** Drops a state before its stream is loaded anew. Pass the result to {@link set}. */
-  begin(streamId: string): Origin {
+  begin(streamId: string): CacheOrigin {
     this.#drop(streamId);
     return {
       expires: this.#clock.monotonicMillis() + this.#ageMillisMax,
@@ -74,11 +74,11 @@ export class StateCache<State> {
   }
 
   /** Timers only free the memory: after a pause of the process, a command may come before them. */
-  isExpired({ expires, expiresAtMicros, isOutdated }: Origin): boolean {
+  isExpired({ expires, expiresAtMicros, isOutdated }: CacheOrigin): boolean {
     return isOutdated() || this.#clock.monotonicMillis() >= expires || this.#clock.nowMicros() >= expiresAtMicros;
   }
 
-  set(streamId: string, folded: Folded<State>, origin: Origin): void {
+  set(streamId: string, folded: FoldedState<State>, origin: CacheOrigin): void {
     this.#drop(streamId);
     if (!folded.held.isReusable) {
       this.#warn?.(

@@ -12,20 +12,20 @@ import { StoreChangedError, WrongExpectedVersionError } from '../errors.ts';
 import type { Expected, NewEvent } from '../new-event.ts';
 import type { DomainEvent } from '../typed/typed-event.ts';
 import type { UntypedClient } from '../typed/untyped-client.ts';
-import type { Boundary, Folded, EventRef, NextCall } from './boundary.ts';
-import type { Rules } from './decider.ts';
-import type { Held } from './state/held-state.ts';
-import type { Snapshots } from './snapshots.ts';
-import type { Origin, StateCache } from './state-cache.ts';
+import type { Boundary, FoldedState, EventRef, NextCall } from './boundary.ts';
+import type { DeciderRunner } from './decider.ts';
+import type { HeldState } from './state/held-state.ts';
+import type { CommandSnapshots } from './snapshots.ts';
+import type { CacheOrigin, CommandStateCache } from './state-cache.ts';
 import { batchesOf, firstOf, matchesRef, refOf } from './stream-events.ts';
 import type { TurnKeys } from './turns.ts';
 
 /** What the commands of one handler share. */
 export interface StreamParts<State, E extends DomainEvent> {
   readonly client: UntypedClient;
-  readonly rules: Rules<State, never, E>;
-  readonly cache: StateCache<State> | null;
-  readonly snapshots: Snapshots<State> | null;
+  readonly rules: DeciderRunner<State, never, E>;
+  readonly cache: CommandStateCache<State> | null;
+  readonly snapshots: CommandSnapshots<State> | null;
   /**
    * The store that answered last, for streams without events, whose reads name none. If it is
    * outdated, the store refuses it once, and the stream is loaded again.
@@ -34,7 +34,7 @@ export interface StreamParts<State, E extends DomainEvent> {
 }
 
 /** The result of a read, with the first event that it added. */
-interface Read<State> extends Folded<State> {
+interface Read<State> extends FoldedState<State> {
   readonly first: EventRef | null;
   /** How many of the added events are erased. */
   readonly erased: number;
@@ -47,8 +47,8 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
   readonly keys: TurnKeys;
   readonly #parts: StreamParts<State, E>;
   readonly #nextCall: NextCall;
-  #folded: Folded<State> | null = null;
-  #origin: Origin | undefined;
+  #folded: FoldedState<State> | null = null;
+  #origin: CacheOrigin | undefined;
   /**
    * The revision that the last conflict reported. No read tells the revision of a stream whose
    * events have all expired.
@@ -62,7 +62,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     this.#nextCall = nextCall;
   }
 
-  cached(): Folded<State> | null {
+  cached(): FoldedState<State> | null {
     const entry = this.#parts.cache?.get(this.streamId);
     this.#origin = entry?.origin;
     this.#folded = entry?.folded ?? null;
@@ -70,7 +70,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     return this.#folded?.store === null ? null : this.#folded;
   }
 
-  async load(conflict?: Error): Promise<Folded<State>> {
+  async load(conflict?: Error): Promise<FoldedState<State>> {
     const wrong = conflict instanceof WrongExpectedVersionError ? conflict : null;
     return this.#keep((await this.#continued(wrong)) ?? (await this.#loadAnew()));
   }
@@ -79,7 +79,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     return true;
   }
 
-  async append(events: readonly (NewEvent & { readonly id: string })[], next: Held<State>): Promise<AppendResult> {
+  async append(events: readonly (NewEvent & { readonly id: string })[], next: HeldState<State>): Promise<AppendResult> {
     const expectedVersion: Expected = this.#folded?.last?.revision ?? this.#actualRevision ?? 'no-stream';
     const store = this.#folded?.store ?? null;
     // With `missedEvents`, a deleted stream does not match its last revision.
@@ -102,14 +102,14 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     this.#actualRevision = null;
   }
 
-  #keep(folded: Folded<State>): Folded<State> {
+  #keep(folded: FoldedState<State>): FoldedState<State> {
     this.#folded = folded;
     if (this.#origin !== undefined) this.#parts.cache?.set(this.streamId, this.#folded, this.#origin);
     return this.#folded;
   }
 
   /** Returns the known state with the events after it. Returns null if it cannot be continued. */
-  async #continued(conflict: WrongExpectedVersionError | null): Promise<Folded<State> | null> {
+  async #continued(conflict: WrongExpectedVersionError | null): Promise<FoldedState<State> | null> {
     const { held, last = null, store = null } = this.#folded ?? {};
     if (held?.isReusable !== true || last === null) return null;
     if (this.#origin !== undefined && this.#parts.cache?.isExpired(this.#origin) === true) return null;
@@ -137,7 +137,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     const { held, first, last, erased } = read;
     const count = last.revision - first.revision + 1;
     if (count < snapshots.every) return read;
-    const foldAgain = async (): Promise<Held<State> | null> => {
+    const foldAgain = async (): Promise<HeldState<State> | null> => {
       const again = await (base === null
         ? this.#read(rules.initial(), null, { limit: count })
         : this.#read(base.parseAgain(), base.last, { limit: count + 1 }));
@@ -157,7 +157,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
    * during the read.
    */
   async #read(
-    start: Held<State>,
+    start: HeldState<State>,
     after: EventRef | null,
     bounds: { limit?: number } = {},
   ): Promise<Read<State> | null> {

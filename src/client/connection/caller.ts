@@ -9,13 +9,13 @@ import type { Client, ClientDuplexStream } from '@grpc/grpc-js';
 import { withAnySignal } from '../../lib/flow/deadline.ts';
 import { ClusterService, ListMembersResponse } from '../../wire/gen/graveyar/v1/cluster.ts';
 import type { CallOptions, ClientSettings } from '../client-options.ts';
-import type { Endpoints, Purpose } from './endpoints.ts';
+import type { Endpoints, CallPurpose } from './endpoints.ts';
 import { checkOptions } from '../arguments.ts';
 import { callMetadata } from './call-metadata.ts';
 import { connectFailure, deadlinePassed } from './connect-failure.ts';
 import { ClusterCheck } from './members/cluster-check.ts';
-import { Discovery } from './members/discovery.ts';
-import type { Listing } from './members/discovery.ts';
+import { MemberDiscovery } from './members/discovery.ts';
+import type { DiscoveryOutcome } from './members/discovery.ts';
 import { errorFromCall } from '../error-from-status.ts';
 import {
   DeadlineExceededError,
@@ -25,17 +25,17 @@ import {
   UnavailableError,
 } from '../errors.ts';
 import { waitFor } from './pause.ts';
-import { afterDoubt, isRedirect, Retries } from './retries.ts';
+import { afterDoubt, isRedirect, CallRetries } from './retries.ts';
 import { deadlineForGrpc } from '../../wire/call-deadline.ts';
 import { NotConnected } from '../../wire/connection.ts';
 import type { Connection } from '../../wire/connection.ts';
 import { asBuffer } from '../../wire/request-reader.ts';
 import { callOnce, identity } from '../../wire/unary-call.ts';
 import { SharedAppends } from '../append/shared-appends.ts';
-import type { AppendKind, Written } from '../append/shared-appends.ts';
+import type { AppendMethod, Written } from '../append/shared-appends.ts';
 import { SharedLoads } from '../read/shared-loads.ts';
 import type { LoadAttempt } from '../read/shared-loads.ts';
-import type { Loaded } from '../../wire/lists/loads.ts';
+import type { LoadedResponse } from '../../wire/lists/loads.ts';
 
 /** Timeout of the call that lists the members. */
 const LEARN_MILLIS = 5_000;
@@ -50,11 +50,11 @@ const CHECK_MILLIS = 2_000;
  * takes once the name is resolved; resolving has no time limit. The attempt continues for later
  * calls.
  */
-const PATIENCE_MILLIS = 5_000;
+const CONNECT_WAIT_MILLIS = 5_000;
 const nothing = (): void => undefined;
 
 /** A unary method of a generated service, such as `AccessService.removeUser`. */
-export interface UnaryMethod<Request, Response> {
+export interface UnaryMethodDefinition<Request, Response> {
   readonly path: string;
   readonly requestSerialize: (request: Request) => Uint8Array;
   readonly responseDeserialize: (answer: Buffer) => Response;
@@ -73,7 +73,7 @@ export interface OpenedCall {
 export class Caller {
   readonly settings: ClientSettings;
   readonly #endpoints: Endpoints;
-  readonly #discovery: Discovery | null;
+  readonly #discovery: MemberDiscovery | null;
   readonly #check: ClusterCheck;
   readonly #appends: SharedAppends;
   readonly #loads: SharedLoads;
@@ -81,7 +81,7 @@ export class Caller {
   constructor(endpoints: Endpoints, settings: ClientSettings) {
     this.#endpoints = endpoints;
     this.settings = settings;
-    this.#discovery = endpoints.discovers ? new Discovery(settings.clock, (member) => this.#learn(member)) : null;
+    this.#discovery = endpoints.discovers ? new MemberDiscovery(settings.clock, (member) => this.#learn(member)) : null;
     this.#check = new ClusterCheck(endpoints);
     this.#appends = new SharedAppends(settings.clock);
     this.#loads = new SharedLoads(settings.clock);
@@ -92,10 +92,10 @@ export class Caller {
    * reason. Pass a function for a request that reads `options`: it runs once, after their check.
    */
   call<Request extends object, Response>(
-    method: UnaryMethod<Request, Response>,
+    method: UnaryMethodDefinition<Request, Response>,
     message: NoInfer<Request | (() => Request)>,
     options: CallOptions,
-    purpose: Purpose = 'read',
+    purpose: CallPurpose = 'read',
   ): Promise<Response> {
     const encode = (): Uint8Array => method.requestSerialize(typeof message === 'function' ? message() : message);
     return this.#repeat(encode, options, purpose, async (client, request, deadline, authorization) => {
@@ -107,7 +107,7 @@ export class Caller {
 
   /** Like {@link call}, but concurrent appends and transactions share a call. */
   append<Result extends Written>(
-    kind: AppendKind<Result>,
+    kind: AppendMethod<Result>,
     encode: () => Uint8Array,
     options: CallOptions,
   ): Promise<Result> {
@@ -121,14 +121,14 @@ export class Caller {
   async #repeat<T>(
     encode: () => Uint8Array,
     options: CallOptions,
-    purpose: Purpose,
+    purpose: CallPurpose,
     attempt: (client: Client, request: Uint8Array, deadline: number, authorization: string | null) => Promise<T>,
   ): Promise<T> {
     checkOptions(options, 'options');
     const { signal, deadlineMillis = this.settings.deadlineMillis } = options;
     const request = encode();
     const deadline = this.#now() + deadlineMillis;
-    let retries: Retries | null = null;
+    let retries: CallRetries | null = null;
     let route = purpose;
     for (;;) {
       signal?.throwIfAborted();
@@ -146,14 +146,14 @@ export class Caller {
         const failure = this.#failed(connection, error);
         // A follower cannot forward the calls of a user whom only a certificate identifies.
         route = isRedirect(failure) ? 'append' : purpose;
-        retries ??= new Retries(this.settings, deadline);
+        retries ??= new CallRetries(this.settings, deadline);
         if (purpose === 'append' && connectFailure(error) === null) retries.reached(failure);
         await retries.after(failure, this.mayTryAgain(failure), signal);
       }
     }
   }
 
-  #next(purpose: Purpose, retries: Retries | null): Connection {
+  #next(purpose: CallPurpose, retries: CallRetries | null): Connection {
     try {
       return this.#endpoints.next(purpose);
     } catch (error) {
@@ -171,7 +171,7 @@ export class Caller {
    * the caller must use {@link stream}, which also connects. Both methods reject with the same
    * errors.
    */
-  async load(connection: Connection, attempt: LoadAttempt): Promise<Loaded> {
+  async load(connection: Connection, attempt: LoadAttempt): Promise<LoadedResponse> {
     const { signal } = attempt;
     const client = this.#check.ready(connection, 'read');
     if (client === null || !this.#loads.isShared(client, attempt)) return null;
@@ -272,7 +272,7 @@ export class Caller {
    * Asks a member for the list of members. Never rejects: without an answer, the client keeps the
    * addresses it has.
    */
-  async #learn(connection: Connection, millis = LEARN_MILLIS): Promise<Listing> {
+  async #learn(connection: Connection, millis = LEARN_MILLIS): Promise<DiscoveryOutcome> {
     const client = connection.ready;
     if (client === null) return 'impossible';
     const { path } = ClusterService.listMembers;
@@ -321,12 +321,12 @@ export class Caller {
    */
   #connected(connection: Connection, deadline: number, signal: AbortSignal | undefined): Promise<Client> {
     const left = deadline - this.#now();
-    const isLast = left <= PATIENCE_MILLIS || this.#endpoints.isOnly(connection);
+    const isLast = left <= CONNECT_WAIT_MILLIS || this.#endpoints.isOnly(connection);
     const late = (): Error => {
       const cause = new NotConnected(connection.pendingReason);
       return isLast ? new DeadlineExceededError('no connection within the deadline', false, { cause }) : cause;
     };
-    const millis = isLast ? left : PATIENCE_MILLIS;
+    const millis = isLast ? left : CONNECT_WAIT_MILLIS;
     return waitFor(() => this.#open(connection), this.settings.clock, millis, signal, late);
   }
 

@@ -61,7 +61,7 @@ const CHANNEL_OPTIONS: ChannelOptions = {
 };
 
 /** What a call needs: the leader for an append, any member for a read. */
-export type Purpose = 'append' | 'read';
+export type CallPurpose = 'append' | 'read';
 
 /** Options of all connections of a client. */
 export interface EndpointOptions {
@@ -118,7 +118,7 @@ export class Endpoints {
   }
 
   /** The connection for the next call. Throws CLOSED after {@link close}. */
-  next(purpose: Purpose, chosen?: Connection): Connection {
+  next(purpose: CallPurpose, chosen?: Connection): Connection {
     if (this.closed.aborted) throw closedError();
     // A read that was handed back keeps its member, or members would not take turns evenly.
     const connection = this.#connection(chosen?.address ?? (purpose === 'append' ? this.#current : this.#reader()));

@@ -32,7 +32,7 @@ export function requestedPause(error: unknown): number {
 }
 
 /** The failed attempts of one call. */
-export class Retries {
+export class CallRetries {
   readonly #settings: ClientSettings;
   readonly #deadline: number;
   readonly #backoff: Backoff;

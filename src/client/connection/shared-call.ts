@@ -72,7 +72,7 @@ export interface SharedMethod<Result> {
    * This is set for requests that can simply be made again in calls of their own. They resolve with
    * `result` when this call ends, and it ends when the server was silent for `silenceMillis`.
    */
-  readonly handsBack?: { readonly result: Result; readonly silenceMillis: number };
+  readonly fallback?: { readonly result: Result; readonly silenceMillis: number };
 }
 
 export class SharedCall<Result> {
@@ -164,7 +164,7 @@ export class SharedCall<Result> {
   }
 
   get #silenceMillisMax(): number {
-    return this.#method.handsBack?.silenceMillis ?? Infinity;
+    return this.#method.fallback?.silenceMillis ?? Infinity;
   }
 
   #received(message: Buffer): void {
@@ -230,7 +230,7 @@ export class SharedCall<Result> {
   /** Settles all remaining requests after the call has ended. */
   #ended(error: Error): void {
     this.#open = false;
-    for (const request of this.#requests.all()) this.#abandon(request, this.#method.handsBack ?? error);
+    for (const request of this.#requests.all()) this.#abandon(request, this.#method.fallback ?? error);
     this.#finish();
   }
 

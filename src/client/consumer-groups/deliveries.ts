@@ -6,7 +6,7 @@ import { CREDITS_MAX } from '../../domain/consumer-group.ts';
 import { ConsumerGroupsService } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { checkFunction, checkOptions, checkText, checkWhole } from '../arguments.ts';
 import type { Caller } from '../connection/caller.ts';
-import { isRedirect, Retries } from '../connection/retries.ts';
+import { isRedirect, CallRetries } from '../connection/retries.ts';
 import { ConsumerCall } from './consumer-call.ts';
 import type { Delivery } from './delivery.ts';
 
@@ -70,7 +70,7 @@ export class Deliveries implements AsyncIterable<Delivery> {
 
   /** The next delivery; null after {@link stop}. Call it again only when it has settled. */
   async next(): Promise<Delivery | null> {
-    const retries = new Retries(this.#caller.settings, Infinity);
+    const retries = new CallRetries(this.#caller.settings, Infinity);
     const { signal } = this.#stopped;
     while (!signal.aborted) {
       try {

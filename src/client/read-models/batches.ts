@@ -17,8 +17,8 @@ import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
 import { skipsOf, storeText } from './checkpoint.ts';
 import { LOST, Outage } from './claim.ts';
-import type { Claim } from './claim.ts';
-import type { Definition } from './definition.ts';
+import type { ReadModelClaim } from './claim.ts';
+import type { ReadModelDefinition } from './definition.ts';
 
 /** A batch takes no further event after this time, so that stops and upgrades need not wait. */
 const BATCH_MILLIS_MAX = 1_000;
@@ -38,8 +38,8 @@ interface Attempt {
 
 export class Batches {
   readonly #parts: ClientParts;
-  readonly #definition: Definition;
-  readonly #claim: Claim;
+  readonly #definition: ReadModelDefinition;
+  readonly #claim: ReadModelClaim;
   /**
    * Events at which the handler has failed, by {@link keyOf}. They are kept until they are
    * committed, or, if each failure makes the read model begin anew, for as long as it runs.
@@ -47,7 +47,7 @@ export class Batches {
   readonly #suspects = new Map<string, { readonly error: unknown; readonly isBad: boolean }>();
   #cannotRollBack = false;
 
-  constructor(parts: ClientParts, definition: Definition, claim: Claim) {
+  constructor(parts: ClientParts, definition: ReadModelDefinition, claim: ReadModelClaim) {
     this.#parts = parts;
     this.#definition = definition;
     this.#claim = claim;
@@ -59,7 +59,10 @@ export class Batches {
     if (!this.#cannotRollBack) this.#suspects.clear();
   }
 
-  /** Rejects with PROJECTION_FAILED, and as `Claim.commit` does. `store` is for the checkpoint. */
+  /**
+   * Rejects with PROJECTION_FAILED, and as `ReadModelClaim.commit` does. `store` is for the
+   * checkpoint.
+   */
   async apply(events: readonly RecordedEvent[], store: StoreIdentity | null, signal: AbortSignal): Promise<void> {
     const { batchSize, skip, database } = this.#definition;
     let size = batchSize;

@@ -13,7 +13,7 @@ import { randomUUID } from 'node:crypto';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { GraveyarError } from '../errors.ts';
 import type { Checkpoint } from './database.ts';
-import type { Definition, Fingerprint } from './definition.ts';
+import type { ReadModelDefinition, DefinitionFingerprint } from './definition.ts';
 
 /** The events that a read model has skipped since it was built, and since its last good event. */
 export interface Skips {
@@ -21,7 +21,7 @@ export interface Skips {
   readonly inARow: number;
 }
 
-type StoreText = StoreIdentity & { readonly by?: Fingerprint; readonly skips?: Skips };
+type StoreText = StoreIdentity & { readonly by?: DefinitionFingerprint; readonly skips?: Skips };
 
 /** Returns the checkpoint of an empty read model, with no active instance. */
 export function beginning(version: number): Checkpoint {
@@ -44,7 +44,11 @@ export function versionOf(saved: Checkpoint | null): number {
 }
 
 /** Returns the field `store` for positions that this instance has reached in this store. */
-export function storeText(store: StoreIdentity | null, { fingerprint }: Definition, skips: Skips): string | null {
+export function storeText(
+  store: StoreIdentity | null,
+  { fingerprint }: ReadModelDefinition,
+  skips: Skips,
+): string | null {
   return store && JSON.stringify({ ...store, by: fingerprint, ...(skips.total > 0 && { skips }) } satisfies StoreText);
 }
 
@@ -65,7 +69,10 @@ export function storeOf({ store }: Checkpoint): StoreIdentity | null {
  * PROJECTION_CONFLICT for another filter. Returns a warning for other code, which may be only
  * another build, and for definitions without a version, which release 0.2.0 did not refuse.
  */
-export function checkFingerprint(saved: Checkpoint | null, { title, version, fingerprint }: Definition): string | null {
+export function checkFingerprint(
+  saved: Checkpoint | null,
+  { title, version, fingerprint }: ReadModelDefinition,
+): string | null {
   const store = saved?.store ?? null;
   if (store === null || versionOf(saved) !== version) return null;
   const { by = fingerprint } = JSON.parse(store) as StoreText;
@@ -81,7 +88,7 @@ export function checkFingerprint(saved: Checkpoint | null, { title, version, fin
 /**
  * Returns a message if the read model has a higher version than the definition, and null otherwise.
  */
-export function outdated(saved: Checkpoint | null, { title, version }: Definition): string | null {
+export function outdated(saved: Checkpoint | null, { title, version }: ReadModelDefinition): string | null {
   if (versionOf(saved) <= version) return null;
   return `${title} has ${version === 0 ? 'no version' : `version ${version}`}, but its database has version ${versionOf(saved)}`;
 }

@@ -11,13 +11,13 @@ import type { ClientParts } from '../typed/untyped-client.ts';
 import { beginning, checkFingerprint, freeClaim, newClaim, outdated, versionOf } from './checkpoint.ts';
 import { describeOutage, isTransient, oneAtATime } from './database.ts';
 import type { Checkpoint, TakeOver } from './database.ts';
-import type { Definition } from './definition.ts';
+import type { ReadModelDefinition } from './definition.ts';
 
 /**
  * This many times within `takeOverMillis`, the active instance renews its claim, and the other
  * instances check it.
  */
-const BEATS = 5;
+const RENEWALS_PER_PERIOD = 5;
 const RELEASE_MILLIS_MAX = 5_000;
 
 /** The reason why an instance goes back to standing by. */
@@ -32,14 +32,14 @@ export interface ReadModelParts extends ClientParts {
   readonly warnOnce: (message: string) => void;
 }
 
-export class Claim {
+export class ReadModelClaim {
   readonly #parts: ReadModelParts;
-  readonly #definition: Definition;
+  readonly #definition: ReadModelDefinition;
   readonly #inTurn = oneAtATime();
   /** What this instance has saved last; null while it is not active. */
   #own: Checkpoint | null = null;
 
-  constructor(parts: ReadModelParts, definition: Definition) {
+  constructor(parts: ReadModelParts, definition: ReadModelDefinition) {
     this.#parts = parts;
     this.#definition = definition;
   }
@@ -48,13 +48,13 @@ export class Claim {
   async take(signal: AbortSignal): Promise<Checkpoint> {
     const { version, reset, takeOverMillis } = this.#definition;
     const { clock } = this.#parts;
-    const beatMillis = takeOverMillis / BEATS;
+    const renewalMillis = takeOverMillis / RENEWALS_PER_PERIOD;
     // A claim may be one renewal interval old when it is first seen.
-    const silentMillis = takeOverMillis - beatMillis;
+    const silentMillis = takeOverMillis - renewalMillis;
     let seen: { claim: string | null; since: number } | undefined;
-    for (let looks = 0; ; looks += 1) {
-      if (looks > 0) await pause(clock, beatMillis, signal);
-      const found = await this.#look(signal);
+    for (let polls = 0; ; polls += 1) {
+      if (polls > 0) await pause(clock, renewalMillis, signal);
+      const found = await this.#readCheckpoint(signal);
       const claim = found?.claim ?? null;
       if (claim !== this.#own?.claim) this.#own = null;
       if (versionOf(found) > version) continue;
@@ -79,7 +79,7 @@ export class Claim {
   async keep(signal: AbortSignal): Promise<never> {
     for (;;) {
       const before = this.#own;
-      await pause(this.#parts.clock, this.#definition.takeOverMillis / BEATS, signal);
+      await pause(this.#parts.clock, this.#definition.takeOverMillis / RENEWALS_PER_PERIOD, signal);
       if (this.#own === before) await this.commit(() => ({}), signal);
     }
   }
@@ -114,7 +114,7 @@ export class Claim {
   }
 
   /** Reads the checkpoint, and reports if another definition or version has written it. */
-  async #look(signal: AbortSignal): Promise<Checkpoint | null> {
+  async #readCheckpoint(signal: AbortSignal): Promise<Checkpoint | null> {
     const { name, title, database } = this.#definition;
     const found = await unlessAborted(signal, () => database.checkpoint(name)).catch((error: unknown) => {
       signal.throwIfAborted();

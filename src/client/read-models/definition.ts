@@ -71,19 +71,19 @@ export interface ReadModelOptions<E extends DomainEvent, Tx> {
 }
 
 /** Hashes that tell read models with the same name apart. */
-export interface Fingerprint {
+export interface DefinitionFingerprint {
   readonly filter: string;
   readonly code: string;
 }
 
 /** A read model whose options are checked and complete. */
-export interface Definition {
+export interface ReadModelDefinition {
   readonly name: string;
   /** The name of the read model in messages. */
   readonly title: string;
   /** The version is 0 if the read model declares none. */
   readonly version: number;
-  readonly fingerprint: Fingerprint;
+  readonly fingerprint: DefinitionFingerprint;
   /** What the read model reads from the store. */
   readonly source: { readonly filter?: FilterInput; readonly includeRemovals: boolean };
   readonly database: ReadModelDatabase<unknown>;
@@ -117,7 +117,7 @@ const KEYS = [
 export function defineReadModel<E extends DomainEvent, Tx>(
   options: ReadModelOptions<E, Tx>,
   decode: (event: RecordedEvent) => TypedEvent<E>,
-): Definition {
+): ReadModelDefinition {
   checkKeys(options, KEYS, 'options');
   const { name, version, database, filter, reset, handle, handleRemoval, skip } = options;
   const { batchSize = 500, takeOverMillis = 5_000, skipsInARowMax } = options;

@@ -12,8 +12,8 @@ import { pause } from '../connection/pause.ts';
 import { GraveyarError } from '../errors.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
 import { Outage } from './claim.ts';
-import type { Claim } from './claim.ts';
-import type { Definition, Removal } from './definition.ts';
+import type { ReadModelClaim } from './claim.ts';
+import type { ReadModelDefinition, Removal } from './definition.ts';
 
 type Expired = Omit<Removal, 'position'>;
 
@@ -24,10 +24,10 @@ const DELETED: readonly string[] = ['STREAM_NOT_FOUND', 'STREAM_TOMBSTONED'];
 
 export class Expiry {
   readonly #parts: ClientParts;
-  readonly #definition: Definition;
-  readonly #claim: Claim;
+  readonly #definition: ReadModelDefinition;
+  readonly #claim: ReadModelClaim;
 
-  constructor(parts: ClientParts, definition: Definition, claim: Claim) {
+  constructor(parts: ClientParts, definition: ReadModelDefinition, claim: ReadModelClaim) {
     this.#parts = parts;
     this.#definition = definition;
     this.#claim = claim;
@@ -35,7 +35,7 @@ export class Expiry {
 
   /**
    * Checks until the signal is aborted, if the read model asks for that. Rejects with
-   * PROJECTION_FAILED, and as `Claim.commit` does.
+   * PROJECTION_FAILED, and as `ReadModelClaim.commit` does.
    */
   async follow(store: StoreIdentity | null, signal: AbortSignal): Promise<void> {
     const { expiryCheckMillis } = this.#definition;

@@ -8,25 +8,25 @@ import { withAnySignal } from '../../lib/flow/deadline.ts';
 import { pause } from '../connection/pause.ts';
 import { Batches } from './batches.ts';
 import { skipsOf, storeOf, storeText } from './checkpoint.ts';
-import { Claim, LOST, Outage } from './claim.ts';
+import { ReadModelClaim, LOST, Outage } from './claim.ts';
 import type { ReadModelParts } from './claim.ts';
 import type { Checkpoint } from './database.ts';
-import type { Definition } from './definition.ts';
+import type { ReadModelDefinition } from './definition.ts';
 import { Expiry } from './expiry.ts';
 
 const RETRY_MILLIS = { first: 100, longest: 5_000 };
 
 export class Instance {
   readonly #parts: ReadModelParts;
-  readonly #definition: Definition;
-  readonly #claim: Claim;
+  readonly #definition: ReadModelDefinition;
+  readonly #claim: ReadModelClaim;
   readonly #batches: Batches;
   readonly #backoff = new Backoff(RETRY_MILLIS);
 
-  constructor(parts: ReadModelParts, definition: Definition) {
+  constructor(parts: ReadModelParts, definition: ReadModelDefinition) {
     this.#parts = parts;
     this.#definition = definition;
-    this.#claim = new Claim(parts, definition);
+    this.#claim = new ReadModelClaim(parts, definition);
     this.#batches = new Batches(parts, definition, this.#claim);
   }
 

@@ -20,7 +20,7 @@ import { beginning, checkFingerprint, conflict, outdated, skipsOf, storeOf, vers
 import type { ReadModelParts } from './claim.ts';
 import { describeOutage, isTransient } from './database.ts';
 import type { Checkpoint } from './database.ts';
-import type { Definition } from './definition.ts';
+import type { ReadModelDefinition } from './definition.ts';
 import { Instance } from './instance.ts';
 import { Waiters } from './waiters.ts';
 
@@ -55,7 +55,7 @@ const RECHECK_MILLIS = 1_000;
 /** Made by `TypedClient.readModel`. */
 export class ReadModel {
   readonly #parts: ReadModelParts;
-  readonly #definition: Definition;
+  readonly #definition: ReadModelDefinition;
   readonly #waiters: Waiters;
   /**
    * The position of an event that the read model lacked, and the time until which polls do not ask
@@ -66,9 +66,9 @@ export class ReadModel {
    * The last error in reading the checkpoint, as a suffix for the message of a missed deadline. It
    * is empty after a success.
    */
-  #trouble = '';
+  #lastError = '';
 
-  constructor(parts: ClientParts, definition: Definition) {
+  constructor(parts: ClientParts, definition: ReadModelDefinition) {
     let warned = '';
     const warnOnce = (message: string): void => {
       if (message !== warned) parts.warn(message);
@@ -76,7 +76,7 @@ export class ReadModel {
     };
     this.#parts = { ...parts, warnOnce };
     this.#definition = definition;
-    this.#waiters = new Waiters(parts.clock, (wanted, signal) => this.#look(wanted, signal));
+    this.#waiters = new Waiters(parts.clock, (wanted, signal) => this.#checkProgress(wanted, signal));
   }
 
   /**
@@ -93,7 +93,7 @@ export class ReadModel {
     const instance = new Instance(this.#parts, this.#definition);
     if (!untilCaughtUp) return instance.run(stop);
     const end = (await this.#last(stop))?.position ?? -1;
-    const waiters = new Waiters(this.#parts.clock, (wanted, signal) => this.#look(wanted, signal, true));
+    const waiters = new Waiters(this.#parts.clock, (wanted, signal) => this.#checkProgress(wanted, signal, true));
     const done = new AbortController();
     const outcomes = await withAnySignal([stop, done.signal], (signal) =>
       Promise.allSettled(
@@ -157,7 +157,7 @@ export class ReadModel {
   }
 
   /** Checks the read model once for a poll. See `Waiters`. */
-  async #look(wanted: number, signal: AbortSignal, needsOwnVersion = false): Promise<number> {
+  async #checkProgress(wanted: number, signal: AbortSignal, needsOwnVersion = false): Promise<number> {
     const { clock } = this.#parts;
     const saved = this.#trusted(await this.#checkpointUnlessAway(signal));
     if (saved === null) return -1;
@@ -185,11 +185,11 @@ export class ReadModel {
         signal,
         () => SILENT,
       );
-      this.#trouble = '';
+      this.#lastError = '';
       return saved;
     } catch (error) {
       if (signal.aborted || (error !== SILENT && !isTransient(database, error, false))) throw error;
-      this.#trouble = `; ${describeOutage(error)}`;
+      this.#lastError = `; ${describeOutage(error)}`;
       return null;
     }
   }
@@ -213,7 +213,7 @@ export class ReadModel {
     const subject = `${what} ${this.#definition.title}`;
     const late = (): Error =>
       new DeadlineExceededError(
-        `${subject} did not end within its deadline of ${describeDuration(deadlineMillis)}${this.#trouble}`,
+        `${subject} did not end within its deadline of ${describeDuration(deadlineMillis)}${this.#lastError}`,
       );
     return waitFor(work, this.#parts.clock, deadlineMillis, signal, late);
   }

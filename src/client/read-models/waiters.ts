@@ -17,7 +17,7 @@ const POLL_MILLIS = { first: 2, longest: 100 };
  * Returns a position below which the read model has all its events; -1 if that is unknown. `wanted`
  * is the lowest position that a call waits for.
  */
-type Look = (wanted: number, signal: AbortSignal) => Promise<number>;
+type ProgressCheck = (wanted: number, signal: AbortSignal) => Promise<number>;
 
 interface Waiter {
   readonly position: number;
@@ -27,14 +27,14 @@ interface Waiter {
 
 export class Waiters {
   readonly #clock: Clock;
-  readonly #look: Look;
+  readonly #check: ProgressCheck;
   readonly #waiters = new Set<Waiter>();
   readonly #backoff = new Backoff(POLL_MILLIS);
   #polling: AbortController | null = null;
 
-  constructor(clock: Clock, look: Look) {
+  constructor(clock: Clock, check: ProgressCheck) {
     this.#clock = clock;
-    this.#look = look;
+    this.#check = check;
   }
 
   /** Rejects with the signal's reason, or the error of a check. */
@@ -66,7 +66,7 @@ export class Waiters {
       const waiters = [...this.#waiters];
       const wanted = waiters.reduce((lowest, { position }) => Math.min(lowest, position), Infinity);
       try {
-        const lacks = await this.#look(wanted, signal);
+        const lacks = await this.#check(wanted, signal);
         for (const { position, resolve } of waiters) if (position < lacks) resolve();
       } catch (error) {
         for (const { reject } of waiters) reject(error as Error);

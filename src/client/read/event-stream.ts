@@ -28,12 +28,12 @@ export interface ReadProgress {
 }
 
 /** Builds the request that continues a read from `progress`; null when the read is complete. */
-export type ReadRequest = (progress: ReadProgress) => Uint8Array | null;
+export type ReadRequestBuilder = (progress: ReadProgress) => Uint8Array | null;
 
 /** How a read asks the server. */
 export interface ReadMethod {
   readonly path: string;
-  readonly request: ReadRequest;
+  readonly request: ReadRequestBuilder;
   /**
    * Returns the field of a Load that carries the request. Returns null if the read is unlikely to
    * be short, and so shares no call.

@@ -82,8 +82,8 @@ export class ReadTimer {
   allowsRetry(failure: Error, pauseMillis: number): boolean {
     this.#lastFailure = failure;
     const { deadlineMillis, silenceMillis } = this.#limits;
-    const patience = silenceMillis ?? (deadlineMillis === undefined ? this.#settings.deadlineMillis : Infinity);
-    return this.#now() + pauseMillis < Math.min(this.#deadline, this.#quietSince + patience);
+    const silenceMillisMax = silenceMillis ?? (deadlineMillis === undefined ? this.#settings.deadlineMillis : Infinity);
+    return this.#now() + pauseMillis < Math.min(this.#deadline, this.#quietSince + silenceMillisMax);
   }
 
   /** The read has ended. */

@@ -24,7 +24,7 @@ import {
   checkWord,
   invalid,
 } from '../arguments.ts';
-import type { ReadMethod, ReadProgress, ReadRequest } from './event-stream.ts';
+import type { ReadMethod, ReadProgress, ReadRequestBuilder } from './event-stream.ts';
 import type { ReadLimits } from './read-limits.ts';
 import { checkTime, queryMessage, timeMessage } from './request-fields.ts';
 import type { FilterInput, ReadTime } from './request-fields.ts';
@@ -117,7 +117,7 @@ function isOftenShort({ filter, reportPosition, onProgress }: ReadAllOptions): b
 }
 
 /** Builds the ReadStreamRequest messages of a read. */
-function readStreamRequests(streamId: string, options: ReadStreamOptions): ReadRequest {
+function readStreamRequests(streamId: string, options: ReadStreamOptions): ReadRequestBuilder {
   return (progress) => {
     checkReadOptions(options);
     // Earlier releases have ignored the other kinds of filter here, so those stay accepted.
@@ -140,7 +140,7 @@ function readStreamRequests(streamId: string, options: ReadStreamOptions): ReadR
 }
 
 /** Builds the ReadAllRequest messages of a read. */
-function readAllRequests(options: ReadAllOptions): ReadRequest {
+function readAllRequests(options: ReadAllOptions): ReadRequestBuilder {
   return (progress) => {
     checkReadOptions(options);
     if (options.filter?.kind === 'search' && options.onProgress !== undefined)

@@ -9,10 +9,10 @@ import type { Client } from '@grpc/grpc-js';
 import type { Clock } from '../../lib/clock.ts';
 import { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { decodeLoadAnswers } from '../../wire/lists/loads.ts';
-import type { Loaded } from '../../wire/lists/loads.ts';
+import type { LoadedResponse } from '../../wire/lists/loads.ts';
 import type { SharedMethod } from '../connection/shared-call.ts';
-import { sharedLines } from '../connection/shared-line.ts';
-import type { SharedLine } from '../connection/shared-line.ts';
+import { multiplexers } from '../connection/multiplexer.ts';
+import type { Multiplexer } from '../connection/multiplexer.ts';
 
 /**
  * A shared load has its own time limit, because reads may have no deadline, and some proxies
@@ -22,10 +22,10 @@ export const LOAD_SILENCE_MILLIS = 1_000;
 /** How long reads make their own calls after the server did not greet a shared one. */
 export const UNSHARED_MILLIS = 30_000;
 
-const LOADS: SharedMethod<Loaded> = {
+const LOADS: SharedMethod<LoadedResponse> = {
   path: EventStoreService.loadUnordered.path,
   read: decodeLoadAnswers,
-  handsBack: { result: null, silenceMillis: LOAD_SILENCE_MILLIS },
+  fallback: { result: null, silenceMillis: LOAD_SILENCE_MILLIS },
 };
 
 /** One attempt to load. */
@@ -38,23 +38,27 @@ export interface LoadAttempt {
 }
 
 export class SharedLoads {
-  readonly #lineOf: (client: Client) => SharedLine<Loaded>;
+  readonly #multiplexerOf: (client: Client) => Multiplexer<LoadedResponse>;
 
   constructor(clock: Clock) {
-    this.#lineOf = sharedLines(clock, LOADS);
+    this.#multiplexerOf = multiplexers(clock, LOADS);
   }
 
   /** Returns whether a read that begins now should {@link load}. */
   isShared(client: Client, { request }: LoadAttempt): boolean {
-    return this.#lineOf(client).admits(request);
+    return this.#multiplexerOf(client).admits(request);
   }
 
   /** Rejects with an error like that of the read's own call. */
-  async load(client: Client, { request, tag, signal }: LoadAttempt, authorization: string | null): Promise<Loaded> {
-    const line = this.#lineOf(client);
-    const shared = line.call(false, authorization);
+  async load(
+    client: Client,
+    { request, tag, signal }: LoadAttempt,
+    authorization: string | null,
+  ): Promise<LoadedResponse> {
+    const multiplexer = this.#multiplexerOf(client);
+    const shared = multiplexer.call(false, authorization);
     const loaded = await shared.send(request, Infinity, signal, tag);
-    if (!shared.isAnswered) line.pause(UNSHARED_MILLIS);
+    if (!shared.isAnswered) multiplexer.pause(UNSHARED_MILLIS);
     return loaded;
   }
 }

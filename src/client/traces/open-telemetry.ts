@@ -64,7 +64,7 @@ export function findOpenTelemetry(): OpenTelemetry | null {
 }
 
 /** A span that has started. */
-export class Span {
+export class TraceSpan {
   readonly #api: OpenTelemetry;
   readonly #span: ApiSpan;
   /** Undefined means that the application has no context manager. */

@@ -9,7 +9,7 @@
 import { StreamNotFoundError } from '../errors.ts';
 import { addContext, carrierIn } from './event-context.ts';
 import type { EncodedPart, GivenPart } from './event-context.ts';
-import { findOpenTelemetry, KIND, Span } from './open-telemetry.ts';
+import { findOpenTelemetry, KIND, TraceSpan } from './open-telemetry.ts';
 import type { Attributes, OpenTelemetry } from './open-telemetry.ts';
 
 /** An event that was read, typed or not. */
@@ -35,7 +35,7 @@ const COUNT = 'messaging.batch.message_count';
 export class Traces {
   readonly #isOn: boolean;
   /** The spans of the events that loops are handling, by position: typed events are copies. */
-  readonly #iterated = new Map<number, Span>();
+  readonly #iterated = new Map<number, TraceSpan>();
 
   constructor(isOn: boolean) {
     this.#isOn = isOn;
@@ -45,7 +45,7 @@ export class Traces {
   startAppend(name: 'append' | 'transaction', streamId?: string): AppendSpan | null {
     const api = this.#api();
     if (api === null) return null;
-    const span = new Span(api, name, KIND.producer, messaging(name, 'send', streamId));
+    const span = new TraceSpan(api, name, KIND.producer, messaging(name, 'send', streamId));
     return {
       stamp: (parts, given) => {
         span.set({ [COUNT]: parts.reduce((count, { events }) => count + events.length, 0) });
@@ -94,10 +94,10 @@ export class Traces {
   /** Runs work of several calls, such as a command, in an active span. */
   around<T>(name: string, attributes: Attributes, work: () => Promise<T>): Promise<T> {
     const api = this.#api();
-    return api === null ? work() : runIn(new Span(api, name, KIND.internal, attributes), work);
+    return api === null ? work() : runIn(new TraceSpan(api, name, KIND.internal, attributes), work);
   }
 
-  #startProcess(event: TracedEvent, group: string | undefined): Span | null {
+  #startProcess(event: TracedEvent, group: string | undefined): TraceSpan | null {
     const api = this.#api();
     if (api === null) return null;
     const attributes = {
@@ -107,7 +107,7 @@ export class Traces {
       'graveyar.event.type': event.type,
       'graveyar.event.position': event.position,
     };
-    return new Span(api, 'process', KIND.consumer, attributes, carrierIn(event.metadata));
+    return new TraceSpan(api, 'process', KIND.consumer, attributes, carrierIn(event.metadata));
   }
 
   #api(): OpenTelemetry | null {
@@ -115,7 +115,7 @@ export class Traces {
   }
 }
 
-function runIn<T>(span: Span, work: () => T | Promise<T>): Promise<T> {
+function runIn<T>(span: TraceSpan, work: () => T | Promise<T>): Promise<T> {
   return span.within(work).finally(() => span.end());
 }
 
@@ -124,7 +124,7 @@ async function* tracedRead<B extends readonly unknown[]>(
   batches: AsyncGenerator<B, void, undefined>,
   streamId: string | undefined,
 ): AsyncGenerator<B, void, undefined> {
-  const span = new Span(api, 'read', KIND.client, messaging('read', 'receive', streamId));
+  const span = new TraceSpan(api, 'read', KIND.client, messaging('read', 'receive', streamId));
   let count = 0;
   try {
     for await (const batch of batches) {

@@ -7,7 +7,7 @@ import type { TransactionOptions, TransactionPart } from '../append/transaction.
 import { checkList, checkObject } from '../arguments.ts';
 import { CommandHandler } from '../commands/command-handler.ts';
 import type { CommandHandlerOptions } from '../commands/command-handler.ts';
-import { Rules } from '../commands/decider.ts';
+import { DeciderRunner } from '../commands/decider.ts';
 import type { Decider } from '../commands/decider.ts';
 import type { Delivery } from '../consumer-groups/delivery.ts';
 import type { ConsumeOptions, Handler, Worker } from '../consumer-groups/worker.ts';
@@ -96,7 +96,7 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
     decider: Decider<State, Command, E, Input>,
     options: CommandHandlerOptions = {},
   ): CommandHandler<State, Command, E> {
-    return new CommandHandler(this.#parts, new Rules(decider, this.#codec, this.#parts.warn), options);
+    return new CommandHandler(this.#parts, new DeciderRunner(decider, this.#codec, this.#parts.warn), options);
   }
 
   /** Keeps a read model up to date. Throws InvalidArgumentError for invalid options. */

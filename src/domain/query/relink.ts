@@ -9,10 +9,10 @@ import { validateUserStreamId } from '../validate/validate-text.ts';
 /** No stream reaches this revision. A link to it leads nowhere, but clients can still parse it. */
 export const NO_REVISION = 999_999_999_999_999;
 
-export type Target = NonNullable<ReturnType<typeof linkTarget>>;
+export type LinkTarget = NonNullable<ReturnType<typeof linkTarget>>;
 
 /** Returns null unless the event is a link into a stream that an import can write. */
-export function targetOf({ type, data }: Pick<ProposedEvent, 'type' | 'data'>): Target | null {
+export function targetOf({ type, data }: Pick<ProposedEvent, 'type' | 'data'>): LinkTarget | null {
   const target = type === LINK_TYPE ? linkTarget(data) : null;
   if (target === null || target.revision === NO_REVISION) return null;
   try {
@@ -25,6 +25,6 @@ export function targetOf({ type, data }: Pick<ProposedEvent, 'type' | 'data'>): 
 }
 
 /** Returns the link with another revision of its target. */
-export function relinked<T extends ProposedEvent>(link: T, target: Target, revision: number): T {
+export function relinked<T extends ProposedEvent>(link: T, target: LinkTarget, revision: number): T {
   return revision === target.revision ? link : { ...link, data: Buffer.from(`${revision}@${target.streamId}`) };
 }

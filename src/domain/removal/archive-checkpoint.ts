@@ -9,7 +9,7 @@ export const ARCHIVE_STREAM = '$graveyar-archive';
 export const ARCHIVE_EVENT_TYPE = '$archive-checkpoint';
 
 /** Moments, in microseconds since the epoch. Both ends are included. */
-export interface Moments {
+export interface ArchivePeriod {
   readonly from: number;
   readonly to: number;
 }
@@ -35,8 +35,8 @@ export interface ArchiveCheckpoint extends ArchiveSettings {
   readonly erasedBelow: number;
   /** When the archive was last pruned, or `keepMillis` changed, in microseconds since the epoch. */
   readonly prunedAt: number;
-  readonly restorable: Moments | null;
-  readonly lost: readonly Moments[];
+  readonly restorable: ArchivePeriod | null;
+  readonly lost: readonly ArchivePeriod[];
   readonly error: string | null;
   /** Why the target may keep erased content. */
   readonly caveat: string | null;

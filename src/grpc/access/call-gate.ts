@@ -12,7 +12,7 @@ import type { AccessControl, CallInfo, ProjectionGuard } from '../../security/ac
 import type { Caller } from '../../security/caller.ts';
 import type { ConsumerGroupGuard } from '../../security/consumer-group-guard.ts';
 import { GuardedPipeline } from '../../security/guarded-pipeline.ts';
-import type { Action, MethodAction } from '../../security/role.ts';
+import type { AccessAction, MethodAction } from '../../security/role.ts';
 import type { ClientConnection } from '../../security/user-limits.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
 import { callerOf } from '../calls/call.ts';
@@ -58,7 +58,7 @@ export class AdmittedCall {
   }
 
   /** Whether the caller may do this too. A refusal is not audited. */
-  may(action: Action): boolean {
+  may(action: AccessAction): boolean {
     return this.caller !== null && this.#access.may(this.caller, action);
   }
 

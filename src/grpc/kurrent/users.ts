@@ -9,7 +9,7 @@ import { StreamingCall } from '../calls/streaming-call.ts';
 import { unary } from '../calls/unary-call.ts';
 import type { CallFactory } from '../calls/unary-call.ts';
 import type { AccessControl } from '../../security/access-control.ts';
-import type { User } from '../../security/access-events.ts';
+import type { StoredUser } from '../../security/access-events.ts';
 import type { Accounts, UserChange } from '../../security/accounts/accounts.ts';
 import { changePassword } from '../../security/accounts/change-password.ts';
 import { ADMINISTRATOR } from '../../security/role.ts';
@@ -88,12 +88,12 @@ function read(message: Uint8Array): Account {
 }
 
 /** The empty name stands for all users. */
-async function* usersNamed(accounts: Accounts, name: string, signal: AbortSignal): AsyncGenerator<User> {
+async function* usersNamed(accounts: Accounts, name: string, signal: AbortSignal): AsyncGenerator<StoredUser> {
   const directory = await accounts.current(signal);
   yield* name === '' ? directory.users : [existing(name, directory.user(name))];
 }
 
-function encodeUser({ name, roles, disabled }: User): Uint8Array {
+function encodeUser({ name, roles, disabled }: StoredUser): Uint8Array {
   const groups = roles.map((role) => GROUPS.get(role) ?? role);
   return AccountResponse.encode({ account: { name, fullName: name, groups, disabled: disabled === true } }).finish();
 }
@@ -103,12 +103,12 @@ function unchanged(name: string): UserChange {
   return { name, password: undefined, roles: undefined, check: (known) => void existing(name, known) };
 }
 
-function existing(name: string, known: User | null): User {
+function existing(name: string, known: StoredUser | null): StoredUser {
   if (known !== null) return known;
   throw new CompatibleError(Code.NOT_FOUND, `there is no user "${name}"`, 'user-not-found', { 'login-name': name });
 }
 
-function refuseKnown(known: User | null): void {
+function refuseKnown(known: StoredUser | null): void {
   if (known === null) return;
   const { name } = known;
   throw new CompatibleError(Code.ALREADY_EXISTS, `user "${name}" exists`, 'user-conflict', { 'login-name': name });

@@ -6,7 +6,7 @@ import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { AccessControl } from '../../security/access-control.ts';
 import { checkTokenId } from '../../security/accounts/accounts.ts';
 import type { Accounts } from '../../security/accounts/accounts.ts';
-import type { Token } from '../../security/access-events.ts';
+import type { StoredToken } from '../../security/access-events.ts';
 import { changePassword } from '../../security/accounts/change-password.ts';
 import type { Caller } from '../../security/caller.ts';
 import { listsOf } from '../../security/default-acl.ts';
@@ -232,7 +232,7 @@ function signIns(accounts: Accounts, method: Define): Some<'signIn' | 'signOut'>
   };
 }
 
-function tokenMessage({ id, user, description, expiresAt }: Token): TokenMessage {
+function tokenMessage({ id, user, description, expiresAt }: StoredToken): TokenMessage {
   return { id, user, description, expiresAt };
 }
 

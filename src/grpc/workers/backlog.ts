@@ -23,7 +23,7 @@ export function awaitMain(backlog: Int32Array, weight: number): void {
 }
 
 /** The main thread's side of a worker's backlog. */
-export class Backlog {
+export class WorkerBacklog {
   readonly cell: Int32Array = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   #done = 0;
 

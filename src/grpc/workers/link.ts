@@ -15,7 +15,7 @@ import { PREFIX_BYTES } from '../../wire/message-prefix.ts';
 export type Methods<T> = { readonly [Name in keyof T]: (...values: never[]) => void };
 
 /** One message between threads. */
-export interface Batch {
+export interface MessageBatch {
   /** For each call: its name, the number of its arguments, and those. */
   readonly values: unknown[];
   /** The indexes of the values that stand for a part of `bytes`. Such a value is its length. */
@@ -30,11 +30,11 @@ export const MOVED_BYTES = 128 * 1024;
 /** A batch of this weight is sent at once, so that the receiver can begin. */
 const BATCH_WEIGHT = 256;
 
-type Post = (batch: Batch, moved: readonly Transferable[]) => void;
+type Post = (batch: MessageBatch, moved: readonly Transferable[]) => void;
 type Scheduler = (flush: () => void) => void;
 
 /** The sending side of a link. */
-export class Link<Remote extends Methods<Remote>> {
+export class WorkerLink<Remote extends Methods<Remote>> {
   readonly #post: Post;
   readonly #flushSoon: () => void;
   readonly #flushLate: () => void;
@@ -130,7 +130,7 @@ export function surrender(bytes: Uint8Array): Uint8Array {
 }
 
 /** Makes the calls of a batch on `receiver`. */
-export function deliver<Local extends Methods<Local>>({ values, parts, bytes }: Batch, receiver: Local): void {
+export function deliver<Local extends Methods<Local>>({ values, parts, bytes }: MessageBatch, receiver: Local): void {
   let offset = 0;
   for (const index of parts) {
     const length = values[index] as number;

@@ -17,7 +17,7 @@ import type { CallIntake, CallMemory } from '../calls/call-context.ts';
 import type { CallConnection, CallStream } from '../calls/call-stream.ts';
 import { COPIES } from '../calls/limits/request-intake.ts';
 import type { IntakeCall } from '../calls/limits/request-intake.ts';
-import type { Link } from './link.ts';
+import type { WorkerLink } from './link.ts';
 import type { ToWorker } from './protocol.ts';
 
 /** An HTTP/2 session in a worker. */
@@ -28,7 +28,7 @@ export interface RelayedConnection extends CallConnection {
 
 /** What a call shares with other calls of its worker. */
 export interface CallOrigin {
-  readonly worker: Link<ToWorker>;
+  readonly worker: WorkerLink<ToWorker>;
   readonly memory: CallMemory;
   readonly readsAtOnce: boolean;
   readonly host: string;

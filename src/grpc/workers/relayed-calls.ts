@@ -12,7 +12,7 @@ import { asBuffer } from '../../wire/request-reader.ts';
 import { markChecked } from '../native/append/canonical/checked-messages.ts';
 import { beginInTurn, startCall } from '../calls/start-call.ts';
 import type { CallHandlers } from '../calls/start-call.ts';
-import type { Link } from './link.ts';
+import type { WorkerLink } from './link.ts';
 import type { Lending, ToMain, ToWorker } from './protocol.ts';
 import { RelayedCall } from './relayed-call.ts';
 import type { CallOrigin, RelayedConnection } from './relayed-call.ts';
@@ -25,7 +25,7 @@ export function readsAtOnce({ context }: CallHandlers): boolean {
 }
 
 /** Returns the receiver of a worker's events, and a function that closes all that is still open. */
-export function relayedCalls(worker: Link<ToWorker>, handlers: CallHandlers): [CallEvents, () => void] {
+export function relayedCalls(worker: WorkerLink<ToWorker>, handlers: CallHandlers): [CallEvents, () => void] {
   const { context, methods } = handlers;
   const sessions = new Map<number, RelayedConnection & EventEmitter & { closed: boolean }>();
   const calls = new ChurningMap<number, RelayedCall>();

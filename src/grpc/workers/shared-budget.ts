@@ -8,7 +8,7 @@
  */
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import type { IntakeBudget } from '../calls/limits/request-intake.ts';
-import type { Link } from './link.ts';
+import type { WorkerLink } from './link.ts';
 import type { Lending, ToWorker, WorkerSetup } from './protocol.ts';
 
 /** All bytes that workers have ever taken. */
@@ -18,7 +18,7 @@ const REST = 1;
 const WAITING = 2;
 const CAPACITY = 3;
 
-type Borrower = Pick<Link<Pick<ToWorker, 'granted' | 'contended'>>, 'call'>;
+type Borrower = Pick<WorkerLink<Pick<ToWorker, 'granted' | 'contended'>>, 'call'>;
 
 /** The main thread's side of the shared account. */
 export class BudgetLender {
@@ -97,13 +97,13 @@ export class BudgetLender {
 export class BorrowedBudget implements IntakeBudget {
   readonly limit: number;
   readonly #cells: BigInt64Array;
-  readonly #main: Pick<Link<Lending>, 'call'>;
+  readonly #main: Pick<WorkerLink<Lending>, 'call'>;
   readonly #waiters = new Map<number, () => void>();
   #newestWaiter = 0;
   /** Null means that releases go to the main thread. */
   #withheld: number | null = null;
 
-  constructor({ limit, cells }: WorkerSetup['budget'], main: Pick<Link<Lending>, 'call'>) {
+  constructor({ limit, cells }: WorkerSetup['budget'], main: Pick<WorkerLink<Lending>, 'call'>) {
     this.limit = limit;
     this.#cells = cells;
     this.#main = main;

@@ -17,7 +17,7 @@ import { MESSAGE_CHECKS } from '../native/append/canonical/checked-messages.ts';
 import type { MessageCheck } from '../native/append/canonical/checked-messages.ts';
 import type { IntakeCall, RequestIntake } from '../calls/limits/request-intake.ts';
 import { MOVED_BYTES, surrender } from './link.ts';
-import type { Link } from './link.ts';
+import type { WorkerLink } from './link.ts';
 import type { ToMain } from './protocol.ts';
 import type { BorrowedBudget } from './shared-budget.ts';
 
@@ -30,7 +30,7 @@ const DROP_ALL: MessageDecoder = { write: () => [] };
 
 /** What the calls of a worker share. */
 export interface WorkerParts {
-  readonly main: Link<ToMain>;
+  readonly main: WorkerLink<ToMain>;
   readonly intake: RequestIntake;
   readonly budget: BorrowedBudget;
 }

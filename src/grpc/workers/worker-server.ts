@@ -15,8 +15,8 @@ import { openTransport } from '../grpc-js/call-transport.ts';
 import type { LibraryCall } from '../grpc-js/library-call.ts';
 import { RequestIntake } from '../calls/limits/request-intake.ts';
 import { awaitMain } from './backlog.ts';
-import { deliver, Link } from './link.ts';
-import type { Batch } from './link.ts';
+import { deliver, WorkerLink } from './link.ts';
+import type { MessageBatch } from './link.ts';
 import type { ToMain, ToWorker, WorkerSetup } from './protocol.ts';
 import { RelayedTls } from './relayed-tls.ts';
 import { BorrowedBudget } from './shared-budget.ts';
@@ -76,13 +76,13 @@ export function serveInWorker(port: MessagePort, setup: WorkerSetup): void {
     reset: (call, code) => calls.get(call)?.stream.close(code),
     destroy: (call) => calls.get(call)?.stream.destroy(),
   };
-  port.on('message', (batch: Batch) => deliver(batch, receiver));
+  port.on('message', (batch: MessageBatch) => deliver(batch, receiver));
   main.call('alive');
 }
 
 /** A batch has what all sockets have brought in one turn of the event loop. */
-function linkToMain(port: MessagePort, { backlog }: WorkerSetup): Link<ToMain> {
-  return new Link(
+function linkToMain(port: MessagePort, { backlog }: WorkerSetup): WorkerLink<ToMain> {
+  return new WorkerLink(
     (batch, moved) => {
       port.postMessage(batch, moved);
       awaitMain(backlog, batch.weight);

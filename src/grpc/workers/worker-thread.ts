@@ -10,9 +10,9 @@ import { afterMicrotasks } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { MiB } from '../../lib/sizes.ts';
 import type { ClosedConnection, DistantConnection } from '../../net/connection-gate.ts';
-import { Backlog } from './backlog.ts';
-import { deliver, Link } from './link.ts';
-import type { Batch } from './link.ts';
+import { WorkerBacklog } from './backlog.ts';
+import { deliver, WorkerLink } from './link.ts';
+import type { MessageBatch } from './link.ts';
 import type { ToMain, ToWorker, WorkerSetup } from './protocol.ts';
 import { relayedCalls } from './relayed-calls.ts';
 import type { CallHandlers } from '../calls/start-call.ts';
@@ -39,7 +39,7 @@ export const UNANSWERED_PINGS_MAX = 12;
 export class WorkerThread {
   /** Resolves when the worker can take connections. Rejects if it fails before. */
   readonly started: Promise<void>;
-  readonly link: Link<ToWorker>;
+  readonly link: WorkerLink<ToWorker>;
   readonly #thread: Worker;
   readonly #closeCalls: () => void;
   readonly #connections = new Map<number, EventEmitter>();
@@ -50,12 +50,12 @@ export class WorkerThread {
 
   /** `name` is what the system calls the thread. */
   constructor(name: string, options: ThreadOptions) {
-    const backlog = new Backlog();
+    const backlog = new WorkerBacklog();
     const workerData: WorkerSetup = { ...options.setup, backlog: backlog.cell };
     const resourceLimits = { maxYoungGenerationSizeMb: options.youngBytes / MiB };
     const thread = new Worker(options.entry, { name, workerData, resourceLimits });
     this.#thread = thread;
-    this.link = new Link((batch, moved) => thread.postMessage(batch, moved), afterMicrotasks);
+    this.link = new WorkerLink((batch, moved) => thread.postMessage(batch, moved), afterMicrotasks);
     const { promise, resolve, reject } = Promise.withResolvers<undefined>();
     this.started = promise;
     this.#fail = reject;
@@ -83,7 +83,7 @@ export class WorkerThread {
       // The thread will never report them, and a stop waits for them.
       for (const id of [...this.#connections.keys()]) receiver.connectionClosed(id);
     };
-    thread.on('message', (batch: Batch) => {
+    thread.on('message', (batch: MessageBatch) => {
       backlog.done(batch.weight);
       deliver(batch, receiver);
     });

@@ -21,7 +21,7 @@ import { FailureLog } from '../../telemetry/keep-trying.ts';
 import { silentLogger } from '../../telemetry/logger.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { StoreClock } from './delay/store-clock.ts';
-import { fateIn, readTraced } from './event-fate.ts';
+import { fateIn, readInspected } from './event-fate.ts';
 import type { Fate } from './event-fate.ts';
 import type { SourcePipeline } from './feed/event-source.ts';
 import type { GroupConsumer } from './group-consumer.ts';
@@ -33,10 +33,10 @@ import type { GroupImport } from './imported-parkings.ts';
 import { LAG_STEP_MILLIS, LagHistory } from './lag/lag-history.ts';
 import { parkedPage, stillParked } from './parked-page.ts';
 import type { ParkedPage, ParkedRecord } from './parked-page.ts';
-import type { ParkedEvent, Unparking } from './state/parked-events.ts';
+import type { StoredParkedEvent, Unparking } from './state/parked-events.ts';
 import { ParkedList } from './state/parked-list.ts';
 import type { GroupDefinition } from './state/records.ts';
-import { Removals } from './feed/removals.ts';
+import { SourceRemovals } from './feed/removals.ts';
 import type { StoredWebhook, WebhookChange } from './state/webhook-record.ts';
 import { WEBHOOKS_OFF } from './served-group.ts';
 import type { GroupWebhooks, ServedGroup } from './served-group.ts';
@@ -46,7 +46,7 @@ import type { GroupStart } from './feed/start-place.ts';
 export type { GroupStart };
 
 /** A consumer group to create. */
-export interface NewGroup extends Pick<GroupDefinition, 'webhook'> {
+export interface GroupCreation extends Pick<GroupDefinition, 'webhook'> {
   readonly name: string;
   readonly source: GroupSource;
   readonly start: GroupStart;
@@ -147,7 +147,7 @@ export class ConsumerGroups {
     this.#leadership = leadership;
     this.history = new LagHistory(memory);
     const parkedList = new ParkedList(pipeline, memory);
-    const removals = new Removals(store);
+    const removals = new SourceRemovals(store);
     const openReason = webhooks?.openReason.bind(webhooks) ?? ((reason: string): string => reason);
     const storeClock = new StoreClock(store, pipeline.appends, clock);
     const reads = { pipeline, store, storeClock, removals, webhooks };
@@ -160,7 +160,7 @@ export class ConsumerGroups {
   }
 
   /** Rejects with GROUP_EXISTS, and as a subscription to the same events does. */
-  async create({ start, store, imported, ...definition }: NewGroup, signal: AbortSignal): Promise<void> {
+  async create({ start, store, imported, ...definition }: GroupCreation, signal: AbortSignal): Promise<void> {
     const directory = await this.#job.current();
     const after = await startPlace(this.#parts.pipeline, definition, start, store, signal);
     const time = start.kind === 'time' ? { startsAt: start.micros } : {};
@@ -340,14 +340,14 @@ export class ConsumerGroups {
     return stillParked(this.#parts, definition, records, signal);
   }
 
-  /** Returns the fates of an event in the visible consumer groups. Rejects like `readTraced`. */
+  /** Returns the fates of an event in the visible consumer groups. Rejects like `readInspected`. */
   async fates(
     query: FateQuery,
     signal: AbortSignal,
     isVisible: (source: GroupSource) => Promise<boolean>,
   ): Promise<FatePage> {
     const directory = await this.#job.current();
-    const event = await readTraced(this.#parts, query, signal);
+    const event = await readInspected(this.#parts, query, signal);
     const fates: FatePage['fates'][number][] = [];
     for (const group of directory.all) {
       const { name, source } = group.definition;
@@ -367,7 +367,7 @@ export class ConsumerGroups {
    */
   async unpark(
     name: string,
-    isSelected: (event: ParkedEvent) => boolean,
+    isSelected: (event: StoredParkedEvent) => boolean,
     reason: Unparking['reason'],
   ): Promise<number> {
     const directory = await this.#job.current();

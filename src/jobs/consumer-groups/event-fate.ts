@@ -17,7 +17,7 @@ import { visibilityOf } from './feed/event-source.ts';
 import type { GroupParts } from './group-runner.ts';
 import { parkedPage } from './parked-page.ts';
 import type { ServedGroup } from './served-group.ts';
-import type { ParkedEvent } from './state/parked-events.ts';
+import type { StoredParkedEvent } from './state/parked-events.ts';
 import { lastEvent, LINEARIZABLE, LOCAL } from './state/stream-reads.ts';
 
 /** The fate of an event in one consumer group. `consumer_groups.proto` explains the states. */
@@ -26,11 +26,11 @@ export interface Fate {
   /** Why the event is in this state, for people. */
   readonly reason?: string;
   readonly attempts?: number;
-  readonly parked?: ParkedEvent;
+  readonly parked?: StoredParkedEvent;
 }
 
 /** An event whose fate is asked for. */
-export interface TracedEvent extends RecordedEvent {
+export interface InspectedEvent extends RecordedEvent {
   readonly keyBy: (keys: EventKeys) => string;
   /** Whether the metadata of its stream, and so perhaps the ACL, is newer than the event. */
   readonly hasNewerMetadata: boolean;
@@ -46,11 +46,11 @@ const DOUBTS = {
 };
 
 /** Reads the event. Rejects as a read does, and with INVALID_ARGUMENT if the event is not there. */
-export async function readTraced(
+export async function readInspected(
   { pipeline }: GroupParts,
   { streamId, revision }: Pick<RecordedEvent, 'streamId' | 'revision'>,
   signal: AbortSignal,
-): Promise<TracedEvent> {
+): Promise<InspectedEvent> {
   const read = { streamId, direction: 'forwards', fromRevision: revision, limit: 1 } as const;
   const [batch] = await Array.fromAsync(pipeline.readStream({ ...read, consistency: LINEARIZABLE }, signal));
   const [summary] = batch === undefined ? [] : readSummaries(batch.wire);
@@ -72,7 +72,7 @@ export async function readTraced(
 export async function fateIn(
   parts: GroupParts,
   group: ServedGroup,
-  event: TracedEvent,
+  event: InspectedEvent,
   signal: AbortSignal,
 ): Promise<Fate> {
   const { source, startsAfter, startsAt = 0 } = group.definition;
@@ -81,7 +81,7 @@ export async function fateIn(
   if (place <= (startsAfter ?? -1) || event.createdAt < startsAt) return { state: 'before-start' };
 
   const { runner } = group;
-  const { after, open, postponed } = runner?.dispatcher.unsettled(runner.now()) ?? (await group.atRest());
+  const { after, open, postponed } = runner?.dispatcher.unsettled(runner.now()) ?? (await group.idleProgress());
   const state = runner?.dispatcher.stateOf(place);
   const attempts = open.find((one) => one.place === place)?.attempts;
   if (attempts !== undefined) return state === 'sent' ? { state: 'in-flight', attempts } : waiting(group, attempts);
@@ -96,7 +96,7 @@ export async function fateIn(
   return withDueTime(parts, group, event, fate);
 }
 
-async function withDueTime(parts: GroupParts, group: ServedGroup, event: TracedEvent, fate: Fate): Promise<Fate> {
+async function withDueTime(parts: GroupParts, group: ServedGroup, event: InspectedEvent, fate: Fate): Promise<Fate> {
   const { delayMillis } = group.definition.settings;
   if (delayMillis === undefined || fate.state !== 'waiting') return fate;
   const dueAt = event.createdAt + delayMillis * 1000;
@@ -108,7 +108,7 @@ async function withDueTime(parts: GroupParts, group: ServedGroup, event: TracedE
 async function inferredFate(
   parts: GroupParts,
   group: ServedGroup,
-  event: TracedEvent,
+  event: InspectedEvent,
   { isPassed, postponedKeys }: { isPassed: boolean; postponedKeys: readonly string[] },
 ): Promise<Fate> {
   const { source, settings, startsAfter, aclNames } = group.definition;
@@ -151,7 +151,7 @@ async function findParked(
   signal: AbortSignal,
 ): Promise<Fate | null> {
   const { definition, runner } = group;
-  if ((runner?.dispatcher.counts ?? (await group.atRest())).parked === 0) return null;
+  if ((runner?.dispatcher.counts ?? (await group.idleProgress())).parked === 0) return null;
   const parked = (await parts.parkedList.read(definition, signal)).find((one) => one.place === place);
   if (parked === undefined) return null;
   const [listed] = (await parkedPage(parts, definition, parked.id - 1, 1, signal)).events;
@@ -169,6 +169,6 @@ function unknown(doubt: keyof typeof DOUBTS): Fate {
 }
 
 /** An erased event has lost its tags, so a source that tests tags may have selected it. */
-function maySelect(source: ServedGroup['definition']['source'], event: TracedEvent): boolean {
+function maySelect(source: ServedGroup['definition']['source'], event: InspectedEvent): boolean {
   return selects(source, event) || (event.erased === true && testsTags(source));
 }

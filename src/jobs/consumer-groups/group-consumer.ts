@@ -2,9 +2,9 @@
  * One consumer of a consumer group, as the API layer uses it. It gets deliveries when it asks for
  * them, which gives back-pressure, and settles them.
  */
-import type { Dispatched, Refusal } from './dispatch/delivery.ts';
+import type { Dispatched, DeliveryRefusal } from './dispatch/delivery.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
-import type { Removals } from './feed/removals.ts';
+import type { SourceRemovals } from './feed/removals.ts';
 import type { Stalls } from './stalls.ts';
 import type { GroupDefinition } from './state/records.ts';
 
@@ -14,7 +14,7 @@ export interface ConsumerHost {
   readonly dispatcher: Dispatcher;
   /** Counts contents until they are sent. */
   readonly memory: { sending: number };
-  readonly removals: Removals;
+  readonly removals: SourceRemovals;
   readonly stalls: Stalls;
   /** Counts the deliveries to all consumers. */
   delivered: number;
@@ -164,7 +164,7 @@ export class GroupConsumer {
   }
 
   /** Refuses a delivery. Does nothing if this consumer no longer holds the delivery. */
-  refuse(delivery: number, refusal: Refusal, reason: string): void {
+  refuse(delivery: number, refusal: DeliveryRefusal, reason: string): void {
     this.#host.dispatcher.refuse(this.id, delivery, refusal, reason, this.#host.now());
     this.#host.changed();
   }

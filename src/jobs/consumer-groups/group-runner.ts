@@ -27,7 +27,7 @@ import type { ConsumerHost } from './group-consumer.ts';
 import { asError, GroupFeed } from './feed/group-feed.ts';
 import { GroupMemory } from './group-memory.ts';
 import { PostponedFeed } from './feed/postponed-feed.ts';
-import type { Removals } from './feed/removals.ts';
+import type { SourceRemovals } from './feed/removals.ts';
 import type { Stalls } from './stalls.ts';
 import { CheckpointStream } from './state/checkpoint-stream.ts';
 import { parkedAppends } from './state/parked-events.ts';
@@ -195,7 +195,7 @@ export class GroupRunner implements ConsumerHost {
     return this.#ending;
   }
 
-  get removals(): Removals {
+  get removals(): SourceRemovals {
     return this.#parts.removals;
   }
 

@@ -97,7 +97,7 @@ async function inTurns<T, R>(items: readonly T[], work: (item: T) => Promise<R>)
 async function progressOf(group: ServedGroup): Promise<Progress> {
   const { runner } = group;
   if (runner === null) {
-    const unsettled = await group.atRest();
+    const unsettled = await group.idleProgress();
     const { parked } = unsettled;
     if (group.runner === null) group.stalls.setLimits(parked, false);
     return { group, unsettled, facts: { consumers: [], inFlight: 0, delayed: 0, parked, redeliveries: 0 } };

@@ -6,25 +6,25 @@ import type { RecordedEvent } from '../../domain/event.ts';
 import { EventSource } from './feed/event-source.ts';
 import type { GroupParts } from './group-runner.ts';
 import { parkedReason } from './state/parked-events.ts';
-import type { ParkedEvent } from './state/parked-events.ts';
+import type { StoredParkedEvent } from './state/parked-events.ts';
 import type { GroupDefinition } from './state/records.ts';
 import { eventFrom, LOCAL } from './state/stream-reads.ts';
 
 /** A part of the list of parked events. */
 export interface ParkedPage {
-  readonly events: readonly ListedEvent[];
+  readonly events: readonly ListedParkedEvent[];
   readonly more: boolean;
 }
 
 /** A parked event, and the RecordedEvent message that it refers to. Null: it no longer exists. */
-export interface ListedEvent {
-  readonly parked: ParkedEvent;
+export interface ListedParkedEvent {
+  readonly parked: StoredParkedEvent;
   readonly reason: string;
   readonly content: Uint8Array | null;
 }
 
 /** A parked event, with its entry in the stream of parked events. */
-export interface ParkedRecord extends ListedEvent {
+export interface ParkedRecord extends ListedParkedEvent {
   readonly record: RecordedEvent;
 }
 
@@ -45,7 +45,7 @@ export async function parkedPage(
   const { pipeline, parkedList, openReason } = parts;
   const source = new EventSource(parts, definition);
   const left = await parkedList.read(definition, signal, after ?? -1, limit + 1);
-  const events: ListedEvent[] = [];
+  const events: ListedParkedEvent[] = [];
   let bytes = 0;
   for (const parked of left.slice(0, limit)) {
     const found = await source.load([parked.place], signal);

@@ -12,10 +12,10 @@ import { GroupRunner } from './group-runner.ts';
 import type { GroupParts } from './group-runner.ts';
 import { GroupLag } from './lag/group-lag.ts';
 import type { GroupDefinition } from './state/records.ts';
-import type { ParkedEvent, Unparking } from './state/parked-events.ts';
+import type { StoredParkedEvent, Unparking } from './state/parked-events.ts';
 import type { StoredWebhook, WebhookChange } from './state/webhook-record.ts';
-import { readResting } from './resting-group.ts';
-import type { RestingGroup } from './resting-group.ts';
+import { readIdleGroup } from './idle-group.ts';
+import type { IdleGroup } from './idle-group.ts';
 import { Stalls } from './stalls.ts';
 
 /** What consumer groups need from `src/jobs/webhooks`. */
@@ -45,7 +45,7 @@ export class ServedGroup {
   /** Null while it has no consumers. */
   runner: GroupRunner | null = null;
   /** Null: unknown, or it runs. */
-  #resting: Promise<RestingGroup> | null = null;
+  #idle: Promise<IdleGroup> | null = null;
   /** Whether this leader may have written a checkpoint. */
   #hasWritten = false;
   /** The deliveries of the runners that have ended. */
@@ -114,7 +114,7 @@ export class ServedGroup {
    * Delivers the parked events that are selected again, or discards them. Resolves to their number,
    * when that is durable.
    */
-  async unpark(isSelected: (event: ParkedEvent) => boolean, reason: Unparking['reason']): Promise<number> {
+  async unpark(isSelected: (event: StoredParkedEvent) => boolean, reason: Unparking['reason']): Promise<number> {
     const unparked = this.#changing.then(async () => {
       if (this.isDeleted) throw groupNotFound(this.definition.name);
       await this.runner?.flushParked();
@@ -140,7 +140,7 @@ export class ServedGroup {
       this.isChanging = true;
       await runner?.drain(reason);
       await change().finally(() => (this.isChanging = false));
-      this.#resting = null;
+      this.#idle = null;
       this.#hasWritten = true;
     });
     this.#changing = paused.catch(nothing);
@@ -160,14 +160,14 @@ export class ServedGroup {
   }
 
   /** What is known while it does not run. Concurrent callers share one read. */
-  atRest(): Promise<RestingGroup> {
-    if (this.#resting !== null) return this.#resting;
-    const resting = readResting(this.#parts, this.definition, this.#hasWritten, this.#signal);
-    if (this.#opening === null) this.#resting = resting;
-    resting.catch(() => {
-      if (this.#resting === resting) this.#resting = null;
+  idleProgress(): Promise<IdleGroup> {
+    if (this.#idle !== null) return this.#idle;
+    const idle = readIdleGroup(this.#parts, this.definition, this.#hasWritten, this.#signal);
+    if (this.#opening === null) this.#idle = idle;
+    idle.catch(() => {
+      if (this.#idle === idle) this.#idle = null;
     });
-    return resting;
+    return idle;
   }
 
   /** Ends the consumer group after a last checkpoint, if it runs. */
@@ -196,7 +196,7 @@ export class ServedGroup {
 
   async #open(): Promise<GroupRunner> {
     try {
-      this.#resting = null;
+      this.#idle = null;
       this.#hasWritten = true;
       const runner = await GroupRunner.open(this.#parts, this.definition, this.stalls, this.#signal);
       this.runner = runner;

@@ -7,7 +7,7 @@ import { DEFAULT_WEBHOOK, WEBHOOK_RANGES } from '../../domain/consumer-group.ts'
 import { countText, invalidArgument, validateText } from '../../domain/validate/validate-text.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { allows } from '../../net/destinations.ts';
-import type { Destination } from '../../net/destinations.ts';
+import type { AllowedDestination } from '../../net/destinations.ts';
 import { placeOf, printHostPort } from '../../net/host-port.ts';
 import { certificatesOf } from '../../net/tls/pem.ts';
 import type { StoredWebhook, WebhookChange } from '../consumer-groups/state/webhook-record.ts';
@@ -34,7 +34,7 @@ interface Earlier {
 export function configured(
   change: WebhookChange,
   before: StoredWebhook | null,
-  { keys, allowed, nowMicros }: { keys: Keys; allowed: readonly Destination[]; nowMicros: number },
+  { keys, allowed, nowMicros }: { keys: Keys; allowed: readonly AllowedDestination[]; nowMicros: number },
 ): Omit<StoredWebhook, 'owner' | 'lineage'> {
   const kept = before === null ? null : openSecrets(before.sealed, keys);
   const earlier = { before, kept };
@@ -58,7 +58,7 @@ export function configured(
 function receiverOf(
   change: WebhookChange,
   earlier: Earlier,
-  allowed: readonly Destination[],
+  allowed: readonly AllowedDestination[],
 ): { url: URL; headers: Secrets['headers'] } {
   const { before, kept } = earlier;
   // A form sends back the URL as it was shown.
@@ -108,7 +108,7 @@ function checkRanges(change: WebhookChange): void {
   }
 }
 
-function readUrl(text: string, allowed: readonly Destination[]): URL {
+function readUrl(text: string, allowed: readonly AllowedDestination[]): URL {
   const field = 'webhook.url';
   validateText(text, 1, URL_BYTES_MAX, () => field);
   const url = URL.parse(text);

@@ -14,21 +14,21 @@ import { connect as connectTls, createSecureContext } from 'node:tls';
 import type { SecureContext } from 'node:tls';
 import type { Clock } from '../../lib/clock.ts';
 import { allows, isService, namesExactly } from '../../net/destinations.ts';
-import type { Destination } from '../../net/destinations.ts';
+import type { AllowedDestination } from '../../net/destinations.ts';
 import { dialFailure } from '../../net/dial-failure.ts';
 import { dialAddresses } from '../../net/dial.ts';
 import { placeOf, printHostPort } from '../../net/host-port.ts';
 import type { HostPort } from '../../net/host-port.ts';
 import { httpProxyFor } from '../../net/proxy.ts';
-import type { Environment } from '../../net/proxy.ts';
+import type { ProxyEnvironment } from '../../net/proxy.ts';
 import { systemAuthorities } from '../../net/tls/system-authorities.ts';
 import { lookUp } from './look-up.ts';
 import type { NameSources } from './look-up.ts';
 
 /** What the operator has decided about outgoing connections. */
 export interface Network {
-  readonly allowed: readonly Destination[];
-  readonly environment: Environment;
+  readonly allowed: readonly AllowedDestination[];
+  readonly environment: ProxyEnvironment;
   readonly names: NameSources;
   readonly clock: Clock;
 }

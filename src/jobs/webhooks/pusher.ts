@@ -21,9 +21,9 @@ import type { StoredWebhook } from '../consumer-groups/state/webhook-record.ts';
 import { signedRequest } from './cloud-events.ts';
 import type { Network } from './connect.ts';
 import { outcomeOf, ReceiverHealth, retryAfterMillis } from './receiver-health.ts';
-import type { Outcome } from './receiver-health.ts';
+import type { PushOutcome } from './receiver-health.ts';
 import { Receiver } from './receiver.ts';
-import type { Answer } from './receiver.ts';
+import type { ReceiverResponse } from './receiver.ts';
 import { sealAnswer } from './secrets.ts';
 import type { Keys, Secrets } from './secrets.ts';
 
@@ -36,7 +36,7 @@ export interface PusherParts extends GroupParts {
   readonly network: Network;
   /** Returns the streams that the owner may not read. Rejects if the owner may no longer push. */
   readonly hidden: (events: readonly { readonly streamId: string }[]) => Promise<ReadonlySet<string>>;
-  readonly observe: (outcome: Outcome, millis: number) => void;
+  readonly observe: (outcome: PushOutcome, millis: number) => void;
 }
 
 interface Taken {
@@ -176,7 +176,7 @@ export class Pusher {
     }
   }
 
-  async #post(events: readonly RecordedEvent[]): Promise<{ answer: Answer; outcome: Outcome }> {
+  async #post(events: readonly RecordedEvent[]): Promise<{ answer: ReceiverResponse; outcome: PushOutcome }> {
     const { webhook, clock, stalls, observe } = this.#parts;
     const keys = clock.nowMicros() < webhook.overlapUntil ? this.#signing : this.#signing.slice(0, 1);
     const { body, headers } = signedRequest(events, webhook.batchMax > 1, keys, clock.nowMicros());
@@ -210,7 +210,7 @@ export class Pusher {
     for (const { event } of batch) this.#health.accepted(event.position);
   }
 
-  #notAccepted(batch: readonly Taken[], answer: Answer, outcome: Outcome): void {
+  #notAccepted(batch: readonly Taken[], answer: ReceiverResponse, outcome: PushOutcome): void {
     const { consumer, webhook, secrets, keys } = this.#parts;
     const wasAlone = batch.length === 1;
     const how = { wasAlone, isStale: answer.isStale === true };

@@ -11,11 +11,11 @@
 import { retryDelay } from '../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../domain/consumer-group.ts';
 import { dropOldest } from '../../lib/collections/drop-oldest.ts';
-import type { Refusal } from '../consumer-groups/dispatch/delivery.ts';
-import type { Answer } from './receiver.ts';
+import type { DeliveryRefusal } from '../consumer-groups/dispatch/delivery.ts';
+import type { ReceiverResponse } from './receiver.ts';
 
 /** What an answer means. A `failed` request may be the fault of either side. */
-export type Outcome = 'accepted' | 'refused' | 'failed' | 'unavailable';
+export type PushOutcome = 'accepted' | 'refused' | 'failed' | 'unavailable';
 
 interface Failures {
   readonly count: number;
@@ -30,7 +30,7 @@ interface Failures {
 }
 
 /** A request that has begun. */
-export interface Request {
+export interface PushAttempt {
   /** Requests are numbered from 1, in the order in which they begin. */
   readonly number: number;
   readonly startedAt: number;
@@ -51,14 +51,14 @@ const RETRY_AFTER_MILLIS_MAX = 3_600_000;
 const REMEMBERED_MAX = 20_000;
 
 /** Classifies a status. */
-export function outcomeOf(status: number, refusals: readonly number[]): Outcome {
+export function outcomeOf(status: number, refusals: readonly number[]): PushOutcome {
   if (status >= 200 && status < 300) return 'accepted';
   if (refusals.includes(status)) return 'refused';
   return status < 400 || UNAVAILABLE.has(status) ? 'unavailable' : 'failed';
 }
 
 /** Returns the wait that an answer asks for. A date is compared with the receiver's own clock. */
-export function retryAfterMillis({ headers = {} }: Answer, nowMillis: number): number {
+export function retryAfterMillis({ headers = {} }: ReceiverResponse, nowMillis: number): number {
   const { 'retry-after': text = '', date = '' } = headers;
   // One form of HTTP dates names no zone, and would be read as local time.
   const timeOf = (value: string): number => Date.parse(value.replace(/(?<=:\d\d \d{4})$/, ' GMT'));
@@ -128,14 +128,14 @@ export class ReceiverHealth {
   }
 
   /** Records that a request begins now, with the event at this position. */
-  begin(position: number, now: number): Request {
+  begin(position: number, now: number): PushAttempt {
     const isSlow = this.isSlow(position);
     if (this.isDown && !isSlow) this.#nextTrialAt = now + this.#delay(this.#pauses);
     return { number: ++this.#begun, startedAt: now, isSlow };
   }
 
   /** Records how a request has ended. `askedMillis` is the wait that the receiver asks for. */
-  ended(request: Request, status: number, outcome: Outcome, askedMillis: number, now: number): void {
+  ended(request: PushAttempt, status: number, outcome: PushOutcome, askedMillis: number, now: number): void {
     const { number, isSlow } = request;
     if (outcome === 'accepted') this.#lastAccepted = Math.max(this.#lastAccepted, number);
     else this.#pausedUntil = Math.max(this.#pausedUntil, now + askedMillis);
@@ -164,7 +164,7 @@ export class ReceiverHealth {
     this.#nextTrialAt = now + this.#delay(this.#pauses);
   }
 
-  #restSlowLane({ number, startedAt }: Request, now: number): void {
+  #restSlowLane({ number, startedAt }: PushAttempt, now: number): void {
     if (this.isDown) {
       if (number > this.#beforePause) this.#slowFailures += 1;
       this.#slowResumeAt = now + this.#delay(Math.max(this.#pauses, this.#slowFailures + 1));
@@ -191,9 +191,9 @@ export class ReceiverHealth {
   judge(
     position: number,
     attempt: number,
-    outcome: Outcome,
+    outcome: PushOutcome,
     { wasAlone, isStale }: { readonly wasAlone: boolean; readonly isStale: boolean },
-  ): { readonly refusal: Refusal; readonly isInDoubt: boolean } {
+  ): { readonly refusal: DeliveryRefusal; readonly isInDoubt: boolean } {
     const { count, isSingledOut, wasSuspect, mayHang, isSlow } = this.#recordFailure(
       position,
       outcome,
@@ -216,7 +216,7 @@ export class ReceiverHealth {
     return { refusal: { kind: 'park' }, isInDoubt: false };
   }
 
-  #recordFailure(position: number, outcome: Outcome, wasAlone: boolean, isStale: boolean): Evidence {
+  #recordFailure(position: number, outcome: PushOutcome, wasAlone: boolean, isStale: boolean): Evidence {
     const before = this.#failures.get(position);
     const isSingledOut = before !== undefined && this.#lastAccepted > before.begun;
     const wasSuspect = before?.isSuspect === true;

@@ -18,7 +18,7 @@ import type { Network } from './connect.ts';
 import type { Secrets } from './secrets.ts';
 import { PART_BYTES, sendBody } from './send-body.ts';
 
-export interface Answer {
+export interface ReceiverResponse {
   /** The status is 408 if the receiver was too slow, and 0 if the connection failed. */
   readonly status: number;
   /** What happened, for people. It has nothing of the body. */
@@ -84,7 +84,7 @@ export class Receiver {
   }
 
   /** Posts a body. `headers` has names and values in turn. A failure is an answer too. */
-  async post(body: Buffer, headers: readonly string[]): Promise<Answer> {
+  async post(body: Buffer, headers: readonly string[]): Promise<ReceiverResponse> {
     if (this.#proxyHeaders === null) return this.#post(this.#direct, body, headers);
     const answer = await this.#post(this.#forwarded, body, [...this.#proxyHeaders, ...headers]);
     // The proxy may refuse both routes, until its operator allows one of them.
@@ -92,11 +92,11 @@ export class Receiver {
     return { ...answer, summary: `${answer.summary} through the proxy` };
   }
 
-  #post(route: Route, body: Buffer, headers: readonly string[]): Promise<Answer> {
+  #post(route: Route, body: Buffer, headers: readonly string[]): Promise<ReceiverResponse> {
     return new Promise((resolve) => {
       const all = [...this.#headers, ...headers, 'content-length', String(body.length)];
       const sent = request({ ...route, method: 'POST', headers: all });
-      let answer: Answer | null = null;
+      let answer: ReceiverResponse | null = null;
       let cancel = this.#clock.setTimer(this.#timeoutMillis, () => {
         // Without a socket, the attempt to connect reports its own timeout.
         if (sent.socket === null) return;

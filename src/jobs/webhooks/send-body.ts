@@ -15,10 +15,10 @@ export const PART_BYTES = 64 * KiB;
  * With `isPaced`, the sender waits this long after the first part, and 1 ms after each further
  * part.
  */
-const PATIENCE_MILLIS = 100;
+const FIRST_PAUSE_MILLIS = 100;
 
 /** Ends the request with the body, unless the receiver refuses it first. */
-export function sendBody(request: ClientRequest, body: Buffer, isPatient: boolean, clock: Clock): void {
+export function sendBody(request: ClientRequest, body: Buffer, isPaced: boolean, clock: Clock): void {
   if (body.length <= PART_BYTES) {
     request.end(body);
     return;
@@ -28,10 +28,10 @@ export function sendBody(request: ClientRequest, body: Buffer, isPatient: boolea
   const writePart = (): void => {
     if (isAnswered || request.destroyed) return;
     const part = body.subarray(sent, sent + PART_BYTES);
-    const millis = sent === 0 ? PATIENCE_MILLIS : 1;
+    const millis = sent === 0 ? FIRST_PAUSE_MILLIS : 1;
     sent += part.length;
     if (sent === body.length) request.end(part);
-    else request.write(part, () => (isPatient ? clock.setTimer(millis, writeSoon) : writeSoon()));
+    else request.write(part, () => (isPaced ? clock.setTimer(millis, writeSoon) : writeSoon()));
   };
   const writeSoon = (): void => void yieldToEventLoop().then(writePart);
   request.on('response', (response) => {

@@ -9,7 +9,7 @@ import type { Clock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { TlsContentError, TlsRotation } from './tls-rotation.ts';
-import type { AuthorityPart, CertificateCheck, KeyPair, Moment, TlsContents, TlsPart } from './tls-rotation.ts';
+import type { AuthorityPart, CertificateCheck, TlsKeyPair, Moment, TlsContents, TlsPart } from './tls-rotation.ts';
 import type { TlsSource } from './tls-source.ts';
 import { watchFiles } from '../watch-files.ts';
 
@@ -83,7 +83,7 @@ export class TlsFiles {
   }
 
   /** The certificate to present now; null when there is none. */
-  get shown(): KeyPair | null {
+  get shown(): TlsKeyPair | null {
     return this.#rotation.shown;
   }
 

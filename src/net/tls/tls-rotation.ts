@@ -44,7 +44,7 @@ export class TlsContentError extends Error {
 }
 
 /** A certificate with its key. */
-export interface KeyPair {
+export interface TlsKeyPair {
   readonly cert: Buffer;
   readonly key: Buffer;
   readonly chain: readonly X509Certificate[];
@@ -63,9 +63,9 @@ export interface Moment {
 export class TlsRotation {
   readonly #authorities: Readonly<Record<AuthorityPart, TrustedAuthorities | null>>;
   #contents: TlsContents;
-  #shown: KeyPair | null;
+  #shown: TlsKeyPair | null;
   /** The newest certificate, not presented yet, and when it was read. */
-  #next: { readonly pair: KeyPair; readonly since: number } | null = null;
+  #next: { readonly pair: TlsKeyPair; readonly since: number } | null = null;
   readonly #problemOf: CertificateCheck;
 
   /** Throws a {@link TlsContentError}. `problemOf` checks each later certificate. */
@@ -81,7 +81,7 @@ export class TlsRotation {
   }
 
   /** The certificate to present now; null when there is none. */
-  get shown(): KeyPair | null {
+  get shown(): TlsKeyPair | null {
     return this.#shown;
   }
 
@@ -120,7 +120,7 @@ export class TlsRotation {
   }
 
   /** Refuses a certificate that is worse than the current one. */
-  #check({ chain }: KeyPair, nowSeconds: number): void {
+  #check({ chain }: TlsKeyPair, nowSeconds: number): void {
     const [certificate, ...others] = chain;
     if (certificate === undefined) return;
     // A file may also contain unrelated certificates, which the other side ignores.
@@ -142,7 +142,7 @@ export class TlsRotation {
     return true;
   }
 
-  #isDue({ pair, since }: { readonly pair: KeyPair; readonly since: number }, { millis, micros }: Moment): boolean {
+  #isDue({ pair, since }: { readonly pair: TlsKeyPair; readonly since: number }, { millis, micros }: Moment): boolean {
     const { authority } = this.#authorities;
     const isExpired = this.expiresAt * 1e6 <= micros;
     return authority === null || isExpired || authority.isSpread(pair.chain, millis) || millis - since >= SPREAD_MILLIS;
@@ -163,7 +163,7 @@ function endOf({ validTo }: X509Certificate): number {
  * Parses a certificate and its key, and checks that they belong together. Throws a
  * {@link TlsContentError}.
  */
-export function keyPairOf(certificate: Uint8Array, key: Uint8Array): KeyPair {
+export function keyPairOf(certificate: Uint8Array, key: Uint8Array): TlsKeyPair {
   // The certificate is checked first, because users pass a PFX file as both certificate and key.
   use('certificate', () => certificatesOf(certificate));
   const own = use('key', () => privateKeyOf(key));
@@ -176,7 +176,7 @@ export function keyPairOf(certificate: Uint8Array, key: Uint8Array): KeyPair {
  * Returns null if there is no certificate. Throws {@link TlsContentError} if it cannot be
  * presented.
  */
-export function pairOf({ certificate, key }: TlsContents): KeyPair | null {
+export function pairOf({ certificate, key }: TlsContents): TlsKeyPair | null {
   if (certificate === null || key === null) return null;
   const pair = keyPairOf(certificate, key);
   use('certificate', () => {

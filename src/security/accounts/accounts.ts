@@ -21,23 +21,23 @@ import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
 import type { SystemStream } from '../../pipeline/system/system-stream.ts';
 import { ACCESS_STREAMS, encodeChange, isAction, streamOf } from '../access-events.ts';
-import type { AccessChange, AccessStream, Token, User } from '../access-events.ts';
+import type { AccessChange, AccessStream, StoredToken, StoredUser } from '../access-events.ts';
 import { hashOfToken, TOKEN_PREFIX } from '../authentication/authenticator.ts';
 import { isKurrentHash, kurrentHash } from '../authentication/kurrent-hash.ts';
 import type { Caller } from '../caller.ts';
 import { isView } from '../default-acl.ts';
 import { isBuiltIn } from '../directory.ts';
-import type { Directory } from '../directory.ts';
+import type { AccessDirectory } from '../directory.ts';
 import { checkView, readDefaultAcl } from './default-acl-document.ts';
 import { refuseLockout } from './lockout.ts';
 import { parentOf, SIGN_IN_MILLIS, SIGN_INS_MAX } from './sign-in.ts';
 import type { PasswordHasher } from '../authentication/password-hasher.ts';
 import { ACTIONS, ADMINISTRATOR, matchesHidden } from '../role.ts';
-import type { Action, Role } from '../role.ts';
+import type { AccessAction, StoredRole } from '../role.ts';
 
 export interface AccountParts {
   readonly pipeline: Pick<CallerPipeline, 'append'>;
-  readonly directory: Directory;
+  readonly directory: AccessDirectory;
   readonly streams: Readonly<Record<AccessStream, SystemStream>>;
   readonly hasher: PasswordHasher;
   readonly clock: Clock;
@@ -51,11 +51,11 @@ export interface UserChange {
   /** Refuses a role that neither exists nor is held by the user already. */
   readonly rolesMustExist?: boolean;
   /** Gets the user as the change finds it, or null. Throws to refuse the change. */
-  readonly check?: (known: User | null) => void;
+  readonly check?: (known: StoredUser | null) => void;
 }
 
 /** A user of KurrentDB, with the salt and the hash of its password in base64. */
-export interface ImportedUser extends Pick<User, 'name' | 'roles'> {
+export interface ImportedUser extends Pick<StoredUser, 'name' | 'roles'> {
   readonly salt: string;
   readonly hash: string;
   readonly disabled: boolean;
@@ -78,9 +78,9 @@ export interface DefaultAclRequest {
 }
 
 /** A new token. Its secret is stored nowhere. */
-export interface NewToken {
+export interface CreatedToken {
   readonly secret: string;
-  readonly token: Token;
+  readonly token: StoredToken;
 }
 
 export const NAME = /^[A-Za-z0-9][A-Za-z0-9._@-]{0,127}$/;
@@ -99,7 +99,7 @@ export class Accounts {
   }
 
   /** Everything that was acknowledged before the call. */
-  async current(signal: AbortSignal): Promise<Directory> {
+  async current(signal: AbortSignal): Promise<AccessDirectory> {
     const { streams, directory } = this.#parts;
     await streams.$users.current(signal);
     await Promise.all(ACCESS_STREAMS.map((name) => streams[name].settled()));
@@ -136,7 +136,7 @@ export class Accounts {
         throw invalidArgument('name', `user "${name}" was created or changed in this store, so no import replaces it`);
       }
       const password = known?.password?.salt === given.salt ? known.password : given;
-      const value: User = { name, roles, password, imported: true, ...(disabled && { disabled }) };
+      const value: StoredUser = { name, roles, password, imported: true, ...(disabled && { disabled }) };
       return isDeepStrictEqual(value, known) ? [] : userChanges(directory, value);
     });
   }
@@ -179,7 +179,7 @@ export class Accounts {
    * user is enabled.
    */
   resetAdmin(
-    { name, password, disabled }: Omit<User, 'roles'>,
+    { name, password, disabled }: Omit<StoredUser, 'roles'>,
     check: (passwordSetAt: number) => void,
     signal: AbortSignal,
   ): Promise<void> {
@@ -203,7 +203,7 @@ export class Accounts {
     checkName(name, 'name');
     checkNotBuiltIn(name);
     validateCount(grants.length, 0, limits.grantsPerRole, 'grants', () => 'grants');
-    const value: Role = {
+    const value: StoredRole = {
       name,
       grants: grants.map(({ actions, streams }, i) => {
         checkPattern(streams, `grants[${i}].streams`);
@@ -260,10 +260,10 @@ export class Accounts {
 
   /** Creates a token for a user, valid for `validMillis`. */
   async createToken(
-    request: Pick<Token, 'user' | 'description'> & { readonly validMillis: number },
+    request: Pick<StoredToken, 'user' | 'description'> & { readonly validMillis: number },
     by: string | null,
     signal: AbortSignal,
-  ): Promise<NewToken> {
+  ): Promise<CreatedToken> {
     const { user, description, validMillis } = request;
     validateText(description, 0, limits.tokenDescriptionBytes, () => 'description');
     const expiresAt = this.#parts.clock.nowMicros() + validMillis * 1000;
@@ -279,7 +279,7 @@ export class Accounts {
   }
 
   /** Creates a sign-in token for a caller who has a password or a token. */
-  async signIn(caller: Caller, signal: AbortSignal): Promise<NewToken> {
+  async signIn(caller: Caller, signal: AbortSignal): Promise<CreatedToken> {
     const { user } = caller;
     const expiresAt = Math.min(caller.expiresAt, this.#parts.clock.nowMicros() + SIGN_IN_MILLIS * 1000);
     const created = newToken({ user, description: 'sign-in', expiresAt });
@@ -303,7 +303,7 @@ export class Accounts {
    * Returns the user's valid tokens, oldest first, and some expired tokens of any user. Revoking
    * those frees the memory of every member.
    */
-  #tokensOf(user: string, { tokens }: Directory): Record<'valid' | 'forgotten', readonly Token[]> {
+  #tokensOf(user: string, { tokens }: AccessDirectory): Record<'valid' | 'forgotten', readonly StoredToken[]> {
     const now = this.#parts.clock.nowMicros();
     return {
       valid: tokens.filter((token) => token.user === user && token.expiresAt > now),
@@ -312,10 +312,10 @@ export class Accounts {
   }
 
   /** The tokens that have not expired, sorted by user, without sign-in tokens. */
-  async validTokens(signal: AbortSignal): Promise<readonly Token[]> {
+  async validTokens(signal: AbortSignal): Promise<readonly StoredToken[]> {
     const { tokens } = await this.current(signal);
     const now = this.#parts.clock.nowMicros();
-    const keyOf = ({ user, id }: Token): string => `${user} ${id}`;
+    const keyOf = ({ user, id }: StoredToken): string => `${user} ${id}`;
     return tokens
       .filter(({ expiresAt, parent }) => expiresAt > now && parent === undefined)
       .sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
@@ -332,7 +332,7 @@ export class Accounts {
   async #change(
     by: string | null,
     signal: AbortSignal,
-    decide: (directory: Directory) => readonly AccessChange[],
+    decide: (directory: AccessDirectory) => readonly AccessChange[],
   ): Promise<void> {
     const { pipeline, streams } = this.#parts;
     for (;;) {
@@ -383,7 +383,7 @@ export function checkUserChange({ name, password, roles = [] }: UserChange, minP
   if (password !== undefined) validateText(password, minPasswordLength, limits.passwordBytes, () => 'password');
 }
 
-function checkRoles(roles: readonly string[], known: User | null, directory: Directory): void {
+function checkRoles(roles: readonly string[], known: StoredUser | null, directory: AccessDirectory): void {
   const names = directory.roles.map(({ name }) => name);
   const at = roles.findIndex((role) => !names.includes(role) && known?.roles.includes(role) !== true);
   if (at < 0) return;
@@ -392,7 +392,7 @@ function checkRoles(roles: readonly string[], known: User | null, directory: Dir
   throw invalidArgument(`roles[${at}]`, `there is no role "${roles[at] ?? ''}"`, allowed);
 }
 
-function userChanges(directory: Directory, value: User): readonly AccessChange[] {
+function userChanges(directory: AccessDirectory, value: StoredUser): readonly AccessChange[] {
   const known = directory.user(value.name);
   if (known !== null) {
     // Members of older releases end a sign-in token only if it is revoked.
@@ -405,15 +405,15 @@ function userChanges(directory: Directory, value: User): readonly AccessChange[]
 }
 
 /** Revokes all tokens of the user. */
-function revocations({ tokens }: Directory, user: string): readonly AccessChange[] {
+function revocations({ tokens }: AccessDirectory, user: string): readonly AccessChange[] {
   return tokens.filter((token) => token.user === user).map(revocation);
 }
 
-function revocation({ id }: Pick<Token, 'id'>): AccessChange {
+function revocation({ id }: Pick<StoredToken, 'id'>): AccessChange {
   return { kind: 'token-revoked', value: { id } };
 }
 
-function newToken(facts: Pick<Token, 'user' | 'description' | 'expiresAt'>): NewToken {
+function newToken(facts: Pick<StoredToken, 'user' | 'description' | 'expiresAt'>): CreatedToken {
   const secret = `${TOKEN_PREFIX}${randomBytes(32).toString('base64url')}`;
   return { secret, token: { id: randomBytes(8).toString('hex'), hash: hashOfToken(secret), ...facts } };
 }
@@ -445,7 +445,7 @@ function checkPattern(pattern: string, field: string): void {
   }
 }
 
-function checkAction(action: string, field: string): Action {
+function checkAction(action: string, field: string): AccessAction {
   if (isAction(action)) return action;
   throw invalidArgument(field, `has an unknown action "${action}"`, ACTIONS.join(', '));
 }

@@ -18,7 +18,7 @@ import type { Logger } from '../../telemetry/logger.ts';
 import { isBug } from '../../telemetry/keep-trying.ts';
 import type { AccessControl } from '../access-control.ts';
 import { decodeChange } from '../access-events.ts';
-import type { User } from '../access-events.ts';
+import type { StoredUser } from '../access-events.ts';
 
 /**
  * The request in a data directory: the JSON of a user, with the hash of the new password, and
@@ -117,7 +117,7 @@ async function readOwn(file: string): Promise<Uint8Array> {
   }
 }
 
-function requestIn(data: Uint8Array): { readonly user: User; readonly requestedAt: number } {
+function requestIn(data: Uint8Array): { readonly user: StoredUser; readonly requestedAt: number } {
   const requestedAt = parseObject(new TextDecoder().decode(data))?.['requestedAt'];
   const change = decodeChange({ type: '$user', data });
   if (change?.kind === 'user' && change.value.password !== null && typeof requestedAt === 'number')

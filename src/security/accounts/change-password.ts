@@ -5,7 +5,7 @@
 import { permissionDenied, unauthenticated } from '../../domain/errors.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { AccessControl } from '../access-control.ts';
-import type { User } from '../access-events.ts';
+import type { StoredUser } from '../access-events.ts';
 import type { Caller } from '../caller.ts';
 
 /** A request to change a password. */
@@ -38,7 +38,7 @@ export async function changePassword(
   const authorization = `Basic ${Buffer.from(`${name}:${change.current}`).toString('base64')}`;
   const login = { authorization, address: `caller ${by ?? ''}`, certificateNames: () => [] };
   const { proof } = await access.authenticate(login);
-  const check = (known: User | null): void => {
+  const check = (known: StoredUser | null): void => {
     if (known?.password?.salt !== proof) throw unauthenticated('the password was changed meanwhile');
   };
   await access.accounts.setUser({ name, password: change.next, roles: undefined, check }, by, signal);

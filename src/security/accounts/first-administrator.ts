@@ -13,14 +13,14 @@ import type { SystemStream } from '../../pipeline/system/system-stream.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { keepTrying } from '../../telemetry/keep-trying.ts';
 import { encodeChange } from '../access-events.ts';
-import type { User } from '../access-events.ts';
-import type { Directory } from '../directory.ts';
+import type { StoredUser } from '../access-events.ts';
+import type { AccessDirectory } from '../directory.ts';
 import type { PasswordHasher } from '../authentication/password-hasher.ts';
 import { ADMINISTRATOR } from '../role.ts';
 
 export interface FirstAdministratorParts {
   readonly pipeline: Pick<CallerPipeline, 'identity' | 'append'>;
-  readonly directory: Directory;
+  readonly directory: AccessDirectory;
   readonly hasher: PasswordHasher;
   readonly clock: Clock;
   readonly logger: Logger;
@@ -63,7 +63,11 @@ export class FirstAdministrator {
         logger.warn('authentication is on, but there are no users: start with --admin-password-file to create one');
         return;
       }
-      const user: User = { name: FIRST_ADMINISTRATOR, roles: [ADMINISTRATOR], password: await hasher.hash(password) };
+      const user: StoredUser = {
+        name: FIRST_ADMINISTRATOR,
+        roles: [ADMINISTRATOR],
+        password: await hasher.hash(password),
+      };
       if (pipeline.identity === null && !hadUsers() && !joins) {
         this.#isProvisional = true;
         directory.fold({ kind: 'user', value: user });
@@ -91,7 +95,7 @@ export class FirstAdministrator {
     this.#stopped.abort(new Error('stopped'));
   }
 
-  async #untilCreated(user: User, users: SystemStream): Promise<void> {
+  async #untilCreated(user: StoredUser, users: SystemStream): Promise<void> {
     const { pipeline, clock, logger } = this.#parts;
     const { signal } = this.#stopped;
     for (;;) {
@@ -108,7 +112,7 @@ export class FirstAdministrator {
   }
 
   /** Whether the user was appended. Only the leader can do it, and only once. */
-  async #append(user: User, nextRevision: number): Promise<boolean> {
+  async #append(user: StoredUser, nextRevision: number): Promise<boolean> {
     const events = [encodeChange({ kind: 'user', value: user }, null)];
     const expectedVersion: ExpectedVersion =
       nextRevision === 0 ? { kind: 'no-stream' } : { kind: 'revision', revision: nextRevision - 1 };

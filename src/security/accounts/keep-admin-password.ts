@@ -12,9 +12,9 @@ import { describeDuration } from '../../lib/text/quantities.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { keepRepeating } from '../../telemetry/keep-trying.ts';
 import type { AccessControl } from '../access-control.ts';
-import type { User } from '../access-events.ts';
+import type { StoredUser } from '../access-events.ts';
 import type { PasswordHasher } from '../authentication/password-hasher.ts';
-import type { Directory } from '../directory.ts';
+import type { AccessDirectory } from '../directory.ts';
 import { ADMINISTRATOR } from '../role.ts';
 import { checkUserChange } from './accounts.ts';
 import { LOOK_MILLIS } from './admin-reset.ts';
@@ -35,8 +35,8 @@ export interface KeeperParts {
 /** A password, and the user who was found to have it. */
 interface Verified {
   readonly password: string;
-  readonly user: User | null;
-  readonly directory: Directory;
+  readonly user: StoredUser | null;
+  readonly directory: AccessDirectory;
 }
 
 /** Runs until the access control stops. Rejects only on a bug. */

@@ -4,14 +4,14 @@
  * after that.
  */
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
-import type { AccessChange, User } from '../access-events.ts';
-import type { Directory } from '../directory.ts';
+import type { AccessChange, StoredUser } from '../access-events.ts';
+import type { AccessDirectory } from '../directory.ts';
 import { ADMINISTRATOR } from '../role.ts';
-import type { Role } from '../role.ts';
+import type { StoredRole } from '../role.ts';
 
 interface Everybody {
-  readonly users: readonly User[];
-  readonly roles: readonly Role[];
+  readonly users: readonly StoredUser[];
+  readonly roles: readonly StoredRole[];
 }
 
 /**
@@ -19,13 +19,13 @@ interface Everybody {
  * sign in: one with a password, or the caller `by`. The store cannot tell who has a certificate,
  * and tokens expire. In a store without administrators, the same holds for the action `users`.
  */
-export function refuseLockout(directory: Directory, change: AccessChange, by: string | null): void {
+export function refuseLockout(directory: AccessDirectory, change: AccessChange, by: string | null): void {
   if (change.kind === 'token' || change.kind === 'token-revoked' || change.kind === 'role-defaults') return;
   const hasAdministrator = administrators(directory).some(isEnabled);
   const holders = hasAdministrator ? administrators : managers;
   const before = holders(directory).filter(isEnabled);
   const after = holders(changed(directory, change)).filter(isEnabled);
-  const canSignIn = ({ name, password }: User): boolean => password !== null || name === by;
+  const canSignIn = ({ name, password }: StoredUser): boolean => password !== null || name === by;
   const isLast = before.length > 0 && after.length === 0;
   if (!isLast && (after.some(canSignIn) || !before.some(canSignIn))) return;
   const right = hasAdministrator ? `the role ${ADMINISTRATOR}` : 'the action "users"';
@@ -39,22 +39,22 @@ export function refuseLockout(directory: Directory, change: AccessChange, by: st
   );
 }
 
-function isEnabled({ disabled }: User): boolean {
+function isEnabled({ disabled }: StoredUser): boolean {
   return disabled !== true;
 }
 
-function administrators({ users }: Everybody): readonly User[] {
+function administrators({ users }: Everybody): readonly StoredUser[] {
   return users.filter(({ roles }) => roles.includes(ADMINISTRATOR));
 }
 
-function managers({ users, roles }: Everybody): readonly User[] {
+function managers({ users, roles }: Everybody): readonly StoredUser[] {
   const granting = roles.filter(({ grants }) => grants.some(({ actions }) => actions.includes('users')));
   const names = new Set(granting.map(({ name }) => name));
   return users.filter((user) => user.roles.some((role) => names.has(role)));
 }
 
 function changed({ users, roles }: Everybody, { kind, value }: AccessChange): Everybody {
-  const isOther = ({ name }: User | Role): boolean => !('name' in value) || name !== value.name;
+  const isOther = ({ name }: StoredUser | StoredRole): boolean => !('name' in value) || name !== value.name;
   if (kind === 'user') return { users: [...users.filter(isOther), value], roles };
   if (kind === 'role') return { users, roles: [...roles.filter(isOther), value] };
   return kind === 'user-removed' ? { users: users.filter(isOther), roles } : { users, roles: roles.filter(isOther) };

@@ -6,9 +6,9 @@
  */
 import { unauthenticated } from '../../domain/errors.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
-import type { Token } from '../access-events.ts';
+import type { StoredToken } from '../access-events.ts';
 import type { Caller } from '../caller.ts';
-import type { Directory } from '../directory.ts';
+import type { AccessDirectory } from '../directory.ts';
 
 /** A sign-in lasts for a long working day. */
 export const SIGN_IN_MILLIS = 12 * 3_600_000;
@@ -16,7 +16,7 @@ export const SIGN_IN_MILLIS = 12 * 3_600_000;
 export const SIGN_INS_MAX = 20;
 
 /** Returns the `parent` of a new sign-in token. Throws if the caller cannot get such a token. */
-export function parentOf({ user, by, proof }: Caller, directory: Directory): string {
+export function parentOf({ user, by, proof }: Caller, directory: AccessDirectory): string {
   if (by === 'token' && directory.token(proof) === null) throw unauthenticated('the token was revoked meanwhile');
   if (by === 'token' && directory.token(proof)?.parent === undefined) return proof;
   if (by !== 'password') {
@@ -32,6 +32,6 @@ export function parentOf({ user, by, proof }: Caller, directory: Directory): str
  * Returns whether the password or the token behind a sign-in token is gone. The leader revokes such
  * tokens, but a leader of an older release does not.
  */
-export function isOrphan({ user, parent }: Token, directory: Directory): boolean {
+export function isOrphan({ user, parent }: StoredToken, directory: AccessDirectory): boolean {
   return parent !== undefined && parent !== directory.user(user)?.password?.salt && directory.token(parent) === null;
 }

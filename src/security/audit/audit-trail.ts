@@ -84,7 +84,7 @@ export class AuditTrail {
   #entries = new Map<string, Counted>();
   #leftOut = 0;
   /** Ends the pauses between writes. */
-  readonly #hurry = new AbortController();
+  readonly #flushNow = new AbortController();
   /** Null: there is nothing to write. */
   #running: Promise<void> | null = null;
   /** What is in the log and waits for the stream, oldest first. */
@@ -128,7 +128,7 @@ export class AuditTrail {
    */
   async flush(graceMillis = 0): Promise<void> {
     const millis = Math.min(Math.max(Math.round(graceMillis), FLUSH_MILLIS.min), FLUSH_MILLIS.max);
-    this.#hurry.abort(new Error('the server is stopping'));
+    this.#flushNow.abort(new Error('the server is stopping'));
     const late = (): Error => new Error(`not stored within ${describeDuration(millis)}`);
     const { clock, logger } = this.#parts;
     await withDeadline(clock, millis, this.#stopped.signal, late, async () => {
@@ -141,7 +141,7 @@ export class AuditTrail {
 
   /** Stops writing. Without {@link flush}, the last second may be missing from the stream. */
   stop(): void {
-    this.#hurry.abort(new Error('stopped'));
+    this.#flushNow.abort(new Error('stopped'));
     this.#stopped.abort(new Error('stopped'));
     this.#log(this.#take());
   }
@@ -156,7 +156,7 @@ export class AuditTrail {
   async #run(): Promise<void> {
     try {
       while (this.#entries.size > 0) {
-        await delay(this.#parts.clock, PAUSE_MILLIS, this.#hurry.signal).catch(() => undefined);
+        await delay(this.#parts.clock, PAUSE_MILLIS, this.#flushNow.signal).catch(() => undefined);
         this.#stopped.signal.throwIfAborted();
         const entries = this.#take();
         this.#log(entries);

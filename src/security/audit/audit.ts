@@ -42,7 +42,7 @@ export const REFUSALS_MAX = 100;
 /** Longest target in an entry, in characters. */
 const TARGET_MAX = 500;
 /** Longest target for callers without credentials, who must not be able to store much text. */
-export const STRANGER_TARGET_MAX = 200;
+export const ANONYMOUS_TARGET_MAX = 200;
 /** Masks control characters, which take six bytes in JSON, and tokens sent as names by mistake. */
 const UNWANTED = new RegExp(`\\p{Cc}|\\p{Cs}|(?<=${TOKEN_PREFIX})[\\w-]+`, 'gu');
 
@@ -116,7 +116,7 @@ export class Audit {
 
 function fieldsOf({ caller, address, method, target, outcome, forwarded, client }: AuditEntry): LogFields {
   const who = { user: caller?.user ?? null, by: caller?.by ?? null, address };
-  const max = caller === null ? STRANGER_TARGET_MAX : TARGET_MAX;
+  const max = caller === null ? ANONYMOUS_TARGET_MAX : TARGET_MAX;
   const what = (target.length <= max ? target : `${target.slice(0, max - 1)}…`).replaceAll(UNWANTED, '?');
   const through = forwarded ? { forwarded, ...(client === null ? {} : { client }) } : {};
   return { ...who, method, target: what, outcome, ...through };

@@ -8,8 +8,8 @@ import { hash } from 'node:crypto';
 import { unauthenticated } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { isOrphan } from '../accounts/sign-in.ts';
-import type { Caller, Credentials } from '../caller.ts';
-import type { Directory } from '../directory.ts';
+import type { Caller, CallerCredentials } from '../caller.ts';
+import type { AccessDirectory } from '../directory.ts';
 import type { JwtIdentity, JwtVerifier } from './jwt/jwt-verifier.ts';
 import type { PasswordHasher } from './password-hasher.ts';
 import { PasswordLogins } from './password-logins.ts';
@@ -21,13 +21,13 @@ export const TOKEN_PREFIX = 'graveyar-token-';
 const HEADER_MAX = 16 * 1024;
 
 export class Authenticator {
-  readonly #directory: Directory;
+  readonly #directory: AccessDirectory;
   readonly #clock: Clock;
   readonly #jwts: JwtVerifier | null;
   readonly #passwords: PasswordLogins;
 
   /** `jwts` null: none are accepted. */
-  constructor(directory: Directory, hasher: PasswordHasher, clock: Clock, jwts: JwtVerifier | null = null) {
+  constructor(directory: AccessDirectory, hasher: PasswordHasher, clock: Clock, jwts: JwtVerifier | null = null) {
     this.#jwts = jwts;
     this.#directory = directory;
     this.#clock = clock;
@@ -39,7 +39,7 @@ export class Authenticator {
    * UNAUTHENTICATED, with OVERLOADED when too many wait, or with NOT_SERVING when the JWT issuer's
    * keys are not known.
    */
-  authenticate(credentials: Credentials): Caller | Promise<Caller> {
+  authenticate(credentials: CallerCredentials): Caller | Promise<Caller> {
     const { authorization, address } = credentials;
     if (authorization === null) return this.#byCertificate(credentials);
     if (authorization.length > HEADER_MAX) throw unauthenticated('the authorization is too long');
@@ -81,7 +81,7 @@ export class Authenticator {
     return by === 'certificate' || this.#isValidToken(proof);
   }
 
-  #byCertificate({ certificateNames, ignoredNames, address }: Credentials): Caller {
+  #byCertificate({ certificateNames, ignoredNames, address }: CallerCredentials): Caller {
     const names = certificateNames();
     const user = names.find((name) => this.#directory.user(name) !== null);
     if (user !== undefined) {

@@ -5,7 +5,7 @@
  */
 import { hash, timingSafeEqual } from 'node:crypto';
 import type { Clock } from '../../lib/clock.ts';
-import type { Caller, Credentials } from '../caller.ts';
+import type { Caller, CallerCredentials } from '../caller.ts';
 import type { Rights } from '../decide.ts';
 import { BUILT_IN_ROLES } from '../role.ts';
 
@@ -29,7 +29,7 @@ export class OperatorToken {
   }
 
   /** The caller, if it presents the token; null: it does not. */
-  recognize({ authorization, address }: Credentials): Caller | null {
+  recognize({ authorization, address }: CallerCredentials): Caller | null {
     const [, secret = null] = /^bearer +(\S+)$/i.exec(authorization ?? '') ?? [];
     if (secret === null) return null;
     const shown = hashOf(secret);

@@ -13,8 +13,8 @@ import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { dropOldest } from '../../lib/collections/drop-oldest.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { networkOf } from '../../net/client-network.ts';
-import type { Credentials } from '../caller.ts';
-import type { Directory } from '../directory.ts';
+import type { CallerCredentials } from '../caller.ts';
+import type { AccessDirectory } from '../directory.ts';
 import { FailedLogins } from './failed-logins.ts';
 import type { PasswordHasher, StoredPassword } from './password-hasher.ts';
 
@@ -49,7 +49,7 @@ interface Queue {
 }
 
 export class PasswordLogins {
-  readonly #directory: Directory;
+  readonly #directory: AccessDirectory;
   readonly #hasher: PasswordHasher;
   readonly #failures: FailedLogins;
   readonly #secret = randomBytes(32);
@@ -65,7 +65,7 @@ export class PasswordLogins {
   /** Connections with a failed login. A proxy may use one for a user and for an attacker. */
   readonly #suspect = new WeakSet<object>();
 
-  constructor(directory: Directory, hasher: PasswordHasher, clock: Clock) {
+  constructor(directory: AccessDirectory, hasher: PasswordHasher, clock: Clock) {
     this.#directory = directory;
     this.#hasher = hasher;
     this.#failures = new FailedLogins(clock);
@@ -75,7 +75,7 @@ export class PasswordLogins {
    * The salt of the stored password, at once if the connection has shown it before. Rejects
    * with UNAUTHENTICATED, or with OVERLOADED when too many logins wait.
    */
-  verify({ user, password }: Login, { address, connection = {} }: Credentials): string | Promise<string> {
+  verify({ user, password }: Login, { address, connection = {} }: CallerCredentials): string | Promise<string> {
     const key = createHmac('sha256', this.#secret).update(`${user}:${password}`).digest('base64');
     const known = this.#remembered(user, key);
     if (known?.connections.has(connection) === true && !this.#suspect.has(connection)) return known.salt;

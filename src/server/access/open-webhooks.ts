@@ -7,7 +7,7 @@ import { Webhooks } from '../../jobs/webhooks/webhooks.ts';
 import type { WebhooksOptions } from '../../jobs/webhooks/webhooks.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { parseDestination } from '../../net/destinations.ts';
-import type { Environment } from '../../net/proxy.ts';
+import type { ProxyEnvironment } from '../../net/proxy.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { createWebhookMetrics } from '../../telemetry/metrics/consumer-group-metrics.ts';
 import type { MetricsRegistry } from '../../telemetry/metrics/metrics-registry.ts';
@@ -16,7 +16,7 @@ import { openFilesMax, webhookDescriptors } from '../resources/descriptor-plan.t
 interface WebhookParts extends Pick<WebhooksOptions, 'access' | 'store'> {
   readonly clock: Clock;
   readonly logger: Logger;
-  readonly environment: Environment;
+  readonly environment: ProxyEnvironment;
   readonly registry: MetricsRegistry;
 }
 

@@ -10,14 +10,14 @@ import type { StreamAcl } from '../../domain/removal/metadata-document.ts';
 import { aclNamesOf, mayTouch, namesIn, NEEDS } from '../../security/decide.ts';
 import { EVERYBODY, isView, listsOf, USER_STREAMS } from '../../security/default-acl.ts';
 import type { DefaultAcl } from '../../security/default-acl.ts';
-import type { Directory } from '../../security/directory.ts';
+import type { AccessDirectory } from '../../security/directory.ts';
 
 /** Returns `then` without what `now` refuses. Returns the same object if that takes nothing. */
 export function commonAcl(
   streamId: string,
   then: StreamAcl | null,
   now: StreamAcl | null,
-  directory: Directory,
+  directory: AccessDirectory,
 ): StreamAcl | null {
   let common = then;
   // `read` comes before `metadataRead`, which falls back to it.

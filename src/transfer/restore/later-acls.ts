@@ -18,7 +18,7 @@ import {
 } from '../../domain/removal/stream-metadata.ts';
 import { recordsIn } from '../../record/removed-records.ts';
 import type { PageItem } from '../../record/removed-records.ts';
-import type { Directory } from '../../security/directory.ts';
+import type { AccessDirectory } from '../../security/directory.ts';
 import type { Archive } from '../backup/archive.ts';
 import { ArchiveDamage } from '../backup/backup-error.ts';
 import { recordsOfStreams, storedItems } from '../backup/read-archive.ts';
@@ -32,7 +32,7 @@ type Acls = Map<string, StreamAcl | null>;
 interface AclOptions {
   readonly position: number;
   /** The users and roles of the restored store. */
-  readonly directory: Directory;
+  readonly directory: AccessDirectory;
   /** Whether to repeat nothing, and to warn of each stream that this reopens. */
   readonly oldAcls: boolean;
   readonly signal: AbortSignal;

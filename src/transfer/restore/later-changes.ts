@@ -8,7 +8,7 @@ import type { ProposedEvent, RecordedEvent } from '../../domain/event.ts';
 import { eventsOf } from '../../record/stored-append.ts';
 import { ACCESS_STREAMS, decodeChange, encodeChange, streamOf } from '../../security/access-events.ts';
 import type { AccessChange } from '../../security/access-events.ts';
-import { Directory } from '../../security/directory.ts';
+import { AccessDirectory } from '../../security/directory.ts';
 import { ADMINISTRATOR } from '../../security/role.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import { appendOwn, headOf, ownEvent } from '../own-events.ts';
@@ -58,7 +58,7 @@ export async function keepRestrictions(
 ): Promise<{
   readonly restrictions: readonly Restriction[];
   readonly administrators: readonly string[] | null;
-  readonly directory: Directory;
+  readonly directory: AccessDirectory;
 }> {
   const { earlier: then, now } = await directoriesIn(all, position);
   const hadUsers = then.users.length > 0;
@@ -79,9 +79,12 @@ export async function keepRestrictions(
 }
 
 /** Returns the users, roles and tokens at `position`, and at the end of `all` records. */
-export async function directoriesIn(all: ReadOwn, position: number): Promise<Record<'earlier' | 'now', Directory>> {
-  const earlier = new Directory();
-  const now = new Directory();
+export async function directoriesIn(
+  all: ReadOwn,
+  position: number,
+): Promise<Record<'earlier' | 'now', AccessDirectory>> {
+  const earlier = new AccessDirectory();
+  const now = new AccessDirectory();
   for await (const event of eventsIn(all(ACCESS_STREAMS))) {
     const change = decodeChange(event);
     if (change === null) continue;

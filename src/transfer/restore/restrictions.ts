@@ -5,12 +5,12 @@
  * moments. The only exception is a changed password: the later one works.
  */
 import { isDeepStrictEqual } from 'node:util';
-import type { AccessChange, User } from '../../security/access-events.ts';
+import type { AccessChange, StoredUser } from '../../security/access-events.ts';
 import { listsOf } from '../../security/default-acl.ts';
 import type { DefaultAcl } from '../../security/default-acl.ts';
-import type { Directory } from '../../security/directory.ts';
+import type { AccessDirectory } from '../../security/directory.ts';
 import { includes, matches, matchesAll } from '../../security/role.ts';
-import type { Action, Grant, Role } from '../../security/role.ts';
+import type { AccessAction, StoredGrant, StoredRole } from '../../security/role.ts';
 import { commonDefaults } from './acl-intersection.ts';
 
 /** Something that stays taken away. `--json` prints these names. */
@@ -38,7 +38,7 @@ export interface Restricting {
 }
 
 /** Returns the changes that take from `then` what `now` lacks. */
-export function restrictionsBetween(then: Directory, now: Directory): readonly Restricting[] {
+export function restrictionsBetween(then: AccessDirectory, now: AccessDirectory): readonly Restricting[] {
   const tokens = then.tokens
     .filter(({ id, user }) => now.token(id) === null || (then.user(user) !== null && now.user(user) === null))
     .map(({ id, user }): Restricting => ({
@@ -54,7 +54,7 @@ export function restrictionsBetween(then: Directory, now: Directory): readonly R
   ].filter(({ listed }) => listed.length > 0);
 }
 
-function ofUser(user: User, later: User | null): Restricting {
+function ofUser(user: StoredUser, later: StoredUser | null): Restricting {
   const { name } = user;
   if (later === null) return removal('user-removed', name);
   const roles = user.roles.filter((role) => later.roles.includes(role));
@@ -68,9 +68,9 @@ function ofUser(user: User, later: User | null): Restricting {
   return { change: { kind: 'user', value: { name, roles, password, ...(disabled && { disabled }) } }, listed };
 }
 
-function ofRole({ name, grants }: Role, later: Role | null): Restricting {
+function ofRole({ name, grants }: StoredRole, later: StoredRole | null): Restricting {
   if (later === null) return removal('role-removed', name);
-  const left = new Map<string, Set<Action>>();
+  const left = new Map<string, Set<AccessAction>>();
   const taken: string[] = [];
   for (const { actions, streams } of grants) {
     for (const action of actions) {
@@ -78,7 +78,7 @@ function ofRole({ name, grants }: Role, later: Role | null): Restricting {
       const isKept = still.some((pattern) => covers(pattern, streams));
       if (!isKept) taken.push(`${action} on ${streams}`);
       for (const pattern of isKept ? [streams] : still.filter((one) => covers(streams, one))) {
-        left.set(pattern, (left.get(pattern) ?? new Set<Action>()).add(action));
+        left.set(pattern, (left.get(pattern) ?? new Set<AccessAction>()).add(action));
       }
     }
   }
@@ -107,7 +107,7 @@ function removal(kind: 'user-removed' | 'role-removed', name: string): Restricti
   return { change: { kind, value: { name } }, listed: [{ kind, name, details: [] }] };
 }
 
-function allows({ actions }: Grant, action: Action): boolean {
+function allows({ actions }: StoredGrant, action: AccessAction): boolean {
   return includes(actions, action);
 }
 

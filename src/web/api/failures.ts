@@ -11,7 +11,7 @@ import type { EncodedFailure } from '../../wire/status.ts';
 import { messageType } from '../json/descriptors.ts';
 import { BodyTooLarge, UnknownName } from '../json/request-errors.ts';
 import { WHOLE_PAYLOADS, writeMessage } from '../json/write-message.ts';
-import type { Refusal } from '../refusal.ts';
+import type { HttpRefusal } from '../refusal.ts';
 
 const BY_CANONICAL_CODE: Partial<Record<Code, number>> = {
   [Code.INVALID_ARGUMENT]: 400,
@@ -36,7 +36,7 @@ const WITHOUT_IDS = '; the events had no ids, so sending them again may append t
  * Converts a failure to an HTTP refusal. `madeIds` says whether the server has chosen the ids of
  * the request's events.
  */
-export function refusalOf({ code: canonical, message, status }: EncodedFailure, madeIds = false): Refusal {
+export function refusalOf({ code: canonical, message, status }: EncodedFailure, madeIds = false): HttpRefusal {
   const info = readErrorInfo(status) ?? { code: Code[canonical], retryable: false, details: undefined };
   const { code, details } = info;
   const isUnsafe = madeIds && UNCERTAIN.has(code);
@@ -52,7 +52,7 @@ export function refusalOf({ code: canonical, message, status }: EncodedFailure, 
 }
 
 /** Gives the refusal of an invalid argument its status, and its field the name in JSON. */
-export function inHttpTerms(refusal: Refusal, error: unknown): Refusal {
+export function inHttpTerms(refusal: HttpRefusal, error: unknown): HttpRefusal {
   const cause = error instanceof PassedOnFailure ? error.cause : error;
   if (cause instanceof BodyTooLarge) return { ...refusal, status: 413 };
   const { code, message, details } = refusal;
@@ -62,10 +62,10 @@ export function inHttpTerms(refusal: Refusal, error: unknown): Refusal {
   return { ...refusal, message: message.replace(field, () => name), details: { ...details, field: name } };
 }
 
-function detailsOf(info: ErrorInfo): Refusal['details'] {
+function detailsOf(info: ErrorInfo): HttpRefusal['details'] {
   const type = messageType('ErrorInfo');
   const inner = type.fields.find(({ localName }) => localName === info.details?.$case)?.message;
   if (inner === undefined) return undefined;
   const { details } = fromBinary(type, ErrorInfo.encode(info).finish()) as unknown as { details: { value: Message } };
-  return JSON.parse(writeMessage(inner, details.value, WHOLE_PAYLOADS)) as Refusal['details'];
+  return JSON.parse(writeMessage(inner, details.value, WHOLE_PAYLOADS)) as HttpRefusal['details'];
 }

@@ -14,7 +14,7 @@ import { STORE_ID_BYTES_MAX } from '../../grpc/native/store-identity.ts';
 import { NAME, TOKEN_ID } from '../../security/accounts/accounts.ts';
 import { ACTIONS } from '../../security/role.ts';
 import { fieldComments } from '../../wire/gen/field-comments.ts';
-import type { Schema } from '../json/field-forms.ts';
+import type { JsonSchema } from '../json/field-forms.ts';
 
 const REQUIRED = new Set([
   'AppendEventRequest.events',
@@ -43,8 +43,11 @@ const REQUIRED = new Set([
   'SwitchIndexRequest.on',
 ]);
 
-const text = (minLength: number, maxLength: number): Schema => ({ type: 'string', minLength, maxLength });
-const ranges = (message: string, all: Readonly<Record<string, { min: number; max: number }>>): Record<string, Schema> =>
+const text = (minLength: number, maxLength: number): JsonSchema => ({ type: 'string', minLength, maxLength });
+const ranges = (
+  message: string,
+  all: Readonly<Record<string, { min: number; max: number }>>,
+): Record<string, JsonSchema> =>
   Object.fromEntries(
     Object.entries(all).map(([name, { min, max }]) => [`${message}.${name}`, { minimum: min, maximum: max }]),
   );
@@ -57,7 +60,7 @@ const aclNames = { maxItems: limits.aclNames, items: text(1, limits.aclNameBytes
 const UUID = '[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}';
 
 /** The bounds in requests. A name without a message stands for that field in all other messages. */
-const BOUNDS: Readonly<Record<string, Schema>> = {
+const BOUNDS: Readonly<Record<string, JsonSchema>> = {
   streamId: text(1, limits.streamIdBytes),
   group: groupName,
   id: { pattern: `^(${UUID})?$` },
@@ -148,7 +151,7 @@ export function isRequired(field: DescField): boolean {
 }
 
 /** Returns the keywords that narrow the schema of the field in a request. */
-export function boundsOf(field: DescField): Schema {
+export function boundsOf(field: DescField): JsonSchema {
   return BOUNDS[nameOf(field)] ?? BOUNDS[field.jsonName] ?? {};
 }
 

@@ -1,10 +1,10 @@
 /**
  * Finds the route of a request. Paths are compared as they were sent: `%2F` is part of a name.
  */
-import type { Refusal } from '../refusal.ts';
+import type { HttpRefusal } from '../refusal.ts';
 import { OPENAPI_PATH } from './openapi.ts';
 import { API_PREFIX, ROUTES } from './routes.ts';
-import type { Route } from './routes.ts';
+import type { ApiRoute } from './routes.ts';
 
 const PATTERNS = ROUTES.map((route) => ({
   route,
@@ -12,7 +12,10 @@ const PATTERNS = ROUTES.map((route) => ({
 }));
 
 /** Returns the route with the encoded values in its path, or why there is none. */
-export function findRoute(verb: string, path: string): { readonly route: Route; readonly values: string[] } | Refusal {
+export function findRoute(
+  verb: string,
+  path: string,
+): { readonly route: ApiRoute; readonly values: string[] } | HttpRefusal {
   const verbs: string[] = [];
   for (const { route, pattern } of PATTERNS) {
     const match = pattern.exec(path);

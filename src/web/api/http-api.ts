@@ -32,7 +32,7 @@ import { readParameters, TIMEOUT, withParameters } from './parameters.ts';
 import type { Parameters } from './parameters.ts';
 import { BODY_BYTES_MAX, withBody } from './read-body.ts';
 import { hasBody } from './routes.ts';
-import type { Route } from './routes.ts';
+import type { ApiRoute } from './routes.ts';
 import type { ServedRequest } from './served-request.ts';
 
 export interface ApiParts extends MemberFacts {
@@ -116,7 +116,7 @@ export class HttpApi {
     });
   }
 
-  #serve(request: IncomingMessage, response: ServerResponse, route: Route, parameters: Parameters): ServedRequest {
+  #serve(request: IncomingMessage, response: ServerResponse, route: ApiRoute, parameters: Parameters): ServedRequest {
     const { clock } = this.#handlers.context;
     const { minimum, maximum } = TIMEOUT;
     const millis = readInteger(parameters.get('timeoutMillis') ?? TIMEOUT.default, 'timeoutMillis', minimum, maximum);

@@ -7,13 +7,13 @@ import { defined } from '../../lib/assert.ts';
 import { BUILD } from '../../lib/build-info.ts';
 import { messageType, methodAt } from '../json/descriptors.ts';
 import { formOf, isPayload } from '../json/field-forms.ts';
-import type { Schema } from '../json/field-forms.ts';
+import type { JsonSchema } from '../json/field-forms.ts';
 import { isAlwaysWritten } from '../json/write-message.ts';
 import { boundsOf, descriptionOf, isRequired } from './field-descriptions.ts';
 import { MEMBER_RESPONSES } from './member-methods.ts';
 import { parametersOf } from './parameters.ts';
 import { API_PREFIX, hasBody, pathNames, ROUTES } from './routes.ts';
-import type { Route } from './routes.ts';
+import type { ApiRoute } from './routes.ts';
 
 export const OPENAPI_PATH = `${API_PREFIX}/openapi.json`;
 
@@ -30,8 +30,8 @@ const LIVE =
   'One unnamed message for each RecordedEvent; named ones are confirmed, caughtUp, fellBehind, checkpoint and failure.';
 
 /** The schemas of messages by name, collected as they are referred to. */
-type Components = Map<string, Schema>;
-type ObjectSchema = Schema & { readonly required: readonly string[] };
+type Components = Map<string, JsonSchema>;
+type ObjectSchema = JsonSchema & { readonly required: readonly string[] };
 
 /** A path on the same host, without its last slash. */
 const SUB_PATH = /^(?:\/[\w.~%-]+)*/;
@@ -76,7 +76,7 @@ function describe(): object {
   };
 }
 
-function operation(route: Route, components: Components): unknown {
+function operation(route: ApiRoute, components: Components): unknown {
   const { summary, answer, fixed } = route;
   const inPath = pathNames(route);
   const parameters = [...parametersOf(route)]
@@ -93,7 +93,7 @@ function operation(route: Route, components: Components): unknown {
       };
     });
   if (answer === 'live') parameters.push(LAST_EVENT_ID);
-  const content = (schema: Schema): unknown => ({ 'application/json': { schema } });
+  const content = (schema: JsonSchema): unknown => ({ 'application/json': { schema } });
   const requestBody = (): unknown => {
     const schema = messageSchema(methodAt(route.method).input, false, components, inPath);
     return { required: schema.required.length > 0, content: content(schema) };
@@ -114,7 +114,7 @@ function operation(route: Route, components: Components): unknown {
   };
 }
 
-function responseSchema({ answer, method }: Route, components: Components): Schema {
+function responseSchema({ answer, method }: ApiRoute, components: Components): JsonSchema {
   if (answer === 'member')
     return { ...z.toJSONSchema(defined(MEMBER_RESPONSES[method], 'a response')), $schema: undefined };
   if (answer === 'revision')
@@ -138,7 +138,7 @@ function responseSchema({ answer, method }: Route, components: Components): Sche
 }
 
 /** Requests and responses require different fields, so a message has a schema for each. */
-function reference(type: DescMessage, isResponse: boolean, components: Components): Schema {
+function reference(type: DescMessage, isResponse: boolean, components: Components): JsonSchema {
   const name = type.typeName.replace('graveyar.v1.', '').replaceAll('.', '') + (isResponse ? '' : 'Input');
   if (!components.has(name)) components.set(name, messageSchema(type, isResponse, components, []));
   return { $ref: `#/components/schemas/${name}` };
@@ -154,7 +154,7 @@ function messageSchema(
   const fields = type.fields.filter(
     ({ jsonName, message }) => !without.includes(jsonName) && message?.name !== 'Search',
   );
-  const properties = (field: DescField): [string, Schema][] => {
+  const properties = (field: DescField): [string, JsonSchema][] => {
     const description = descriptionOf(field);
     if (isPayload(field)) return payloadProperties(field.jsonName, description, isResponse);
     const form = formOf(field);
@@ -168,8 +168,8 @@ function messageSchema(
   return isResponse ? schema : { ...schema, additionalProperties: false };
 }
 
-function payloadProperties(name: string, description: string, isResponse: boolean): [string, Schema][] {
-  const whole: [string, Schema] = [`${name}Bytes`, { ...COUNT, description: 'The whole length, if it was cut.' }];
+function payloadProperties(name: string, description: string, isResponse: boolean): [string, JsonSchema][] {
+  const whole: [string, JsonSchema] = [`${name}Bytes`, { ...COUNT, description: 'The whole length, if it was cut.' }];
   return [
     [name, { description: `${description} Any JSON value, exactly as it was written.` }],
     [`${name}Text`, { ...TEXT, description: `Text, instead of ${name}.` }],
@@ -178,6 +178,6 @@ function payloadProperties(name: string, description: string, isResponse: boolea
   ];
 }
 
-function object(properties: Readonly<Record<string, Schema>>, required: readonly string[]): ObjectSchema {
+function object(properties: Readonly<Record<string, JsonSchema>>, required: readonly string[]): ObjectSchema {
   return { type: 'object', properties, required };
 }

@@ -6,7 +6,7 @@ import type { DescField, DescMessage } from '@bufbuild/protobuf';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { methodAt } from '../json/descriptors.ts';
 import { formOf } from '../json/field-forms.ts';
-import type { Schema } from '../json/field-forms.ts';
+import type { JsonSchema } from '../json/field-forms.ts';
 import { Parameter } from '../json/parse-body.ts';
 import type { InputObject } from '../json/parse-body.ts';
 import { PAYLOAD_STYLES } from '../json/payload.ts';
@@ -14,7 +14,7 @@ import { UnknownName } from '../json/request-errors.ts';
 import { boundsOf, descriptionOf } from './field-descriptions.ts';
 import { MEMBER_SERVICE } from './member-methods.ts';
 import { hasBody, isSummary, pathNames } from './routes.ts';
-import type { Route } from './routes.ts';
+import type { ApiRoute } from './routes.ts';
 
 export const TIMEOUT = { minimum: 1, maximum: 60_000, default: 30_000 };
 export const PAGE_EVENTS = { minimum: 1, maximum: 1000, default: 100 };
@@ -28,7 +28,7 @@ const WHERE: Readonly<Record<string, string>> = {
 
 /** A parameter of a route. */
 export interface Accepted {
-  readonly schema: Schema;
+  readonly schema: JsonSchema;
   /**
    * The fields that lead to the parameter in the request. The list is empty if the parameter is for
    * the HTTP API itself.
@@ -38,17 +38,17 @@ export interface Accepted {
 
 export type Parameters = ReadonlyMap<string, Parameter>;
 
-const accepted = new WeakMap<Route, ReadonlyMap<string, Accepted>>();
+const accepted = new WeakMap<ApiRoute, ReadonlyMap<string, Accepted>>();
 
 /** Returns the parameters of the route by name, with those of its path. */
-export function parametersOf(route: Route): ReadonlyMap<string, Accepted> {
+export function parametersOf(route: ApiRoute): ReadonlyMap<string, Accepted> {
   const found = accepted.get(route) ?? new Map([...fieldParameters(route), ...ownParameters(route)]);
   accepted.set(route, found);
   return found;
 }
 
 /** Decodes the query, and the values in the path. Throws INVALID_ARGUMENT. */
-export function readParameters(route: Route, inPath: readonly string[], query: string): Parameters {
+export function readParameters(route: ApiRoute, inPath: readonly string[], query: string): Parameters {
   const known = parametersOf(route);
   const given = new Map<string, Parameter>();
   const add = (name: string, value: string): void => {
@@ -74,7 +74,7 @@ export function readParameters(route: Route, inPath: readonly string[], query: s
 }
 
 /** Puts the parameters that are fields into `body`, and returns it. Throws INVALID_ARGUMENT. */
-export function withParameters(route: Route, given: Parameters, body: InputObject = new Map()): InputObject {
+export function withParameters(route: ApiRoute, given: Parameters, body: InputObject = new Map()): InputObject {
   for (const [name, parameter] of given) {
     const { fields = [] } = parametersOf(route).get(name) ?? {};
     const last = fields.at(-1);
@@ -98,7 +98,7 @@ function decode(text: string, name: string): string {
   }
 }
 
-function fieldParameters(route: Route): [string, Accepted][] {
+function fieldParameters(route: ApiRoute): [string, Accepted][] {
   if (route.answer === 'member' || route.answer === 'lookup') return [];
   const shortNames = new Map(Object.entries(route.short).map(([name, path]) => [path, name]));
   const onlyPath = hasBody(route) || route.answer === 'revision';
@@ -125,11 +125,11 @@ function leaves(type: DescMessage, above: readonly DescField[] = []): Accepted[]
   });
 }
 
-function ownParameters(route: Route): [string, Accepted][] {
+function ownParameters(route: ApiRoute): [string, Accepted][] {
   const { answer, method } = route;
   const count = { type: 'integer', minimum: 0 };
   const hasPayloads = answer === 'page' || answer === 'live' || /\/(?:ListParked|GetProjectionState)$/.test(method);
-  const schemas: Record<string, Schema> = {
+  const schemas: Record<string, JsonSchema> = {
     ...(answer === 'page' &&
       !isSummary(route) && { limit: { ...count, ...PAGE_EVENTS, description: 'Maximum number of events.' } }),
     ...((method.endsWith('/ReadAll') || isSummary(route)) && {

@@ -13,7 +13,7 @@ import { MEMBER_SERVICE as Member } from './member-methods.ts';
 
 export const API_PREFIX = '/api/v1';
 
-export interface Route {
+export interface ApiRoute {
   readonly verb: string;
   /** The path below {@link API_PREFIX}. `{name}` is a parameter. */
   readonly path: string;
@@ -31,16 +31,21 @@ export interface Route {
   readonly fixed: Readonly<Record<string, string>>;
 }
 
-function route(line: string, { path: method }: { path: string }, summary: string, more: Partial<Route> = {}): Route {
+function route(
+  line: string,
+  { path: method }: { path: string },
+  summary: string,
+  more: Partial<ApiRoute> = {},
+): ApiRoute {
   const [verb = '', path = ''] = line.split(' ');
   return { verb, path, method, summary, answer: 'message', short: {}, fixed: {}, ...more };
 }
 
-function within(parent: string, ...names: readonly string[]): Route['short'] {
+function within(parent: string, ...names: readonly string[]): ApiRoute['short'] {
   return Object.fromEntries(names.map((name) => [name, `${parent}.${name}`]));
 }
 
-function filterAt(path: string): Route['short'] {
+function filterAt(path: string): ApiRoute['short'] {
   const kinds = within(path, 'streamPrefix', 'typePrefix', 'streamRegex', 'typeRegex');
   const condition = `${path}.search.conditions`;
   return {
@@ -64,13 +69,13 @@ const liveAll = {
   ...within('all', 'afterPosition', 'end', 'includeSystem', 'includeRemovals'),
   ...filterAt('all.filter'),
 };
-const summaryPage: Partial<Route> = {
+const summaryPage: Partial<ApiRoute> = {
   answer: 'page',
   short: filterAt('filter'),
   fixed: { direction: 'backwards', includeRemovals: 'false', reportPosition: 'false' },
 };
 
-export const ROUTES: readonly Route[] = [
+export const ROUTES: readonly ApiRoute[] = [
   route('GET /streams', Store.listStreams, 'List streams'),
   route('DELETE /streams/{streamId}', Store.deleteStream, 'Delete a stream'),
   route('GET /streams/{streamId}/events', Store.readStream, 'Read a stream', { answer: 'page' }),
@@ -145,16 +150,16 @@ export const ROUTES: readonly Route[] = [
 ];
 
 /** Returns whether the route counts events or lists their types, which is always a search. */
-export function isSummary({ method }: Route): boolean {
+export function isSummary({ method }: ApiRoute): boolean {
   return method === Store.countEvents.path || method === Store.listEventTypes.path;
 }
 
 /** Returns whether requests of the route have a body. */
-export function hasBody({ verb }: Route): boolean {
+export function hasBody({ verb }: ApiRoute): boolean {
   return verb !== 'GET' && verb !== 'DELETE';
 }
 
 /** Returns the names of the parameters in the route's path. */
-export function pathNames({ path }: Route): string[] {
+export function pathNames({ path }: ApiRoute): string[] {
   return [...path.matchAll(/\{(\w+)\}/g)].map(([, name = '']) => name);
 }

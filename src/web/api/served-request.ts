@@ -4,10 +4,10 @@
 import type { Parameters } from './parameters.ts';
 import type { PayloadOptions } from '../json/payload.ts';
 import type { CallParts, Exchange } from './http-call.ts';
-import type { Route } from './routes.ts';
+import type { ApiRoute } from './routes.ts';
 
 export interface ServedRequest extends Exchange, PayloadOptions {
-  readonly route: Route;
+  readonly route: ApiRoute;
   readonly parameters: Parameters;
   /** Calls the method with this path. Rejects with its failure. */
   call(path: string, parts: CallParts): Promise<void>;

@@ -12,11 +12,11 @@ import type { Input } from './parse-body.ts';
 import { readBoolean, readInteger, readText, readTime, readWord, single, writeTime } from './scalars.ts';
 
 /** A JSON Schema. */
-export type Schema = Readonly<Record<string, unknown>>;
+export type JsonSchema = Readonly<Record<string, unknown>>;
 
 /** The form of one value; a repeated field is a list of them. */
 export interface Form {
-  readonly schema: Schema;
+  readonly schema: JsonSchema;
   /** Returns undefined if the field is not set. Throws INVALID_ARGUMENT. */
   read(input: Input, path: string): unknown;
   /** Returns a value for `JSON.stringify`. */

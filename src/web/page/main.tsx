@@ -5,7 +5,7 @@
 import { render } from 'preact';
 import type { VNode } from 'preact';
 import { useMemo } from 'preact/hooks';
-import { ApiError, get, unless } from './core/api.ts';
+import { HttpApiError, get, unless } from './core/api.ts';
 import { currentCredentials } from './core/credentials.ts';
 import { SessionContext, sessionOf } from './core/rights.ts';
 import type { Me } from './core/shapes.ts';
@@ -50,7 +50,7 @@ async function followUser(signal: AbortSignal, show: (me: Me | null) => void): P
 function Page(): VNode {
   const me = useFeed(followUser, null);
   const session = useMemo(() => me.value && sessionOf(me.value), [JSON.stringify(me.value)]);
-  const isGone = me.error instanceof ApiError && me.error.status === 0;
+  const isGone = me.error instanceof HttpApiError && me.error.status === 0;
   const gone = isGone && (
     <Notice tone="bad" title={`The member at ${location.host} does not answer`}>
       What you see may be out of date. The page continues by itself when the member is back. In a cluster, the other

@@ -11,7 +11,7 @@ import { RequestReader, skip } from '../request-reader.ts';
  * A serialized ReadResponse with all events of a read. Null means that the read needs a call of its
  * own.
  */
-export type Loaded = Uint8Array | null;
+export type LoadedResponse = Uint8Array | null;
 
 /** The outcome of a request in a list. */
 export interface ListedAnswer<Result> {
@@ -39,7 +39,7 @@ export interface EncodedAnswer {
 }
 
 /** Returns the answer with these events, or the advice to use another call. */
-export function loadedAnswer(correlationId: number, loaded: Loaded): EncodedAnswer {
+export function loadedAnswer(correlationId: number, loaded: LoadedResponse): EncodedAnswer {
   return { correlationId, tag: loaded === null ? TOO_LONG : EVENTS, content: loaded ?? NO_BYTES };
 }
 
@@ -75,9 +75,9 @@ function answerLength({ correlationId, content }: EncodedAnswer): number {
 }
 
 /** Returns the answers of a LoadResponse message, with views into it. Throws when it is invalid. */
-export function decodeLoadAnswers(message: Uint8Array): ListedAnswer<Loaded>[] {
+export function decodeLoadAnswers(message: Uint8Array): ListedAnswer<LoadedResponse>[] {
   const reader = new RequestReader(message);
-  const answers: ListedAnswer<Loaded>[] = [];
+  const answers: ListedAnswer<LoadedResponse>[] = [];
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
     if (tag === ANSWERS) answers.push(readAnswer(reader, reader.nestedEnd(reader.len)));
@@ -86,10 +86,10 @@ export function decodeLoadAnswers(message: Uint8Array): ListedAnswer<Loaded>[] {
   return answers;
 }
 
-function readAnswer(reader: RequestReader, end: number): ListedAnswer<Loaded> {
+function readAnswer(reader: RequestReader, end: number): ListedAnswer<LoadedResponse> {
   let correlationId = 0;
   // A result of a later version sends the read to a call of its own, too.
-  let result: ListedAnswer<Loaded>['result'] = { $case: 'success', success: null };
+  let result: ListedAnswer<LoadedResponse>['result'] = { $case: 'success', success: null };
   while (reader.pos < end) {
     const tag = reader.uint32();
     if (tag === CORRELATION_ID) correlationId = reader.safeInteger();

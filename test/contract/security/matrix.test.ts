@@ -24,7 +24,7 @@ import { ProjectionsService } from '../../../src/wire/gen/graveyar/v1/projection
 import { HealthService } from '../../../src/wire/gen/grpc/health/v1/health.ts';
 import { ServerReflectionService } from '../../../src/wire/gen/grpc/reflection/v1/reflection.ts';
 import { hasBody, ROUTES } from '../../../src/web/api/routes.ts';
-import type { Route } from '../../../src/web/api/routes.ts';
+import type { ApiRoute } from '../../../src/web/api/routes.ts';
 import { EVENT_MESSAGE } from '../../support/grpc/append-message.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
 import type { SecuredService } from '../../support/security/secured-service.ts';
@@ -327,7 +327,7 @@ const ROWS: Readonly<Record<string, string>> = {
 };
 
 /** The line and the body of a request that is valid if it is about a stream. */
-function httpRequest(route: Route, streamId: string): [string, string | undefined] {
+function httpRequest(route: ApiRoute, streamId: string): [string, string | undefined] {
   const events = [{ type: 't' }];
   const bodies: Readonly<Record<string, object>> = {
     events: { events },

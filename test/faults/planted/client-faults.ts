@@ -54,7 +54,7 @@ export const CLIENT_FAULTS: readonly PlantedFault[] = [
   {
     name: 'dead-connection-used-again',
     mistake: 'a connection that died with another one gets the next call',
-    find: 'if (brokeAt - this.#heardAt < this.#pingMillis(this.#patience)) return;',
+    find: 'if (brokeAt - this.#heardAt < this.#pingMillis(this.#keepaliveMultiplier)) return;',
     replace: 'return;',
     caughtBy: { file: 'integration/wire/connection.quick.test.ts', test: 'when another one broke' },
   },

@@ -4,7 +4,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { rawChildren } from '../../../src/lib/text/raw-members.ts';
 import { commandLine } from '../../../src/web/page/core/command.ts';
 import { listText, parseCount, parseList, parseTime } from '../../../src/web/page/core/format.ts';
-import type { ClusterState, Member, Server } from '../../../src/web/page/core/shapes.ts';
+import type { ClusterStateJson, Member, Server } from '../../../src/web/page/core/shapes.ts';
 import { loneValues } from '../../../src/web/page/overview/lone-values.ts';
 import { problemsOf } from '../../../src/web/page/overview/problems.ts';
 
@@ -66,7 +66,7 @@ describe('problems', () => {
   const now = '2026-12-01T00:00:00Z';
   const titles = (changes: {
     member?: Partial<Member>;
-    state?: Partial<ClusterState>;
+    state?: Partial<ClusterStateJson>;
     server?: Partial<Server>;
   }): string[] => {
     const members = [{ id: 1, name: 'a', clientAddress: '', role: 'leader', quarantine: '', ...changes.member }];

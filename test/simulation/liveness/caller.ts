@@ -6,7 +6,7 @@
  * call, or answers no ping. It still reaches a member that is cut off from the other members.
  */
 import { Endpoints } from '../../../src/client/connection/endpoints.ts';
-import type { Purpose } from '../../../src/client/connection/endpoints.ts';
+import type { CallPurpose } from '../../../src/client/connection/endpoints.ts';
 import { isRedirect } from '../../../src/client/connection/retries.ts';
 import { errorFromFailure } from '../../../src/client/error-from-status.ts';
 import { GraveyarError, UnavailableError } from '../../../src/client/errors.ts';
@@ -52,7 +52,7 @@ export class Caller {
   }
 
   /** Repeats a call until it succeeds. Rejects with an error that the SDK would not retry. */
-  async call<T>(purpose: Purpose, work: Work<T>): Promise<T> {
+  async call<T>(purpose: CallPurpose, work: Work<T>): Promise<T> {
     const backoff = new Backoff(BACKOFF);
     let followsAtOnce = false;
     this.attempts = [];

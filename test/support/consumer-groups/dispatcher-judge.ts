@@ -4,10 +4,10 @@
  */
 import { expect } from 'vitest';
 import type { Checkpoint, Parking } from '../../../src/jobs/consumer-groups/dispatch/checkpoint.ts';
-import type { SourceEvent } from '../../../src/jobs/consumer-groups/dispatch/entry.ts';
+import type { FeedEvent } from '../../../src/jobs/consumer-groups/dispatch/entry.ts';
 
 /** An event, and what really happened to it. */
-export interface Fact extends SourceEvent {
+export interface Fact extends FeedEvent {
   readonly content: Uint8Array;
   exists: boolean;
   /** A consumer acknowledged or skipped it, or found that it no longer exists. */

@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { RecordedEvent } from '../../../src/domain/event.ts';
 import { decodeErasure } from '../../../src/domain/removal/erasure.ts';
 import { ACCESS_STREAMS, decodeChange } from '../../../src/security/access-events.ts';
-import { Directory } from '../../../src/security/directory.ts';
+import { AccessDirectory } from '../../../src/security/directory.ts';
 import { matches } from '../../../src/security/role.ts';
 import { checkState } from '../../../src/storage/check/check-state.ts';
 import { eraseEvents } from '../../../src/record/erase-events.ts';
@@ -169,7 +169,7 @@ function below(state: Answering, position: number): Answering {
 }
 
 function rightsIn(events: readonly RecordedEvent[]): readonly string[] {
-  const directory = new Directory();
+  const directory = new AccessDirectory();
   for (const event of events.filter(({ streamId }) => ACCESS_STREAMS.some((name) => name === streamId))) {
     const change = decodeChange(event);
     if (change !== null) directory.fold(change);

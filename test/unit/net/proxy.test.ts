@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { parseHostPort } from '../../../src/net/host-port.ts';
 import { proxyFor } from '../../../src/net/proxy.ts';
-import type { Environment } from '../../../src/net/proxy.ts';
+import type { ProxyEnvironment } from '../../../src/net/proxy.ts';
 
-function proxyOf(address: string, environment: Environment): unknown {
+function proxyOf(address: string, environment: ProxyEnvironment): unknown {
   const place = parseHostPort(address);
   if (place === null) throw new Error(address);
   return proxyFor(place, environment);

@@ -5,7 +5,7 @@ import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { StreamRead } from '../../../src/pipeline/event-pipeline.ts';
 import { AccessControl } from '../../../src/security/access-control.ts';
-import type { Credentials } from '../../../src/security/caller.ts';
+import type { CallerCredentials } from '../../../src/security/caller.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
 import type { Store } from '../../../src/ports/store.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
@@ -18,7 +18,7 @@ const READ: StreamRead = {
   limit: null,
   consistency: { kind: 'local' },
 };
-const ANN: Credentials = { authorization: null, address: 'a', certificateNames: () => ['ann'] };
+const ANN: CallerCredentials = { authorization: null, address: 'a', certificateNames: () => ['ann'] };
 
 function open(store: Store, required: boolean, mayBootstrap = false): AccessControl {
   const pipeline = createPipeline(store);

@@ -3,13 +3,13 @@ import { describe, expect, it } from 'vitest';
 import type { StreamAcl } from '../../../src/domain/removal/metadata-document.ts';
 import { mayManage, mayTouch, NEEDS } from '../../../src/security/decide.ts';
 import type { Rights } from '../../../src/security/decide.ts';
-import { Directory } from '../../../src/security/directory.ts';
-import type { Grant } from '../../../src/security/role.ts';
+import { AccessDirectory } from '../../../src/security/directory.ts';
+import type { StoredGrant } from '../../../src/security/role.ts';
 
 const NO_LISTS: StreamAcl = { read: null, write: null, delete: null, metadataRead: null, metadataWrite: null };
 
-function rightsOf(roles: readonly string[], grants: readonly Grant[] = []): Rights {
-  const directory = new Directory();
+function rightsOf(roles: readonly string[], grants: readonly StoredGrant[] = []): Rights {
+  const directory = new AccessDirectory();
   directory.fold({ kind: 'role', value: { name: 'own', grants } });
   directory.fold({ kind: 'user', value: { name: 'ann', roles, password: null } });
   const rights = directory.rightsOf('ann');

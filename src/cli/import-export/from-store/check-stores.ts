@@ -12,11 +12,11 @@ import { isAfter } from '../../../grpc/kurrent/source/source-store.ts';
 import type { SourceEvent, SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
 import { readEdge } from '../read-streams.ts';
 import { fitName, looksFitted, placeOf, substituteId } from './fit-event.ts';
-import { ANEW, CannotMove } from './move.ts';
-import type { Anchor, Move, MoveCheckpoint } from './move.ts';
+import { NEW_STORE_ADVICE, CannotMove } from './move.ts';
+import type { Anchor, MoveContext, MoveCheckpoint } from './move.ts';
 
 /** Returns the checkpoint from which the import goes on. */
-export async function checkTarget(move: Move): Promise<MoveCheckpoint> {
+export async function checkTarget(move: MoveContext): Promise<MoveCheckpoint> {
   const { client, record, exclude, originalTimes } = move;
   const saved = record.checkpoint as MoveCheckpoint | null;
   if (saved === null) {
@@ -26,7 +26,9 @@ export async function checkTarget(move: Move): Promise<MoveCheckpoint> {
   }
   if (saved.originalTimes !== originalTimes) {
     const used = saved.originalTimes ? 'with' : 'without';
-    throw new CommandFailure(`this import began ${used} --original-times; go on in the same way, or ${ANEW}`);
+    throw new CommandFailure(
+      `this import began ${used} --original-times; go on in the same way, or ${NEW_STORE_ADVICE}`,
+    );
   }
   // Without the flag, the ACLs would get back the names of groups that are roles here.
   if (saved.finished?.tookOver === true && !move.takeOver && !move.eventsOnly) {
@@ -34,17 +36,19 @@ export async function checkTarget(move: Move): Promise<MoveCheckpoint> {
   }
   const dropped = saved.exclude.find((stream) => !exclude.has(stream));
   if (dropped !== undefined) {
-    throw new CommandFailure(`this import began with --exclude "${dropped}"; exclude that stream again, or ${ANEW}`);
+    throw new CommandFailure(
+      `this import began with --exclude "${dropped}"; exclude that stream again, or ${NEW_STORE_ADVICE}`,
+    );
   }
   for (const stream of [...exclude].filter((name) => !saved.exclude.includes(name))) {
     if (stream.startsWith(SYSTEM_PREFIX) || (await readEdge(client, fitName(stream))).state === 'missing') continue;
-    throw new CommandFailure(`--exclude: this store has the stream "${stream}" already; ${ANEW}`);
+    throw new CommandFailure(`--exclude: this store has the stream "${stream}" already; ${NEW_STORE_ADVICE}`);
   }
   return { ...saved, exclude: [...exclude] };
 }
 
 /** The checkpoint before the first event. */
-export function firstCheckpoint({ exclude, originalTimes }: Move): MoveCheckpoint {
+export function firstCheckpoint({ exclude, originalTimes }: MoveContext): MoveCheckpoint {
   return {
     seen: null,
     copied: null,
@@ -63,7 +67,7 @@ async function checkIsNew(client: GraveyarClient): Promise<void> {
   for await (const { streamId } of client.readAll({ includeSystem: true })) {
     const stream = subjectOf(streamId) ?? streamId;
     if (isSystemStream(stream)) continue;
-    throw new CannotMove(`this store is not new: it has the stream "${stream}"; for a move, ${ANEW}`);
+    throw new CannotMove(`this store is not new: it has the stream "${stream}"; for a move, ${NEW_STORE_ADVICE}`);
   }
 }
 
@@ -134,6 +138,6 @@ async function hasOrRemoved(source: SourceStore, { streamId, revision, id }: Anc
 function otherSource(anchor: Anchor): CommandFailure {
   const lacks = `${placeOf(anchor)} at position ${anchor.sourcePosition.commit}`;
   return new CommandFailure(
-    `the source is another store than before, or was restored: it lacks ${lacks}; name the first source, or ${ANEW}`,
+    `the source is another store than before, or was restored: it lacks ${lacks}; name the first source, or ${NEW_STORE_ADVICE}`,
   );
 }

@@ -6,11 +6,11 @@ import { TOMBSTONE_TYPE } from '../../../domain/query/filter.ts';
 import { isSystemStream, subjectOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
 import type { SourceEvent } from '../../../grpc/kurrent/source/source-store.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
-import type { List } from './ledger.ts';
+import type { LedgerList } from './ledger.ts';
 import type { ViewLink } from './move-record.ts';
 
 /** The event is copied or ignored, puts a stream on a list, or gives a revision of a view. */
-export type Meaning = 'copy' | 'ignore' | { readonly list: List; readonly stream: string } | ViewLink;
+export type EventClassification = 'copy' | 'ignore' | { readonly list: LedgerList; readonly stream: string } | ViewLink;
 
 /** A tombstone has the largest revision of 64 bits, or of 32 bits in old stores. */
 export const TOMBSTONE_REVISION = 2 ** 31 - 1;
@@ -19,7 +19,7 @@ const FOR_TAKE_OVER = /^\$(?:user-|projections-|\$\$(?:all$|ce-|et-)|settings$|p
 const HOUSEKEEPING = /^\$(?:\$\$|stats-|scavenge|users|persistentsubscription-|category-|et$|epoch-information$)/u;
 
 /** `excluded` has the streams that the user leaves out. */
-export function classifyEvent(event: SourceEvent, excluded: ReadonlySet<string>): Meaning {
+export function classifyEvent(event: SourceEvent, excluded: ReadonlySet<string>): EventClassification {
   const { streamId, type, revision } = event;
   const stream = subjectOf(streamId) ?? streamId;
   if (excluded.has(stream)) return 'ignore';

@@ -8,15 +8,15 @@ import type { RecordedEvent } from '../../../domain/event.ts';
 import type { SourceEvent } from '../../../grpc/kurrent/source/source-store.ts';
 import { withOriginalTime } from '../event-times.ts';
 import { fitEvent, fitName, substituteId } from './fit-event.ts';
-import type { Move } from './move.ts';
+import type { MoveContext } from './move.ts';
 
 /** What an import keeps of an event, in little memory. */
-export interface Fingerprint extends Pick<RecordedEvent, 'streamId' | 'revision' | 'id' | 'type' | 'contentType'> {
+export interface EventFingerprint extends Pick<RecordedEvent, 'streamId' | 'revision' | 'id' | 'type' | 'contentType'> {
   readonly checksum: number;
 }
 
 /** Takes the fingerprint of an event. */
-export function fingerprint(event: RecordedEvent): Fingerprint {
+export function fingerprint(event: RecordedEvent): EventFingerprint {
   const { streamId, revision, id, type, contentType } = event;
   return { streamId, revision, id, type, contentType, checksum: checksumOf(event) };
 }
@@ -26,14 +26,14 @@ function checksumOf({ data, metadata }: RecordedEvent): number {
 }
 
 /** Whether the stored event is the copy of the one with this fingerprint. */
-export function matches(stored: RecordedEvent, sent: Fingerprint): boolean {
+export function matches(stored: RecordedEvent, sent: EventFingerprint): boolean {
   if (stored.streamId !== sent.streamId || stored.revision !== sent.revision || stored.type !== sent.type) return false;
   if (stored.id !== sent.id && stored.id !== substituteId(sent)) return false;
   return stored.erased === true || (stored.contentType === sent.contentType && checksumOf(stored) === sent.checksum);
 }
 
 /** Whether the stored event is the copy of the source's event, or both are missing. */
-export function isCopy(move: Move, stored: RecordedEvent | null, original: SourceEvent | null): boolean {
+export function isCopy(move: MoveContext, stored: RecordedEvent | null, original: SourceEvent | null): boolean {
   if (stored === null || original === null) return stored === original;
   const fitted = fitEvent(original, move.exclude, () => undefined);
   return matches(stored, fingerprint(move.originalTimes ? withOriginalTime(fitted, original.createdAt) : fitted));
@@ -44,7 +44,7 @@ export function isCopy(move: Move, stored: RecordedEvent | null, original: Sourc
  * which the reads differ, or null.
  */
 export async function firstDifference(
-  move: Move,
+  move: MoveContext,
   stream: string,
   from: number,
   count?: number,

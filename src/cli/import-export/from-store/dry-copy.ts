@@ -8,10 +8,10 @@ import type { SourceEvent } from '../../../grpc/kurrent/source/source-store.ts';
 import type { EventSink } from './event-copy.ts';
 import { reportRepeatedId, reportRepeatedRevision } from './fit-event.ts';
 import { scratchDatabase } from './ledger.ts';
-import type { Move, MoveCheckpoint } from './move.ts';
+import type { MoveContext, MoveCheckpoint } from './move.ts';
 
 export class DryCopy implements EventSink {
-  readonly #move: Move;
+  readonly #move: MoveContext;
   readonly #database = scratchDatabase(
     'CREATE TABLE ids (hash INTEGER PRIMARY KEY); CREATE TABLE heads (hash INTEGER PRIMARY KEY, revision INTEGER)',
   );
@@ -19,7 +19,7 @@ export class DryCopy implements EventSink {
   readonly #head: StatementSync = this.#database.prepare('SELECT revision FROM heads WHERE hash = ?');
   readonly #setHead: StatementSync = this.#database.prepare('REPLACE INTO heads VALUES (?, ?)');
 
-  constructor(move: Move) {
+  constructor(move: MoveContext) {
     this.#move = move;
   }
 

@@ -18,10 +18,10 @@ import type { ImportedEvent } from '../ordered-writer.ts';
 import { forEachStream, readEdge } from '../read-streams.ts';
 import { failureAt } from '../refusals.ts';
 import { fingerprint, firstDifference, matches } from './compare-stream.ts';
-import type { Fingerprint } from './compare-stream.ts';
+import type { EventFingerprint } from './compare-stream.ts';
 import { fitName, placeOf, reportRepeatedId, reportRepeatedRevision, substituteId } from './fit-event.ts';
-import { ANEW } from './move.ts';
-import type { Move, MoveCheckpoint } from './move.ts';
+import { NEW_STORE_ADVICE } from './move.ts';
+import type { MoveContext, MoveCheckpoint } from './move.ts';
 
 /** Takes the events that an import copies. */
 export interface EventSink {
@@ -34,7 +34,7 @@ export interface EventSink {
 }
 
 interface Sent {
-  readonly print: Fingerprint;
+  readonly print: EventFingerprint;
   readonly sourceName: string;
   readonly sourcePosition: SourcePosition;
   readonly createdAt: number;
@@ -54,14 +54,14 @@ const AHEAD = "events that were ahead of the server's clock have the time of the
 const LATE = 'events that the source got after the last step had begun have the time of their import';
 
 export class EventCopy implements EventSink {
-  readonly #move: Move;
+  readonly #move: MoveContext;
   readonly #writer: OrderedWriter<Item>;
   readonly #stored: SourcePosition | null;
   readonly #window: Sent[] = [];
   #keepsTimes = true;
 
   /** An earlier run has appended the events up to `stored`, so those are only verified. */
-  constructor(move: Move, stored: SourcePosition | null) {
+  constructor(move: MoveContext, stored: SourcePosition | null) {
     this.#move = move;
     this.#stored = stored;
     this.#writer = new OrderedWriter(move.client, {
@@ -126,7 +126,9 @@ export class EventCopy implements EventSink {
       // The source has scavenged this event since an earlier run copied it.
       if (isAfter(sent.sourcePosition, position)) continue;
       if (!matches(stored, sent.print)) {
-        throw new CommandFailure(`verification failed: ${placeOf(sent.print)} differs from the source; ${ANEW}`);
+        throw new CommandFailure(
+          `verification failed: ${placeOf(sent.print)} differs from the source; ${NEW_STORE_ADVICE}`,
+        );
       }
       if (stored.id !== sent.print.id) reportRepeatedId(sent.print, this.#move.ledger.report);
       if (stored.createdAt < sent.createdAt) this.#move.ledger.report('time', AHEAD, false);
@@ -138,7 +140,9 @@ export class EventCopy implements EventSink {
 
   #sourcePositionOf({ sourcePosition, streamId }: RecordedEvent): SourcePosition | null {
     if (sourcePosition !== undefined || isTakenOver(streamId)) return sourcePosition ?? null;
-    throw new CommandFailure(`another client has written to the stream "${streamId}" of this store; ${ANEW}`);
+    throw new CommandFailure(
+      `another client has written to the stream "${streamId}" of this store; ${NEW_STORE_ADVICE}`,
+    );
   }
 
   /** Most missing events lie before a gap from a scavenge, and are removed in both stores. */

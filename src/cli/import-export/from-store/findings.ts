@@ -14,7 +14,7 @@ export type Report = (kind: string, message: string, needsPerson: boolean) => vo
 /** Further findings of one kind are only counted, so that they cannot crowd out other kinds. */
 const FINDINGS_PER_KIND_MAX = 100_000;
 
-export class Findings {
+export class ImportFindings {
   readonly listed: Finding[] = [];
   readonly #counts = new Map<string, number>();
   unlisted = 0;

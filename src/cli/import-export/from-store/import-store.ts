@@ -20,7 +20,7 @@ import { Ledger } from './ledger.ts';
 import type { Finding } from './findings.ts';
 import { MoveRecord } from './move-record.ts';
 import { asCannotMove } from './move.ts';
-import type { Move, StoreImportOptions } from './move.ts';
+import type { MoveContext, StoreImportOptions } from './move.ts';
 import { SourceFollower } from './source-follower.ts';
 
 export interface StoreImportResult extends Omit<ImportResult, 'notes'>, Omit<LastStep, 'findings'> {
@@ -61,7 +61,7 @@ export async function importStore(
 ): Promise<StoreImportResult> {
   using ledger = new Ledger();
   const record = await MoveRecord.open(client).catch(asCannotMove);
-  const move: Move = { ...options, source, client, record, ledger };
+  const move: MoveContext = { ...options, source, client, record, ledger };
   const saved = await checkTarget(move);
   const newest = await newestEvent(client);
   await checkUnsaved(source, saved, newest);
@@ -93,7 +93,7 @@ export async function importStore(
 }
 
 /** Ends only with an error or an interruption. */
-async function follow(move: Move, follower: SourceFollower, sink: EventSink): Promise<never> {
+async function follow(move: MoveContext, follower: SourceFollower, sink: EventSink): Promise<never> {
   const { clock, interrupted, onCaughtUp } = move;
   for (let savedAt = -Infinity; ;) {
     const askedAt = clock.monotonicMillis();
@@ -109,7 +109,7 @@ async function follow(move: Move, follower: SourceFollower, sink: EventSink): Pr
 }
 
 /** Rejects with the error that ended `--follow`, or says that the target has left the move. */
-async function explain({ client, record, interrupted }: Move, cause: unknown): Promise<never> {
+async function explain({ client, record, interrupted }: MoveContext, cause: unknown): Promise<never> {
   if (interrupted.aborted || record.state !== 'begun') throw cause;
   const { state } = await MoveRecord.open(client);
   if (state === 'begun') throw cause;
@@ -120,7 +120,7 @@ async function explain({ client, record, interrupted }: Move, cause: unknown): P
   );
 }
 
-async function finish(move: Move, follower: SourceFollower): Promise<LastStep> {
+async function finish(move: MoveContext, follower: SourceFollower): Promise<LastStep> {
   const { record, takeOver, eventsOnly, dryRun } = move;
   if (eventsOnly && !dryRun) return skippedStep();
   const { finished } = follower.checkpoint;
@@ -132,7 +132,7 @@ async function finish(move: Move, follower: SourceFollower): Promise<LastStep> {
 }
 
 /** Repeats the last step until the source has stayed the same during it. */
-async function complete(move: Move, follower: SourceFollower): Promise<LastStep> {
+async function complete(move: MoveContext, follower: SourceFollower): Promise<LastStep> {
   const { record, clock, interrupted, onStatus } = move;
   let late: SourceEvent | null = null;
   for (let attempt = 1; ; attempt++) {

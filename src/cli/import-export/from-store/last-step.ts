@@ -6,9 +6,9 @@ import { stopIfInterrupted } from '../../../exit/failure.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import { readEdge } from '../read-streams.ts';
-import { Findings } from './findings.ts';
+import { ImportFindings } from './findings.ts';
 import { fitName } from './fit-event.ts';
-import type { Move, MoveCheckpoint } from './move.ts';
+import type { MoveContext, MoveCheckpoint } from './move.ts';
 import { settleStreams, unlessHidden } from './settle-streams.ts';
 import type { SettledStreams } from './settle-streams.ts';
 import { planStream } from './stream-plan.ts';
@@ -25,7 +25,7 @@ export interface LastStep extends Readonly<SettledStreams> {
   readonly projections: readonly ImportedProjection[];
   /** How long the step took. A dry run estimates it. */
   readonly lastStepSeconds: number;
-  readonly findings: Findings;
+  readonly findings: ImportFindings;
 }
 
 /**
@@ -37,17 +37,24 @@ const REAL_TO_DRY = 2;
 /** The result of an import that leaves the last step to a later one. */
 export function skippedStep(): LastStep {
   const settled = { streams: 0, differences: 0, renumbered: [] };
-  return { ...settled, users: 0, subscriptions: 0, projections: [], lastStepSeconds: 0, findings: new Findings() };
+  return {
+    ...settled,
+    users: 0,
+    subscriptions: 0,
+    projections: [],
+    lastStepSeconds: 0,
+    findings: new ImportFindings(),
+  };
 }
 
 /** Safe to repeat. `isInUse` says that applications have appended to the target. */
 export async function lastStep(
-  move: Move,
+  move: MoveContext,
   { setsMetadata, isInUse }: { readonly setsMetadata: boolean; readonly isInUse: boolean },
 ): Promise<LastStep> {
   const { client, source, record, ledger, exclude, takeOver, dryRun, clock } = move;
   const startedAt = clock.monotonicMillis();
-  const findings = new Findings();
+  const findings = new ImportFindings();
   const finished = (record.checkpoint as MoveCheckpoint | null)?.finished;
   let items = 0;
   // A repetition must not bring back what the users of this store have deleted.

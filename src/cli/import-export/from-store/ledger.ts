@@ -17,7 +17,7 @@ import type { Finding, Report } from './findings.ts';
  * - `left-out`: other streams that begin with `$`.
  * - `finding`: lines of the report, as JSON.
  */
-export type List = 'metadata' | 'suspect' | 'system' | 'left-out' | 'finding';
+export type LedgerList = 'metadata' | 'suspect' | 'system' | 'left-out' | 'finding';
 
 /** Opens a database that spills to a temporary file, with the given tables. */
 export function scratchDatabase(tables: string): DatabaseSync {
@@ -39,12 +39,12 @@ export class Ledger {
   }
 
   /** Adds an entry, unless the list has it. */
-  add(list: List, entry: string): void {
+  add(list: LedgerList, entry: string): void {
     const note = `${list} ${entry}`;
     if (this.#insert.run(Buffer.from(note)).changes > 0) this.#unsaved.push(note);
   }
 
-  has(list: List, entry: string): boolean {
+  has(list: LedgerList, entry: string): boolean {
     return this.entries(list, entry).next().value === entry;
   }
 
@@ -59,7 +59,7 @@ export class Ledger {
   }
 
   /** Yields the entries that begin with the prefix, sorted. */
-  *entries(list: List, prefix = ''): Generator<string, void, undefined> {
+  *entries(list: LedgerList, prefix = ''): Generator<string, void, undefined> {
     const start = `${list} ${prefix}`;
     for (let from = start; ;) {
       const bytes = this.#next.get(Buffer.from(from))?.['note'] as Uint8Array | undefined;

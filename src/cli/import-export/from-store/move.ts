@@ -36,7 +36,7 @@ export interface StoreImportOptions {
   readonly onStatus: (status: string) => void;
 }
 
-export interface Move extends StoreImportOptions {
+export interface MoveContext extends StoreImportOptions {
   readonly source: SourceStore;
   readonly client: GraveyarClient;
   readonly record: MoveRecord;
@@ -75,7 +75,8 @@ export interface MoveCheckpoint {
 }
 
 /** The advice for a target that cannot be used. */
-export const ANEW = 'import into a new store, started with --await-import if it has authentication or an archive';
+export const NEW_STORE_ADVICE =
+  'import into a new store, started with --await-import if it has authentication or an archive';
 
 /** The target cannot take a move, but perhaps a plain copy. Nothing was written. */
 export class CannotMove extends CommandFailure {}

@@ -14,7 +14,7 @@ import { forEachStream, readEdge } from '../read-streams.ts';
 import { firstDifference, isCopy } from './compare-stream.ts';
 import type { Edge } from '../read-streams.ts';
 import { fitName } from './fit-event.ts';
-import type { Move } from './move.ts';
+import type { MoveContext } from './move.ts';
 import { CLOCK_SLACK_MICROS, planStream } from './stream-plan.ts';
 import type { PlanContext, StreamPlan } from './stream-plan.ts';
 
@@ -27,7 +27,7 @@ export interface SettledStreams {
 }
 
 /** Unless `writes` is true, it only reports what cannot be carried over. */
-export async function settleStreams(move: Move & PlanContext, writes: boolean): Promise<SettledStreams> {
+export async function settleStreams(move: MoveContext & PlanContext, writes: boolean): Promise<SettledStreams> {
   const { ledger, report, interrupted, onStatus } = move;
   const settled: SettledStreams = { streams: 0, differences: 0, renumbered: [] };
   const settle = async (stream: string): Promise<void> => {
@@ -72,7 +72,11 @@ export function unlessHidden<T>(read: Promise<T>, otherwise: () => null): Promis
   });
 }
 
-async function apply({ client }: Move, name: string, plan: StreamPlan): Promise<'applied' | 'renumbered' | 'in-use'> {
+async function apply(
+  { client }: MoveContext,
+  name: string,
+  plan: StreamPlan,
+): Promise<'applied' | 'renumbered' | 'in-use'> {
   const { state, event } = await readEdge(client, name);
   const isInUse = event !== null && event.sourcePosition === undefined;
   const outcome = isInUse ? 'in-use' : 'applied';
@@ -102,7 +106,7 @@ async function advance(client: GraveyarClient, streamId: string, lastRevision: n
 }
 
 /** Returns how reads of the stream differ, or null. */
-async function compare(move: Move, stream: string, plan: StreamPlan): Promise<string | null> {
+async function compare(move: MoveContext, stream: string, plan: StreamPlan): Promise<string | null> {
   const { client, ledger } = move;
   const name = fitName(stream);
   if (plan.state === 'unreadable') return null;
@@ -125,7 +129,7 @@ async function compare(move: Move, stream: string, plan: StreamPlan): Promise<st
 }
 
 /** Whether `$maxAge` explains that the stream begins at different events in the two stores. */
-function isExpiring({ clock }: Move, { metadata, first }: StreamPlan, { event }: Edge): boolean {
+function isExpiring({ clock }: MoveContext, { metadata, first }: StreamPlan, { event }: Edge): boolean {
   if (metadata?.maxAgeSeconds === undefined) return false;
   // An event whose time has changed expires later here.
   if (first === null || (event?.revision ?? Infinity) < first.revision) return true;

@@ -20,14 +20,14 @@ import { classifyEvent } from './classify-event.ts';
 import type { EventSink } from './event-copy.ts';
 import { fitEvent, placeOf } from './fit-event.ts';
 import type { ViewLink } from './move-record.ts';
-import { ANEW, asCannotMove } from './move.ts';
-import type { Anchor, Move, MoveCheckpoint } from './move.ts';
+import { NEW_STORE_ADVICE, asCannotMove } from './move.ts';
+import type { Anchor, MoveContext, MoveCheckpoint } from './move.ts';
 
 /** A checkpoint is saved after this many events of the source. That bounds the memory. */
 const WINDOW_EVENTS = 50_000;
 
 export class SourceFollower {
-  readonly #move: Move;
+  readonly #move: MoveContext;
   readonly #sink: EventSink;
   readonly #times: EventTimes;
   readonly #newest: RecordedEvent | null;
@@ -50,7 +50,7 @@ export class SourceFollower {
   readonly refusals = new Refusals();
 
   /** `newest` is the newest event of an application in the target. */
-  constructor(move: Move, sink: EventSink, checkpoint: MoveCheckpoint, newest: RecordedEvent | null) {
+  constructor(move: MoveContext, sink: EventSink, checkpoint: MoveCheckpoint, newest: RecordedEvent | null) {
     this.#move = move;
     this.#sink = sink;
     this.#newest = newest;
@@ -182,7 +182,9 @@ export class SourceFollower {
     const problem = `the source has new events, such as ${placeOf(event)}`;
     if (this.isInUse) {
       const advice = 'stop the writers of the source, and append their events here yourself';
-      throw new CommandFailure(`${problem}, but applications have appended to this store; ${advice}, or ${ANEW}`);
+      throw new CommandFailure(
+        `${problem}, but applications have appended to this store; ${advice}, or ${NEW_STORE_ADVICE}`,
+      );
     }
     if (this.mayWrite || this.#move.dryRun) return;
     throw new CommandFailure(`${problem}, but the move is complete; import without --follow and --events-only`);

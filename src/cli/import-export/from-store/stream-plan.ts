@@ -14,7 +14,7 @@ import type { SourceEvent, StreamEnd } from '../../../grpc/kurrent/source/source
 import { portableMetadata } from '../metadata-line.ts';
 import { smallestMembers } from './fit-event.ts';
 import type { Report } from './findings.ts';
-import type { Move } from './move.ts';
+import type { MoveContext } from './move.ts';
 import { readSourceMetadata } from './source-metadata.ts';
 
 /** What reads of a stream return in the source, and what it needs here for the same answers. */
@@ -25,7 +25,7 @@ export interface StreamPlan extends StreamEnd {
   readonly deletes: boolean;
 }
 
-export interface PlanContext extends Pick<Move, 'source' | 'clock'> {
+export interface PlanContext extends Pick<MoveContext, 'source' | 'clock'> {
   readonly report: Report;
   /** Returns the names here for a name in an ACL of the source. */
   readonly aclNames: (name: string) => readonly string[];

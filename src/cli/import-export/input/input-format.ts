@@ -15,7 +15,7 @@ import type { LineBatch } from './line-source.ts';
 type Bytes = AsyncIterable<Uint8Array>;
 
 /** An opened input. */
-export interface Input {
+export interface ImportInput {
   readonly batches: AsyncIterable<LineBatch>;
   readonly isGzip: boolean;
   /** Whether the batches count the bytes of the source, and not unpacked or converted ones. */
@@ -30,7 +30,7 @@ const SEP_LINE = /^("?)sep=([\t -!#-~])\1\2*[\r\n]/i;
 const PACKED = { '504b0304': 'a ZIP archive', '28b52ffd': 'zstd', '425a68': 'bzip2', fd377a585a: 'xz' };
 
 /** Waits for the first bytes. Rejects with a CommandFailure that names a form that is not read. */
-export async function openInput(source: Bytes, options: InputOptions): Promise<Input> {
+export async function openInput(source: Bytes, options: InputOptions): Promise<ImportInput> {
   let { head, bytes } = await peek(source);
   const begins = (hex: string): boolean => head.toString('hex', 0, 8).startsWith(hex);
   const isGzip = begins('1f8b');

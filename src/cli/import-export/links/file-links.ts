@@ -8,11 +8,11 @@
 import { StreamTombstonedError } from '../../../client/index.ts';
 import type { GraveyarClient } from '../../../client/index.ts';
 import { NO_REVISION, relinked, targetOf } from '../../../domain/query/relink.ts';
-import type { Target } from '../../../domain/query/relink.ts';
+import type { LinkTarget } from '../../../domain/query/relink.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import type { EventLine } from '../../events/event-line.ts';
 import { probe } from '../probes.ts';
-import type { Probed } from '../probes.ts';
+import type { ProbeResult } from '../probes.ts';
 
 type Line = Omit<EventLine, 'createdAt'>;
 
@@ -26,7 +26,7 @@ interface Renumbered {
 export class FileLinks {
   readonly #client: GraveyarClient;
   /** By id and stream: what the store has said about the targets of the current batch. */
-  readonly #targets = new Map<string, Probed>();
+  readonly #targets = new Map<string, ProbeResult>();
   /** By revision, id and stream: how many links expect a later event at that revision. */
   readonly #awaited = new Map<string, number>();
   /** By stream: the newest revisions that have changed, for links without `linkTarget`. */
@@ -98,13 +98,13 @@ export class FileLinks {
     await Promise.all(lookUps);
   }
 
-  #isKnown({ linkTarget }: Line, { streamId }: Target): boolean {
+  #isKnown({ linkTarget }: Line, { streamId }: LinkTarget): boolean {
     return (
       linkTarget === null || (linkTarget !== undefined && this.#targets.get(linkTarget.id + streamId)?.exists === true)
     );
   }
 
-  #revisionFor({ linkTarget }: Line, target: Target): number {
+  #revisionFor({ linkTarget }: Line, target: LinkTarget): number {
     if (linkTarget === null) return NO_REVISION;
     if (linkTarget === undefined) return this.#withoutId(target);
     const key = linkTarget.id + target.streamId;
@@ -120,7 +120,7 @@ export class FileLinks {
     return linkTarget.index;
   }
 
-  #withoutId({ streamId, revision }: Target): number {
+  #withoutId({ streamId, revision }: LinkTarget): number {
     const known = this.#renumbered.get(streamId);
     if (known !== undefined && revision <= known.last) {
       if (revision >= known.first) return revision - known.shift;

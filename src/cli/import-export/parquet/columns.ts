@@ -34,7 +34,7 @@ export const SCHEMA: SchemaElement[] = [
 ];
 
 /** A row, as it is read from a file. */
-export interface Row extends Pick<RecordedEvent, 'id' | 'type' | 'tags'> {
+export interface ParquetRow extends Pick<RecordedEvent, 'id' | 'type' | 'tags'> {
   readonly position: bigint;
   readonly stream: string;
   readonly revision: bigint;
@@ -69,7 +69,7 @@ export function columnsOf(events: readonly RecordedEvent[]): ColumnSource[] {
 }
 
 /** Returns the event from which the row was made. */
-export function eventOf(row: Row): RecordedEvent {
+export function eventOf(row: ParquetRow): RecordedEvent {
   return {
     position: Number(row.position),
     streamId: row.stream,

@@ -19,7 +19,7 @@ import { parseObject } from '../../../lib/text/raw-members.ts';
 import { lockFile } from '../../../storage/files/directory/file-lock.ts';
 import { syncDirectory } from '../../../transfer/backup/target/sync-directory.ts';
 import { writeParquet } from './parquet-file.ts';
-import type { Batches } from './parquet-file.ts';
+import type { ExportBatches } from './parquet-file.ts';
 
 export const START_OVER = 'export into a new folder, and delete this one';
 const MANIFEST_NAME = '_manifest.json';
@@ -47,10 +47,10 @@ const MANIFEST = z.object({
   files: z.array(z.object({ from: COUNT, version: z.string(), size: COUNT })),
 });
 
-export type Manifest = Readonly<z.infer<typeof MANIFEST>>;
+export type ExportManifest = Readonly<z.infer<typeof MANIFEST>>;
 
 /** Creates and locks the folder, and runs `work` with its manifest, which a new folder lacks. */
-export async function withFolder(path: string, work: (found: Manifest | null) => Promise<void>): Promise<void> {
+export async function withFolder(path: string, work: (found: ExportManifest | null) => Promise<void>): Promise<void> {
   try {
     await mkdir(path, { recursive: true });
     // A folder with other content is refused before it gets a lock file.
@@ -72,7 +72,7 @@ export async function withFolder(path: string, work: (found: Manifest | null) =>
   }
 }
 
-async function readManifest(folder: string): Promise<Manifest | null> {
+async function readManifest(folder: string): Promise<ExportManifest | null> {
   const names = await readdir(folder);
   if (!names.includes(MANIFEST_NAME)) {
     if (names.every((name) => IGNORED_NAME.test(name))) return null;
@@ -89,9 +89,9 @@ async function readManifest(folder: string): Promise<Manifest | null> {
 /** A folder that {@link withFolder} has locked. */
 export class ExportFolder {
   readonly #path: string;
-  manifest: Manifest;
+  manifest: ExportManifest;
 
-  constructor(path: string, manifest: Manifest) {
+  constructor(path: string, manifest: ExportManifest) {
     this.#path = path;
     this.manifest = manifest;
   }
@@ -120,7 +120,7 @@ export class ExportFolder {
   }
 
   /** Changes the manifest atomically and durably. */
-  async save(changes: Partial<Manifest>): Promise<void> {
+  async save(changes: Partial<ExportManifest>): Promise<void> {
     this.manifest = { ...this.manifest, ...changes };
     const draft = join(this.#path, '.manifest.tmp');
     await writeFile(draft, JSON.stringify(this.manifest), { flush: true });
@@ -129,7 +129,7 @@ export class ExportFolder {
   }
 
   /** Creates or replaces a file. After the last batch, `next` says how far the export has got. */
-  async write(from: number, batches: Batches, next = (): number => this.manifest.next): Promise<void> {
+  async write(from: number, batches: ExportBatches, next = (): number => this.manifest.next): Promise<void> {
     const version = randomUUID();
     const draft = join(this.#path, DRAFT_NAME);
     const replaced = statSync(this.pathOf(from), { throwIfNoEntry: false });

@@ -20,7 +20,7 @@ import type { Terminal } from '../../terminal.ts';
 import { checkBackupRight } from '../backup-right.ts';
 import { digestOf } from '../resume/selection.ts';
 import { ExportFolder, START_OVER, withFolder } from './export-folder.ts';
-import type { Manifest } from './export-folder.ts';
+import type { ExportManifest } from './export-folder.ts';
 import type { ExportSource } from './export-source.ts';
 import { storeSource } from './store-source.ts';
 import { updateFolder } from './update-folder.ts';
@@ -85,10 +85,10 @@ export async function exportParquet(
 /** Returns the manifest with which this export begins. Rejects if it cannot continue `found`. */
 async function manifestFor(
   path: string,
-  found: Manifest | null,
+  found: ExportManifest | null,
   source: ExportSource,
   flags: ParquetFlags,
-): Promise<Manifest> {
+): Promise<ExportManifest> {
   const { store, edition, end } = source;
   const selection = digestOf(flags, flags.from);
   const conflict = found && (await conflictOf(found, source, selection));
@@ -101,7 +101,7 @@ async function manifestFor(
 }
 
 /** Returns the start of a refusal, or null if the source and the flags fit the folder. */
-async function conflictOf(found: Manifest, source: ExportSource, selection: string): Promise<string | null> {
+async function conflictOf(found: ExportManifest, source: ExportSource, selection: string): Promise<string | null> {
   const { store, end, newest, isPartial } = found;
   if (selection !== found.selection) return 'it was exported with other filters or another --from; repeat those, or';
   if (!(await source.continues(store, end))) {

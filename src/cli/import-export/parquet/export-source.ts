@@ -4,7 +4,7 @@
 import type { RecordedEvent } from '../../../domain/event.ts';
 import type { NoticeData } from '../../../domain/removal/removal-notice.ts';
 import type { StoreIdentity } from '../../../domain/store-identity.ts';
-import type { Batches } from './parquet-file.ts';
+import type { ExportBatches } from './parquet-file.ts';
 
 export interface ExportSource {
   readonly store: StoreIdentity;
@@ -21,7 +21,7 @@ export interface ExportSource {
   /** Yields the deletions, truncations and erasures from a position on. */
   removals(from: number): AsyncIterable<NoticeData>;
   /** Yields the selected events with from <= position < to. All removals below `end` apply. */
-  events(from: number, to: number): Batches;
+  events(from: number, to: number): ExportBatches;
 }
 
 /** Copies the payloads, because a view would keep the events that were not selected in memory. */

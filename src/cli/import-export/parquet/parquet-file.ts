@@ -11,10 +11,10 @@ import { CommandFailure } from '../../../exit/failure.ts';
 import { KiB, MiB } from '../../../lib/sizes.ts';
 import { asBuffer } from '../../../record/utf8.ts';
 import { columnsOf, SCHEMA } from './columns.ts';
-import type { Row } from './columns.ts';
+import type { ParquetRow } from './columns.ts';
 
 /** Events in the order of their positions. */
-export type Batches = AsyncIterable<readonly RecordedEvent[]>;
+export type ExportBatches = AsyncIterable<readonly RecordedEvent[]>;
 
 const ROW_GROUP_BYTES = 4 * MiB;
 /** This is about the size of the id, the numbers and the content type of a row. */
@@ -30,7 +30,7 @@ export function sizeOf({ streamId, type, tags, data, metadata }: RecordedEvent):
 }
 
 /** Writes a whole file with `version` in its footer. Resolves with the size of all its rows. */
-export async function writeParquet(file: FileHandle, version: string, batches: Batches): Promise<number> {
+export async function writeParquet(file: FileHandle, version: string, batches: ExportBatches): Promise<number> {
   const writer = new ByteWriter();
   const parquet = new ParquetWriter({
     writer,
@@ -77,7 +77,10 @@ export async function versionOf(path: string): Promise<string | null> {
 }
 
 /** Yields each row group, with some columns or with all. Rejects with a CommandFailure. */
-export async function* readRows<K extends keyof Row>(path: string, columns?: K[]): AsyncGenerator<Pick<Row, K>[]> {
+export async function* readRows<K extends keyof ParquetRow>(
+  path: string,
+  columns?: K[],
+): AsyncGenerator<Pick<ParquetRow, K>[]> {
   try {
     const file = await asyncBufferFromFile(path);
     const options = {
@@ -94,7 +97,7 @@ export async function* readRows<K extends keyof Row>(path: string, columns?: K[]
     let rowStart = 0;
     for (const group of options.metadata.row_groups) {
       const rowEnd = rowStart + Number(group.num_rows);
-      yield (await parquetReadObjects({ ...options, rowStart, rowEnd })) as Row[];
+      yield (await parquetReadObjects({ ...options, rowStart, rowEnd })) as ParquetRow[];
       rowStart = rowEnd;
     }
   } catch (cause) {

@@ -15,7 +15,7 @@ import { eventOf } from './columns.ts';
 import type { ExportFolder } from './export-folder.ts';
 import type { ExportSource } from './export-source.ts';
 import { readRows, sizeOf, versionOf } from './parquet-file.ts';
-import type { Batches } from './parquet-file.ts';
+import type { ExportBatches } from './parquet-file.ts';
 
 /** The last file takes new rows while it is smaller, so frequent exports leave no tiny files. */
 const SMALL_FILE_BYTES = 16 * MiB;
@@ -64,7 +64,7 @@ async function applyRemovals({ folder, source, selects, progress, interrupted, r
     // If a tag or a text has selected the event, its mere presence would reveal that content.
     return [{ ...event, ...NO_CONTENT }].filter(selects);
   };
-  async function* correctedRows(path: string): Batches {
+  async function* correctedRows(path: string): ExportBatches {
     for await (const rows of readRows(path)) yield rows.map(eventOf).flatMap(corrected);
   }
   for (const [i, { from }] of folder.manifest.files.entries()) {
@@ -114,7 +114,7 @@ async function addEvents({ folder, source, progress, interrupted }: Update): Pro
   let waiting = await take();
   let count = 0;
   const next = (): number => waiting[0]?.position ?? Math.max(start, source.end);
-  async function* rowsOfFile(continued?: { from: number; size: number }): Batches {
+  async function* rowsOfFile(continued?: { from: number; size: number }): ExportBatches {
     if (continued) for await (const rows of readRows(folder.pathOf(continued.from))) yield rows.map(eventOf);
     for (let size = continued?.size ?? 0; waiting.length > 0 && size < FULL_FILE_BYTES;) {
       yield waiting;

@@ -11,7 +11,7 @@ import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
 import { isSystemStream, subjectOf } from '../../../domain/removal/stream-metadata.ts';
 import { CommandFailure } from '../../../exit/failure.ts';
 import { NeedsNewStore, tooOld } from '../event-times.ts';
-import { ANEW } from '../from-store/move.ts';
+import { NEW_STORE_ADVICE } from '../from-store/move.ts';
 import { derivedId } from '../line-ids.ts';
 import { OrderedWriter } from '../ordered-writer.ts';
 import type { ImportedEvent } from '../ordered-writer.ts';
@@ -57,7 +57,7 @@ export class ComparedCopy {
         this.#firstPosition ??= position;
         this.end = position + 1;
         if (revision === event.revision) return;
-        if (!duplicate) throw new CommandFailure(`another client is writing to this store; ${ANEW}`);
+        if (!duplicate) throw new CommandFailure(`another client is writing to this store; ${NEW_STORE_ADVICE}`);
         throw new CommandFailure(
           `${placeOf(event)}: the stream has this id twice, and ids are unique here; ${EXCLUDE}`,
         );
@@ -75,7 +75,7 @@ export class ComparedCopy {
     const hasGap = this.existing + this.#own < stored.position - (isMetadata ? stored.revision : 0);
     if (isMetadata && (!hasGap || event.createdAt > stored.createdAt)) {
       throw new CommandFailure(
-        `the source has new events, but an earlier import was completed with its metadata; ${ANEW}`,
+        `the source has new events, but an earlier import was completed with its metadata; ${NEW_STORE_ADVICE}`,
       );
     }
     if (fingerprint(stored).equals(fingerprint(event))) this.#next = undefined;
@@ -102,7 +102,7 @@ export class ComparedCopy {
     }
     if (found.digest().equals(this.#sent.digest())) return;
     throw new CommandFailure(
-      `verification failed: another client has written, or events are ahead of the server's clock; ${ANEW}`,
+      `verification failed: another client has written, or events are ahead of the server's clock; ${NEW_STORE_ADVICE}`,
     );
   }
 
@@ -146,6 +146,6 @@ function fingerprint({ streamId, revision, createdAt, id, type, contentType, dat
 
 function foreign({ streamId, position }: RecordedEvent): CommandFailure {
   return new CommandFailure(
-    `this store differs from the source at position ${position} (stream "${streamId}"); ${ANEW}`,
+    `this store differs from the source at position ${position} (stream "${streamId}"); ${NEW_STORE_ADVICE}`,
   );
 }

@@ -5,7 +5,7 @@
  */
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { NO_REVISION, relinked, targetOf } from '../../../domain/query/relink.ts';
-import type { Target } from '../../../domain/query/relink.ts';
+import type { LinkTarget } from '../../../domain/query/relink.ts';
 import type { SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
 import type { StreamLedger } from './stream-ledger.ts';
 
@@ -14,7 +14,7 @@ export class SourceLinks {
   readonly #ledger: StreamLedger;
   /** The first readable revisions of the streams that had a link before they had an event. */
   readonly #firsts = new Map<string, number>();
-  readonly #guesses: { readonly target: Target; readonly revision: number }[] = [];
+  readonly #guesses: { readonly target: LinkTarget; readonly revision: number }[] = [];
 
   constructor(source: Pick<SourceStore, 'first'>, ledger: StreamLedger) {
     this.#source = source;
@@ -36,7 +36,7 @@ export class SourceLinks {
     return relinked(event, target, revision);
   }
 
-  async #inUnseenStream({ streamId, revision }: Target): Promise<number> {
+  async #inUnseenStream({ streamId, revision }: LinkTarget): Promise<number> {
     const first = this.#firsts.get(streamId) ?? (await this.#source.first(streamId))?.revision ?? Infinity;
     this.#firsts.set(streamId, first);
     return revision < first ? NO_REVISION : revision - first;

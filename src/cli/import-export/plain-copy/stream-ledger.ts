@@ -8,7 +8,7 @@ import type { RecordedEvent } from '../../../domain/event.ts';
 import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
 import { TOMBSTONE_TYPE } from '../../../domain/query/filter.ts';
 import { NO_REVISION } from '../../../domain/query/relink.ts';
-import type { Target } from '../../../domain/query/relink.ts';
+import type { LinkTarget } from '../../../domain/query/relink.ts';
 import {
   isSystemStream,
   readMetadataRules,
@@ -56,7 +56,7 @@ export class StreamLedger {
    * Returns the revision here of an event of the other store. It is not final if the event is still
    * to come. Returns null if the stream has had no event yet.
    */
-  placeOf({ streamId, revision }: Target): { readonly revision: number; readonly isFinal: boolean } | null {
+  placeOf({ streamId, revision }: LinkTarget): { readonly revision: number; readonly isFinal: boolean } | null {
     const gone = { revision: NO_REVISION, isFinal: true };
     if (this.#excluded.has(streamId) || streamId.startsWith(SYSTEM_PREFIX)) return gone;
     const entry = this.#streams.get(streamId);

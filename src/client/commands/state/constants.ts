@@ -6,7 +6,7 @@
 import { invalid } from '../../arguments.ts';
 import { fill } from './contents.ts';
 import { hold } from './held-state.ts';
-import type { Held } from './held-state.ts';
+import type { HeldState } from './held-state.ts';
 import { StateImage } from './state-image.ts';
 
 /**
@@ -28,21 +28,21 @@ export class Constants {
    * Records the objects that two separate folds of the same events share. Such objects can only be
    * constants.
    */
-  learn(one: Held<unknown>, other: Held<unknown>): void {
+  learn(one: HeldState<unknown>, other: HeldState<unknown>): void {
     const objects = new Set(objectsOf(one));
     for (const object of this.#initial) objects.delete(object);
     for (const object of objectsOf(other)) if (objects.has(object)) this.#others.add(object);
   }
 
   /** Throws InvalidArgumentError if the state has a known constant that cannot be put back. */
-  check(held: Held<unknown>): void {
+  check(held: HeldState<unknown>): void {
     if (!objectsOf(held).some((object) => this.#others.has(object))) return;
     const problem = 'has a constant object that the initial state lacks';
     throw invalid('state', problem, 'text or a copy in its place, such as structuredClone(constant)');
   }
 
   /** Returns where the state has constants of the initial state. */
-  placesIn(held: Held<unknown>): Places {
+  placesIn(held: HeldState<unknown>): Places {
     const indexes = new Map(this.#initial.map((object, index) => [object, index]));
     const places: Record<number, number> = {};
     for (const [number, object] of objectsOf(held).entries()) {
@@ -53,7 +53,7 @@ export class Constants {
   }
 
   /** Replaces the copies in a parsed state. Returns null if the decider now has other constants. */
-  putBack<State>(state: State, places: Places): Held<State> | null {
+  putBack<State>(state: State, places: Places): HeldState<State> | null {
     if (Object.keys(places).length === 0) return hold(state);
     const { objects } = new StateImage(state);
     const originals = new Map<unknown, unknown>();
@@ -72,6 +72,6 @@ export class Constants {
   }
 }
 
-function objectsOf(held: Held<unknown>): object[] {
+function objectsOf(held: HeldState<unknown>): object[] {
   return held.lend((state) => [...new StateImage(state).objects.keys()]);
 }

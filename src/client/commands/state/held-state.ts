@@ -9,7 +9,7 @@ import { isMutable } from './contents.ts';
 import { changedIn, StateImage, undoChanges } from './state-image.ts';
 
 /** A state that is kept for later. */
-export interface Held<State> {
+export interface HeldState<State> {
   /**
    * If false, only one `lend` is possible, and then one `after` or `take`. Load the state again to
    * retry.
@@ -18,13 +18,13 @@ export interface Held<State> {
   /** Calls `use` with the state, and discards what it changes. `use` may be called twice. */
   lend<T>(use: (state: State) => T): T;
   /** Returns the state that `fold` makes of this one. `fold` may be called several times. */
-  after(fold: (state: State) => State): Held<State>;
+  after(fold: (state: State) => State): HeldState<State>;
   /** Returns the state for the caller to keep and change. */
   take(): State;
 }
 
 /** Holds a state. `foldAgain` makes an equal one, and is called only if no copy can be made. */
-export function hold<State>(state: State, foldAgain: (() => State) | null = null): Held<State> {
+export function hold<State>(state: State, foldAgain: (() => State) | null = null): HeldState<State> {
   const image = new StateImage(state);
   return image.isComplete ? new PlainState(image) : new OpaqueState(state, foldAgain);
 }
@@ -33,7 +33,7 @@ export function hold<State>(state: State, foldAgain: (() => State) | null = null
 const FROZEN = /^TypeError: .*(?:read ?only property|not extensible|delete property)/u;
 
 /** The decider gets its own objects rather than copies, because it may compare them with `===`. */
-class PlainState<State> implements Held<State> {
+class PlainState<State> implements HeldState<State> {
   readonly isReusable = true;
   #image: StateImage<State>;
 
@@ -52,7 +52,7 @@ class PlainState<State> implements Held<State> {
     }
   }
 
-  after(fold: (state: State) => State): Held<State> {
+  after(fold: (state: State) => State): HeldState<State> {
     const next = this.lend((state) => new StateImage(fold(state)));
     if (next.isComplete) return new PlainState(next);
     // Changes to the new state cannot be undone, so it must share nothing that can change.
@@ -79,7 +79,7 @@ class PlainState<State> implements Held<State> {
 }
 
 /** A state with instances or functions. A second state, for `lend`, is folded one step behind. */
-class OpaqueState<State> implements Held<State> {
+class OpaqueState<State> implements HeldState<State> {
   readonly isReusable = false;
   readonly #state: State;
   #foldAgain: (() => State) | null;
@@ -96,7 +96,7 @@ class OpaqueState<State> implements Held<State> {
     return use(foldAgain());
   }
 
-  after(fold: (state: State) => State): Held<State> {
+  after(fold: (state: State) => State): HeldState<State> {
     const next = fold(this.take());
     if (this.#foldAgain === null) return hold(next);
     return this.lend((second) => hold(next, () => fold(second)));

@@ -7,7 +7,7 @@ import { Constants } from './constants.ts';
 import { contentsOf, isMutable } from './contents.ts';
 import type { Contents } from './contents.ts';
 import { hold } from './held-state.ts';
-import type { Held } from './held-state.ts';
+import type { HeldState } from './held-state.ts';
 import { changedIn, objectsIn, StateImage, undoChanges } from './state-image.ts';
 
 /** Constants with more members are copied for each load, instead of checked after each event. */
@@ -15,7 +15,7 @@ const CHECKED_MEMBERS_MAX = 256;
 const COPIED = `the constants of an initial state have more than ${CHECKED_MEMBERS_MAX} properties and elements, so the decider gets copies, for which === is false; freeze all their objects, or return new objects`;
 
 /** The initial state of one decider. */
-export class InitialState<State> {
+export class DeciderInitialState<State> {
   readonly constants: Constants;
   readonly #make: () => State;
   readonly #checked: readonly object[];
@@ -41,7 +41,7 @@ export class InitialState<State> {
   }
 
   /** Returns the state without events. */
-  held(): Held<State> {
+  held(): HeldState<State> {
     const state = this.#make();
     return hold(this.#copied.length === 0 ? state : new StateImage(state).copy(this.#copied), this.#make);
   }
@@ -50,7 +50,7 @@ export class InitialState<State> {
    * Returns the state for the caller. A state that cannot be copied whole gets copies of its
    * constants.
    */
-  take(held: Held<State>): State {
+  take(held: HeldState<State>): State {
     const state = held.take();
     if (held.isReusable || this.#checked.length === 0) return state;
     const image = new StateImage(state);

@@ -8,7 +8,7 @@
 import type { Client } from '@grpc/grpc-js';
 import { NotConnected } from '../../../wire/connection.ts';
 import type { Connection } from '../../../wire/connection.ts';
-import type { Endpoints, Purpose } from '../endpoints.ts';
+import type { Endpoints, CallPurpose } from '../endpoints.ts';
 
 /** What one client knows about the clusters behind its connections. */
 export class ClusterCheck {
@@ -24,7 +24,7 @@ export class ClusterCheck {
   }
 
   /** The gRPC client for a call, or null if the call must wait for {@link open}. */
-  ready({ ready, address }: Connection, purpose: Purpose): Client | null {
+  ready({ ready, address }: Connection, purpose: CallPurpose): Client | null {
     if (ready === null || !this.#endpoints.isDiscovered(address)) return ready;
     const verdict = this.#verdicts.get(ready);
     return verdict === 'same' || (verdict === 'unknown' && purpose === 'read') ? ready : null;

@@ -21,18 +21,18 @@ const REFRESH_MILLIS = 60_000;
  * The outcome of a listing. After `impossible`, the client lacks a connection or valid credentials,
  * so the next listing waits until another call is answered.
  */
-export type Listing = 'complete' | 'incomplete' | 'impossible';
+export type DiscoveryOutcome = 'complete' | 'incomplete' | 'impossible';
 
 /** The schedule of one client. */
-export class Discovery {
+export class MemberDiscovery {
   readonly #clock: Clock;
-  readonly #list: (connection: Connection) => Promise<Listing>;
+  readonly #list: (connection: Connection) => Promise<DiscoveryOutcome>;
   /** The member that answered last. It is null while no listing is scheduled or in flight. */
   #member: Connection | null = null;
   #retryMillis = RETRY_MILLIS;
 
   /** `list` asks a member for the others, and must not reject. */
-  constructor(clock: Clock, list: (connection: Connection) => Promise<Listing>) {
+  constructor(clock: Clock, list: (connection: Connection) => Promise<DiscoveryOutcome>) {
     this.#clock = clock;
     this.#list = list;
   }

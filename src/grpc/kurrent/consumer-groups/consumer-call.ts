@@ -8,7 +8,7 @@
 import { isStoreError } from '../../../domain/errors.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import type { ConsumerGroups } from '../../../jobs/consumer-groups/consumer-groups.ts';
-import type { Refusal } from '../../../jobs/consumer-groups/dispatch/delivery.ts';
+import type { DeliveryRefusal } from '../../../jobs/consumer-groups/dispatch/delivery.ts';
 import { messageEvent } from '../../../jobs/consumer-groups/feed/wire-events.ts';
 import type { GroupConsumer } from '../../../jobs/consumer-groups/group-consumer.ts';
 import { CONSUMERS_QUEUE } from '../../../jobs/consumer-groups/group-runner.ts';
@@ -235,7 +235,7 @@ function confirmation(subscriptionId: string): Uint8Array {
   return ReadResp.encode({ content }).finish();
 }
 
-function refusalOf(action: Nack['action']): Refusal {
+function refusalOf(action: Nack['action']): DeliveryRefusal {
   switch (action) {
     case Action.Park:
       return { kind: 'park' };

@@ -4,9 +4,9 @@
  */
 import { isStoreError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { ConsumerGroups, NewGroup } from '../../../jobs/consumer-groups/consumer-groups.ts';
+import type { ConsumerGroups, GroupCreation } from '../../../jobs/consumer-groups/consumer-groups.ts';
 import type { GroupStatus } from '../../../jobs/consumer-groups/group-status.ts';
-import type { ParkedEvent } from '../../../jobs/consumer-groups/state/parked-events.ts';
+import type { StoredParkedEvent } from '../../../jobs/consumer-groups/state/parked-events.ts';
 import { leaderCalls } from '../../calls/forwarded-method.ts';
 import type { Forwarder } from '../../calls/forwarder.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
@@ -121,7 +121,10 @@ export function restartMethod(groups: ConsumerGroups | null, path: string, forwa
 }
 
 /** Callers who may not read system streams get `$all` without them, as in their reads. */
-async function permitted(group: Omit<NewGroup, 'start'>, { admitted }: ServedCall): Promise<Omit<NewGroup, 'start'>> {
+async function permitted(
+  group: Omit<GroupCreation, 'start'>,
+  { admitted }: ServedCall,
+): Promise<Omit<GroupCreation, 'start'>> {
   if (admitted === null) return group;
   const { source } = group;
   const isNarrowed = source.kind === 'all' && !(await admitted.groups.may('group-admin', source));
@@ -129,7 +132,7 @@ async function permitted(group: Omit<NewGroup, 'start'>, { admitted }: ServedCal
 }
 
 /** Selects the oldest parked events, at most this many. May be asked again about the same event. */
-function oldest(most: number): (event: ParkedEvent) => boolean {
+function oldest(most: number): (event: StoredParkedEvent) => boolean {
   const selected = new Set<number>();
   return ({ id }) => {
     if (selected.size < most) selected.add(id);

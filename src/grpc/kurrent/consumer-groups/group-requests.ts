@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { validateGroupSettings, validateGroupSource } from '../../../domain/consumer-group.ts';
 import type { GroupSource } from '../../../domain/consumer-group.ts';
 import { invalidArgument, validateInteger } from '../../../domain/validate/validate-text.ts';
-import type { GroupStart, NewGroup } from '../../../jobs/consumer-groups/consumer-groups.ts';
+import type { GroupStart, GroupCreation } from '../../../jobs/consumer-groups/consumer-groups.ts';
 import type { Redefinition } from '../../../jobs/consumer-groups/group-directory.ts';
 import { CreateReq, UpdateReq } from '../../../wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import type {
@@ -24,14 +24,14 @@ import { readStreamName } from '../values/stream-name.ts';
 import { ownNumber, printFirst, startInEffect } from './group-info.ts';
 import type { FirstPlace } from './group-info.ts';
 import { givenSettings, readSettings, toGroupSettings, withGivenStart, writeAnnotation } from './group-settings.ts';
-import type { SubscriptionSettings } from './group-settings.ts';
+import type { PersistentSettings } from './group-settings.ts';
 import { ALL, checkTarget, nameOf } from './group-target.ts';
 import type { GroupTarget } from './group-target.ts';
 
 type StreamOption = CreateOptions['streamOption'] | UpdateOptions['streamOption'];
 
 /** A new consumer group, whose start {@link startAt} must still convert. */
-export type AskedGroup = Omit<NewGroup, 'start'> & Pick<Asked, 'first'>;
+export type AskedGroup = Omit<GroupCreation, 'start'> & Pick<Asked, 'first'>;
 
 /** Reads a CreateReq message. Throws INVALID_ARGUMENT, or the error of contradictory settings. */
 export function readCreate(message: Uint8Array): AskedGroup {
@@ -54,7 +54,7 @@ function sourceOf({ stream }: GroupTarget, option: CreateOptions['streamOption']
 export interface Asked {
   readonly target: GroupTarget;
   readonly first: FirstPlace;
-  readonly given: SubscriptionSettings;
+  readonly given: PersistentSettings;
 }
 
 /** Reads an UpdateReq message. Throws like {@link readCreate}. */

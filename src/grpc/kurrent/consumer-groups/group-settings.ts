@@ -27,7 +27,7 @@ const STRATEGIES: Readonly<Record<string, GroupStrategy>> = {
 const TICKS_PER_MILLI = 10_000n;
 
 /** What clients have set, in their own words. */
-export interface SubscriptionSettings {
+export interface PersistentSettings {
   readonly resolveLinks: boolean;
   readonly extraStatistics: boolean;
   readonly messageTimeoutMillis: number;
@@ -45,7 +45,7 @@ export interface SubscriptionSettings {
 
 /** The settings of a request. Those to update have no `consumerStrategy`. */
 export interface SettingsMessage extends Omit<
-  SubscriptionSettings,
+  PersistentSettings,
   'messageTimeoutMillis' | 'checkpointAfterMillis' | 'strategy'
 > {
   readonly namedConsumerStrategy: number;
@@ -61,7 +61,7 @@ export interface SettingsMessage extends Omit<
 }
 
 /** Throws the error that clients expect for contradictory settings. */
-export function readSettings(message: SettingsMessage): SubscriptionSettings {
+export function readSettings(message: SettingsMessage): PersistentSettings {
   const { messageTimeout: timeout, checkpointAfter: after, namedConsumerStrategy, consumerStrategy = '' } = message;
   const strategy = consumerStrategy === '' ? (STRATEGY_NAMES[namedConsumerStrategy] ?? '') : consumerStrategy;
   if (!Object.hasOwn(STRATEGIES, strategy)) throw groupFailed(`the consumer strategy "${strategy}" is not supported`);
@@ -97,7 +97,7 @@ export function readSettings(message: SettingsMessage): SubscriptionSettings {
  * Returns the settings to store. Settings that KurrentDB clients cannot express keep their values
  * from `before`.
  */
-export function toGroupSettings(settings: SubscriptionSettings, before: GroupSettings | null): GroupSettings {
+export function toGroupSettings(settings: PersistentSettings, before: GroupSettings | null): GroupSettings {
   const consumersMax = storedValue('consumersMax', settings.maxSubscriberCount);
   const timeout = settings.messageTimeoutMillis;
   // Each client says how many events it takes at once.
@@ -121,7 +121,7 @@ export function toGroupSettings(settings: SubscriptionSettings, before: GroupSet
 /**
  * Returns the annotation of a consumer group. `startFrom` says where it began, as clients read it.
  */
-export function writeAnnotation(settings: SubscriptionSettings, startFrom: string): string {
+export function writeAnnotation(settings: PersistentSettings, startFrom: string): string {
   return JSON.stringify({ ...settings, startFrom });
 }
 
@@ -140,7 +140,7 @@ export function annotatedStart({ annotation = '' }: GroupDefinition, key: 'start
 }
 
 /** Returns the settings as they were given, by whichever client. Never throws. */
-export function givenSettings(definition: GroupDefinition): SubscriptionSettings {
+export function givenSettings(definition: GroupDefinition): PersistentSettings {
   const { annotation = '', settings: own } = definition;
   const name = STRATEGY_NAMES.find((one) => STRATEGIES[one] === own.strategy) ?? own.strategy;
   const kept = parseObject(annotation) ?? {};

@@ -4,7 +4,7 @@
  */
 import { CREDITS_MAX, validateGroupName } from '../../../domain/consumer-group.ts';
 import { invalidArgument, validateText } from '../../../domain/validate/validate-text.ts';
-import type { Dispatched, Refusal } from '../../../jobs/consumer-groups/dispatch/delivery.ts';
+import type { Dispatched, DeliveryRefusal } from '../../../jobs/consumer-groups/dispatch/delivery.ts';
 import { varintLength, writeVarint } from '../../../lib/varint.ts';
 import { ConsumeRequest } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type { Refusal as RefusalMessage } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
@@ -19,7 +19,7 @@ const VALUES_MAX = 100_000;
 /** An event that was refused. */
 export interface RefusedDelivery {
   readonly delivery: number;
-  readonly refusal: Refusal;
+  readonly refusal: DeliveryRefusal;
   readonly reason: string;
 }
 

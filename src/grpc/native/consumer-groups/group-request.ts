@@ -13,7 +13,7 @@ import {
 import type { GroupNumbers, GroupSettings, GroupSource } from '../../../domain/consumer-group.ts';
 import { limits } from '../../../domain/limits.ts';
 import { invalidArgument, validateEventId, validateText } from '../../../domain/validate/validate-text.ts';
-import type { GroupStart, NewGroup } from '../../../jobs/consumer-groups/consumer-groups.ts';
+import type { GroupStart, GroupCreation } from '../../../jobs/consumer-groups/consumer-groups.ts';
 import type { Redefinition } from '../../../jobs/consumer-groups/group-directory.ts';
 import { annotationWithout, settingsInEffect } from '../../../jobs/consumer-groups/state/tuning.ts';
 import {
@@ -27,7 +27,7 @@ import type {
 } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { PARKED_POLICIES, STRATEGIES, wordOf, wordsOf } from '../../../wire/consumer-group-words.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
-import type { MessageDecoder } from '../../../wire/request-reader.ts';
+import type { ProtobufDecoder } from '../../../wire/request-reader.ts';
 import { toFilter, toMicros } from '../filter-request.ts';
 import { toPageSize } from '../list-streams-request.ts';
 import { toStoreIdentity } from '../store-identity.ts';
@@ -40,14 +40,22 @@ export interface GroupListing {
 }
 
 /** Reads a CreateGroupRequest message. Throws INVALID_ARGUMENT. */
-export function readCreateGroup(message: Uint8Array): NewGroup {
+export function readCreateGroup(message: Uint8Array): GroupCreation {
   const request = decodeRequest(CreateGroupRequest, message);
   const group = toNewGroup(request);
   return request.imported === undefined ? group : asImported(group, request.imported);
 }
 
 /** Validates a decoded CreateGroupRequest. Throws INVALID_ARGUMENT. */
-export function toNewGroup({ name, source, delayedSource, start, store, settings, id }: CreateGroupRequest): NewGroup {
+export function toNewGroup({
+  name,
+  source,
+  delayedSource,
+  start,
+  store,
+  settings,
+  id,
+}: CreateGroupRequest): GroupCreation {
   validateGroupName(name, 'name');
   const isDelayed = (settings?.delayMillis ?? 0) > 0;
   if (isDelayed && source !== undefined) {
@@ -92,7 +100,7 @@ export function readUpdateGroup(message: Uint8Array): { readonly name: string; r
 }
 
 /** Reads a message that has only the name of a consumer group. Throws INVALID_ARGUMENT. */
-export function readGroupName(decoder: MessageDecoder<{ readonly name: string }>, message: Uint8Array): string {
+export function readGroupName(decoder: ProtobufDecoder<{ readonly name: string }>, message: Uint8Array): string {
   const { name } = decodeRequest(decoder, message);
   validateGroupName(name, 'name');
   return name;

@@ -5,7 +5,7 @@
 import type { GroupSource } from '../../../domain/consumer-group.ts';
 import { hasMoreLookAheads } from '../../../domain/query/look-aheads.ts';
 import { invalidArgument, validateCount, validateText } from '../../../domain/validate/validate-text.ts';
-import type { NewGroup } from '../../../jobs/consumer-groups/consumer-groups.ts';
+import type { GroupCreation } from '../../../jobs/consumer-groups/consumer-groups.ts';
 import { PARKED_MAX } from '../../../jobs/consumer-groups/dispatch/parking-lot.ts';
 import { IMPORTED_REASON_BYTES } from '../../../jobs/consumer-groups/imported-parkings.ts';
 import type { ImportedGroup } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
@@ -13,7 +13,7 @@ import type { ImportedGroup } from '../../../wire/gen/graveyar/v1/consumer_group
 const ANNOTATION_BYTES = 4096;
 
 /** Adds what the persistent subscription brings along. Throws INVALID_ARGUMENT. */
-export function asImported(group: NewGroup, imported: ImportedGroup): NewGroup {
+export function asImported(group: GroupCreation, imported: ImportedGroup): GroupCreation {
   const { annotation, parked } = imported;
   const { source, start } = group;
   if (start.kind !== 'after' && start.kind !== 'beginning') {

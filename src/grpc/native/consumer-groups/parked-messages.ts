@@ -4,7 +4,7 @@
 import { validateGroupName } from '../../../domain/consumer-group.ts';
 import { validateCount } from '../../../domain/validate/validate-text.ts';
 import { PARKED_MAX } from '../../../jobs/consumer-groups/dispatch/parking-lot.ts';
-import type { ParkedEvent } from '../../../jobs/consumer-groups/state/parked-events.ts';
+import type { StoredParkedEvent } from '../../../jobs/consumer-groups/state/parked-events.ts';
 import type { ParkedPage } from '../../../jobs/consumer-groups/parked-page.ts';
 import {
   ListParkedRequest,
@@ -23,7 +23,7 @@ export const SELECTED_IDS_MAX = PARKED_MAX;
 /** The parked events of one consumer group that a request is about. */
 export interface SelectedEvents {
   readonly group: string;
-  readonly isSelected: (event: ParkedEvent) => boolean;
+  readonly isSelected: (event: StoredParkedEvent) => boolean;
 }
 
 /** Reads a ListParkedRequest message. Throws INVALID_ARGUMENT. */

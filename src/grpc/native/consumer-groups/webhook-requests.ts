@@ -3,7 +3,7 @@
  */
 import { validateGroupName } from '../../../domain/consumer-group.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
-import type { NewGroup } from '../../../jobs/consumer-groups/consumer-groups.ts';
+import type { GroupCreation } from '../../../jobs/consumer-groups/consumer-groups.ts';
 import type { WebhookChange } from '../../../jobs/consumer-groups/state/webhook-record.ts';
 import { CreateWebhookRequest, SetWebhookRequest } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
@@ -15,7 +15,7 @@ interface WebhookRequest {
 }
 
 /** Reads a CreateWebhookRequest message. Throws INVALID_ARGUMENT. */
-export function readCreateWebhook(message: Uint8Array): WebhookRequest & { readonly group: NewGroup } {
+export function readCreateWebhook(message: Uint8Array): WebhookRequest & { readonly group: GroupCreation } {
   const { group, webhook = {} } = decodeRequest(CreateWebhookRequest, message);
   if (group === undefined) throw invalidArgument('group', 'must be set');
   if (group.imported !== undefined) throw invalidArgument('group.imported', 'cannot be set for a webhook');

@@ -1,7 +1,7 @@
 /**
  * What must survive of a consumer group: which events are settled. Pure.
  */
-import type { Entry } from './entry.ts';
+import type { DispatchEntry } from './entry.ts';
 import type { PostponedKey, PostponedKeys } from './postponed-keys.ts';
 
 /** Every event up to `after` is settled, except the open and the postponed ones. */
@@ -67,7 +67,7 @@ export function checkpointAt(after: number | null): Checkpoint {
  * read again.
  */
 export function checkpointOf(
-  entries: Iterable<Entry>,
+  entries: Iterable<DispatchEntry>,
   postponed: PostponedKeys,
   begun: number,
   examined: number,

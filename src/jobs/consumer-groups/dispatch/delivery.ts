@@ -18,7 +18,7 @@ export interface Dispatched {
 }
 
 /** What a consumer wants for an event that it did not handle. */
-export type Refusal =
+export type DeliveryRefusal =
   /** Null: the delay in the settings of the consumer group. */
   | { readonly kind: 'retry'; readonly delayMillis: number | null }
   /** Like a retry, but the delivery does not count as an attempt. */

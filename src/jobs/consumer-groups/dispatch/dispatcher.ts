@@ -13,8 +13,8 @@ import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import { defined } from '../../../lib/assert.ts';
 import { checkpointOf, NO_PLACE } from './checkpoint.ts';
 import type { Checkpoint, Parking } from './checkpoint.ts';
-import type { Dispatched, DispatcherCounts, Refusal } from './delivery.ts';
-import type { Entry, EntryState, EventQueue, SourceEvent } from './entry.ts';
+import type { Dispatched, DispatcherCounts, DeliveryRefusal } from './delivery.ts';
+import type { DispatchEntry, EntryState, EventQueue, FeedEvent } from './entry.ts';
 import { Holders } from './holders.ts';
 import type { Holder, Overdue } from './holders.ts';
 import { KeyedQueue } from './keyed-queue.ts';
@@ -39,7 +39,7 @@ export class Dispatcher {
   readonly #queue: EventQueue;
   readonly #holders: Holders;
   readonly #open = new OpenEvents();
-  readonly #delayed = new Set<Entry>();
+  readonly #delayed = new Set<DispatchEntry>();
   #missing: number[] = [];
   /** The places of events that wait for {@link load}. */
   readonly #loading = new Set<number>();
@@ -141,7 +141,7 @@ export class Dispatcher {
   }
 
   /** Adds the next event of the source, unless its key is postponed. */
-  read(event: SourceEvent, wasAwaited = false): void {
+  read(event: FeedEvent, wasAwaited = false): void {
     this.examine(event.place);
     const entry = this.postponed.postpones(event) ? null : this.#add(event, 0, true);
     if (entry !== null) entry.wasAwaited = wasAwaited;
@@ -151,12 +151,12 @@ export class Dispatcher {
    * Adds an event that was examined before: an open one of the checkpoint, or one that is replayed.
    * It is not delivered before `dueAt`.
    */
-  offer(event: SourceEvent, attempts = 0, dueAt = 0): void {
+  offer(event: FeedEvent, attempts = 0, dueAt = 0): void {
     this.#add(event, attempts, false, dueAt);
   }
 
   /** These events are no longer parked. `isReplay`: they are delivered again. */
-  unpark(events: readonly SourceEvent[], isReplay: boolean): void {
+  unpark(events: readonly FeedEvent[], isReplay: boolean): void {
     // Held events that found no room among the parked ones. While they are delayed, they would stay
     // ahead of the earlier events that come back now.
     for (const entry of this.#delayed) if (entry.attempts === 0) this.#putBack(entry);
@@ -166,7 +166,7 @@ export class Dispatcher {
     }
   }
 
-  #add(event: SourceEvent, attempts: number, isFresh: boolean, dueAt = 0): Entry | null {
+  #add(event: FeedEvent, attempts: number, isFresh: boolean, dueAt = 0): DispatchEntry | null {
     const entry = this.#open.add(event, attempts, isFresh, dueAt);
     if (entry !== null) this.#queue.add(entry);
     return entry;
@@ -200,7 +200,7 @@ export class Dispatcher {
   }
 
   /** See {@link PostponedKeys.take}. */
-  resume(asked: Postponed, events: readonly SourceEvent[], isEnd: boolean): void {
+  resume(asked: Postponed, events: readonly FeedEvent[], isEnd: boolean): void {
     if (!this.postponed.take(asked, events, isEnd)) return;
     const before = this.#open.size;
     for (const event of events) this.#add(event, 0, true);
@@ -247,7 +247,7 @@ export class Dispatcher {
   }
 
   /** Applies a refusal. Does nothing if the consumer no longer holds the delivery. */
-  refuse(id: number, delivery: number, refusal: Refusal, reason: string, now: number): void {
+  refuse(id: number, delivery: number, refusal: DeliveryRefusal, reason: string, now: number): void {
     const entry = this.#holders.release(id, delivery);
     if (entry === null) return;
     if (refusal.kind === 'skip') this.#settle(entry);
@@ -324,7 +324,7 @@ export class Dispatcher {
   }
 
   /** An event whose content was missing. Null: it no longer exists. */
-  load(place: number, event: Pick<SourceEvent, 'streamId' | 'content'> | null): void {
+  load(place: number, event: Pick<FeedEvent, 'streamId' | 'content'> | null): void {
     const entry = this.#open.get(place);
     if (entry?.state !== 'loading') return;
     this.#loading.delete(place);
@@ -367,7 +367,7 @@ export class Dispatcher {
   }
 
   /** The next event for the consumer. Parks the events that are held on the way. */
-  #next(holder: Holder, stuck: Holder[], now: number): Entry | null {
+  #next(holder: Holder, stuck: Holder[], now: number): DispatchEntry | null {
     if (holder.room <= 0 || !this.#holders.canTake(holder)) return null;
     if (this.#holders.count >= HELD_EVENTS_MAX) return null;
     for (;;) {
@@ -394,7 +394,7 @@ export class Dispatcher {
   }
 
   /** Takes an event that waits for a stuck consumer. Removes those without events from `stuck`. */
-  #steal(stuck: Holder[]): Entry | null {
+  #steal(stuck: Holder[]): DispatchEntry | null {
     for (let owner = stuck.at(-1); owner !== undefined; owner = stuck.at(-1)) {
       const entry = this.#queue.take(owner.id);
       if (entry !== null) return entry;
@@ -403,12 +403,12 @@ export class Dispatcher {
     return null;
   }
 
-  #isLoadingBefore({ place }: Entry): boolean {
+  #isLoadingBefore({ place }: DispatchEntry): boolean {
     this.#firstLoading ??= [...this.#loading].reduce((a, b) => Math.min(a, b), Infinity);
     return this.#firstLoading < place;
   }
 
-  #send(holder: Holder, entry: Entry, now: number): Dispatched {
+  #send(holder: Holder, entry: DispatchEntry, now: number): Dispatched {
     const content = this.#open.takeContent(entry);
     entry.state = 'sent';
     entry.attempts += 1;
@@ -426,37 +426,37 @@ export class Dispatcher {
     };
   }
 
-  #settle(entry: Entry): void {
+  #settle(entry: DispatchEntry): void {
     this.#open.delete(entry);
     this.#unblock(entry);
     this.changes += 1;
   }
 
   /** Lets the next event with the same key go on. */
-  #unblock(entry: Entry): void {
+  #unblock(entry: DispatchEntry): void {
     if (this.#queue.remove(entry)) this.postponed.drain(entry.key);
   }
 
-  #failed(entry: Entry, reason: string, delayMillis: number, now: number, mayPark = true): void {
+  #failed(entry: DispatchEntry, reason: string, delayMillis: number, now: number, mayPark = true): void {
     this.changes += 1;
     if (mayPark && entry.attempts > this.#settings.retriesMax) this.#park(entry, reason, now);
     else if (delayMillis === 0) this.#putBack(entry);
     else this.#delay(entry, now + delayMillis);
   }
 
-  #defer(entry: Entry, delayMillis: number, now: number): void {
+  #defer(entry: DispatchEntry, delayMillis: number, now: number): void {
     entry.attempts -= 1;
     if (delayMillis === 0) this.#putBack(entry);
     else this.#delay(entry, now + delayMillis);
   }
 
-  #yield(entry: Entry, dueAt: number): void {
+  #yield(entry: DispatchEntry, dueAt: number): void {
     entry.attempts -= 1;
     this.#delay(entry, dueAt, this.slowLane);
   }
 
   /** The event no longer blocks its key. It is parked durably with the next {@link progress}. */
-  #park(entry: Entry, reason: string, now: number): void {
+  #park(entry: DispatchEntry, reason: string, now: number): void {
     if (this.parked.isFull) {
       this.#delay(entry, now + Math.max(OVERFLOW_RETRY_MILLIS, this.#settings.longestRetryMillis));
       return;
@@ -467,13 +467,13 @@ export class Dispatcher {
     this.#unblock(entry);
   }
 
-  #delay(entry: Entry, dueAt: number, among: Set<Entry> | SlowLane = this.#delayed): void {
+  #delay(entry: DispatchEntry, dueAt: number, among: Set<DispatchEntry> | SlowLane = this.#delayed): void {
     entry.state = 'delayed';
     entry.dueAt = dueAt;
     among.add(entry);
   }
 
-  #putBack(entry: Entry): void {
+  #putBack(entry: DispatchEntry): void {
     this.#delayed.delete(entry);
     entry.state = 'waiting';
     entry.dueAt = 0;

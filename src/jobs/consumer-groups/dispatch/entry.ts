@@ -4,7 +4,7 @@
  */
 
 /** An event of the source. */
-export interface SourceEvent {
+export interface FeedEvent {
   /** See `src/domain/consumer-group.ts`. */
   readonly place: number;
   /** Null: unknown until its content is read. */
@@ -28,7 +28,7 @@ export interface SourceEvent {
  */
 export type EntryState = 'waiting' | 'loading' | 'sent' | 'delayed' | 'parking';
 
-export interface Entry {
+export interface DispatchEntry {
   readonly place: number;
   streamId: string | null;
   readonly revision: number;
@@ -52,26 +52,26 @@ export interface EventQueue {
   /** Estimated memory, besides the events. */
   readonly bytes: number;
   /** Adds an event that waits. */
-  add(entry: Entry): void;
+  add(entry: DispatchEntry): void;
   /** An event that was taken waits again. It goes before later ones. */
-  putBack(entry: Entry): void;
+  putBack(entry: DispatchEntry): void;
   /**
    * Takes the next event for this consumer; null when there is none. Until it is put back or
    * removed, no event is returned that must not overtake it.
    */
-  take(consumer: number): Entry | null;
+  take(consumer: number): DispatchEntry | null;
   /**
    * Removes an event that was taken: it is settled. Returns whether it was the last one of its key;
    * always false without keys.
    */
-  remove(entry: Entry): boolean;
+  remove(entry: DispatchEntry): boolean;
   /**
    * Offers to drop events from the end of slow keys, and drops them if `drop` returns true. To be
    * called about once a second. A key is slow when it did not get through half of its events since
    * the last call, and has either made no progress or more events than others. `isWhole`: these are
    * all events of the key.
    */
-  trim(drop: (entries: readonly Entry[], isWhole: boolean) => boolean): void;
+  trim(drop: (entries: readonly DispatchEntry[], isWhole: boolean) => boolean): void;
   /** The consumer that gets the events of a key. Null: there is none, or any may get them. */
   ownerOf(key: string): number | null;
   /** Consumers have come or gone. `consumers` are those that get events, oldest first. */

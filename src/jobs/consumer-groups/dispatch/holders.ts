@@ -9,7 +9,7 @@
  * A consumer is stuck when it has been unable to take an event for a second. It keeps its keys, but
  * consumers that have nothing else to do take the events that wait for it.
  */
-import type { Entry } from './entry.ts';
+import type { DispatchEntry } from './entry.ts';
 
 /** A consumer. */
 export interface Holder {
@@ -25,14 +25,14 @@ export interface Holder {
   /** Whether the consumer has given events back, and has not asked for more since. */
   isPaused: boolean;
   /** By delivery. In the order in which they are due, because each gets the same time. */
-  readonly held: Map<number, Entry>;
+  readonly held: Map<number, DispatchEntry>;
 }
 
 /** A delivery that was not settled in time. */
 export interface Overdue {
   readonly consumer: number;
   readonly delivery: number;
-  readonly entry: Entry;
+  readonly entry: DispatchEntry;
 }
 
 /** A consumer that is busy, but not stuck, takes events at least this often. */
@@ -116,7 +116,7 @@ export class Holders {
   }
 
   /** Removes a consumer, and returns the events that it held. */
-  leave(id: number): readonly Entry[] {
+  leave(id: number): readonly DispatchEntry[] {
     const held = [...(this.#holders.get(id)?.held.values() ?? [])];
     this.#holders.delete(id);
     this.#silent.delete(id);
@@ -147,7 +147,7 @@ export class Holders {
   }
 
   /** Gives an event to the consumer, for one credit. Returns the number of the delivery. */
-  give(holder: Holder, entry: Entry, bytes: number, now: number): number {
+  give(holder: Holder, entry: DispatchEntry, bytes: number, now: number): number {
     holder.gotAt = now;
     holder.credits -= 1;
     holder.room -= bytes;
@@ -158,7 +158,7 @@ export class Holders {
   }
 
   /** Takes an event from the consumer. Null: it no longer holds it. */
-  release(id: number, delivery: number): Entry | null {
+  release(id: number, delivery: number): DispatchEntry | null {
     this.#answered(id);
     const held = this.#holders.get(id)?.held;
     const entry = held?.get(delivery);

@@ -4,25 +4,25 @@
  * it moves to another consumer, an event that the old one holds still blocks it.
  */
 import { Fifo } from '../../../lib/collections/fifo.ts';
-import type { Entry, EventQueue } from './entry.ts';
-import { slotOf, Slots } from './slots.ts';
+import type { DispatchEntry, EventQueue } from './entry.ts';
+import { slotOf, HashSlots } from './slots.ts';
 
 /** The events with one key that are not settled, by place. At least one. */
 interface Lane {
   readonly slot: number;
-  readonly entries: Entry[];
+  readonly entries: DispatchEntry[];
   /** It is in the queue of its consumer. */
   isQueued: boolean;
   /**
    * The event that was in the middle when the lane was last looked at by {@link KeyedQueue.trim}.
    */
-  middle: Entry | null;
+  middle: DispatchEntry | null;
   /** The event that was first when {@link KeyedQueue.trim} last looked at the lane. */
-  first: Entry | null;
+  first: DispatchEntry | null;
 }
 
 export class KeyedQueue implements EventQueue {
-  readonly #slots = new Slots();
+  readonly #slots = new HashSlots();
   readonly #lanes = new Map<string, Lane>();
   /** Lanes whose first event waits, by consumer. */
   #ready = new Map<number, Fifo<Lane>>();
@@ -32,7 +32,7 @@ export class KeyedQueue implements EventQueue {
     return this.#slots.bytes;
   }
 
-  add(entry: Entry): void {
+  add(entry: DispatchEntry): void {
     let lane = this.#lanes.get(entry.key);
     if (lane === undefined) {
       lane = { slot: slotOf(entry.key), entries: [], isQueued: false, middle: null, first: null };
@@ -47,12 +47,12 @@ export class KeyedQueue implements EventQueue {
     this.#enqueue(lane);
   }
 
-  putBack(entry: Entry): void {
+  putBack(entry: DispatchEntry): void {
     const lane = this.#lanes.get(entry.key);
     if (lane !== undefined) this.#enqueue(lane);
   }
 
-  take(consumer: number): Entry | null {
+  take(consumer: number): DispatchEntry | null {
     const ready = this.#ready.get(consumer);
     for (let lane = ready?.shift(); lane !== undefined; lane = ready?.shift()) {
       lane.isQueued = false;
@@ -62,7 +62,7 @@ export class KeyedQueue implements EventQueue {
     return null;
   }
 
-  remove(entry: Entry): boolean {
+  remove(entry: DispatchEntry): boolean {
     const lane = this.#lanes.get(entry.key);
     if (lane === undefined) return false;
     if (lane.entries[0] === entry) lane.entries.shift();
@@ -75,7 +75,7 @@ export class KeyedQueue implements EventQueue {
     return true;
   }
 
-  trim(drop: (entries: readonly Entry[], isWhole: boolean) => boolean): void {
+  trim(drop: (entries: readonly DispatchEntry[], isWhole: boolean) => boolean): void {
     let events = 0;
     for (const { entries } of this.#lanes.values()) events += entries.length;
     const large = (2 * events) / this.#lanes.size;
@@ -116,11 +116,11 @@ export class KeyedQueue implements EventQueue {
 }
 
 /** No consumer ever got it, nor any later event of its key. */
-function canBePostponed(entry: Entry | undefined): boolean {
+function canBePostponed(entry: DispatchEntry | undefined): boolean {
   return entry !== undefined && entry.isFresh && entry.state === 'waiting' && entry.attempts === 0;
 }
 
 /** An event that a consumer may hold keeps its place: nothing may overtake it. */
-function isAfter(other: Entry | undefined, entry: Entry): boolean {
+function isAfter(other: DispatchEntry | undefined, entry: DispatchEntry): boolean {
   return other !== undefined && other.state === 'waiting' && other.attempts === 0 && other.place > entry.place;
 }

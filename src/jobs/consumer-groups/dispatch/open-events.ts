@@ -2,7 +2,7 @@
  * The events of a consumer group that are in memory because they are not settled, and the memory
  * that they take.
  */
-import type { Entry, SourceEvent } from './entry.ts';
+import type { DispatchEntry, FeedEvent } from './entry.ts';
 import type { RemovedStreams } from './removed-streams.ts';
 
 /** Estimated memory of an event, besides its texts and its content. */
@@ -10,7 +10,7 @@ const ENTRY_BYTES = 320;
 const NOTHING = new Uint8Array(0);
 
 export class OpenEvents {
-  readonly #entries = new Map<number, Entry>();
+  readonly #entries = new Map<number, DispatchEntry>();
   /** Bytes of all contents. */
   contentBytes = 0;
   /** Length of all keys. */
@@ -25,7 +25,7 @@ export class OpenEvents {
     return this.#entries.size * ENTRY_BYTES + this.#text;
   }
 
-  get all(): Iterable<Entry> {
+  get all(): Iterable<DispatchEntry> {
     return this.#entries.values();
   }
 
@@ -38,12 +38,12 @@ export class OpenEvents {
     return oldest;
   }
 
-  get(place: number): Entry | undefined {
+  get(place: number): DispatchEntry | undefined {
     return this.#entries.get(place);
   }
 
   /** Adds an event that waits. Null: it is there already. */
-  add(event: SourceEvent, attempts: number, isFresh: boolean, dueAt: number): Entry | null {
+  add(event: FeedEvent, attempts: number, isFresh: boolean, dueAt: number): DispatchEntry | null {
     const { place, streamId, revision, key, createdAt, content } = event;
     const known = this.#entries.get(place);
     if (known !== undefined) {
@@ -53,7 +53,7 @@ export class OpenEvents {
     }
     // One literal: after a spread, V8 keeps the added fields in a second allocation.
     const state = 'waiting';
-    const entry: Entry = {
+    const entry: DispatchEntry = {
       place,
       streamId,
       revision,
@@ -72,21 +72,21 @@ export class OpenEvents {
     return entry;
   }
 
-  delete(entry: Entry): void {
+  delete(entry: DispatchEntry): void {
     if (!this.#entries.delete(entry.place)) return;
     this.takeContent(entry);
     this.#text -= entry.key.length;
   }
 
   /** Sets the content of an event that has none. */
-  load(entry: Entry, { streamId, content }: Pick<SourceEvent, 'streamId' | 'content'>): void {
+  load(entry: DispatchEntry, { streamId, content }: Pick<FeedEvent, 'streamId' | 'content'>): void {
     entry.streamId = streamId;
     entry.content = content;
     this.contentBytes += content?.length ?? 0;
   }
 
   /** Removes the content of an event from memory, and returns it. */
-  takeContent(entry: Entry): Uint8Array {
+  takeContent(entry: DispatchEntry): Uint8Array {
     const { content } = entry;
     if (content === null) return NOTHING;
     entry.content = null;

@@ -5,7 +5,7 @@
 import { isKeyed } from '../../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import type { Parking } from './checkpoint.ts';
-import type { Entry } from './entry.ts';
+import type { DispatchEntry } from './entry.ts';
 import { HeldKeys } from './held-keys.ts';
 
 /** The most parked events of one consumer group. Beyond that, events are retried instead. */
@@ -40,7 +40,7 @@ export class ParkingLot {
   }
 
   /** Whether an earlier event with the same key is parked, and holds this one. */
-  holds({ key, place }: Entry): boolean {
+  holds({ key, place }: DispatchEntry): boolean {
     return this.#held?.holds(key, place) === true;
   }
 
@@ -50,7 +50,7 @@ export class ParkingLot {
   }
 
   /** Parks an event. */
-  add({ place, key, attempts }: Entry, reason: string): void {
+  add({ place, key, attempts }: DispatchEntry, reason: string): void {
     const parking = { place, key, attempts, reason };
     this.#pending.push(parking);
     this.#pendingBytes += bytesOf(parking);

@@ -6,7 +6,7 @@
  * Invariant: once a key is postponed at a place, none of its events from there on is settled, and
  * none is in memory.
  */
-import type { Entry, SourceEvent } from './entry.ts';
+import type { DispatchEntry, FeedEvent } from './entry.ts';
 
 /** A key and the first of its events that is postponed: none before it is. */
 export interface PostponedKey {
@@ -66,7 +66,7 @@ export class PostponedKeys {
   }
 
   /** Postpones the next event of the source, if its key is postponed. */
-  postpones({ key, place }: SourceEvent): boolean {
+  postpones({ key, place }: FeedEvent): boolean {
     const postponed = this.#keys.get(key);
     if (postponed === undefined) return false;
     postponed.last = place;
@@ -75,7 +75,7 @@ export class PostponedKeys {
   }
 
   /** Postpones the last events of one key. Returns false when there are too many keys. */
-  add(entries: readonly Entry[]): boolean {
+  add(entries: readonly DispatchEntry[]): boolean {
     const first = entries[0];
     const last = entries.at(-1);
     if (first === undefined || last === undefined) return false;
@@ -109,7 +109,7 @@ export class PostponedKeys {
    * `asked`. `isEnd`: there are no more up to `asked.last`. Returns false if they must not be used,
    * because more was postponed meanwhile.
    */
-  take(asked: Postponed, events: readonly SourceEvent[], isEnd: boolean): boolean {
+  take(asked: Postponed, events: readonly FeedEvent[], isEnd: boolean): boolean {
     const { key } = asked;
     const now = this.#keys.get(key);
     if (now?.place !== asked.place) return false;

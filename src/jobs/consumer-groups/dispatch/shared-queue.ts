@@ -6,12 +6,12 @@
  * that wait for a retry are limited together, so that a limit of one gives strict order.
  */
 import { Fifo } from '../../../lib/collections/fifo.ts';
-import type { Entry, EventQueue } from './entry.ts';
+import type { DispatchEntry, EventQueue } from './entry.ts';
 
 export class SharedQueue implements EventQueue {
-  readonly #fresh = new Fifo<Entry>();
+  readonly #fresh = new Fifo<DispatchEntry>();
   /** Events that wait again, by place, the last one first. */
-  readonly #again: Entry[] = [];
+  readonly #again: DispatchEntry[] = [];
   /** With `single`: how many events may have been taken and not removed. Null: `round-robin`. */
   readonly #takenMax: number | null;
   #taken = 0;
@@ -25,17 +25,17 @@ export class SharedQueue implements EventQueue {
     return 0;
   }
 
-  add(entry: Entry): void {
+  add(entry: DispatchEntry): void {
     this.#fresh.push(entry);
   }
 
-  putBack(entry: Entry): void {
+  putBack(entry: DispatchEntry): void {
     const at = this.#again.findIndex((other) => other.place < entry.place);
     if (at === -1) this.#again.push(entry);
     else this.#again.splice(at, 0, entry);
   }
 
-  take(consumer: number): Entry | null {
+  take(consumer: number): DispatchEntry | null {
     if (this.#takenMax !== null && consumer !== this.#active) return null;
     const again = this.#again.pop();
     if (again !== undefined) return again;

@@ -15,7 +15,7 @@ export function slotOf(key: string): number {
   return (hash ^ (hash >>> 16)) & (SLOTS - 1);
 }
 
-export class Slots {
+export class HashSlots {
   /** Consumers have numbers above 0. Null: all slots belong to {@link #only}. */
   #owners: Uint32Array | null = null;
   /** 0: there is no consumer. */

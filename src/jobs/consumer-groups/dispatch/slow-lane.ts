@@ -4,14 +4,14 @@
  *
  * Invariant: no event is admitted while {@link SlowLane.width} admitted events are under way.
  */
-import type { Entry } from './entry.ts';
+import type { DispatchEntry } from './entry.ts';
 
 export class SlowLane {
   /** How many of these events may be queued or delivered at once. */
   width = 0;
   /** The event that has waited longest is first. */
-  readonly #waiting = new Set<Entry>();
-  readonly #admitted = new Set<Entry>();
+  readonly #waiting = new Set<DispatchEntry>();
+  readonly #admitted = new Set<DispatchEntry>();
 
   /** The number of events that wait for their delay or their turn. */
   get size(): number {
@@ -26,14 +26,14 @@ export class SlowLane {
   }
 
   /** Adds a delayed event behind all others. */
-  add(entry: Entry): void {
+  add(entry: DispatchEntry): void {
     this.#waiting.add(entry);
   }
 
   /** Returns the events whose turn has come. `isOpen` is false once an event has left memory. */
-  admit(now: number, isOpen: (entry: Entry) => boolean): readonly Entry[] {
+  admit(now: number, isOpen: (entry: DispatchEntry) => boolean): readonly DispatchEntry[] {
     for (const entry of this.#admitted) if (entry.state === 'delayed' || !isOpen(entry)) this.#admitted.delete(entry);
-    const admitted: Entry[] = [];
+    const admitted: DispatchEntry[] = [];
     for (const entry of this.#waiting) {
       if (this.#admitted.size >= this.width) break;
       if (entry.dueAt > now) continue;

@@ -18,7 +18,7 @@ import type { ComposedPipeline } from '../../../pipeline/create-pipeline.ts';
 import { readSummaries } from '../../../record/event-summaries.ts';
 import type { EventSummary } from '../../../record/event-summaries.ts';
 import { NO_PLACE } from '../dispatch/checkpoint.ts';
-import type { SourceEvent } from '../dispatch/entry.ts';
+import type { FeedEvent } from '../dispatch/entry.ts';
 import type { Postponed } from '../dispatch/postponed-keys.ts';
 import { EventKeys } from './event-keys.ts';
 import type { GroupDefinition } from '../state/records.ts';
@@ -55,7 +55,7 @@ export function visibilityOf(
 }
 
 /** An event that was read. */
-export type ReadEvent = SourceEvent & {
+export type ReadEvent = FeedEvent & {
   readonly streamId: string;
   readonly content: Uint8Array;
   readonly isErased: boolean;

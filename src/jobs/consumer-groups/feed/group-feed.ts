@@ -17,7 +17,7 @@ import type { EventSource, ReadEvent } from './event-source.ts';
 import type { Stalls } from '../stalls.ts';
 
 /** What a feed works with. */
-export interface FeedParts {
+export interface GroupFeedParts {
   readonly group: string;
   readonly logger: Logger;
   readonly source: EventSource;
@@ -49,7 +49,7 @@ const FAILURES_TO_STALL = 5;
 const RESTORED_BYTES_MAX = 1024 * 1024;
 
 export class GroupFeed {
-  readonly #parts: FeedParts;
+  readonly #parts: GroupFeedParts;
   readonly #stopped = new AbortController();
   /** Since the source was last asked for new events, and for missing ones. */
   readonly #removed = { next: new RemovedStreams(), missing: new RemovedStreams() };
@@ -59,7 +59,7 @@ export class GroupFeed {
   #wake: (() => void) | null = null;
   #isLive = false;
 
-  constructor(parts: FeedParts) {
+  constructor(parts: GroupFeedParts) {
     this.#parts = parts;
     this.#failures = new FailureLog(TASK, parts, { group: parts.group });
   }

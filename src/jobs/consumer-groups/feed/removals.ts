@@ -11,7 +11,7 @@ import { messageEvent } from './wire-events.ts';
 /** Called with the ids of streams. Must not throw. */
 export type RemovalListener = (streamIds: readonly string[]) => void;
 
-export class Removals {
+export class SourceRemovals {
   readonly #store: Pick<Store, 'expiries'>;
   readonly #listeners = new Set<RemovalListener>();
   /** Ends the use of the store. */

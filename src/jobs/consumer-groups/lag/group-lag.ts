@@ -6,7 +6,7 @@
 import type { DelayParts } from '../delay/store-clock.ts';
 import type { Checkpoint } from '../dispatch/checkpoint.ts';
 import { EventSource, LOAD_PLACES_MAX, visibilityOf } from '../feed/event-source.ts';
-import type { Removals } from '../feed/removals.ts';
+import type { SourceRemovals } from '../feed/removals.ts';
 import { placeInStream } from '../feed/start-place.ts';
 import type { GroupDefinition } from '../state/records.ts';
 import { decoded, eventFrom, lastEvent, LOCAL } from '../state/stream-reads.ts';
@@ -17,7 +17,7 @@ import type { Counting } from './unread-events.ts';
 
 /** What the lag is counted with. */
 export interface LagParts extends DelayParts {
-  readonly removals: Removals;
+  readonly removals: SourceRemovals;
 }
 
 /** The events that a consumer group has not settled. */

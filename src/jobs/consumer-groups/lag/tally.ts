@@ -1,7 +1,7 @@
 /**
  * Counts of the events that a consumer group still has to handle. All functions are pure.
  */
-import type { SourceEvent } from '../dispatch/entry.ts';
+import type { FeedEvent } from '../dispatch/entry.ts';
 
 /** A summary of events that wait. */
 export interface Tally {
@@ -22,7 +22,7 @@ export interface Tally {
 export const NO_EVENTS: Tally = { count: 0, first: Infinity, last: -1, oldest: Infinity, isExact: true };
 
 /** The tally of events that were read, in ascending order. */
-export function tallyOf(events: readonly Pick<SourceEvent, 'place' | 'createdAt'>[]): Tally {
+export function tallyOf(events: readonly Pick<FeedEvent, 'place' | 'createdAt'>[]): Tally {
   const first = events[0];
   const last = events.at(-1);
   if (first === undefined || last === undefined) return NO_EVENTS;

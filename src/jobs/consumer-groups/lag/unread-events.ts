@@ -9,14 +9,14 @@
  */
 import { isStoreError } from '../../../domain/errors.ts';
 import type { EventSource } from '../feed/event-source.ts';
-import type { Removals } from '../feed/removals.ts';
+import type { SourceRemovals } from '../feed/removals.ts';
 import { NO_EVENTS, sum, tallyOf } from './tally.ts';
 import type { Tally } from './tally.ts';
 
 /** What one call may use. */
 export interface Counting {
   readonly source: EventSource;
-  readonly removals: Removals;
+  readonly removals: SourceRemovals;
   /** It is called before each read, and ends the count by returning false. */
   readonly hasTime: () => boolean;
   readonly signal: AbortSignal;
@@ -27,7 +27,9 @@ interface Range {
   readonly after: number;
   readonly upTo: number;
   readonly tally: Tally;
-  /** The {@link Removals.version} at which the range was counted, and the number of that call. */
+  /**
+   * The {@link SourceRemovals.version} at which the range was counted, and the number of that call.
+   */
   readonly version: number;
   readonly call: number;
   /** Whether the range has events of a stream with a maximum age or count. */

@@ -12,7 +12,7 @@ import { jsonEvent } from '../../job-events.ts';
 import { isCount, isCounts } from './records.ts';
 
 /** A parked event, without its reason, which may be long: see {@link parkedReason}. */
-export interface ParkedEvent extends Omit<Parking, 'reason'> {
+export interface StoredParkedEvent extends Omit<Parking, 'reason'> {
   /** Its revision in the stream of parked events. */
   readonly id: number;
   /** When it was parked. Microseconds since the epoch. */
@@ -21,7 +21,7 @@ export interface ParkedEvent extends Omit<Parking, 'reason'> {
 
 /** Events that are no longer parked, and why. */
 export interface Unparking {
-  readonly events: readonly ParkedEvent[];
+  readonly events: readonly StoredParkedEvent[];
   readonly reason: 'replayed' | 'discarded';
   /** The first event that stays parked; null: none does. */
   readonly firstLeft: number | null;
@@ -32,7 +32,7 @@ const UNPARKED = '$unparked';
 const ANY = { kind: 'any' } as const;
 
 /** Applies an event of the stream of parked events to those that are parked, by id. */
-export function applyParked(parked: Map<number, ParkedEvent>, event: RecordedEvent): void {
+export function applyParked(parked: Map<number, StoredParkedEvent>, event: RecordedEvent): void {
   const { type, data, revision, createdAt } = event;
   const members = parseObject(new TextDecoder().decode(data)) ?? {};
   if (type === UNPARKED) {

@@ -9,14 +9,14 @@ import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
 import type { EventPipeline } from '../../../pipeline/event-pipeline.ts';
 import { applyParked } from './parked-events.ts';
-import type { ParkedEvent } from './parked-events.ts';
+import type { StoredParkedEvent } from './parked-events.ts';
 import type { GroupDefinition } from './records.ts';
 import { streamEvents } from './stream-reads.ts';
 
 interface KeptList {
   /** Of the consumer group: another one may get its name. */
   readonly id: string;
-  readonly events: Map<number, ParkedEvent>;
+  readonly events: Map<number, StoredParkedEvent>;
   /** The first revision that was not read. */
   next: number;
 }
@@ -42,15 +42,15 @@ export class ParkedList {
     signal: AbortSignal,
     after = -1,
     limit = Infinity,
-  ): Promise<readonly ParkedEvent[]> {
+  ): Promise<readonly StoredParkedEvent[]> {
     return this.#builds.run(async () => {
       signal.throwIfAborted();
       return (await this.#build(definition, signal)).filter(({ id }) => id > after).slice(0, limit);
     });
   }
 
-  async #build({ name, id }: GroupDefinition, signal: AbortSignal): Promise<readonly ParkedEvent[]> {
-    const list = this.#kept?.id === id ? this.#kept : { id, events: new Map<number, ParkedEvent>(), next: 0 };
+  async #build({ name, id }: GroupDefinition, signal: AbortSignal): Promise<readonly StoredParkedEvent[]> {
+    const list = this.#kept?.id === id ? this.#kept : { id, events: new Map<number, StoredParkedEvent>(), next: 0 };
     const { parked: streamId } = groupStreams(name);
     for await (const event of streamEvents(this.#pipeline, streamId, signal, list.next)) {
       // A truncation has removed the earlier entries, and perhaps those that took them out.

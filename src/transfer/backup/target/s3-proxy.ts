@@ -4,7 +4,7 @@
 import http from 'node:http';
 import https from 'node:https';
 import { httpProxyFor } from '../../../net/proxy.ts';
-import type { Environment } from '../../../net/proxy.ts';
+import type { ProxyEnvironment } from '../../../net/proxy.ts';
 import { BackupError } from '../backup-error.ts';
 
 /** The AWS SDK's own agents have the same limit. */
@@ -21,7 +21,7 @@ export interface S3Proxy {
 }
 
 /** Returns the proxy for an endpoint, or null for a direct connection. Throws INVALID_ARGUMENT. */
-export function s3Proxy(endpoint: URL, environment: Environment): S3Proxy | null {
+export function s3Proxy(endpoint: URL, environment: ProxyEnvironment): S3Proxy | null {
   let url: URL | null;
   try {
     url = httpProxyFor(endpoint, environment);

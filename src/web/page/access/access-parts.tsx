@@ -3,16 +3,16 @@
  */
 import type { ComponentChildren, VNode } from 'preact';
 import { get, send } from '../core/api.ts';
-import type { Query } from '../core/api.ts';
+import type { QueryParameters } from '../core/api.ts';
 import { useSession } from '../core/rights.ts';
-import type { Role, User } from '../core/shapes.ts';
+import type { RoleJson, UserJson } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
-import type { Loaded } from '../core/use-load.ts';
+import type { LoadState } from '../core/use-load.ts';
 import { Action } from '../parts/dialog.tsx';
 import { Notice } from '../parts/states.tsx';
 import { Text } from '../parts/text.tsx';
 
-export interface Token {
+export interface TokenJson {
   readonly id: string;
   readonly user: string;
   readonly description: string;
@@ -20,13 +20,13 @@ export interface Token {
 }
 
 export interface Access {
-  readonly users: readonly User[];
-  readonly roles: readonly Role[];
-  readonly tokens: readonly Token[];
+  readonly users: readonly UserJson[];
+  readonly roles: readonly RoleJson[];
+  readonly tokens: readonly TokenJson[];
 }
 
 /** Loads the users and one more list. It does not poll, because each call is audited. */
-export function useAccess<List extends 'roles' | 'tokens'>(list: List): Loaded<Pick<Access, 'users' | List>> {
+export function useAccess<List extends 'roles' | 'tokens'>(list: List): LoadState<Pick<Access, 'users' | List>> {
   return useLoad(async (signal) => {
     const [users, other] = await Promise.all([
       get<Pick<Access, 'users'>>('users', {}, signal),
@@ -49,7 +49,7 @@ interface RemoveProps {
   verb: 'Remove' | 'Revoke';
   what: string;
   path: string;
-  query: Query;
+  query: QueryParameters;
   /** Explains what the removal will lose. */
   children: ComponentChildren;
 }

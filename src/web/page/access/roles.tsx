@@ -5,7 +5,7 @@ import type { VNode } from 'preact';
 import { ACTIONS, ALL_STREAMS } from '../../../security/role.ts';
 import { send } from '../core/api.ts';
 import { parseList } from '../core/format.ts';
-import type { Role } from '../core/shapes.ts';
+import type { RoleJson } from '../core/shapes.ts';
 import { CommandButton } from '../parts/copy.tsx';
 import { Action } from '../parts/dialog.tsx';
 import { Field } from '../parts/form.tsx';
@@ -28,9 +28,9 @@ export function Roles(): VNode {
       <NotEnforced />
       <Await on={loaded}>
         {({ roles, users }) => {
-          const holders = (role: Role): string[] =>
+          const holders = (role: RoleJson): string[] =>
             users.flatMap((user) => (user.roles.includes(role.name) ? [user.name] : []));
-          const actions = (role: Role): VNode => (
+          const actions = (role: RoleJson): VNode => (
             <div class="buttons">
               <EditRole roles={roles} role={role} />
               <Remove verb="Remove" what={`the role ${role.name}`} path="roles" query={{ name: role.name }}>
@@ -66,7 +66,7 @@ export function Roles(): VNode {
   );
 }
 
-function EditRole({ role, roles }: { role?: Role; roles: readonly Role[] }): VNode {
+function EditRole({ role, roles }: { role?: RoleJson; roles: readonly RoleJson[] }): VNode {
   const run = async (values: Values): Promise<string> => {
     const name = role?.name ?? values('name');
     if (role === undefined && roles.some((other) => other.name === name))
@@ -102,6 +102,6 @@ function EditRole({ role, roles }: { role?: Role; roles: readonly Role[] }): VNo
   );
 }
 
-function grantLines({ grants }: Role): string[] {
+function grantLines({ grants }: RoleJson): string[] {
   return grants.map(({ actions, streams }) => `${actions.join(', ')} on ${streams}`);
 }

@@ -5,7 +5,7 @@ import type { VNode } from 'preact';
 import { parseDuration } from '../../../config/duration.ts';
 import { send } from '../core/api.ts';
 import { link } from '../core/route.ts';
-import type { User } from '../core/shapes.ts';
+import type { UserJson } from '../core/shapes.ts';
 import { CommandButton, Copyable } from '../parts/copy.tsx';
 import { Action } from '../parts/dialog.tsx';
 import { Field } from '../parts/form.tsx';
@@ -15,13 +15,13 @@ import { Await, Empty, Notice } from '../parts/states.tsx';
 import { Table } from '../parts/table.tsx';
 import { Text, Time } from '../parts/text.tsx';
 import { NotEnforced, Remove, useAccess } from './access-parts.tsx';
-import type { Token } from './access-parts.tsx';
+import type { TokenJson } from './access-parts.tsx';
 
 /** Lists the valid tokens. */
 export function Tokens(): VNode {
   const loaded = useAccess('tokens');
   const users = loaded.value?.users ?? [];
-  const revoke = ({ id, user, description }: Token): VNode => (
+  const revoke = ({ id, user, description }: TokenJson): VNode => (
     <Remove verb="Revoke" what={`the token ${id}`} path="tokens" query={{ id }}>
       Whoever uses it (<Text of={description || 'no description'} />) can no longer act as <Text of={user} />, and its
       running calls end.
@@ -63,7 +63,7 @@ export function Tokens(): VNode {
   );
 }
 
-function NewToken({ users }: { users: readonly User[] }): VNode {
+function NewToken({ users }: { users: readonly UserJson[] }): VNode {
   const run = async (values: Values): Promise<VNode> => {
     const validMillis = parseDuration(values('valid'));
     if (!validMillis) throw new Error('the validity must be a duration above 0, like 12h or 90d');

@@ -3,7 +3,7 @@
  */
 import type { VNode } from 'preact';
 import { send } from '../core/api.ts';
-import type { User } from '../core/shapes.ts';
+import type { UserJson } from '../core/shapes.ts';
 import { CommandButton } from '../parts/copy.tsx';
 import { Action } from '../parts/dialog.tsx';
 import { Check, Field } from '../parts/form.tsx';
@@ -27,7 +27,7 @@ export function Users(): VNode {
       <NotEnforced />
       <Await on={loaded}>
         {(access) => {
-          const actions = (user: User): VNode => (
+          const actions = (user: UserJson): VNode => (
             <div class="buttons">
               <EditUser {...access} user={user} />
               <Remove verb="Remove" what={`the user ${user.name}`} path="users" query={{ name: user.name }}>
@@ -58,7 +58,7 @@ export function Users(): VNode {
   );
 }
 
-function EditUser({ user, users, roles }: Pick<Access, 'users' | 'roles'> & { user?: User }): VNode {
+function EditUser({ user, users, roles }: Pick<Access, 'users' | 'roles'> & { user?: UserJson }): VNode {
   const run = async (values: Values, data: FormData): Promise<string> => {
     const name = user?.name ?? values('name');
     if (user === undefined && users.some((other) => other.name === name))

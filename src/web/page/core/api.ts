@@ -7,7 +7,7 @@ import { currentCredentials, setCredentials } from './credentials.ts';
 
 type Value = string | number | boolean | null | undefined;
 /** Parameters of a URL. A list repeats its name; empty values and `false` are left out. */
-export type Query = Readonly<Record<string, Value | readonly string[]>>;
+export type QueryParameters = Readonly<Record<string, Value | readonly string[]>>;
 
 /** The server's own deadline is 30 seconds. */
 const ANSWER_MILLIS = 35_000;
@@ -21,7 +21,7 @@ export let storeName = ADDRESS;
 let renewal: Promise<unknown> = Promise.resolve();
 
 /** A call has failed. `status` is that of HTTP, or 0 if the member did not answer. */
-export class ApiError extends Error {
+export class HttpApiError extends Error {
   readonly status: number;
   readonly code: string;
 
@@ -34,13 +34,13 @@ export class ApiError extends Error {
 
 /** Returns whether a read may succeed if it is repeated. */
 export function isTransient(error: unknown): boolean {
-  return error instanceof ApiError && [0, 429, 502, 503, 504].includes(error.status);
+  return error instanceof HttpApiError && [0, 429, 502, 503, 504].includes(error.status);
 }
 
 /** Returns a handler for `catch` that turns errors with these codes into null. */
 export function unless(...codes: string[]): (error: unknown) => null {
   return (error) => {
-    if (error instanceof ApiError && codes.includes(error.code)) return null;
+    if (error instanceof HttpApiError && codes.includes(error.code)) return null;
     throw error;
   };
 }
@@ -53,21 +53,21 @@ export function whileRenewing(renew: () => Promise<void>): Promise<void> {
 }
 
 /** Sends a POST request without a body, with other credentials than the current ones. */
-export function sendAs<T>(authorization: string, path: string, query: Query): Promise<T> {
+export function sendAs<T>(authorization: string, path: string, query: QueryParameters): Promise<T> {
   // A sign-out must arrive even if the user closes the tab right away.
   return call(path + queryText(query), { method: 'POST', keepalive: true }, authorization);
 }
 
 /** Returns the query of a URL with its question mark, or nothing. */
-export function queryText(query: Query): string {
+export function queryText(query: QueryParameters): string {
   const pairs = Object.entries(query).flatMap(([name, values]) =>
     [values ?? ''].flat().flatMap((value) => (value === '' || value === false ? [] : [[name, String(value)]])),
   );
   return pairs.length === 0 ? '' : `?${new URLSearchParams(pairs).toString()}`;
 }
 
-/** Sends a GET request. Rejects with an {@link ApiError}. */
-export function get<T>(path: string, query: Query, signal?: AbortSignal, authorization?: string): Promise<T> {
+/** Sends a GET request. Rejects with an {@link HttpApiError}. */
+export function get<T>(path: string, query: QueryParameters, signal?: AbortSignal, authorization?: string): Promise<T> {
   return call(path + queryText(query), { signal: signal ?? null }, authorization);
 }
 
@@ -76,13 +76,13 @@ export function get<T>(path: string, query: Query, signal?: AbortSignal, authori
  * and "..". A change that is safe to repeat outlasts an election, so a change of a stream must have
  * a {@link randomId}.
  */
-export async function send<T>(method: string, path: string, query: Query, body?: object): Promise<T> {
+export async function send<T>(method: string, path: string, query: QueryParameters, body?: object): Promise<T> {
   const isRepeatable = method !== 'POST' || path.startsWith('streams/');
   for (let attempt = 1; ; attempt++) {
     try {
       return await call(path + queryText(query), { method, body: body === undefined ? null : JSON.stringify(body) });
     } catch (error) {
-      const isElection = error instanceof ApiError && error.status === 503;
+      const isElection = error instanceof HttpApiError && error.status === 503;
       if (!isElection || !isRepeatable || attempt === ATTEMPTS_MAX) throw error;
       await sleep(RETRY_MILLIS, new AbortController().signal);
     }
@@ -110,15 +110,15 @@ async function request(url: string, init: RequestInit, given?: string): Promise<
     if (authorization !== undefined) setCredentials(null);
   }
   const { error } = (await response.json().catch(() => ({}))) as { error?: { code: string; message: string } };
-  if (error !== undefined) throw new ApiError(response.status, error.code, error.message);
+  if (error !== undefined) throw new HttpApiError(response.status, error.code, error.message);
   // The answer is that of a proxy.
   if (response.status === 502 || response.status === 504) noAnswer();
   const advice = response.status === 401 ? ': reload the page to sign in again' : '';
-  throw new ApiError(response.status, '', `the answer was HTTP ${response.status}${advice}`);
+  throw new HttpApiError(response.status, '', `the answer was HTTP ${response.status}${advice}`);
 }
 
 function noAnswer(): never {
-  throw new ApiError(0, '', 'the member does not answer');
+  throw new HttpApiError(0, '', 'the member does not answer');
 }
 
 /** Returns a UUID of version 4. Browsers have `randomUUID` only with TLS or on loopback. */

@@ -6,7 +6,7 @@
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import { refresh } from './refresh.ts';
 
-export interface Credentials {
+export interface PageCredentials {
   /** The value of the header Authorization. */
   readonly header: string;
   /** What the user has typed: `password`, `token` or `jwt`. */
@@ -17,7 +17,7 @@ export interface Credentials {
 const KEY = `graveyar-sign-in:${new URL('.', location.href).pathname}`;
 
 /** Credentials that could not be exchanged for a sign-in token yet. */
-let unsaved: Credentials | null = null;
+let unsaved: PageCredentials | null = null;
 
 // The page of earlier releases has left the password in the session storage.
 sessionStorage.removeItem(`graveyar-credentials:${location.pathname}`);
@@ -28,7 +28,7 @@ addEventListener('storage', ({ key }) => {
 });
 
 /** Returns null if a certificate or a proxy has signed the user in, or nobody is signed in. */
-export function currentCredentials(): Credentials | null {
+export function currentCredentials(): PageCredentials | null {
   const { header, by } = parseObject(localStorage.getItem(KEY) ?? '') ?? {};
   return unsaved ?? (typeof header === 'string' && typeof by === 'string' ? { header, by } : null);
 }
@@ -39,7 +39,7 @@ export function isUnsaved(): boolean {
 }
 
 /** Replaces the credentials, and has all views load again. Null signs all tabs out. */
-export function setCredentials(credentials: Credentials | null, how: 'saved' | 'unsaved' = 'unsaved'): void {
+export function setCredentials(credentials: PageCredentials | null, how: 'saved' | 'unsaved' = 'unsaved'): void {
   unsaved = how === 'unsaved' ? credentials : null;
   if (how === 'saved') localStorage.setItem(KEY, JSON.stringify(credentials));
   else localStorage.removeItem(KEY);

@@ -13,7 +13,7 @@ import {
 } from '../../../security/decide.ts';
 import { ADMINISTRATOR } from '../../../security/role.ts';
 import type { ClusterAction, GroupAction, ProjectionAction } from '../../../security/role.ts';
-import type { Group, Me, Metadata } from './shapes.ts';
+import type { Group, Me, MetadataJson } from './shapes.ts';
 
 const NO_LISTS = { read: null, write: null, delete: null, metadataRead: null, metadataWrite: null };
 
@@ -22,7 +22,7 @@ export interface Session extends Me {
   readonly may: (action: ClusterAction | GroupAction | ProjectionAction) => boolean;
   /** Whether the user may take the action on at least some streams. */
   readonly maySome: (action: 'read' | 'append') => boolean;
-  readonly mayOn: (need: keyof typeof NEEDS, streamId: string, acl?: Metadata['acl']) => boolean;
+  readonly mayOn: (need: keyof typeof NEEDS, streamId: string, acl?: MetadataJson['acl']) => boolean;
   readonly mayChangeProjection: (name: string) => boolean;
   readonly mayChange: (group: Group, action?: GroupAction) => boolean;
 }

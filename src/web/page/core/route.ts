@@ -4,7 +4,7 @@
  */
 import { useEffect, useState } from 'preact/hooks';
 import { queryText } from './api.ts';
-import type { Query } from './api.ts';
+import type { QueryParameters } from './api.ts';
 
 export interface Route {
   readonly view: string;
@@ -12,12 +12,12 @@ export interface Route {
 }
 
 /** Returns the address of a view. */
-export function link(view: string, query: Query = {}): string {
+export function link(view: string, query: QueryParameters = {}): string {
   return `#/${view}${queryText(query)}`;
 }
 
 /** Returns the current address with some parameters changed; null removes one. */
-export function here(changes: Query): string {
+export function here(changes: QueryParameters): string {
   const { view, params } = currentRoute();
   return link(view, {
     ...Object.fromEntries([...params.keys()].map((name) => [name, params.getAll(name)])),

@@ -3,7 +3,7 @@
  */
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import type { StreamAcl } from '../../../domain/removal/metadata-document.ts';
-import type { Grant } from '../../../security/role.ts';
+import type { StoredGrant } from '../../../security/role.ts';
 
 export interface Me {
   readonly authentication: boolean;
@@ -11,7 +11,7 @@ export interface Me {
   readonly by?: string;
   readonly roles: readonly string[];
   readonly administrator: boolean;
-  readonly grants: readonly Grant[];
+  readonly grants: readonly StoredGrant[];
   readonly endpoint: string;
   readonly tls: boolean;
   readonly storage: string;
@@ -57,7 +57,7 @@ export interface StreamPage {
   readonly nextPageToken: string;
 }
 
-export interface Metadata {
+export interface MetadataJson {
   readonly maxCount?: number | undefined;
   readonly maxAgeSeconds?: number | undefined;
   readonly truncateBefore?: number | undefined;
@@ -82,12 +82,12 @@ export interface Member {
 }
 
 /** A period. Both ends are in microseconds since the epoch. */
-export interface Moments {
+export interface PeriodJson {
   readonly from: number;
   readonly to: number;
 }
 
-export interface ClusterState {
+export interface ClusterStateJson {
   readonly clusterId: string;
   readonly memberId: number;
   readonly term: number;
@@ -100,8 +100,8 @@ export interface ClusterState {
   readonly archive?: {
     readonly target: string;
     readonly oldestUnarchivedMillis: number;
-    readonly restorable?: Moments;
-    readonly lost: readonly Moments[];
+    readonly restorable?: PeriodJson;
+    readonly lost: readonly PeriodJson[];
     readonly error: string;
   };
 }
@@ -115,7 +115,7 @@ export interface Server {
   readonly certificates: readonly { readonly for: string; readonly expiresAt: string; readonly usable: boolean }[];
 }
 
-export interface Filter {
+export interface FilterJson {
   readonly streamPrefix?: string;
   readonly typePrefix?: string;
   readonly streamRegex?: string;
@@ -127,7 +127,7 @@ export interface Group {
   readonly name: string;
   readonly source: {
     readonly streamId?: string;
-    readonly all?: { readonly filter?: Filter; readonly includeSystem: boolean };
+    readonly all?: { readonly filter?: FilterJson; readonly includeSystem: boolean };
   };
   readonly settings: GroupSettings;
   readonly consumers: readonly { readonly name: string; readonly inFlight: number }[];
@@ -141,10 +141,10 @@ export interface Group {
   readonly possiblyRemovedEvents?: number;
   readonly lagIsUpperBound: boolean;
   readonly stall?: { readonly message: string };
-  readonly webhook?: Webhook;
+  readonly webhook?: WebhookJson;
 }
 
-export interface Webhook {
+export interface WebhookJson {
   readonly url: string;
   readonly headerNames: readonly string[];
   readonly hasAuthority: boolean;
@@ -155,13 +155,13 @@ export interface Webhook {
   readonly overlapMillis: number;
 }
 
-export interface Role {
+export interface RoleJson {
   readonly name: string;
-  readonly grants: readonly Grant[];
+  readonly grants: readonly StoredGrant[];
   readonly builtIn: boolean;
 }
 
-export interface User {
+export interface UserJson {
   readonly name: string;
   readonly roles: readonly string[];
   readonly hasPassword: boolean;

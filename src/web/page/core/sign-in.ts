@@ -5,9 +5,9 @@
  * then. The credentials stay in the tab's memory until the store can issue a sign-in token.
  */
 import { sleep } from '../time.ts';
-import { ApiError, get, send, sendAs, unless, whileRenewing } from './api.ts';
+import { HttpApiError, get, send, sendAs, unless, whileRenewing } from './api.ts';
 import { currentCredentials, isUnsaved, setCredentials } from './credentials.ts';
-import type { Credentials } from './credentials.ts';
+import type { PageCredentials } from './credentials.ts';
 import { refresh } from './refresh.ts';
 import type { Me } from './shapes.ts';
 
@@ -34,7 +34,7 @@ export async function signIn(header: string): Promise<void> {
   else await exchange({ header, by }, PAUSE_MILLIS.first);
 }
 
-async function exchange(given: Credentials, pauseMillis: number): Promise<void> {
+async function exchange(given: PageCredentials, pauseMillis: number): Promise<void> {
   const isRetry = currentCredentials() === given;
   // After any failure, the frame says that the sign-in holds only for this tab.
   const answer = await askLeader<{ secret: string }>('sign-in', given.header).catch(() => null);
@@ -76,7 +76,7 @@ async function askLeader<T>(path: string, header: string): Promise<T> {
     try {
       return await sendAs<T>(header, path, { timeoutMillis: LEADER_MILLIS });
     } catch (error) {
-      if (!(error instanceof ApiError) || error.status !== 404 || attempt === MEMBERS_TRIED_MAX) throw error;
+      if (!(error instanceof HttpApiError) || error.status !== 404 || attempt === MEMBERS_TRIED_MAX) throw error;
     }
   }
 }

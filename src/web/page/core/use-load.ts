@@ -4,11 +4,11 @@
  */
 import { useEffect, useState } from 'preact/hooks';
 import { sleep } from '../time.ts';
-import { ApiError, isTransient, RETRY_MILLIS } from './api.ts';
+import { HttpApiError, isTransient, RETRY_MILLIS } from './api.ts';
 import { REFRESH } from './refresh.ts';
 
 /** The last value stays while the next one loads, and during transient errors. */
-export interface Loaded<T> {
+export interface LoadState<T> {
   readonly value?: T | undefined;
   readonly error?: Error | undefined;
   /** Whether the value belongs to earlier inputs. */
@@ -18,7 +18,7 @@ export interface Loaded<T> {
 type Feed<T> = (signal: AbortSignal, show: (value: T) => void) => Promise<void>;
 
 /** Runs `feed`, which may show many values, until the JSON of `inputs` changes. */
-export function useFeed<T>(feed: Feed<T>, inputs: unknown): Loaded<T> {
+export function useFeed<T>(feed: Feed<T>, inputs: unknown): LoadState<T> {
   const key = JSON.stringify(inputs);
   const [state, setState] = useState<{ key?: string; value?: T | undefined; error?: Error }>({});
   useEffect(() => {
@@ -39,7 +39,7 @@ export function useFeed<T>(feed: Feed<T>, inputs: unknown): Loaded<T> {
           }));
           // A missing object may still be created, and some proxies answer 404 while no member is
           // ready.
-          const isMissing = error instanceof ApiError && error.status === 404;
+          const isMissing = error instanceof HttpApiError && error.status === 404;
           if (!keeps && !isMissing) return;
           await sleep(RETRY_MILLIS, signal);
         }
@@ -67,7 +67,7 @@ export function useLoad<T>(
   load: (signal: AbortSignal) => Promise<T>,
   inputs: unknown,
   everyMillis?: number,
-): Loaded<T> {
+): LoadState<T> {
   return useFeed<T>(async (signal, show) => {
     for (;;) {
       show(await load(signal));

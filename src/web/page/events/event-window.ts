@@ -7,11 +7,11 @@
  * whether there is another page.
  */
 import { useMemo, useState } from 'preact/hooks';
-import { ApiError } from '../core/api.ts';
+import { HttpApiError } from '../core/api.ts';
 import { parseCount } from '../core/format.ts';
 import type { EventPage, StoredEvent } from '../core/shapes.ts';
 import { useFeed } from '../core/use-load.ts';
-import type { Loaded } from '../core/use-load.ts';
+import type { LoadState } from '../core/use-load.ts';
 import { monotonicMillis, sleep } from '../time.ts';
 import {
   isSameEvent,
@@ -61,7 +61,7 @@ export interface Shown {
 }
 
 /** What a window shows, and the switch that stops its search. */
-export interface LoadedWindow extends Loaded<Shown> {
+export interface LoadedWindow extends LoadState<Shown> {
   readonly isStopped: boolean;
   readonly setStopped: (isStopped: boolean) => void;
 }
@@ -110,7 +110,7 @@ class EventWindow {
       } catch (error) {
         // After a restore or a loss of rights, a new search finds out what is left.
         const isOutdated =
-          error instanceof ApiError && ['STORE_CHANGED', 'BEYOND_END', 'PERMISSION_DENIED'].includes(error.code);
+          error instanceof HttpApiError && ['STORE_CHANGED', 'BEYOND_END', 'PERMISSION_DENIED'].includes(error.code);
         if (this.#cursor === 'start') throw error;
         if (!isOutdated) {
           // Removed events must leave even while the member refuses searches.

@@ -3,7 +3,7 @@
  * member for all its windows.
  */
 import { get, queryText, unless } from '../core/api.ts';
-import type { Query } from '../core/api.ts';
+import type { QueryParameters } from '../core/api.ts';
 import type { EventPage, StoredEvent } from '../core/shapes.ts';
 import { joinPages } from './join-pages.ts';
 
@@ -54,7 +54,7 @@ export function isSameEvent(one: StoredEvent | undefined, other: StoredEvent | u
 }
 
 /** Returns the parameters that make a read of any other store fail with STORE_CHANGED. */
-export function onlyIn(store: EventPage['store']): Query {
+export function onlyIn(store: EventPage['store']): QueryParameters {
   return { 'store.clusterId': store?.clusterId, 'store.lineage': store?.lineage };
 }
 
@@ -69,7 +69,7 @@ export async function readEnd(signal: AbortSignal, store?: EventPage['store']): 
 export async function readPage(
   source: Source,
   from: number | undefined,
-  more: Query,
+  more: QueryParameters,
   signal: AbortSignal,
 ): Promise<EventPage> {
   const query = { ...source, payloads: 'text', ...more };
@@ -90,7 +90,7 @@ export async function readByUuid(
   uuid: string,
   payloadBytesMax: number,
   from: number | undefined,
-  more: Query,
+  more: QueryParameters,
   signal: AbortSignal,
 ): Promise<EventPage | null> {
   const end = await readEnd(signal);

@@ -18,7 +18,7 @@ import { sleep } from '../time.ts';
  * An event that is pending in no consumer group is polled less often. Its state rarely changes, and
  * each poll makes the leader read lists of parked events.
  */
-const POLL_MILLIS = { owed: 1_000, resting: 10_000 };
+const POLL_MILLIS = { pending: 1_000, settled: 10_000 };
 const SHOWN_MAX = 50;
 
 /** The word, the tone and the usual explanation of each state. The most urgent state is first. */
@@ -57,8 +57,8 @@ function Fates({ streamId, revision }: EventKey): VNode {
     for (;;) {
       const fates = await loadFates({ streamId, revision }, signal).catch(unless('UNIMPLEMENTED'));
       show(fates);
-      const isOwed = fates?.some(({ state }) => state === 'waiting' || state === 'in-flight') ?? true;
-      await sleep(POLL_MILLIS[isOwed ? 'owed' : 'resting'], signal);
+      const isPending = fates?.some(({ state }) => state === 'waiting' || state === 'in-flight') ?? true;
+      await sleep(POLL_MILLIS[isPending ? 'pending' : 'settled'], signal);
     }
   }, null);
   return (

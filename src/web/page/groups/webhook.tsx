@@ -10,7 +10,7 @@ import { counted } from '../../../lib/text/quantities.ts';
 import { send } from '../core/api.ts';
 import { age, parseList } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
-import type { Group, Webhook } from '../core/shapes.ts';
+import type { Group, WebhookJson } from '../core/shapes.ts';
 import { Copyable } from '../parts/copy.tsx';
 import { Action } from '../parts/dialog.tsx';
 import { Check, Field } from '../parts/form.tsx';
@@ -65,7 +65,7 @@ export function WebhookSection({ group }: { group: Group }): VNode | null {
   );
 }
 
-function WebhookFacts(webhook: Webhook): VNode {
+function WebhookFacts(webhook: WebhookJson): VNode {
   const { url, headerNames, hasAuthority, batchMax, requestsMax, refusals, owner, overlapMillis } = webhook;
   return (
     <div class="card padded">
@@ -86,7 +86,7 @@ function WebhookFacts(webhook: Webhook): VNode {
 }
 
 /** The fields of a new webhook, or of one that exists. {@link webhookOf} reads them. */
-export function WebhookFields({ values, webhook }: { values: Values; webhook?: Webhook | undefined }): VNode {
+export function WebhookFields({ values, webhook }: { values: Values; webhook?: WebhookJson | undefined }): VNode {
   const { url, batchMax, requestsMax, refusals } = webhook ?? { ...DEFAULT_WEBHOOK, url: '' };
   const verb = webhook ? 'Replace the' : 'Set';
   return (

@@ -3,11 +3,11 @@
  */
 import type { VNode } from 'preact';
 import { counted } from '../../../lib/text/quantities.ts';
-import { ApiError, get } from '../core/api.ts';
+import { HttpApiError, get } from '../core/api.ts';
 import { age, grouped, size } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { link } from '../core/route.ts';
-import type { ClusterState, Group, Member, Moments, Server } from '../core/shapes.ts';
+import type { ClusterStateJson, Group, Member, PeriodJson, Server } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
 import { FirstAppend } from '../events/append.tsx';
 import { CommandButton, CommandLine } from '../parts/copy.tsx';
@@ -17,7 +17,7 @@ import { Table } from '../parts/table.tsx';
 import { Badge, Facts, Text, Time } from '../parts/text.tsx';
 import { Charts } from './charts.tsx';
 import { problemsOf } from './problems.ts';
-import type { Health } from './problems.ts';
+import type { StoreHealth } from './problems.ts';
 
 const POLL_MILLIS = 2_000;
 /** Counting the lag of consumer groups costs the leader more. */
@@ -57,15 +57,15 @@ export function Overview(): VNode {
   );
 }
 
-async function loadHealth(signal: AbortSignal): Promise<Omit<Health, 'groups'>> {
+async function loadHealth(signal: AbortSignal): Promise<Omit<StoreHealth, 'groups'>> {
   const ofLeader = get<{ members: Member[] }>('cluster/members', { timeoutMillis: LEADER_MILLIS }, signal).catch(
     (error: unknown) => {
-      if (error instanceof ApiError && error.status >= 500) return null;
+      if (error instanceof HttpApiError && error.status >= 500) return null;
       throw error;
     },
   );
   const [{ state }, server, listed] = await Promise.all([
-    get<{ state: ClusterState }>('cluster', {}, signal),
+    get<{ state: ClusterStateJson }>('cluster', {}, signal),
     get<Server>('server', {}, signal),
     ofLeader,
   ]);
@@ -73,7 +73,7 @@ async function loadHealth(signal: AbortSignal): Promise<Omit<Health, 'groups'>> 
   return { state, server, members: hasLeader ? listed.members : null };
 }
 
-function Problems({ health }: { health: Health }): VNode {
+function Problems({ health }: { health: StoreHealth }): VNode {
   const problems = problemsOf(health);
   const count = health.members?.length ?? 0;
   return (
@@ -92,7 +92,7 @@ function Problems({ health }: { health: Health }): VNode {
   );
 }
 
-function Figures({ state: { events, term, archive }, members, server }: Health): VNode {
+function Figures({ state: { events, term, archive }, members, server }: StoreHealth): VNode {
   const leader = members?.find(({ role }) => role === 'leader');
   const waited = archive?.oldestUnarchivedMillis ?? 0;
   const archived = waited < 10_000 ? 'Up to date' : `${age(waited)} behind`;
@@ -111,13 +111,13 @@ function Figures({ state: { events, term, archive }, members, server }: Health):
   );
 }
 
-function Restorable({ state: { archive } }: Health): VNode | null {
+function Restorable({ state: { archive } }: StoreHealth): VNode | null {
   if (archive === undefined) return null;
   const { restorable, lost } = archive;
   const timeOf = (micros: number): VNode => <Time of={new Date(micros / 1000).toISOString()} />;
   if (restorable === undefined) return <Notice tone="warning" title="The archive has no restorable moment yet" />;
   return (
-    <Table<Moments>
+    <Table<PeriodJson>
       label="Archive"
       rows={[restorable, ...lost]}
       keyOf={({ from, to }) => `${from} ${to}`}
@@ -139,7 +139,7 @@ function Restorable({ state: { archive } }: Health): VNode | null {
   );
 }
 
-function Members({ state, members }: Health): VNode | null {
+function Members({ state, members }: StoreHealth): VNode | null {
   const last = members?.find(({ role }) => role === 'leader')?.matchIndex;
   const rows = members ?? state.members;
   if (rows.length === 0) return null;

@@ -6,7 +6,7 @@ import { describeStuck } from '../../../domain/stuck-member.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import type { Command } from '../core/command.ts';
 import { age, size } from '../core/format.ts';
-import type { ClusterState, Group, Member, Server } from '../core/shapes.ts';
+import type { ClusterStateJson, Group, Member, Server } from '../core/shapes.ts';
 
 const CERTIFICATE_WARNING_MILLIS = 30 * 86_400_000;
 const ARCHIVE_WARNING_MILLIS = 60_000;
@@ -16,15 +16,15 @@ const ARCHIVE_WARNING_MILLIS = 60_000;
  */
 const GROUPS_MAX = 3;
 
-export interface Health {
-  readonly state: ClusterState;
+export interface StoreHealth {
+  readonly state: ClusterStateJson;
   /** The members as the leader sees them, or null if no leader has answered. */
   readonly members: readonly Member[] | null;
   readonly server: Server;
   readonly groups: readonly Group[];
 }
 
-export interface Problem {
+export interface HealthProblem {
   readonly tone: 'bad' | 'warning';
   readonly title: string;
   readonly advice: string;
@@ -33,17 +33,17 @@ export interface Problem {
   readonly group?: string;
 }
 
-const bad = (title: string, advice: string, rest: Partial<Problem> = {}): Problem => ({
+const bad = (title: string, advice: string, rest: Partial<HealthProblem> = {}): HealthProblem => ({
   tone: 'bad',
   title,
   advice,
   ...rest,
 });
-const warning = (title: string, advice: string, rest: Partial<Problem> = {}): Problem =>
+const warning = (title: string, advice: string, rest: Partial<HealthProblem> = {}): HealthProblem =>
   bad(title, advice, { tone: 'warning', ...rest });
 
 /** Returns all problems, the bad ones first. */
-export function problemsOf(health: Health): Problem[] {
+export function problemsOf(health: StoreHealth): HealthProblem[] {
   const { state, members, server, groups } = health;
   const problems = [
     ...ofCluster(health),
@@ -55,11 +55,11 @@ export function problemsOf(health: Health): Problem[] {
   return problems.toSorted(badFirst);
 }
 
-function badFirst(one: Problem, other: Problem): number {
+function badFirst(one: HealthProblem, other: HealthProblem): number {
   return Number(other.tone === 'bad') - Number(one.tone === 'bad');
 }
 
-function ofCluster({ state, members, server }: Health): Problem[] {
+function ofCluster({ state, members, server }: StoreHealth): HealthProblem[] {
   if (state.clusterId === '') {
     const command = { verb: 'cluster bootstrap' };
     return [bad('This member belongs to no cluster yet', 'Add it to one, or create one from it:', { command })];
@@ -99,8 +99,8 @@ function ofCluster({ state, members, server }: Health): Problem[] {
 
 function ofMember(
   { name, quarantine, active, caughtUp, disk, stuck, snapshot, cannotRun = [] }: Member,
-  { sharesDatabase }: Health['state'],
-): Problem[] {
+  { sharesDatabase }: StoreHealth['state'],
+): HealthProblem[] {
   if (quarantine === 'diverged-log') {
     const advice =
       'It may have acknowledged events that the others lack. Stop it, and copy its data directory before you let it rejoin.';
@@ -142,7 +142,7 @@ function ofMember(
     : [];
 }
 
-function ofArchive({ archive }: ClusterState): Problem[] {
+function ofArchive({ archive }: ClusterStateJson): HealthProblem[] {
   if (archive === undefined) return [];
   if (archive.error !== '')
     return [bad('Archiving fails', `New events have no backup until you remove the cause: ${archive.error}`)];
@@ -155,7 +155,7 @@ function ofArchive({ archive }: ClusterState): Problem[] {
   ];
 }
 
-function ofCertificates({ name, certificates, now }: Server): Problem[] {
+function ofCertificates({ name, certificates, now }: Server): HealthProblem[] {
   return certificates.flatMap(({ for: purpose, expiresAt, usable }) => {
     const left = Date.parse(expiresAt) - Date.parse(now);
     const subject = `The certificate of ${name} for ${purpose}`;
@@ -171,7 +171,7 @@ export function isUnattended({ consumers, lagEvents, webhook }: Group): boolean 
   return consumers.length === 0 && lagEvents > 0 && webhook === undefined;
 }
 
-function ofGroup(status: Group): Problem[] {
+function ofGroup(status: Group): HealthProblem[] {
   const { name: group, stall, parked, lagMillis } = status;
   const subject = `The consumer group ${group}`;
   if (stall !== undefined) return [bad(`${subject} is stalled`, stall.message, { group })];

@@ -3,7 +3,7 @@
  */
 import type { ComponentChildren, VNode } from 'preact';
 import { useId, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { ApiError } from '../core/api.ts';
+import { HttpApiError } from '../core/api.ts';
 import { Notice } from './states.tsx';
 import { Text } from './text.tsx';
 
@@ -54,7 +54,7 @@ export function Form({ children, submit, button, danger = false, beside }: FormP
       {typeof children === 'function' ? (children as (values: Values) => ComponentChildren)(valuesOf(data)) : children}
       {state instanceof Error && (
         <Notice tone="bad" title={<Text of={state.message} />}>
-          {state instanceof ApiError &&
+          {state instanceof HttpApiError &&
             [0, 503, 504].includes(state.status) &&
             'It may or may not have taken effect. Try again.'}
         </Notice>

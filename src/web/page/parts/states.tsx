@@ -2,9 +2,9 @@
  * What a view shows while it loads, when it is empty, and when something is wrong.
  */
 import type { ComponentChildren, VNode } from 'preact';
-import { ApiError, isTransient } from '../core/api.ts';
+import { HttpApiError, isTransient } from '../core/api.ts';
 import { refresh } from '../core/refresh.ts';
-import type { Loaded } from '../core/use-load.ts';
+import type { LoadState } from '../core/use-load.ts';
 import { Text } from './text.tsx';
 import type { Tone } from './text.tsx';
 
@@ -34,7 +34,7 @@ export function Empty({ title, children }: Message): VNode {
 }
 
 /** Shows the value once it is there, and any error above it. */
-export function Await<T>({ on, children }: { on: Loaded<T>; children: (value: T) => ComponentChildren }): VNode {
+export function Await<T>({ on, children }: { on: LoadState<T>; children: (value: T) => ComponentChildren }): VNode {
   const { value, error, isStale } = on;
   return (
     <>
@@ -54,7 +54,7 @@ export function Await<T>({ on, children }: { on: Loaded<T>; children: (value: T)
 }
 
 function LoadError({ error }: { error: Error }): VNode | null {
-  const status = error instanceof ApiError ? error.status : null;
+  const status = error instanceof HttpApiError ? error.status : null;
   // The frame reports a member that does not answer, once for all views.
   if (status === 0) return null;
   if (isTransient(error)) {

@@ -4,12 +4,12 @@
 import { counted, describeDuration } from '../../../lib/text/quantities.ts';
 import { get, unless } from '../core/api.ts';
 import { grouped } from '../core/format.ts';
-import type { EventPage, Metadata } from '../core/shapes.ts';
+import type { EventPage, MetadataJson } from '../core/shapes.ts';
 
 export interface StreamFacts {
   readonly name: string;
   /** The stream's metadata, or null if the user may not read it. */
-  readonly stored: { readonly metadata?: Metadata; readonly revision?: number; readonly deleted: boolean } | null;
+  readonly stored: { readonly metadata?: MetadataJson; readonly revision?: number; readonly deleted: boolean } | null;
   /** The first and last revision that can be read. Null means that there are no events. */
   readonly kept: { readonly first: number; readonly last: number } | null;
 }
@@ -38,7 +38,7 @@ export function countOf({ kept }: StreamFacts): number {
 }
 
 /** Returns what these limits remove, as parts of a sentence. */
-export function lossesOf(facts: StreamFacts, { maxCount, maxAgeSeconds, truncateBefore = 0 }: Metadata): string[] {
+export function lossesOf(facts: StreamFacts, { maxCount, maxAgeSeconds, truncateBefore = 0 }: MetadataJson): string[] {
   const count = countOf(facts);
   const truncated = Math.min(count, truncateBefore - (facts.kept?.first ?? 0));
   return [

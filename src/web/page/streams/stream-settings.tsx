@@ -7,7 +7,7 @@ import { useState } from 'preact/hooks';
 import { formatDuration, parseDuration } from '../../../config/duration.ts';
 import { randomId, send } from '../core/api.ts';
 import { listText, parseCount, parseList } from '../core/format.ts';
-import type { Metadata } from '../core/shapes.ts';
+import type { MetadataJson } from '../core/shapes.ts';
 import { Action } from '../parts/dialog.tsx';
 import { Field } from '../parts/form.tsx';
 import type { Values } from '../parts/form.tsx';
@@ -99,7 +99,7 @@ function Losses({ facts, values }: { facts: StreamFacts; values: Values }): VNod
   }
 }
 
-function limitsOf(values: Values): Metadata {
+function limitsOf(values: Values): MetadataJson {
   const millis = values('age').trim() === '' ? undefined : parseDuration(values('age'));
   if (millis === null || (millis ?? 0) % 1000 !== 0)
     throw new Error('the maximum age must be whole seconds with a unit, like 12h or 30d');
@@ -108,7 +108,7 @@ function limitsOf(values: Values): Metadata {
   return truncateBefore === undefined ? limits : { ...limits, truncateBefore };
 }
 
-async function save({ name, stored }: StreamFacts, values: Values, changes: Metadata): Promise<string> {
+async function save({ name, stored }: StreamFacts, values: Values, changes: MetadataJson): Promise<string> {
   const seen = parseCount(values('seen'), 'the revision');
   if (seen !== stored?.revision)
     throw new Error('the metadata has changed meanwhile: close this dialog, and open it again');

@@ -7,7 +7,7 @@ import { grouped } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { link } from '../core/route.ts';
 import type { Route } from '../core/route.ts';
-import type { Metadata } from '../core/shapes.ts';
+import type { MetadataJson } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
 import { FirstAppend } from '../events/append.tsx';
 import { eventColumns, PREVIEW_BYTES } from '../events/event-cells.tsx';
@@ -71,7 +71,7 @@ export function Stream({ params }: Route): VNode {
 
 function Summary({ facts }: { facts: StreamFacts }): VNode {
   const { kept, stored } = facts;
-  const { acl = {}, custom = '', ...limits }: Metadata = stored?.metadata ?? {};
+  const { acl = {}, custom = '', ...limits }: MetadataJson = stored?.metadata ?? {};
   const lists = ACL_LABELS.flatMap(([list, label]) => {
     const names = acl[list];
     return names === undefined ? [] : [`${label}: ${names.join(', ') || 'administrators'}`];

@@ -1,7 +1,7 @@
 // When a client lists the members. No connection is opened.
 import { expect, it } from 'vitest';
-import { Discovery } from '../../../../src/client/connection/members/discovery.ts';
-import type { Listing } from '../../../../src/client/connection/members/discovery.ts';
+import { MemberDiscovery } from '../../../../src/client/connection/members/discovery.ts';
+import type { DiscoveryOutcome } from '../../../../src/client/connection/members/discovery.ts';
 import { Connection } from '../../../../src/wire/connection.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
@@ -9,9 +9,9 @@ it('lists without further calls, sooner after a failure, and after a lost connec
   const clock = new ManualClock();
   const member = (host: string): Connection =>
     new Connection({ host, port: 1 }, { tls: null, clock, channel: {}, proxy: null });
-  const outcomes: Listing[] = ['incomplete', 'incomplete', 'complete', 'impossible'];
+  const outcomes: DiscoveryOutcome[] = ['incomplete', 'incomplete', 'complete', 'impossible'];
   const listings: string[] = [];
-  const discovery = new Discovery(clock, ({ address }) => {
+  const discovery = new MemberDiscovery(clock, ({ address }) => {
     listings.push(`${address} at ${clock.monotonicMillis()}`);
     return Promise.resolve(outcomes.shift() ?? 'complete');
   });

@@ -7,7 +7,7 @@ import {
   UnavailableError,
   WrongExpectedVersionError,
 } from '../../../../src/client/errors.ts';
-import { Retries } from '../../../../src/client/connection/retries.ts';
+import { CallRetries } from '../../../../src/client/connection/retries.ts';
 import { Traces } from '../../../../src/client/traces/traces.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
@@ -26,7 +26,7 @@ it.each<[GraveyarError, GraveyarError, string]>([
   [overloaded, unauthenticated, 'UNAUTHENTICATED'],
 ])('after %s, a call that ends with %s rejects with %s', async (first, last, code) => {
   const clock = new ManualClock();
-  const retries = new Retries(
+  const retries = new CallRetries(
     { deadlineMillis: 10, backoff: { first: 1, longest: 1 }, clock, traces: new Traces(false) },
     10,
   );
@@ -43,7 +43,7 @@ it('waits as long as the server says before the next attempt', async () => {
   const clock = new ManualClock();
   const settings = { deadlineMillis: 1_000, backoff: { first: 1, longest: 1 }, clock, traces: new Traces(false) };
   const refused = new OverloadedError('slower', { queue: 'appends', limit: 1, retryAfterMillis: 500 });
-  const retries = new Retries(settings, 1_000);
+  const retries = new CallRetries(settings, 1_000);
   let isOver = false;
   const paused = retries.after(refused, true, undefined).then(() => (isOver = true));
   clock.advance(499);

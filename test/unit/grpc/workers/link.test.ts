@@ -1,16 +1,16 @@
 // Calls between threads arrive in order, in few messages, with bytes of their own.
 import { describe, expect, it } from 'vitest';
-import { deliver, Link, MOVED_BYTES, surrender } from '../../../../src/grpc/workers/link.ts';
-import type { Batch } from '../../../../src/grpc/workers/link.ts';
+import { deliver, WorkerLink, MOVED_BYTES, surrender } from '../../../../src/grpc/workers/link.ts';
+import type { MessageBatch } from '../../../../src/grpc/workers/link.ts';
 
 interface Remote {
   note(id: number, bytes: Uint8Array | null): void;
 }
 
 function linked() {
-  const batches: Batch[] = [];
+  const batches: MessageBatch[] = [];
   const flushes: (() => void)[] = [];
-  const link = new Link<Remote>(
+  const link = new WorkerLink<Remote>(
     (batch, moved) => batches.push(structuredClone(batch, { transfer: moved as ArrayBuffer[] })),
     (flush) => flushes.push(flush),
   );
@@ -35,7 +35,7 @@ describe('a link', () => {
   it('keeps a note until its own time has come or a call follows', () => {
     const [soon, late] = [[], []] as [(() => void)[], (() => void)[]];
     const weights: number[] = [];
-    const link = new Link<Remote>(
+    const link = new WorkerLink<Remote>(
       ({ weight }) => weights.push(weight),
       (flush) => soon.push(flush),
       (flush) => late.push(flush),

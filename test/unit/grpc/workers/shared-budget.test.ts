@@ -1,15 +1,15 @@
 // Workers share the main thread's account exactly, however late their messages arrive.
 import { describe, expect, it } from 'vitest';
-import { deliver, Link } from '../../../../src/grpc/workers/link.ts';
+import { deliver, WorkerLink } from '../../../../src/grpc/workers/link.ts';
 import type { Methods } from '../../../../src/grpc/workers/link.ts';
 import type { Lending, ToWorker } from '../../../../src/grpc/workers/protocol.ts';
 import { BorrowedBudget, BudgetLender } from '../../../../src/grpc/workers/shared-budget.ts';
 import { ByteBudget } from '../../../../src/lib/flow/byte-budget.ts';
 
 /** A link whose calls arrive when the test says so. */
-function heldLink<T extends Methods<T>>(receiver: () => T): [Link<T>, () => void] {
+function heldLink<T extends Methods<T>>(receiver: () => T): [WorkerLink<T>, () => void] {
   const flushes: (() => void)[] = [];
-  const link = new Link<T>(
+  const link = new WorkerLink<T>(
     (batch) => deliver(batch, receiver()),
     (flush) => flushes.push(flush),
   );

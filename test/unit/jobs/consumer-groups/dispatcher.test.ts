@@ -5,13 +5,13 @@ import type { GroupSettings } from '../../../../src/domain/consumer-group.ts';
 import { checkpointAt } from '../../../../src/jobs/consumer-groups/dispatch/checkpoint.ts';
 import type { Dispatched } from '../../../../src/jobs/consumer-groups/dispatch/delivery.ts';
 import { Dispatcher } from '../../../../src/jobs/consumer-groups/dispatch/dispatcher.ts';
-import type { SourceEvent } from '../../../../src/jobs/consumer-groups/dispatch/entry.ts';
+import type { FeedEvent } from '../../../../src/jobs/consumer-groups/dispatch/entry.ts';
 import { PARKED_MAX } from '../../../../src/jobs/consumer-groups/dispatch/parking-lot.ts';
 import { CheckpointSchedule } from '../../../../src/jobs/consumer-groups/state/checkpoint-schedule.ts';
 
 const LATE = DEFAULT_GROUP_SETTINGS.acknowledgeMillis;
 
-function eventAt(place: number, key = `stream-${place}`): SourceEvent {
+function eventAt(place: number, key = `stream-${place}`): FeedEvent {
   return { place, key, streamId: key, revision: place, createdAt: 0, content: Uint8Array.of(place) };
 }
 

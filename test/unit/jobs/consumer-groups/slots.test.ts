@@ -1,9 +1,9 @@
 // Streams are spread evenly over consumers, and only as many move as are needed.
 import { describe, expect, it } from 'vitest';
-import { slotOf, Slots } from '../../../../src/jobs/consumer-groups/dispatch/slots.ts';
+import { slotOf, HashSlots } from '../../../../src/jobs/consumer-groups/dispatch/slots.ts';
 
 const SLOTS = 4096;
-const owners = (slots: Slots): (number | null)[] => Array.from({ length: SLOTS }, (_, slot) => slots.ownerOf(slot));
+const owners = (slots: HashSlots): (number | null)[] => Array.from({ length: SLOTS }, (_, slot) => slots.ownerOf(slot));
 
 function countsOf(list: readonly (number | null)[]): number[] {
   const counts = new Map<number | null, number>();
@@ -13,7 +13,7 @@ function countsOf(list: readonly (number | null)[]): number[] {
 
 describe('slots', () => {
   it('are spread evenly, and move only as consumers come and go', () => {
-    const slots = new Slots();
+    const slots = new HashSlots();
     let before = owners(slots);
     expect(new Set(before)).toEqual(new Set([null]));
     for (const consumers of [[1], [1, 2], [1, 2, 3], [1, 2, 3, 4, 5, 6, 7], [1, 3, 4, 5, 6, 7], [3, 7], [9]]) {

@@ -1,6 +1,6 @@
 // A flood of refusals cannot hide one: each has a line, or is counted for its user and address.
 import { expect, it } from 'vitest';
-import { Audit, REFUSALS_MAX, STRANGER_TARGET_MAX } from '../../../../src/security/audit/audit.ts';
+import { Audit, REFUSALS_MAX, ANONYMOUS_TARGET_MAX } from '../../../../src/security/audit/audit.ts';
 import type { Caller } from '../../../../src/security/caller.ts';
 import { COUNTS_MAX } from '../../../../src/security/audit/refusal-counts.ts';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';
@@ -47,8 +47,8 @@ it('counts the refusals of too many addresses together, and reports them when it
 });
 
 it.each([
-  ['x'.repeat(STRANGER_TARGET_MAX), 'x'.repeat(STRANGER_TARGET_MAX)],
-  ['x'.repeat(STRANGER_TARGET_MAX + 1), `${'x'.repeat(STRANGER_TARGET_MAX - 1)}…`],
+  ['x'.repeat(ANONYMOUS_TARGET_MAX), 'x'.repeat(ANONYMOUS_TARGET_MAX)],
+  ['x'.repeat(ANONYMOUS_TARGET_MAX + 1), `${'x'.repeat(ANONYMOUS_TARGET_MAX - 1)}…`],
   ['a\x01\n\ud800😀', 'a???😀'],
   ['user "graveyar-token-a_B-3"', 'user "graveyar-token-?"'],
 ])('keeps only a short text without control characters or tokens: %#', (target, kept) => {

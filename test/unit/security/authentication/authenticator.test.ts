@@ -2,8 +2,8 @@
 import { describe, expect, it } from 'vitest';
 import { StoreError } from '../../../../src/domain/errors.ts';
 import { Authenticator, hashOfToken } from '../../../../src/security/authentication/authenticator.ts';
-import type { Caller, Credentials } from '../../../../src/security/caller.ts';
-import { Directory } from '../../../../src/security/directory.ts';
+import type { Caller, CallerCredentials } from '../../../../src/security/caller.ts';
+import { AccessDirectory } from '../../../../src/security/directory.ts';
 import { PasswordHasher } from '../../../../src/security/authentication/password-hasher.ts';
 import type { PasswordHash } from '../../../../src/security/authentication/password-hasher.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
@@ -25,14 +25,14 @@ class CountingHasher extends PasswordHasher {
 interface Scene {
   readonly clock: ManualClock;
   readonly hasher: CountingHasher;
-  readonly directory: Directory;
+  readonly directory: AccessDirectory;
   readonly authenticator: Authenticator;
   /** Signs in. Returns the user, or the code and the message of the error. */
   readonly login: (user: string, password: string, address?: string, connection?: object) => Promise<string>;
 }
 
 async function scene(): Promise<Scene> {
-  const [clock, hasher, directory] = [new ManualClock(), new CountingHasher(), new Directory()];
+  const [clock, hasher, directory] = [new ManualClock(), new CountingHasher(), new AccessDirectory()];
   directory.fold({ kind: 'user', value: { name: 'ann', roles: [], password: await hasher.hash('right') } });
   const authenticator = new Authenticator(directory, hasher, clock);
   const login = async (user: string, password: string, address = '10.0.0.1', connection = {}): Promise<string> => {
@@ -172,7 +172,7 @@ describe('a password', () => {
 });
 
 describe('other credentials', () => {
-  const with_ = (given: Partial<Credentials>): Credentials => {
+  const with_ = (given: Partial<CallerCredentials>): CallerCredentials => {
     return { authorization: null, address: 'a', certificateNames: () => [], ...given };
   };
 

@@ -2,13 +2,13 @@
 import { expect, it } from 'vitest';
 import { readDefaultAcl } from '../../../../src/security/accounts/default-acl-document.ts';
 import { listsOf } from '../../../../src/security/default-acl.ts';
-import { Directory } from '../../../../src/security/directory.ts';
+import { AccessDirectory } from '../../../../src/security/directory.ts';
 import { restrictionsBetween } from '../../../../src/transfer/restore/restrictions.ts';
 
 type Documents = Readonly<Record<string, unknown>>;
 
-function directoryOf(documents: Documents): Directory {
-  const directory = new Directory();
+function directoryOf(documents: Documents): AccessDirectory {
+  const directory = new AccessDirectory();
   for (const [stream, document] of Object.entries(documents)) {
     directory.fold({ kind: 'role-defaults', value: readDefaultAcl(stream, Buffer.from(JSON.stringify(document))) });
   }

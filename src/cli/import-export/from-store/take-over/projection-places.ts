@@ -12,16 +12,16 @@ import { RESULTS_PREFIX } from '../../../../jobs/projections/output.ts';
 import { parseObject } from '../../../../lib/text/raw-members.ts';
 import type { TakeOverContext } from './context.ts';
 import { isAhead, NotPortable, positionOf, tagOf, textOf } from './projection-records.ts';
-import type { SourceProjection, Tag } from './projection-records.ts';
+import type { SourceProjection, CheckpointTag } from './projection-records.ts';
 
 export interface SourceProgress {
   /** Null if the projection has no checkpoint. */
-  readonly checkpoint: Tag | null;
+  readonly checkpoint: CheckpointTag | null;
   /**
    * The tag of the event that caused the projection's newest output, if that tag is ahead of the
    * checkpoint.
    */
-  ahead: Tag | null;
+  ahead: CheckpointTag | null;
   /** Whether KurrentDB's engine V2 has written the checkpoint. */
   readonly isSecondEngine: boolean;
 }
@@ -58,7 +58,7 @@ export async function readProgress(
 }
 
 /** Notes the tag of an event that the projection has written. */
-export function noteOutput(progress: SourceProgress, tag: Tag): void {
+export function noteOutput(progress: SourceProgress, tag: CheckpointTag): void {
   if (isAhead(tag, progress.ahead ?? progress.checkpoint)) progress.ahead = tag;
 }
 
@@ -86,7 +86,7 @@ async function searchOutput(
 }
 
 /** Rejects unless one position here can separate the handled events from those that wait. */
-export async function checkPlace(context: TakeOverContext, tag: Tag | null): Promise<void> {
+export async function checkPlace(context: TakeOverContext, tag: CheckpointTag | null): Promise<void> {
   const inputs = [...(tag?.revisions ?? [])];
   const derived = inputs.filter(([stream]) => stream.startsWith(SYSTEM_PREFIX) && derivedFilter(stream) === null);
   const [lost] = derived.find(([stream]) => !context.takesOver || !/^\$projections-.*-result$/su.test(stream)) ?? [];
@@ -118,7 +118,7 @@ function sourcePositions(
 }
 
 /** Returns our position after the events that a tag includes. */
-export async function placeAfter(context: TakeOverContext, tag: Tag | null): Promise<number> {
+export async function placeAfter(context: TakeOverContext, tag: CheckpointTag | null): Promise<number> {
   if (tag === null) return 0;
   const found =
     tag.position === null ? [] : [tag.position.commit <= 0 ? 0 : await context.places.positionAfter(tag.position)];

@@ -20,7 +20,7 @@ export interface SourceProjection {
 }
 
 /** The last handled event: a position of `$all`, or else a revision for each input stream. */
-export interface Tag {
+export interface CheckpointTag {
   readonly position: SourcePosition | null;
   readonly revisions: ReadonlyMap<string, number>;
 }
@@ -70,7 +70,7 @@ export function positionOf(commit: unknown, prepare: unknown): SourcePosition | 
 }
 
 /** Returns the tag of an event that the projection has written since its last reset, or null. */
-export function tagOf({ id, settings }: SourceProjection, { metadata }: RecordedEvent): Tag | null {
+export function tagOf({ id, settings }: SourceProjection, { metadata }: RecordedEvent): CheckpointTag | null {
   const text = textOf(metadata);
   if (!text.includes('"$v"')) return null;
   const { $v, $c, $p, $s } = parseObject(text) ?? {};
@@ -85,7 +85,7 @@ export function tagOf({ id, settings }: SourceProjection, { metadata }: Recorded
 }
 
 /** Returns whether the first tag includes an event that the second lacks. Null includes none. */
-export function isAhead(one: Tag, other: Tag | null): boolean {
+export function isAhead(one: CheckpointTag, other: CheckpointTag | null): boolean {
   if (other === null) return true;
   if (one.position !== null && other.position !== null) return isAfter(one.position, other.position);
   return [...one.revisions].some(([stream, revision]) => revision > (other.revisions.get(stream) ?? Infinity));
@@ -112,7 +112,7 @@ export async function readState(
   { source }: TakeOverContext,
   projection: SourceProjection,
   stream: string,
-  checkpoint: Tag | null,
+  checkpoint: CheckpointTag | null,
 ): Promise<Omit<ServerProjectionImport['states'][number], 'partition'>> {
   // KurrentDB writes the states before the checkpoint, so the newest state may be ahead of it.
   for await (const event of source.read(stream, { backwards: true })) {

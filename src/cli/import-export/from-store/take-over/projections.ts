@@ -30,7 +30,7 @@ export interface ImportedProjection {
 }
 
 /** A projection of the source that is being imported. */
-interface Arrival extends SourceProjection {
+interface PendingProjection extends SourceProjection {
   readonly outcome: ImportedProjection;
   readonly declared: ScriptDefinition;
 }
@@ -51,7 +51,7 @@ export async function takeOverProjections(context: TakeOverContext): Promise<Imp
     context,
     all.filter((one) => !system.includes(one)),
   );
-  const copied = new Map<Arrival, SourceProgress>();
+  const copied = new Map<PendingProjection, SourceProgress>();
   for (const one of arrivals) {
     await copy(context, one).then(
       (progress) => copied.set(one, progress),
@@ -90,9 +90,9 @@ function isTaken(error: unknown): boolean {
 async function createAll(
   context: TakeOverContext,
   projections: readonly SourceProjection[],
-): Promise<{ outcomes: ImportedProjection[]; arrivals: Arrival[] }> {
+): Promise<{ outcomes: ImportedProjection[]; arrivals: PendingProjection[] }> {
   const outcomes: ImportedProjection[] = [];
-  const arrivals: Arrival[] = [];
+  const arrivals: PendingProjection[] = [];
   await using stack = new AsyncDisposableStack();
   // Scripts are loaded here too, so that a dry run finds those that cannot run.
   const sandbox = stack.adopt(new Sandbox(), (one) => one.close());
@@ -147,7 +147,10 @@ async function create({ client, takesOver }: TakeOverContext, outcome: ImportedP
 }
 
 /** Follows the creation at once, so that an interrupted take-over leaves nothing that can start. */
-async function begin(context: TakeOverContext, { name, declared, outcome: { script, emit } }: Arrival): Promise<void> {
+async function begin(
+  context: TakeOverContext,
+  { name, declared, outcome: { script, emit } }: PendingProjection,
+): Promise<void> {
   const { serverProjections } = context.client;
   const imported = { states: [], results: [] };
   if (context.takesOver) {
@@ -157,7 +160,7 @@ async function begin(context: TakeOverContext, { name, declared, outcome: { scri
     await serverProjections.update(name, { imported: { ...imported, rebuilds: true } });
 }
 
-async function copy(context: TakeOverContext, one: Arrival): Promise<SourceProgress> {
+async function copy(context: TakeOverContext, one: PendingProjection): Promise<SourceProgress> {
   const { declared, outcome } = one;
   const progress = await readProgress(context, one, outcome.emit || declared.outputsResults);
   await checkPlace(context, progress.checkpoint);
@@ -166,7 +169,7 @@ async function copy(context: TakeOverContext, one: Arrival): Promise<SourceProgr
   return progress;
 }
 
-async function place(context: TakeOverContext, one: Arrival, progress: SourceProgress): Promise<void> {
+async function place(context: TakeOverContext, one: PendingProjection, progress: SourceProgress): Promise<void> {
   const { client, takesOver, dryRun } = context;
   const { checkpoint, ahead } = progress;
   await checkPlace(context, ahead);
@@ -182,7 +185,11 @@ async function place(context: TakeOverContext, one: Arrival, progress: SourcePro
   await reportDifferences(context, one, progress);
 }
 
-function adviseEmitFrom(context: TakeOverContext, { name, outcome, declared }: Arrival, position: number): void {
+function adviseEmitFrom(
+  context: TakeOverContext,
+  { name, outcome, declared }: PendingProjection,
+  position: number,
+): void {
   const command = `graveyar projections update '${name}' --emit-from ${context.dryRun ? 'POSITION' : position}`;
   const repeats = `starting it emits the events again that it has emitted in the source, unless you first run: ${command}`;
   const writes = outcome.emit || declared.resultStream !== null;
@@ -191,7 +198,7 @@ function adviseEmitFrom(context: TakeOverContext, { name, outcome, declared }: A
 
 async function reportDifferences(
   context: TakeOverContext,
-  { name, settings, declared }: Arrival,
+  { name, settings, declared }: PendingProjection,
   { checkpoint, ahead }: SourceProgress,
 ): Promise<void> {
   const isEnabled = settings['enabled'] === true;
@@ -229,7 +236,7 @@ async function reportDifferences(
   }
 }
 
-async function giveUp(context: TakeOverContext, one: Arrival, error: unknown): Promise<void> {
+async function giveUp(context: TakeOverContext, one: PendingProjection, error: unknown): Promise<void> {
   const risk = `which may skip or repeat output: ${reasonOf(error)}`;
   if (context.takesOver) {
     say(context, one.name, `loses its states, and starts only after a reset, ${risk}`, true);

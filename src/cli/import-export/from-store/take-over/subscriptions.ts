@@ -14,7 +14,7 @@ import {
   toGroupSettings,
   writeAnnotation,
 } from '../../../../grpc/kurrent/consumer-groups/group-settings.ts';
-import type { SubscriptionSettings } from '../../../../grpc/kurrent/consumer-groups/group-settings.ts';
+import type { PersistentSettings } from '../../../../grpc/kurrent/consumer-groups/group-settings.ts';
 import { ALL, checkTarget, nameOf } from '../../../../grpc/kurrent/consumer-groups/group-target.ts';
 import { readFilter } from '../../../../grpc/kurrent/read/read-filter.ts';
 import { parseObject } from '../../../../lib/text/raw-members.ts';
@@ -129,7 +129,7 @@ function sourceOf({ streamName }: TakeOverContext, { stream, filter: given = nul
   return { kind: 'stream', streamId };
 }
 
-function settingsOf(entry: Entry): SubscriptionSettings {
+function settingsOf(entry: Entry): PersistentSettings {
   return readSettings({
     ...entry,
     resolveLinks: entry.resolveLinkTos,

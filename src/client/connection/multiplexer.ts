@@ -10,7 +10,7 @@ import { callMetadata } from './call-metadata.ts';
 import { IDLE_MILLIS, SharedCall } from './shared-call.ts';
 import type { SharedMethod } from './shared-call.ts';
 
-export class SharedLine<Result> {
+export class Multiplexer<Result> {
   readonly #client: Client;
   readonly #clock: Clock;
   readonly #method: SharedMethod<Result>;
@@ -60,15 +60,15 @@ export class SharedLine<Result> {
   }
 }
 
-/** Returns a function that finds the SharedLine of a gRPC client. Both live equally long. */
-export function sharedLines<Result>(
+/** Returns a function that finds the Multiplexer of a gRPC client. Both live equally long. */
+export function multiplexers<Result>(
   clock: Clock,
   method: SharedMethod<Result>,
-): (client: Client) => SharedLine<Result> {
-  const lines = new WeakMap<Client, SharedLine<Result>>();
+): (client: Client) => Multiplexer<Result> {
+  const byClient = new WeakMap<Client, Multiplexer<Result>>();
   return (client) => {
-    let line = lines.get(client);
-    if (line === undefined) lines.set(client, (line = new SharedLine(client, clock, method)));
-    return line;
+    let multiplexer = byClient.get(client);
+    if (multiplexer === undefined) byClient.set(client, (multiplexer = new Multiplexer(client, clock, method)));
+    return multiplexer;
   };
 }

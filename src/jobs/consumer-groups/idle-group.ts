@@ -12,18 +12,18 @@ import type { GroupDefinition } from './state/records.ts';
 import { lastEvent, LOCAL } from './state/stream-reads.ts';
 
 /** The last checkpoint of a consumer group. */
-export type RestingGroup = Checkpoint & Unsettled;
+export type IdleGroup = Checkpoint & Unsettled;
 
 /**
  * Reads the checkpoint and its first open event. `hasWritten` is true if the current leader may
  * have written a checkpoint.
  */
-export async function readResting(
+export async function readIdleGroup(
   parts: SourceParts,
   definition: GroupDefinition,
   hasWritten: boolean,
   signal: AbortSignal,
-): Promise<RestingGroup> {
+): Promise<IdleGroup> {
   // This member has applied the checkpoints of earlier leaders. Its own ones, including the first
   // of a new consumer group, are acknowledged before they are applied.
   const { checkpoint: streamId } = groupStreams(definition.name);

@@ -51,6 +51,7 @@ export interface ErasedMatches {
 
 const SELECTORS = ['tag', 'streamPrefix', 'data', 'metadata'] as const;
 const OPTIONS = ['reason', 'requestedBy', 'dryRun', 'wait', 'onProgress', 'signal', 'deadlineMillis'];
+const LOST_ANSWER = 'an answer was lost, so this call may have erased more matching events and streams than it reports';
 
 /** Erases all pages, but does not wait for the disks. `left` gives each page its deadline. */
 export async function erasePages(
@@ -61,10 +62,12 @@ export async function erasePages(
   const request = requestOf(selector, options);
   const streamIds = new Set<string>();
   const warnings = new Set<string>();
+  const onDoubt = (): void => void warnings.add(LOST_ANSWER);
+  const purpose = request.dryRun ? 'read' : 'append';
   let events = 0;
   for (;;) {
     const page = await caller
-      .call(EventStoreService.eraseMatching, request, { ...options, ...left() }, request.dryRun ? 'read' : 'append')
+      .call(EventStoreService.eraseMatching, request, { ...options, ...left(), onDoubt }, purpose)
       .catch(explainOldServer)
       .finally(() => {
         // An attempt that failed may have erased in streams that no answer names.

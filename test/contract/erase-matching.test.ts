@@ -237,6 +237,34 @@ it.each<[EraseSelector, object, string[]]>([
   }
 });
 
+it.each<[EraseSelector, number, string | undefined]>([
+  [{ data: { key: 'name', value: 'ann' } }, 0, 'data'],
+  [{ metadata: { key: 'name', value: 'ann' } }, 0, 'metadata'],
+  [{ tag: 'ann' }, 1, undefined],
+])('says whether %j skips content that is not JSON', async (selector, count, part) => {
+  const client = (await serviceOfTest()).client();
+  await client.append('a', [{ ...ANN, data: '{"name":"ann", ', metadata: 'name=ann' }]);
+  for (const dryRun of [true, false]) {
+    const { events, warnings } = await client.eraseMatching(selector, { ...WHY, dryRun });
+    expect([events, /whose (\w+) is not a JSON object/.exec(warnings.join())?.[1]]).toEqual([count, part]);
+  }
+});
+
+it('says that its count may be too low after an answer was lost', async () => {
+  const { client, pipeline } = await serviceOfTest();
+  await client().append('a', [ANN, BEN]);
+  const append = pipeline.append.bind(pipeline);
+  pipeline.append = async (...call) => {
+    pipeline.append = append;
+    await append(...call);
+    throw new StoreError('OUTCOME_UNKNOWN', 'the answer was lost', { reason: 'lost' });
+  };
+  const lost = await client().eraseMatching({ tag: 'ann' }, WHY);
+  expect([lost.events, await erasedIn(client())]).toEqual([0, { a: '0-0' }]);
+  expect(lost.warnings.join()).toContain('may have erased more');
+  expect((await client().eraseMatching({ tag: 'ben' }, WHY)).warnings.join()).not.toContain('may have erased more');
+});
+
 it('keeps the warnings of earlier pages', async () => {
   const client = (await serviceOfTest()).client({ deadlineMillis: 120_000 });
   await client.append('user-ann', [ANN]);

@@ -60,6 +60,11 @@ export interface UnaryMethodDefinition<Request, Response> {
   readonly responseDeserialize: (answer: Buffer) => Response;
 }
 
+interface RetriedOptions extends CallOptions {
+  /** Called before a retry if an earlier attempt may have taken effect. */
+  readonly onDoubt?: () => void;
+}
+
 /** An open bidirectional call. */
 export type DuplexCall = ClientDuplexStream<Buffer, Buffer>;
 
@@ -94,7 +99,7 @@ export class Caller {
   call<Request extends object, Response>(
     method: UnaryMethodDefinition<Request, Response>,
     message: NoInfer<Request | (() => Request)>,
-    options: CallOptions,
+    options: RetriedOptions,
     purpose: CallPurpose = 'read',
   ): Promise<Response> {
     const encode = (): Uint8Array => method.requestSerialize(typeof message === 'function' ? message() : message);
@@ -120,7 +125,7 @@ export class Caller {
 
   async #repeat<T>(
     encode: () => Uint8Array,
-    options: CallOptions,
+    options: RetriedOptions,
     purpose: CallPurpose,
     attempt: (client: Client, request: Uint8Array, deadline: number, authorization: string | null) => Promise<T>,
   ): Promise<T> {
@@ -149,6 +154,7 @@ export class Caller {
         retries ??= new CallRetries(this.settings, deadline);
         if (purpose === 'append' && connectFailure(error) === null) retries.reached(failure);
         await retries.after(failure, this.mayTryAgain(failure), signal);
+        if (retries.doubt !== null) options.onDoubt?.();
       }
     }
   }

@@ -93,7 +93,6 @@ function answerOf(
   const { condition, dryRun } = request;
   const isDone = next.phase === 'done';
   const examined = isDone ? next.end : Math.min(next.from, next.end);
-  const ofSearch = condition === null ? [] : [keyWarning('keys' in condition ? condition.keys : []) ?? [], UNSEARCHED];
   return {
     events: targets.reduce((sum, { events }) => sum + events, 0),
     streamIds,
@@ -101,8 +100,16 @@ function answerOf(
     position: position ?? undefined,
     appendedMeanwhile,
     progress: condition === null ? undefined : { examined, remaining: next.end - examined, advice },
-    warnings: [...ofSearch.flat(), ...keptTextWarnings(request, streamIds), ...(dryRun ? [CONDITIONS] : [])],
+    warnings: [...searchWarnings(request), ...keptTextWarnings(request, streamIds), ...(dryRun ? [CONDITIONS] : [])],
   };
+}
+
+/** Says what the search cannot find. Counting the skipped events would need a scan of them all. */
+function searchWarnings({ condition }: Selection): string[] {
+  if (condition === null) return [];
+  if (condition.kind !== 'data' && condition.kind !== 'metadata') return [UNSEARCHED];
+  const skipped = `events whose ${condition.kind} is not a JSON object are skipped, even if they contain the value: look for them with "graveyar read --text", and erase them by revision`;
+  return [keyWarning(condition.keys) ?? [], skipped, UNSEARCHED].flat();
 }
 
 /** Names the places that contain the selector's text, and that no erasure reaches. */

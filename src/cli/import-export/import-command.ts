@@ -22,7 +22,7 @@ interface ImportFlags extends StoreImportFlags, FileImportFlags {
   readonly json?: boolean;
 }
 
-const FILE_FLAGS = ['name', 'format', 'column', 'ignoreOtherColumns', 'dataFrom', 'type', 'timeZone'];
+const FILE_FLAGS = ['name', 'format', 'column', 'ignoreOtherColumns', 'allowShortRows', 'dataFrom', 'type', 'timeZone'];
 
 const HELP = `
 The file has one JSON object per line, or is a JSON array of them. It may be compressed with gzip:
@@ -92,6 +92,7 @@ export function addImportCommand(program: Command, terminal: Terminal): void {
       listArgument,
     )
     .option('--ignore-other-columns', 'leave out the columns of a table that are not mapped to a field')
+    .option('--allow-short-rows', 'accept CSV rows that leave out their last cells')
     .addOption(
       new Option('--data-from <columns>', 'make the data a JSON object of the unmapped columns, or of the whole row')
         .choices(['others', 'row'])

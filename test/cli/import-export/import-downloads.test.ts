@@ -19,6 +19,10 @@ it.each([
   [`\ufeff"sep=;"\r\n${TABLE}`, OF_TABLE, 's', OTHERS],
   [`sep=;\n${TABLE}`.replaceAll(';', '^'), OF_TABLE, 's', OTHERS],
   ['sep=\t\ncase\tpath\ns\tC:\\new\n', OF_TABLE, 's', '{"path":"C:\\\\new"}'],
+  ['Time [s],case\n1,s\n', OF_TABLE, 's', '{"Time [s]":"1"}'],
+  ['"Größe {cm}";case\n1;s\n', OF_TABLE, 's', '{"Größe {cm}":"1"}'],
+  ['case\ns\n', OF_TABLE, 's', '{}'],
+  ['case,a,b\ns,1\n', `${OF_TABLE} --allow-short-rows`, 's', '{"a":"1"}'],
 ])('imports %j with %s, and only once', async (input, flags, stream, data) => {
   const target = await serviceOfTest();
   expect(await importInto(target, input, ...flags.split(' '))).toMatchObject({ code: 0 });
@@ -35,7 +39,8 @@ it.each([
   [/--data-from already fills/, ROW, '--column dataText=repo --data-from row'],
   [/line 1: two columns are named "a"/, 'case,a,a\ns,1,2\n', OF_TABLE],
   [/line 2: two columns are named ""/, 'case,,\ns,1,2\n', OF_TABLE],
-  [/line 3: the row has 1 column/, 'sep=;\ncase;a\ns\n', OF_TABLE],
+  [/line 3: the row has 1 column.*--allow-short-rows/, 'sep=;\ncase;a\ns\n', OF_TABLE],
+  [/line 2: the row has 3 columns, but the header has 2\n/, 'case,a\ns,1,2\n', `${OF_TABLE} --allow-short-rows`],
 ])('says %s, and stores nothing', async (message, input, flags) => {
   const target = await serviceOfTest();
   expect((await importInto(target, input, ...flags.split(' '))).stderr).toMatch(message);

@@ -23,6 +23,7 @@ export interface ColumnFlags {
   /** Each mapping is `field=column`. */
   readonly column?: readonly string[];
   readonly ignoreOtherColumns?: boolean;
+  readonly allowShortRows?: boolean;
   readonly dataFrom?: 'others' | 'row';
   /** The type of all events, for a table without such a column. */
   readonly type?: string;
@@ -61,6 +62,8 @@ export class Columns {
   readonly isGiven: boolean;
   /** Whether the columns that no field takes go into the data, so that none can be overlooked. */
   readonly keepsAll: boolean;
+  /** The user must allow short rows, because a footer or a row that was cut off looks the same. */
+  readonly allowsShortRows: boolean;
   /** The columns that were left out, as text for a message. */
   ignored = '';
   /** Whether a payload was a JSON string that itself holds a JSON object. */
@@ -78,6 +81,7 @@ export class Columns {
     const { column: mappings = [], ignoreOtherColumns, dataFrom, type } = flags;
     this.isGiven = mappings.length > 0 || (ignoreOtherColumns ?? dataFrom ?? type) !== undefined;
     this.keepsAll = dataFrom !== undefined;
+    this.allowsShortRows = flags.allowShortRows === true;
     this.#flags = flags;
     for (const mapping of mappings) {
       const [, field = '', column = ''] = /^(\w+)=(.+)$/.exec(mapping) ?? [];

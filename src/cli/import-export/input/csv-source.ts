@@ -142,11 +142,15 @@ class Table {
     }
     // Spreadsheets add empty cells. In the text format, such a cell follows an escaped delimiter.
     const hasMore = cells.slice(header.length).some((cell) => Boolean(cell) || this.#options.format === 'copy-text');
-    if (cells.length < header.findLastIndex(Boolean) + 1 || hasMore) {
-      throw new EventLineError(`the row has ${counted(cells.length, 'column')}, but the header has ${header.length}`);
+    const hasFewer = cells.length <= header.findLastIndex(Boolean) && !this.#options.columns.allowsShortRows;
+    if (hasFewer || hasMore) {
+      const advice = hasFewer ? '; if the file leaves out empty cells at the end, use --allow-short-rows' : '';
+      throw new EventLineError(
+        `the row has ${counted(cells.length, 'column')}, but the header has ${header.length}${advice}`,
+      );
     }
     if (header.every((name, at) => name === (cells[at] ?? ''))) throw new EventLineError('the row repeats the header');
-    const members = header.map((name, at) => [name, cells[at]]).filter((member) => member.some(Boolean));
+    const members = header.map((name, at) => [name, cells[at] ?? null]).filter((member) => member.some(Boolean));
     // An object would reorder columns that are named by numbers, and merge those without a name.
     return `{${members.map((member) => member.map((text) => JSON.stringify(text)).join(':')).join(',')}}`;
   }

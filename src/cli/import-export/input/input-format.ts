@@ -43,8 +43,7 @@ export async function openInput(source: Bytes, options: InputOptions): Promise<I
   const isPlain = !isGzip && !isUtf16;
   const isCopy = options.format === 'copy-text';
   const declared = SEP_LINE.exec(text)?.[2];
-  // A delimiter before any JSON belongs to a header, which may have a title above it.
-  if (options.format === 'csv' || declared !== undefined || /^(?!\/)[^[{]*[,;\t|]/.test(text)) {
+  if (options.format === 'csv' || declared !== undefined || hasHeader(text, options)) {
     const { readTable } = await import('./csv-source.ts');
     return { batches: readTable(bytes, { head: text, declared }, options), isGzip, isPlain };
   }
@@ -56,6 +55,13 @@ export async function openInput(source: Bytes, options: InputOptions): Promise<I
   // An array, objects that are indented over several lines, or lines that end with a bare CR.
   const hasElements = /^(\[|\{\s*\n|[^\n]*\}\r+\{)/.test(text);
   return { batches: hasElements ? readElements(bytes) : readLines(bytes), isGzip, isPlain };
+}
+
+function hasHeader(text: string, { columns }: InputOptions): boolean {
+  // A delimiter before any JSON belongs to a header, which may have a title above it.
+  if (/^(?!\/)[^[{]*[,;\t|]/.test(text)) return true;
+  // A header may also have only one column, or a first name such as "Time [s]".
+  return columns.keepsAll && /^"?[\p{L}\d]/u.test(text);
 }
 
 async function* asRows(batches: AsyncIterable<LineBatch>): AsyncIterable<LineBatch> {

@@ -19,6 +19,8 @@ import type { Pod } from '../tooling/kubernetes/pod-history.ts';
 export const NAMESPACE = 'shop';
 /** The store admits the applications of this namespace. */
 export const APPLICATION_NAMESPACE = 'billing';
+/** The store allows this namespace all that the example chart declares. */
+export const EXAMPLE_NAMESPACE = 'accounting';
 export const STORE = 'store';
 export const OPERATOR_NAMESPACE = 'graveyar-system';
 export const OPERATOR = 'operator';
@@ -38,6 +40,21 @@ const TOO_MANY_REQUESTS = 429;
 const STORE_PODS = `/api/v1/namespaces/${NAMESPACE}/pods`;
 const MEMBER_PODS = `${STORE_PODS}?labelSelector=graveyar.dev/cluster`;
 const execute = promisify(execFile);
+
+const WEBHOOK_KEY = 'webhook-key';
+const FOR_APPLICATIONS = {
+  access: [
+    { namespaces: [APPLICATION_NAMESPACE], grants: [{ actions: ['read', 'append'], streams: '*' }] },
+    {
+      namespaces: [EXAMPLE_NAMESPACE],
+      grants: [{ actions: ['read', 'append', 'group-admin', 'group-push', 'projection-admin'], streams: 'invoices-*' }],
+      indexes: ['invoices-*'],
+    },
+  ],
+  config: { webhookAllow: `invoicer.${EXAMPLE_NAMESPACE}.svc:8080`, webhookKeyFile: '/webhooks/key' },
+  volumes: [{ name: 'webhooks', secret: { secretName: WEBHOOK_KEY } }],
+  volumeMounts: [{ name: 'webhooks', mountPath: '/webhooks' }],
+};
 
 /** The cluster of an end-to-end run. */
 export class TestCluster {
@@ -83,14 +100,24 @@ export class TestCluster {
     const chart = ['upgrade', '--install', STORE, 'charts/graveyar-db', '--namespace', NAMESPACE, '--create-namespace'];
     const small = ['--set', 'resources.requests.cpu=50m,resources.requests.memory=128Mi,storage.size=1Gi'];
     const mode = security === 'Required' ? [] : ['--set', `security.mode=${security}`];
-    const access = [{ namespaces: [APPLICATION_NAMESPACE], grants: [{ actions: ['read', 'append'], streams: '*' }] }];
+    if ((await this.node.plane.api.find(`/api/v1/namespaces/${NAMESPACE}`)) === null) {
+      await this.kubectl('create', 'namespace', NAMESPACE);
+      await this.kubectl(
+        'create',
+        'secret',
+        'generic',
+        WEBHOOK_KEY,
+        '-n',
+        NAMESPACE,
+        `--from-literal=key=${'k'.repeat(32)}`,
+      );
+    }
     const values = [
       ...small,
       ...mode,
       '--set',
       `replicas=${replicas}`,
-      '--set-json',
-      `access=${JSON.stringify(access)}`,
+      ...Object.entries(FOR_APPLICATIONS).map(([key, value]) => `--set-json=${key}=${JSON.stringify(value)}`),
     ];
     const output = await this.helm(...chart, ...imageValues(image), ...values);
     this.#security = security;
@@ -208,6 +235,7 @@ export class TestCluster {
     const commands = [
       ['get', 'all,pvc,pv,graveyarclusters,endpointslices', '-A', '-o', 'wide'],
       ['get', 'graveyarclusters,graveyarusers', '-A', '-o', 'yaml'],
+      ['get', 'gyg,gyp,gyi', '-A', '-o', 'yaml'],
       ['describe', 'pods', '-A'],
       ['logs', '-n', OPERATOR_NAMESPACE, '-l', 'app.kubernetes.io/name=graveyar-db-operator', '--tail=400'],
       ['logs', '-n', NAMESPACE, '-l', 'graveyar.dev/cluster', '--tail=200', '--prefix', '--ignore-errors'],

@@ -5,6 +5,7 @@
 import { Application } from './application.ts';
 import { useCompatibleClient } from './compatible-client.ts';
 import { evictMembers } from './evict-members.ts';
+import { reinstallExample } from './example-chart.ts';
 import { deleteCopies, startCopies } from './copied-volumes.ts';
 import { hibernate } from './hibernation.ts';
 import { labelMillis } from './leader-label.ts';
@@ -44,7 +45,8 @@ export function phases(form: 'short' | 'full'): readonly Phase[] {
     { name: 'scale 1 to 3', run: (scene) => scale(scene, MEMBERS), short: true },
     { name: 'turn on TLS and users', run: turnOnSecurity, short: true },
     { name: 'kubectl and graveyar report the same status', run: sameStatus, short: true },
-    // The application cannot pause, as the phase above needs.
+    // Applications cannot pause, as the phase above needs.
+    { name: 'example chart: install, remove, install again', run: reinstallExample, short: true },
     { name: 'application: get access, delete the authority', run: application.start },
     { name: 'helm test', run: helmTest, short: true },
     { name: 'application: trust the new authority', run: application.trustNewAuthority },

@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
+import { OBJECT_RESOURCES } from '../../../operator/api/users/object-definitions.ts';
 import { secretNames } from '../../../operator/resources/security.ts';
 import { checkOutRelease } from '../../support/releases/checkout.ts';
 import { OtherStore } from '../other-store.ts';
@@ -47,6 +48,11 @@ export async function upgradeRelease(scene: Scene): Promise<void> {
   };
 
   await upgrade(OPERATOR, 'charts/graveyar-db-operator', OPERATOR_NAMESPACE);
+  await cluster.kubectl(
+    'wait',
+    '--for=condition=Established',
+    ...OBJECT_RESOURCES.map(({ plural }) => `crd/${plural}.graveyar.dev`),
+  );
   await cluster.until('the old operator to be gone', async () => {
     const operators = await cluster.node.plane.api.list(`/api/v1/namespaces/${OPERATOR_NAMESPACE}/pods`);
     return operators.length === 1 ? null : `${operators.length} pods exist`;

@@ -103,10 +103,19 @@ async function selectionInStore(flags: SearchFlags, terminal: Terminal): Promise
     throw new CommandFailure('--since is later than --before, so no event can match', EXIT.usage);
   }
   const hasOwn = Object.values(own).some((value) => value !== undefined);
-  const textKeys = TEXT_FLAGS.map(([key]) => key).filter((key) => flags[key] !== undefined);
-  const kinds = textKeys.length + ((flags.type ?? flags.tag) === undefined ? 0 : 1);
+  const kinds = givenTextKeys(flags).length + ((flags.type ?? flags.tag) === undefined ? 0 : 1);
   if (!hasOwn && kinds <= 1) return selectionOf(flags, undefined, terminal);
-  let search: Search = { kind: 'search', ...own, types: flags.type, tags: flags.tag };
+  return withTextFlags({ kind: 'search', ...own, types: flags.type, tags: flags.tag }, flags, terminal);
+}
+
+function givenTextKeys(flags: SearchFlags): (typeof TEXT_FLAGS)[number][0][] {
+  return TEXT_FLAGS.map(([key]) => key).filter((key) => flags[key] !== undefined);
+}
+
+/** Adds the prefixes and patterns to a search. The command itself tests those that do not fit. */
+async function withTextFlags(base: Search, flags: SearchFlags, terminal: Terminal): Promise<SearchSelection> {
+  const textKeys = givenTextKeys(flags);
+  let search = base;
   const tests: Test[] = [];
   for (const key of textKeys) {
     const { filter, matches } = await selectionOf({ [key]: flags[key] }, undefined, terminal);

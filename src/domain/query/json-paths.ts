@@ -58,12 +58,11 @@ export class JsonPaths {
       const byte = bytes[at++] ?? 0;
       if (byte === QUOTE) {
         const last = closingQuote(bytes, at, end);
-        for (at = last + 1; at < end && (bytes[at] ?? 0) <= SPACE;) at += 1;
+        at = skipSpace(bytes, last + 1, end);
         if (ignored > 0) continue;
         const isKey = bytes[at] === COLON;
-        if (isKey) path = followKey(objects[objects.length - 1]?.next[DOT], bytes, first + 1, last);
-        if (path?.isEnd === true && (!isKey || this.#visitsKeys) && visitString(bytes, first + 1, last, visit))
-          return true;
+        if (isKey) path = followKey(objects[objects.length - 1], bytes, first + 1, last);
+        if (isComplete(path) && (!isKey || this.#visitsKeys) && visitString(bytes, first + 1, last, visit)) return true;
       } else if (byte === OPEN) {
         if (ignored > 0 || path?.next[DOT] === undefined) ignored += 1;
         else {
@@ -74,12 +73,28 @@ export class JsonPaths {
         if (ignored > 0) ignored -= 1;
         else path = objects.pop();
       } else if (IS_BARE[byte] === 1) {
-        while (at < end && IS_BARE[bytes[at] ?? 0] === 1) at += 1;
-        if (ignored === 0 && path?.isEnd === true && visit(bytes, first, at)) return true;
+        at = skipBare(bytes, at, end);
+        if (ignored === 0 && isComplete(path) && visit(bytes, first, at)) return true;
       }
     }
     return false;
   }
+}
+
+function isComplete(path: PathNode | undefined): boolean {
+  return path?.isEnd === true;
+}
+
+function skipSpace(bytes: Uint8Array, start: number, end: number): number {
+  let at = start;
+  while (at < end && (bytes[at] ?? 0) <= SPACE) at += 1;
+  return at;
+}
+
+function skipBare(bytes: Uint8Array, start: number, end: number): number {
+  let at = start;
+  while (at < end && IS_BARE[bytes[at] ?? 0] === 1) at += 1;
+  return at;
 }
 
 function closingQuote(bytes: Uint8Array, start: number, end: number): number {
@@ -91,7 +106,8 @@ function closingQuote(bytes: Uint8Array, start: number, end: number): number {
   return end;
 }
 
-function followKey(from: PathNode | undefined, bytes: Uint8Array, start: number, end: number): PathNode | undefined {
+function followKey(object: PathNode | undefined, bytes: Uint8Array, start: number, end: number): PathNode | undefined {
+  const from = object?.next[DOT];
   let node = from;
   for (let at = start; at < end && node !== undefined; at += 1) {
     const byte = bytes[at] ?? 0;

@@ -115,10 +115,10 @@ async function* matches(
   running: RunningSearch,
   clock: Clock,
 ): AsyncGenerator<EventBatch, void, undefined> {
-  const sign = direction === 'forwards' ? 1 : -1;
+  const [sign, beforeSpan] = direction === 'forwards' ? [1, span.first - 1] : [-1, span.end];
   const after = (position: number, within: Span): number => sizeOf(startingAt(within, position + sign, direction));
   const total = sizeOf(counted);
-  let reported = direction === 'forwards' ? span.first - 1 : span.end;
+  let reported = beforeSpan;
   let reportedAt = -Infinity;
   let left = limit ?? Infinity;
   const take = async (): Promise<(ScanStep & { readonly found: EventBatch | null }) | null> => {
@@ -133,8 +133,8 @@ async function* matches(
     const reached = hidesPlace ? (batch?.lastPosition ?? reported) : looked;
     const last = found !== null && left === 0 ? found.lastPosition : reached;
     // A backwards scan overshoots its span. To report that would tell that the span has events.
-    const isNews = last !== reported && last >= span.first;
-    if (found !== null || (isNews && clock.monotonicMillis() - reportedAt >= PROGRESS_MILLIS)) {
+    const hasAdvanced = last !== reported && last >= span.first;
+    if (found !== null || (hasAdvanced && clock.monotonicMillis() - reportedAt >= PROGRESS_MILLIS)) {
       const remaining = after(last, counted);
       const nextPosition = remaining === 0 ? undefined : last + sign;
       yield { ...(found ?? NO_EVENTS), progress: { nextPosition, examined: total - remaining, remaining } };

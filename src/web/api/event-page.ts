@@ -110,18 +110,23 @@ class Page {
     }
     this.#length += text.length;
     this.#store ??= store;
-    this.#matches += progress?.count ?? 0n;
     this.#examinedPosition = examinedPosition;
-    if (progress !== undefined && !this.isCut) {
-      this.#progress = progress;
-      this.next = Number(progress.nextPosition ?? -1);
-    }
-    if (progress !== undefined) this.#progress ??= { examined: 0n, remaining: progress.examined + progress.remaining };
+    if (progress !== undefined) this.#noteProgress(progress);
     if (this.#count > 0 && !response.headersSent) response.writeHead(200, JSON_HEADERS);
     if (text === '') flushed();
     else response.write(text, flushed);
     if (this.isCut && this.#count < this.#limit) this.#served.finish();
     else if (this.#isExpired) this.expire();
+  }
+
+  #noteProgress(progress: NonNullable<ReadResponse['progress']>): void {
+    this.#matches += progress.count ?? 0n;
+    if (this.isCut) {
+      this.#progress ??= { examined: 0n, remaining: progress.examined + progress.remaining };
+    } else {
+      this.#progress = progress;
+      this.next = Number(progress.nextPosition ?? -1);
+    }
   }
 
   /** Ends the read as soon as it has advanced, unless it is about to end by itself. */

@@ -41,17 +41,8 @@ export function EventList({ source, params, columns, summary, children }: EventL
   const { events = [], hasMore = false, skips = false, isHeld = false } = loaded.value ?? {};
   const [newest, oldest] = [events[0], events.at(-1)].map((event) => event && placeOf(source, event));
   const [hasOlder, hasNewer] = since === '' ? [hasMore, !isLive] : [since !== '0', hasMore];
-  const pages = {
-    Newer: hasNewer && newest !== undefined && at({ since: newest + 1 }),
-    Older: hasOlder && oldest !== undefined && at({ to: oldest - 1 }),
-    Oldest: hasOlder && at({ since: 0 }),
-  };
-  // At one end of the list, the other order begins at the other end. Elsewhere the page stays.
-  const orders = {
-    'Newest first': here({ order: null, since: since !== '0' && since }),
-    'Oldest first': here({ order: 'oldest', since: isLive ? 0 : since }),
-  };
-  const state = !isLive ? 'Paused' : loaded.error ? 'Interrupted' : isHeld ? 'Holding still' : 'Live';
+  const pages = pageLinks(hasNewer, hasOlder, newest, oldest);
+  const state = isLive ? liveState(loaded.error, isHeld) : 'Paused';
   return (
     <>
       {summary?.(events)}
@@ -64,7 +55,7 @@ export function EventList({ source, params, columns, summary, children }: EventL
           {skips && state === 'Live' && <span class="note"> Too fast to show all</span>}
         </span>
         <Jump key={JSON.stringify(source)} source={source} edge={isAscending ? 'since' : 'to'} />
-        <Choice of={orders} chosen={isAscending ? 1 : 0} />
+        <Choice of={orderLinks(since, isLive)} chosen={isAscending ? 1 : 0} />
         <Pager to={pages} />
       </div>
       <SearchProgress of={loaded} />
@@ -87,6 +78,32 @@ export function EventList({ source, params, columns, summary, children }: EventL
       </Await>
     </>
   );
+}
+
+function pageLinks(
+  hasNewer: boolean,
+  hasOlder: boolean,
+  newest?: number,
+  oldest?: number,
+): Record<string, string | false> {
+  return {
+    Newer: hasNewer && newest !== undefined && at({ since: newest + 1 }),
+    Older: hasOlder && oldest !== undefined && at({ to: oldest - 1 }),
+    Oldest: hasOlder && at({ since: 0 }),
+  };
+}
+
+/** At one end of the list, the other order begins at the other end. Elsewhere the page stays. */
+function orderLinks(since: string, isLive: boolean): Record<string, string> {
+  return {
+    'Newest first': here({ order: null, since: since !== '0' && since }),
+    'Oldest first': here({ order: 'oldest', since: isLive ? 0 : since }),
+  };
+}
+
+function liveState(error: unknown, isHeld: boolean): string {
+  if (error) return 'Interrupted';
+  return isHeld ? 'Holding still' : 'Live';
 }
 
 /** Returns the command that shows the same events. */

@@ -5,7 +5,7 @@ import { access, constants } from 'node:fs/promises';
 import type { Command } from 'commander';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure } from '../exit/failure.ts';
-import { Progress } from './progress.ts';
+import { CommandProgress } from './progress.ts';
 import { grouped } from './table.ts';
 import { write, writeJson } from './terminal.ts';
 import type { Terminal } from './terminal.ts';
@@ -40,7 +40,7 @@ export function addCheckCommand(program: Command, terminal: Terminal): void {
 }
 
 async function check(place: string, json: boolean, terminal: Terminal): Promise<void> {
-  const progress = new Progress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events' });
+  const progress = new CommandProgress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events' });
   const report = await reportOn(place, terminal, (checked, total) =>
     progress.update(checked, total > 0 ? checked / total : null),
   ).finally(() => progress.finish());

@@ -20,7 +20,7 @@ export function progressBar(fraction: number): string {
 }
 
 /** Displays progress at a fixed rate. Updates are cheap. */
-export class Progress {
+export class CommandProgress {
   readonly #options: ProgressOptions;
   readonly #startedAt: number;
   #count = 0;

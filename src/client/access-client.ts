@@ -11,7 +11,7 @@ import type {
   Token as TokenMessage,
 } from '../wire/gen/graveyar/v1/access.ts';
 import { checkList, checkObject, checkOptionalWhole, checkSecret, checkText } from './arguments.ts';
-import type { Caller } from './connection/caller.ts';
+import type { RpcCaller } from './connection/caller.ts';
 import type { CallOptions } from './client-options.ts';
 import { malformed } from './cluster-state.ts';
 
@@ -83,9 +83,9 @@ export interface TokenOptions extends CallOptions {
 
 /** Manages who may use the store. Use {@link GraveyarClient.access}. */
 export class AccessClient {
-  readonly #caller: Caller;
+  readonly #caller: RpcCaller;
 
-  constructor(caller: Caller) {
+  constructor(caller: RpcCaller) {
     this.#caller = caller;
   }
 

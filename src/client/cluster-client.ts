@@ -9,7 +9,7 @@ import {
 } from '../wire/gen/graveyar/v1/cluster.ts';
 import type { AddLearnerRequest, GetErasureResponse, InviteRequest } from '../wire/gen/graveyar/v1/cluster.ts';
 import { asNumber, checkOptionalWhole, checkText, checkWhole } from './arguments.ts';
-import type { Caller } from './connection/caller.ts';
+import type { RpcCaller } from './connection/caller.ts';
 import type { CallOptions } from './client-options.ts';
 import type { ClusterMember, ClusterState } from './cluster-state.ts';
 import { malformed, memberOf, stateOf, textOrNull } from './cluster-state.ts';
@@ -75,9 +75,9 @@ export const READ_RECORDS = Symbol('readRecords');
 
 /** The cluster of one client. Use {@link GraveyarClient.cluster}. */
 export class ClusterClient {
-  readonly #caller: Caller;
+  readonly #caller: RpcCaller;
 
-  constructor(caller: Caller) {
+  constructor(caller: RpcCaller) {
     this.#caller = caller;
   }
 

@@ -6,8 +6,8 @@ import type { EraseMatchingRequest } from '../wire/gen/graveyar/v1/event_store.t
 import { checkBoolean, checkKeys, checkText, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import type { ErasureProgress } from './cluster-client.ts';
-import type { Removals } from './commands/removals.ts';
-import type { Caller } from './connection/caller.ts';
+import type { ClientRemovals } from './commands/removals.ts';
+import type { RpcCaller } from './connection/caller.ts';
 import { GraveyarError } from './errors.ts';
 import { metadataMessage } from './read/search.ts';
 import type { MetadataMatch } from './read/search.ts';
@@ -33,7 +33,10 @@ export interface EraseMatchingOptions extends CallOptions {
   readonly onProgress?: (progress: { events: number; fraction: number | null; advice: string | undefined }) => void;
 }
 
-/** The result of {@link GraveyarClient.eraseMatching}. It lacks what a failed attempt erased. */
+/**
+ * The result of {@link GraveyarClient.eraseMatching}. It does not count the events that a failed
+ * attempt has erased.
+ */
 export interface ErasedMatches {
   /** The number of selected events, without the removed ones. */
   readonly events: number;
@@ -55,7 +58,7 @@ const LOST_ANSWER = 'an answer was lost, so this call may have erased more match
 
 /** Erases all pages, but does not wait for the disks. `left` gives each page its deadline. */
 export async function erasePages(
-  { caller, removals, left }: { caller: Caller; removals: Removals; left: () => CallOptions },
+  { caller, removals, left }: { caller: RpcCaller; removals: ClientRemovals; left: () => CallOptions },
   selector: EraseSelector,
   options: EraseMatchingOptions,
 ): Promise<ErasedMatches> {

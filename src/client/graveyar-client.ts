@@ -13,9 +13,9 @@ import { isConnectionDirectory, readConnectionDirectory } from './connection/con
 import { readDestination } from './connection/connection-string.ts';
 import { asNumber, checkBoolean, checkKeys, checkObject, checkMillis, checkText, checkWhole } from './arguments.ts';
 import { Authorization } from './connection/authorization.ts';
-import { Caller } from './connection/caller.ts';
+import { RpcCaller } from './connection/caller.ts';
 import type { UnaryMethodDefinition } from './connection/caller.ts';
-import { Removals } from './commands/removals.ts';
+import { ClientRemovals } from './commands/removals.ts';
 import { ClusterClient } from './cluster-client.ts';
 import type { ErasureProgress } from './cluster-client.ts';
 import type { CallOptions, ClientOptions, ConnectionDirectory } from './client-options.ts';
@@ -103,8 +103,8 @@ export class GraveyarClient {
   /** Users, roles and tokens. */
   readonly access: AccessClient;
   readonly #endpoints: Endpoints;
-  readonly #caller: Caller;
-  readonly #removals = new Removals();
+  readonly #caller: RpcCaller;
+  readonly #removals = new ClientRemovals();
   readonly #warn: (message: string) => void;
   readonly #keyWarnings = new Set<string>();
 
@@ -127,7 +127,7 @@ export class GraveyarClient {
     const { discover = true, useProxy = true, onWarning: warn = emitWarning } = options;
     const tls = options.tls === undefined ? null : openTls(options.tls, { clock, warn });
     this.#endpoints = new Endpoints(list, { tls, clock, connectMillis, discover, useProxy });
-    this.#caller = new Caller(this.#endpoints, {
+    this.#caller = new RpcCaller(this.#endpoints, {
       authorization: new Authorization(options),
       deadlineMillis: options.deadlineMillis ?? 30_000,
       backoff: { first: options.firstBackoffMillis ?? 50, longest: options.longestBackoffMillis ?? 500 },

@@ -7,7 +7,7 @@ import type { CreateIndexRequest } from '../wire/gen/graveyar/v1/indexes.ts';
 import { indexStatusOf } from '../wire/index-status.ts';
 import { checkBoolean, checkKeys, checkList, checkText, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
-import type { Caller } from './connection/caller.ts';
+import type { RpcCaller } from './connection/caller.ts';
 import { GraveyarError } from './errors.ts';
 
 /** The field that an index covers. Set either `data` or `metadata`. */
@@ -22,9 +22,9 @@ export interface IndexedField {
 
 /** Every call is safe to repeat. No call waits for a build. */
 export class IndexesClient {
-  readonly #caller: Caller;
+  readonly #caller: RpcCaller;
 
-  constructor(caller: Caller) {
+  constructor(caller: RpcCaller) {
     this.#caller = caller;
   }
 
@@ -67,7 +67,7 @@ export class IndexesClient {
     );
   }
 
-  readonly #call: Caller['call'] = (...call) =>
+  readonly #call: RpcCaller['call'] = (...call) =>
     this.#caller.call(...call).catch((cause: unknown) => {
       if (!(cause instanceof GraveyarError) || cause.code !== 'UNIMPLEMENTED') throw cause;
       const message = `indexes need 0.4.0 or later, on the member that answers and on the leader: ${cause.message}`;

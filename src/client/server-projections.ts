@@ -9,7 +9,7 @@ import * as wire from '../wire/gen/graveyar/v1/projections.ts';
 import { checkBoolean, checkText, checkWhole, invalid } from './arguments.ts';
 import type { CallOptions } from './client-options.ts';
 import { malformed } from './cluster-state.ts';
-import type { Caller, UnaryMethodDefinition } from './connection/caller.ts';
+import type { RpcCaller, UnaryMethodDefinition } from './connection/caller.ts';
 import { GraveyarError } from './errors.ts';
 
 /** Options of {@link ServerProjectionsClient.create}. */
@@ -62,9 +62,9 @@ const SERVICE = wire.ProjectionsService;
 
 /** A call that names a missing projection rejects with the code PROJECTION_NOT_FOUND. */
 export class ServerProjectionsClient {
-  readonly #caller: Caller;
+  readonly #caller: RpcCaller;
 
-  constructor(caller: Caller) {
+  constructor(caller: RpcCaller) {
     this.#caller = caller;
   }
 
@@ -194,7 +194,7 @@ export class ServerProjectionsClient {
     throw new GraveyarError('UNIMPLEMENTED', `${problem}; upgrade all members, and update the projection`, false);
   }
 
-  readonly #call: Caller['call'] = (...call) =>
+  readonly #call: RpcCaller['call'] = (...call) =>
     this.#caller.call(...call).catch((cause: unknown) => {
       if (!(cause instanceof GraveyarError) || cause.code !== 'UNIMPLEMENTED') throw cause;
       throw new GraveyarError(cause.code, 'server projections need 0.3.0 or later on all members', false, { cause });

@@ -12,7 +12,7 @@ import { counted } from '../../lib/text/quantities.ts';
 import { createBackup } from '../../transfer/backup/create-backup.ts';
 import type { BackupReport, BackupSource } from '../../transfer/backup/create-backup.ts';
 import { storePlace } from '../copy/store-place.ts';
-import { Progress } from '../progress.ts';
+import { CommandProgress } from '../progress.ts';
 import { addServerFlags, serverFlagNames } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { grouped } from '../table.ts';
@@ -68,9 +68,9 @@ async function create(flags: CreateFlags, terminal: Terminal): Promise<void> {
   const { clock, stdout, stderr } = terminal;
   const report = await withTarget(flags.to, flags, terminal, (target, key) =>
     withSource(flags, terminal, (source) => {
-      let progress: Progress | undefined;
+      let progress: CommandProgress | undefined;
       const onProgress = (done: number, total: number): void => {
-        progress ??= new Progress({ clock, stream: stderr, unit: 'events backed up' });
+        progress ??= new CommandProgress({ clock, stream: stderr, unit: 'events backed up' });
         progress.update(done, total === 0 ? 1 : done / total);
       };
       const options = { key, clock, bytesPerSecond: flags.rate ?? null, onProgress };

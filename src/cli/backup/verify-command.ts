@@ -9,7 +9,7 @@ import { counted } from '../../lib/text/quantities.ts';
 import type { Lineages } from '../../transfer/backup/choose-lineage.ts';
 import { verifyArchive } from '../../transfer/backup/maintenance/verify-archive.ts';
 import type { VerifyReport } from '../../transfer/backup/maintenance/verify-archive.ts';
-import { Progress } from '../progress.ts';
+import { CommandProgress } from '../progress.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { addLineagesFlags, sizeText, withLineages } from './archive-flags.ts';
@@ -46,7 +46,7 @@ async function verify(flags: LineagesFlags, terminal: Terminal): Promise<void> {
 async function verifyAll({ archives, unusable }: Lineages, { clock, stderr }: Terminal): Promise<Verified> {
   const lineages: Verified['lineages'][number][] = [];
   for (const archive of archives) {
-    const progress = new Progress({ clock, stream: stderr, unit: 'events verified' });
+    const progress = new CommandProgress({ clock, stream: stderr, unit: 'events verified' });
     const verifying = verifyArchive(archive, (done, total) => progress.update(done, done / total));
     lineages.push({ lineage: archive.manifest.lineage, ...(await verifying.finally(() => progress.finish())) });
   }

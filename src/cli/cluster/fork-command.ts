@@ -8,7 +8,7 @@ import type { Command } from 'commander';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import type { Fork, ForkOptions } from '../../transfer/fork/fork-directory.ts';
-import { Progress } from '../progress.ts';
+import { CommandProgress } from '../progress.ts';
 import { warningsTo, write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { counted } from '../../lib/text/quantities.ts';
@@ -127,7 +127,7 @@ async function dropSnapshot(path: string, into: string, options: ForkOptions, te
   const { forkBeforeSnapshot } = await import('../../transfer/fork/fork-before-snapshot.ts');
   warningsTo(terminal)(`${path} has only a part of a snapshot, so the fork gets the events before that part`);
   const { CopyRefused } = await import('../../transfer/copy/ports.ts');
-  const progress = new Progress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events copied' });
+  const progress = new CommandProgress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events copied' });
   const onProgress = (done: number, total: number): void => progress.update(done, total === 0 ? 1 : done / total);
   try {
     return await forkBeforeSnapshot(path, into, { ...options, onProgress, signal: terminal.interrupted });

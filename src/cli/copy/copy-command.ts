@@ -2,7 +2,7 @@
  * `graveyar copy`: copies a whole store to a new data directory or keyspace.
  */
 import type { Command } from 'commander';
-import { Progress } from '../progress.ts';
+import { CommandProgress } from '../progress.ts';
 import { countArgument } from '../server-address.ts';
 import { grouped } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
@@ -65,7 +65,7 @@ async function copy(flags: CopyFlags, { environment, clock, stdout, stderr, inte
   const to = storePlace('--to', flags.to, environment);
   // Loads RocksDB and the CQL driver, so only this command imports it.
   const { copyPlaces } = await import('./copy-places.ts');
-  let progress: Progress | null = null;
+  let progress: CommandProgress | null = null;
   const report = await copyPlaces(from, to, clock, {
     partial: flags.partial === true,
     keepsIdentity: flags.keepIdentity === true,
@@ -74,7 +74,7 @@ async function copy(flags: CopyFlags, { environment, clock, stdout, stderr, inte
     onProgress: (phase, done, total) => {
       if (done === 0) {
         progress?.finish();
-        progress = new Progress({ clock, stream: stderr, unit: `events ${phase}` });
+        progress = new CommandProgress({ clock, stream: stderr, unit: `events ${phase}` });
       }
       progress?.update(done, total === 0 ? 1 : done / total);
     },

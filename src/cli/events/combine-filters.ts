@@ -18,7 +18,7 @@ import type { Terminal } from '../terminal.ts';
 import { readEach } from '../unused-flags.ts';
 
 /** The events that the filter flags select. */
-export interface Selection {
+export interface FilterSelection {
   /** The filter for the server, or null for all events. */
   readonly filter: Filter | null;
   /** If this is present, the server sends more events, and the command must test each one. */
@@ -26,7 +26,7 @@ export interface Selection {
 }
 
 /** Selects what any of the values selects. Throws a CommandFailure if the last one is invalid. */
-export function combineFilters(kind: TextFilterKind, values: readonly string[], terminal: Terminal): Selection {
+export function combineFilters(kind: TextFilterKind, values: readonly string[], terminal: Terminal): FilterSelection {
   const valid = readEach(`--${kind}`, values, terminal, (text) => ({ text, one: compile(textFilter(kind, text)) }));
   const texts = valid.map(({ text }) => text);
   if (texts.length === 1) return { filter: textFilter(kind, texts[0] ?? '') };

@@ -9,7 +9,7 @@ import type { Filter } from '../../domain/query/filter.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import type { Terminal } from '../terminal.ts';
-import type { Selection } from './combine-filters.ts';
+import type { FilterSelection } from './combine-filters.ts';
 
 /** The flags, as commander passes them. */
 export interface FilterFlags {
@@ -63,7 +63,7 @@ export async function selectionOf(
   flags: FilterFlags,
   stream: string | undefined,
   terminal: Terminal,
-): Promise<Selection> {
+): Promise<FilterSelection> {
   const filter = lastFilterOf(flags, stream);
   for (const [key, kind] of TEXT_FLAGS) {
     const values = flags[key] ?? [];

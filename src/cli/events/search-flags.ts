@@ -13,7 +13,7 @@ import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import type { Selection } from './combine-filters.ts';
+import type { FilterSelection } from './combine-filters.ts';
 import { eventTimeOf } from './event-time.ts';
 import { addFilterFlags, selectionOf, TEXT_FLAGS } from './filter-flags.ts';
 import type { FilterFlags } from './filter-flags.ts';
@@ -39,7 +39,7 @@ export interface SearchSelection {
   readonly matches?: (event: RecordedEvent) => boolean;
 }
 
-type Test = NonNullable<Selection['matches']>;
+type Test = NonNullable<FilterSelection['matches']>;
 
 /** Adds the flags, including those of {@link addFilterFlags}. */
 export function addSearchFlags(command: Command): Command {
@@ -159,7 +159,7 @@ function whereOf({ where = [], whereMetadata = [] }: SearchFlags): FieldConditio
   return conditions.length === 0 ? undefined : conditions;
 }
 
-/** All after the first `=` is the value, as released programs expect. */
+/** Parses `key=value`. Everything after the first `=` is the value, as released programs expect. */
 export function matchOf(flag: string, text: string): MetadataMatch {
   const equals = text.indexOf('=');
   if (equals < 1)

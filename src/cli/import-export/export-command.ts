@@ -13,13 +13,13 @@ import type { RecordedEvent } from '../../domain/event.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
-import type { Selection } from '../events/combine-filters.ts';
+import type { FilterSelection } from '../events/combine-filters.ts';
 import { formatEventLine } from '../events/event-line.ts';
 import type { LinkedEvent } from '../events/event-line.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { addSearchFlags, searchOf } from '../events/search-flags.ts';
-import { Progress } from '../progress.ts';
+import { CommandProgress } from '../progress.ts';
 import { addServerFlags, countArgument, serverFlagNames, withClient } from '../server-address.ts';
 import { warningsTo, write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
@@ -112,7 +112,7 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
   const { keepRevisions = false } = flags;
   if (keepRevisions && filter !== null)
     throw new CommandFailure('--keep-revisions cannot be used with a filter', EXIT.usage);
-  const progress = new Progress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events' });
+  const progress = new CommandProgress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events' });
   const notes = new ExportNotes();
   notes.say(
     'an export has no users, roles, tokens, indexes, consumer groups and audit records; `graveyar copy` keeps them',
@@ -177,8 +177,8 @@ interface CopyOptions {
   /** The position of the newest event; null in an empty store. */
   readonly last: number | null;
   readonly filter: ReadFilter | null;
-  readonly matches: Selection['matches'];
-  readonly progress: Progress;
+  readonly matches: FilterSelection['matches'];
+  readonly progress: CommandProgress;
   readonly limits: ReadLimits;
   readonly notes: ExportNotes;
   readonly keepRevisions: boolean;

@@ -7,7 +7,7 @@ import type { Readable } from 'node:stream';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { timeZoneOf } from '../events/event-time.ts';
-import { Progress } from '../progress.ts';
+import { CommandProgress } from '../progress.ts';
 import { withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { chunksOf } from '../terminal.ts';
@@ -43,7 +43,7 @@ export async function runFileImport(
   const columns = new Columns(flags);
   const zone = flags.timeZone === undefined ? null : timeZoneOf('--time-zone', flags.timeZone);
   const { source, bytes } = open(file, terminal);
-  const progress = new Progress({ clock, stream: terminal.stderr, unit: 'events' });
+  const progress = new CommandProgress({ clock, stream: terminal.stderr, unit: 'events' });
   try {
     const result = await withClient(flags, terminal, async (client) => {
       const { batches, isGzip, isPlain } = await openInput(chunksOf(source, interrupted), { format, columns });

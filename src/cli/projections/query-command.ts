@@ -23,7 +23,7 @@ import { warningText } from '../../jobs/projections/sandbox/warnings.ts';
 import { isJsonText } from '../../lib/text/json-scanner.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
-import { Progress } from '../progress.ts';
+import { CommandProgress } from '../progress.ts';
 import { addMomentFlags, momentOf } from '../restore/moment-flags.ts';
 import { addServerFlags, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
@@ -132,7 +132,7 @@ async function* history(
   const [newest] = await Array.fromAsync(client.readAll({ ...options, direction: 'backwards', limit: 1 }));
   const end = Math.min((newest?.position ?? -1) + 1, flags.toPosition ?? Infinity);
   const lastTime = moment !== null && 'time' in moment ? moment.time : Infinity;
-  const progress = new Progress({ clock, stream: stderr, unit: 'events' });
+  const progress = new CommandProgress({ clock, stream: stderr, unit: 'events' });
   let count = 0;
   try {
     for await (const batch of client.readAll({ ...options, ...(filter && { filter }) }).batches()) {

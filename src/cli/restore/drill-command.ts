@@ -19,7 +19,7 @@ import type { WantedRestorePoint } from '../../transfer/restore/restore-store.ts
 import { addArchiveFlags, warn, withTarget } from '../backup/archive-flags.ts';
 import type { ArchiveFlags } from '../backup/archive-flags.ts';
 import { formatEventTime } from '../events/event-time.ts';
-import { Progress } from '../progress.ts';
+import { CommandProgress } from '../progress.ts';
 import { addServerFlags, serverFlagNames } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { write, writeJson } from '../terminal.ts';
@@ -147,7 +147,7 @@ async function showing<T>(
   { clock, stderr, interrupted }: Terminal,
   work: (update: (done: number) => void) => Promise<T>,
 ): Promise<T> {
-  const progress = new Progress({ clock, stream: stderr, unit });
+  const progress = new CommandProgress({ clock, stream: stderr, unit });
   try {
     return await work((done) => {
       interrupted.throwIfAborted();

@@ -14,7 +14,7 @@ import { addArchiveFlags, withArchive, withTarget } from '../backup/archive-flag
 import type { ArchiveFlags } from '../backup/archive-flags.ts';
 import { storePlace } from '../copy/store-place.ts';
 import type { StorePlace } from '../copy/store-place.ts';
-import { Progress } from '../progress.ts';
+import { CommandProgress } from '../progress.ts';
 import { warningsTo, write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { addMomentFlags, MOMENT_HELP, momentOf } from './moment-flags.ts';
@@ -145,7 +145,7 @@ export async function restoreInto(
   const { restoreStore } = await import('../../transfer/restore/restore-store.ts');
   const { salvageStore } = await import('../../transfer/restore/salvage-store.ts');
   const run = options.salvage === true ? salvageStore : restoreStore;
-  const progress = new Progress({ clock, stream: stderr, unit: 'events restored' });
+  const progress = new CommandProgress({ clock, stream: stderr, unit: 'events restored' });
   const onProgress = (done: number, total: number): void => progress.update(done, total === 0 ? 1 : done / total);
   try {
     return await useTarget(into, clock, signal, (open) => run(archive, open, { ...options, signal, onProgress }));

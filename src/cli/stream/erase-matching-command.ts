@@ -9,7 +9,7 @@ import { CommandFailure } from '../../exit/failure.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { matchOf } from '../events/search-flags.ts';
-import { Progress } from '../progress.ts';
+import { CommandProgress } from '../progress.ts';
 import { addServerFlags, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { write } from '../terminal.ts';
@@ -87,7 +87,7 @@ async function run(
   { clock, stderr, interrupted: signal }: Terminal,
 ): Promise<ErasedMatches> {
   let remark = '';
-  const progress = new Progress({ clock, stream: stderr, unit: 'events', remark: () => printable(remark) });
+  const progress = new CommandProgress({ clock, stream: stderr, unit: 'events', remark: () => printable(remark) });
   const result = await client
     .eraseMatching(selector, {
       reason,

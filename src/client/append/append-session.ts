@@ -17,7 +17,7 @@ import { Backoff } from '../../lib/flow/backoff.ts';
 import { oncePerTurn } from '../../lib/clock.ts';
 import type { CancelTimer } from '../../lib/clock.ts';
 import { checkOptions, checkWhole } from '../arguments.ts';
-import type { Caller, DuplexCall, OpenedCall } from '../connection/caller.ts';
+import type { RpcCaller, DuplexCall, OpenedCall } from '../connection/caller.ts';
 import { errorFromFailure } from '../error-from-status.ts';
 import { DeadlineExceededError, GraveyarError, OverloadedError, UnavailableError } from '../errors.ts';
 import { encodeAppend } from './encode-append.ts';
@@ -69,7 +69,7 @@ interface PendingAppend extends ListedRequest {
 
 /** A session. Create it with {@link GraveyarClient.session}. */
 export class AppendSession {
-  readonly #caller: Caller;
+  readonly #caller: RpcCaller;
   readonly #queue: RequestWindow<PendingAppend>;
   readonly #capacity: number;
   readonly #backoff: Backoff;
@@ -93,7 +93,7 @@ export class AppendSession {
     this.#send();
   });
 
-  constructor(caller: Caller, options: SessionOptions) {
+  constructor(caller: RpcCaller, options: SessionOptions) {
     this.#caller = caller;
     this.#backoff = new Backoff(caller.settings.backoff);
     checkOptions(options, 'options');

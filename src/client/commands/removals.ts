@@ -8,7 +8,7 @@ import { crc32 } from 'node:zlib';
 const COUNTERS = 4096;
 
 /** The removals of one client. */
-export class Removals {
+export class ClientRemovals {
   readonly #counts = new Map<number, number>();
   #countOfAll = 0;
 

@@ -9,7 +9,7 @@ import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { checkKeys, checkWhole } from '../arguments.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
 import type { FoldedState } from './boundary.ts';
-import type { Removals } from './removals.ts';
+import type { ClientRemovals } from './removals.ts';
 
 /** Keeps folded states in memory. A command on a cached stream takes one round trip. */
 export interface CacheOptions {
@@ -46,7 +46,7 @@ export class CommandStateCache<State> {
   #warn: ((message: string) => void) | null;
   /** The entries are in the order of their last use. */
   readonly #entries = new Map<string, Entry<State>>();
-  readonly #removals: Removals;
+  readonly #removals: ClientRemovals;
 
   /** Throws InvalidArgumentError. */
   constructor(options: CacheOptions, { clock, warn, removals }: ClientParts) {

@@ -75,7 +75,7 @@ export interface OpenedCall {
 }
 
 /** Makes the calls of one client. */
-export class Caller {
+export class RpcCaller {
   readonly settings: ClientSettings;
   readonly #endpoints: Endpoints;
   readonly #discovery: MemberDiscovery | null;

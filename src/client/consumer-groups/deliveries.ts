@@ -5,7 +5,7 @@ import { randomUUID } from 'node:crypto';
 import { CREDITS_MAX } from '../../domain/consumer-group.ts';
 import { ConsumerGroupsService } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { checkFunction, checkOptions, checkText, checkWhole } from '../arguments.ts';
-import type { Caller } from '../connection/caller.ts';
+import type { RpcCaller } from '../connection/caller.ts';
 import { isRedirect, CallRetries } from '../connection/retries.ts';
 import { ConsumerCall } from './consumer-call.ts';
 import type { Delivery } from './delivery.ts';
@@ -30,14 +30,14 @@ const WINDOW = 100;
  * with an error that a retry does not change, for example GroupNotFoundError.
  */
 export class Deliveries implements AsyncIterable<Delivery> {
-  readonly #caller: Caller;
+  readonly #caller: RpcCaller;
   readonly #group: string;
   readonly #id = randomUUID();
   readonly #options: DeliveriesOptions;
   readonly #stopped = new AbortController();
   #call: ConsumerCall | null = null;
 
-  constructor(caller: Caller, group: string, options: DeliveriesOptions) {
+  constructor(caller: RpcCaller, group: string, options: DeliveriesOptions) {
     this.#caller = caller;
     this.#group = group;
     this.#options = options;

@@ -6,7 +6,7 @@ import type { GroupSettings } from '../../domain/consumer-group.ts';
 import { ConsumerGroupsService as SERVICE } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type { ImportedGroup } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { checkText, invalid } from '../arguments.ts';
-import type { Caller } from '../connection/caller.ts';
+import type { RpcCaller } from '../connection/caller.ts';
 import type { CallOptions } from '../client-options.ts';
 import { GraveyarError, GroupExistsError, GroupNotFoundError, InvalidArgumentError } from '../errors.ts';
 import { timeLeft } from '../connection/time-left.ts';
@@ -18,9 +18,9 @@ import { webhookMessage } from './webhook-messages.ts';
 import type { WebhookSettings } from './webhook-messages.ts';
 
 export class GroupsClient {
-  readonly #caller: Caller;
+  readonly #caller: RpcCaller;
 
-  constructor(caller: Caller) {
+  constructor(caller: RpcCaller) {
     this.#caller = caller;
   }
 

@@ -12,7 +12,7 @@ import { onAbort } from '../../lib/flow/abort.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import { checkFunction, checkOptionalWhole, checkOptions, checkWhole } from '../arguments.ts';
-import type { Caller } from '../connection/caller.ts';
+import type { RpcCaller } from '../connection/caller.ts';
 import { asHandlerOf, unlessOwnHandler } from '../own-handler.ts';
 import type { RecordedEvent } from '../read/recorded-event.ts';
 import type { Traces } from '../traces/traces.ts';
@@ -83,7 +83,7 @@ export class Worker {
   /** Called when a handler has ended. */
   #ended: (() => void) | null = null;
 
-  constructor(caller: Caller, group: string, handler: Handler, options: ConsumeOptions) {
+  constructor(caller: RpcCaller, group: string, handler: Handler, options: ConsumeOptions) {
     this.#handler = handler;
     this.#options = options;
     this.#clock = caller.settings.clock;
@@ -106,7 +106,7 @@ export class Worker {
     await unlessOwnHandler(this, this.#clock, this.finished);
   }
 
-  async #run(caller: Caller, group: string): Promise<void> {
+  async #run(caller: RpcCaller, group: string): Promise<void> {
     checkArguments(this.#handler, this.#options);
     const { signal, concurrency = CONCURRENCY } = this.#options;
     // The next events arrive while the first ones are handled.

@@ -6,7 +6,7 @@ import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
 import type { SearchProgress as ProgressMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { checkMillis, checkOptions } from '../arguments.ts';
-import type { Caller } from '../connection/caller.ts';
+import type { RpcCaller } from '../connection/caller.ts';
 import { decodeEvents, decodeExamined, decodeProgress, decodeStore } from './recorded-event.ts';
 import type { RecordedEvent } from './recorded-event.ts';
 import { requestedPause } from '../connection/retries.ts';
@@ -45,7 +45,7 @@ export interface ReadMethod {
 
 /** The events of a read. Iterate it once; ending the iteration ends the read. */
 export class EventStream implements AsyncIterable<RecordedEvent> {
-  readonly #caller: Caller;
+  readonly #caller: RpcCaller;
   readonly #method: ReadMethod;
   readonly #limits: ReadLimits;
   readonly #streamId: string | undefined;
@@ -55,7 +55,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
   #isReporting = false;
 
   /** `streamId` is for the span; a read of the whole store has none. */
-  constructor(caller: Caller, method: ReadMethod, limits: ReadLimits, streamId?: string) {
+  constructor(caller: RpcCaller, method: ReadMethod, limits: ReadLimits, streamId?: string) {
     this.#caller = caller;
     this.#method = method;
     this.#limits = limits;

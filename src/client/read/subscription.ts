@@ -9,7 +9,7 @@ import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { backoffMillis } from '../../lib/flow/backoff.ts';
 import { randomFraction } from '../../lib/random.ts';
 import { checkObject, checkOptions } from '../arguments.ts';
-import type { Caller } from '../connection/caller.ts';
+import type { RpcCaller } from '../connection/caller.ts';
 import { OverloadedError } from '../errors.ts';
 import { pause } from '../connection/pause.ts';
 import { checkStore } from './read-requests.ts';
@@ -46,7 +46,7 @@ export type RevisionAt = (
 
 /** A subscription. Iterate it once, by events or by messages; ending the iteration ends it. */
 export class Subscription implements AsyncIterable<RecordedEvent> {
-  readonly #caller: Caller;
+  readonly #caller: RpcCaller;
   readonly #path: string;
   readonly #revisionAt: RevisionAt;
   readonly #options: SubscribeOptions;
@@ -60,7 +60,7 @@ export class Subscription implements AsyncIterable<RecordedEvent> {
   #position: number | null | undefined = undefined;
 
   constructor(
-    caller: Caller,
+    caller: RpcCaller,
     path: string,
     target: SubscriptionTarget,
     revisionAt: RevisionAt,

@@ -3,7 +3,7 @@
  */
 import { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { checkKeys } from '../arguments.ts';
-import type { Caller } from '../connection/caller.ts';
+import type { RpcCaller } from '../connection/caller.ts';
 import { GraveyarError } from '../errors.ts';
 import { EventStream } from './event-stream.ts';
 import { allRead } from './read-requests.ts';
@@ -25,7 +25,7 @@ const OPTIONS = [
 export type SummaryOptions = Pick<ReadAllOptions, (typeof OPTIONS)[number]>;
 
 /** Resolves with the number of matching events. */
-export async function countEvents(caller: Caller, options: SummaryOptions): Promise<number> {
+export async function countEvents(caller: RpcCaller, options: SummaryOptions): Promise<number> {
   checkKeys(options, OPTIONS, 'options');
   let count = 0;
   const onProgress = (progress: SearchProgress): unknown => {
@@ -39,7 +39,7 @@ export async function countEvents(caller: Caller, options: SummaryOptions): Prom
 }
 
 /** Yields the newest matching event of each type, newest first. */
-export async function* listEventTypes(caller: Caller, options: SummaryOptions): AsyncGenerator<RecordedEvent> {
+export async function* listEventTypes(caller: RpcCaller, options: SummaryOptions): AsyncGenerator<RecordedEvent> {
   checkKeys(options, OPTIONS, 'options');
   // The server repeats types when a read resumes, and when there are very many.
   const seen = new Set<string>();
@@ -55,7 +55,7 @@ export async function* listEventTypes(caller: Caller, options: SummaryOptions): 
 }
 
 /** Backwards, a read that resumes does not meet the events that were appended meanwhile. */
-function open(caller: Caller, path: string, options: SummaryOptions): EventStream {
+function open(caller: RpcCaller, path: string, options: SummaryOptions): EventStream {
   const read = allRead({ ...options, direction: 'backwards' });
   return new EventStream(caller, { ...read, path, tag: () => null }, options);
 }

@@ -6,7 +6,7 @@ import type { StreamInfo } from '../../wire/gen/graveyar/v1/event_store.ts';
 import type { AppendOptions } from '../append/append-options.ts';
 import type { TransactionOptions, TransactionPart } from '../append/transaction.ts';
 import type { CallOptions, ClientSettings } from '../client-options.ts';
-import type { Removals } from '../commands/removals.ts';
+import type { ClientRemovals } from '../commands/removals.ts';
 import type { ConsumeOptions, Handler, Worker } from '../consumer-groups/worker.ts';
 import type { EraseOptions, Revisions } from '../erasure.ts';
 import type { NewEvent } from '../new-event.ts';
@@ -35,7 +35,7 @@ export interface UntypedClient {
 /** A client with its settings. */
 export interface ClientParts extends Pick<ClientSettings, 'clock' | 'deadlineMillis' | 'traces'> {
   readonly client: UntypedClient;
-  readonly removals: Removals;
+  readonly removals: ClientRemovals;
   /** Reports a problem that fails no call. */
   readonly warn: (message: string) => void;
 }

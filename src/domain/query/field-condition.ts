@@ -6,7 +6,10 @@
 import { limits } from '../limits.ts';
 import { invalidArgument, validateCount, validateText } from '../validate/validate-text.ts';
 
-/** These compare numbers or times. Each tests the signs of a value's differences to the bounds. */
+/**
+ * The operators that compare numbers or times. Each tests the signs of a value's differences to the
+ * bounds.
+ */
 const COMPARISONS = {
   '==': (sign) => sign(0) === 0,
   '<': (sign) => sign(0) < 0,

@@ -131,7 +131,8 @@ function needsDecoding(byte: number): boolean {
 }
 
 /**
- * Even as escapes, so many bytes are more than a search can ask for. So the rest does not matter.
+ * Only this many bytes of a string are decoded. A longer string exceeds the limit of a search
+ * value, even if it consists of escapes.
  */
 const DECODED_BYTES_MAX = 8 * limits.searchTextBytes;
 const ESCAPE = /\\(?:u[\da-fA-F]{4}|["\\/bfnrt])/gu;

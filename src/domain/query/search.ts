@@ -22,7 +22,10 @@ export type SearchCondition =
     }
   | { readonly kind: 'any-value'; readonly source: 'data' | 'metadata'; readonly keys: readonly string[] }
   | ({ readonly kind: 'where'; readonly source: 'data' | 'metadata' } & FieldTest)
-  /** It remembers the types that it has passed, so it must be the last condition. */
+  /**
+   * Matches the first event of each type. It remembers the types that it has passed, so it must be
+   * the last condition.
+   */
   | { readonly kind: 'first-of-type' }
   | { readonly kind: 'text'; readonly text: string };
 

@@ -14,7 +14,7 @@ import { counted } from '../../lib/text/quantities.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { CheckpointSchedule } from './state/checkpoint-schedule.ts';
 import { NO_PLACE } from './dispatch/checkpoint.ts';
-import type { Checkpoint } from './dispatch/checkpoint.ts';
+import type { GroupCheckpoint } from './dispatch/checkpoint.ts';
 import { Dispatcher } from './dispatch/dispatcher.ts';
 import { RemovedStreams } from './dispatch/removed-streams.ts';
 import type { EventKeys } from './feed/event-keys.ts';
@@ -392,7 +392,7 @@ export class GroupRunner implements ConsumerHost {
 const BUFFER_BYTES = 4 * 1024 * 1024;
 
 /** The checkpoint after parked events were taken out. Those that are replayed are open again. */
-function withUnparked(checkpoint: Checkpoint, { events, reason }: Unparking): Checkpoint {
+function withUnparked(checkpoint: GroupCheckpoint, { events, reason }: Unparking): GroupCheckpoint {
   const { open, parked } = checkpoint;
   const replayed = reason === 'replayed' ? events.filter(({ place }) => place !== NO_PLACE) : [];
   const again = replayed.map(({ place }) => ({ place, attempts: 0, delayMillis: 0 }));

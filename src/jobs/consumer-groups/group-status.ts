@@ -2,7 +2,7 @@
  * Computes the status of consumer groups, which users and metrics see.
  */
 import type { GroupStats } from '../../domain/consumer-group.ts';
-import type { Due } from './delay/due-status.ts';
+import type { DueRange } from './delay/due-status.ts';
 import { settledUntil } from './dispatch/checkpoint.ts';
 import type { GroupConsumer } from './group-consumer.ts';
 import { unreadOfStream, withOldest } from './lag/group-lag.ts';
@@ -119,7 +119,12 @@ async function progressOf(group: ServedGroup): Promise<Progress> {
   };
 }
 
-function statusOf(parts: LagParts, { group, facts, unsettled }: Progress, due: Due | null, lag: Tally): GroupStatus {
+function statusOf(
+  parts: LagParts,
+  { group, facts, unsettled }: Progress,
+  due: DueRange | null,
+  lag: Tally,
+): GroupStatus {
   const { count, first, last, oldest, isExact } = lag;
   const { certain = 0, possible = 0 } = unsettled.missed ?? {};
   const overlapUntil = group.definition.webhook?.overlapUntil ?? 0;

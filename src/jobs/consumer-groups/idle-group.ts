@@ -2,7 +2,7 @@
  * Reads the progress of a consumer group that has no consumers.
  */
 import { groupStreams } from '../../domain/consumer-group.ts';
-import type { Checkpoint } from './dispatch/checkpoint.ts';
+import type { GroupCheckpoint } from './dispatch/checkpoint.ts';
 import { checkpointAt } from './dispatch/checkpoint.ts';
 import { EventSource } from './feed/event-source.ts';
 import type { SourceParts } from './feed/event-source.ts';
@@ -12,7 +12,7 @@ import type { GroupDefinition } from './state/records.ts';
 import { lastEvent, LOCAL } from './state/stream-reads.ts';
 
 /** The last checkpoint of a consumer group. */
-export type IdleGroup = Checkpoint & Unsettled;
+export type IdleGroup = GroupCheckpoint & Unsettled;
 
 /**
  * Reads the checkpoint and its first open event. `hasWritten` is true if the current leader may

@@ -6,11 +6,11 @@
  */
 import type { GroupSettings } from '../../domain/consumer-group.ts';
 import { countText, invalidArgument } from '../../domain/validate/validate-text.ts';
-import type { Checkpoint } from './dispatch/checkpoint.ts';
+import type { GroupCheckpoint } from './dispatch/checkpoint.ts';
 import { orderOf } from './state/checkpoint-event.ts';
 
 /** Throws INVALID_ARGUMENT if the last checkpoint is not valid with the new settings. */
-export function checkOrderChange(before: GroupSettings, after: GroupSettings, checkpoint: Checkpoint): void {
+export function checkOrderChange(before: GroupSettings, after: GroupSettings, checkpoint: GroupCheckpoint): void {
   if (orderOf(before) === orderOf(after)) return;
   const field = before.strategy === after.strategy ? 'settings.tag_prefix' : 'settings.strategy';
   if (checkpoint.postponed.length > 0) {

@@ -20,10 +20,10 @@ import { joinConditions } from './search-parameters.ts';
 import type { ServedRequest } from './served-request.ts';
 
 /** A RecordedEvent. */
-export type StoredEvent = Message & Readonly<Record<'revision' | 'position', bigint>>;
+export type DecodedEvent = Message & Readonly<Record<'revision' | 'position', bigint>>;
 
 interface ReadResponse extends Message {
-  readonly events: readonly StoredEvent[];
+  readonly events: readonly DecodedEvent[];
   readonly store?: Message;
   readonly examinedPosition?: bigint;
   readonly progress?: {

@@ -18,7 +18,7 @@ import { messageType } from '../json/descriptors.ts';
 import { readMessage } from '../json/read-message.ts';
 import { writeMessage } from '../json/write-message.ts';
 import { LIVE_HEADERS } from '../refusal.ts';
-import type { StoredEvent } from './event-page.ts';
+import type { DecodedEvent } from './event-page.ts';
 import { lastRevision } from './find-revision.ts';
 import { withParameters } from './parameters.ts';
 import { joinConditions } from './search-parameters.ts';
@@ -27,7 +27,12 @@ import type { ServedRequest } from './served-request.ts';
 /** What is used of the kinds of SubscribeResponse. */
 interface Kind {
   readonly case: string;
-  readonly value: Message & { events?: StoredEvent[]; store?: StoreIdentity; position?: bigint; nextPosition?: bigint };
+  readonly value: Message & {
+    events?: DecodedEvent[];
+    store?: StoreIdentity;
+    position?: bigint;
+    nextPosition?: bigint;
+  };
 }
 
 /** Proxies close connections that are silent for long. */
@@ -48,7 +53,7 @@ export async function answerLive(served: ServedRequest, clock: Clock): Promise<v
   let store = '';
   const idOf = (place: number | bigint | undefined): string => (place === undefined ? '' : `id: ${place}:${store}\n`);
   const textOf = ({ case: name, value }: Kind): string => {
-    const write = (event: StoredEvent): string =>
+    const write = (event: DecodedEvent): string =>
       `${idOf(isStream ? event.revision : event.position)}data: ${eventLines(event, served)}\n\n`;
     if (value.events !== undefined) return value.events.map(write).join('');
     let place: number | bigint | undefined = name === 'checkpoint' && !isStream ? value.position : undefined;
@@ -83,7 +88,7 @@ export async function answerLive(served: ServedRequest, clock: Clock): Promise<v
   }
 }
 
-function eventLines(event: StoredEvent, served: ServedRequest): string {
+function eventLines(event: DecodedEvent, served: ServedRequest): string {
   const lines = writeMessage(EVENT, event, served).split('\n', LINES_MAX + 1);
   return lines.length > LINES_MAX
     ? writeMessage(EVENT, event, { ...served, payloads: 'text' })

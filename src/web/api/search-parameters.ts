@@ -4,13 +4,13 @@
  */
 import { parseCondition } from '../../domain/query/parse-condition.ts';
 import { Parameter } from '../json/parse-body.ts';
-import type { Input, InputObject } from '../json/parse-body.ts';
+import type { RequestValue, InputObject } from '../json/parse-body.ts';
 
 /**
  * Rewrites the `filter` that the parameters have put into `parent`, and returns whether it is a
  * search. A single condition that is a filter by itself stays one, unless `wantsSearch`.
  */
-export function joinConditions(parent: Input | undefined, wantsSearch = false): boolean {
+export function joinConditions(parent: RequestValue | undefined, wantsSearch = false): boolean {
   const filter = parent instanceof Map ? parent.get('filter') : undefined;
   if (!(filter instanceof Map) || (filter.size === 1 && !filter.has('search') && !wantsSearch)) return false;
   const search = filter.get('search') as InputObject | undefined;
@@ -25,9 +25,9 @@ export function joinConditions(parent: Input | undefined, wantsSearch = false): 
 }
 
 /** Returns one input for each condition that the parameter stands for. */
-function valuesOf(name: string, given: Input): Input[] {
+function valuesOf(name: string, given: RequestValue): RequestValue[] {
   if (name !== 'where' && name !== 'whereMetadata')
     return name === 'text' && given instanceof Parameter ? given.values : [given];
   const { values } = (given as InputObject).get('values') as Parameter;
-  return values.map((text) => new Map<string, Input>(Object.entries(parseCondition(text, name))));
+  return values.map((text) => new Map<string, RequestValue>(Object.entries(parseCondition(text, name))));
 }

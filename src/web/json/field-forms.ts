@@ -8,7 +8,7 @@ import type { DescEnum, DescField, DescMessage } from '@bufbuild/protobuf';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { defined } from '../../lib/assert.ts';
 import { Parameter } from './parse-body.ts';
-import type { Input } from './parse-body.ts';
+import type { RequestValue } from './parse-body.ts';
 import { readBoolean, readInteger, readText, readTime, readWord, single, writeTime } from './scalars.ts';
 
 /** A JSON Schema. */
@@ -18,7 +18,7 @@ export type JsonSchema = Readonly<Record<string, unknown>>;
 export interface Form {
   readonly schema: JsonSchema;
   /** Returns undefined if the field is not set. Throws INVALID_ARGUMENT. */
-  read(input: Input, path: string): unknown;
+  read(input: RequestValue, path: string): unknown;
   /** Returns a value for `JSON.stringify`. */
   write(value: never): unknown;
 }
@@ -92,7 +92,7 @@ export function formOf(field: DescField): Form | DescMessage {
 }
 
 /** Reads an array, or a parameter that is repeated. */
-export function readList<T>(input: Input, path: string, read: (item: Input, path: string) => T): T[] {
+export function readList<T>(input: RequestValue, path: string, read: (item: RequestValue, path: string) => T): T[] {
   const items = input instanceof Parameter ? input.values : input;
   if (!Array.isArray(items)) throw invalidArgument(path, 'is not an array');
   return items.map((item, at) => read(item, `${path}[${at}]`));

@@ -11,8 +11,8 @@ export class Parameter {
   readonly values: string[] = [];
 }
 
-export type Input = null | boolean | number | string | Buffer | Parameter | Input[] | InputObject;
-export type InputObject = Map<string, Input>;
+export type RequestValue = null | boolean | number | string | Buffer | Parameter | RequestValue[] | InputObject;
+export type InputObject = Map<string, RequestValue>;
 
 /** The largest append has 10,000 events of 32 tags, and no request is nested half as deep. */
 const OBJECTS_MAX = 20_000;
@@ -47,13 +47,13 @@ class BodyParser {
     this.#at = BYTE_ORDER_MARK.equals(bytes.subarray(0, BYTE_ORDER_MARK.length)) ? BYTE_ORDER_MARK.length : 0;
   }
 
-  value(path: string, depth: number): Input {
+  value(path: string, depth: number): RequestValue {
     if (++this.#values > VALUES_MAX) throw tooMany('values', VALUES_MAX);
     if (depth > DEPTH_MAX) throw tooMany('levels', DEPTH_MAX);
     if (PAYLOAD.test(path)) return this.#raw();
     if (this.#takes('{')) return this.#object(path, depth);
-    if (!this.#takes('[')) return JSON.parse(this.#raw().toString()) as Input;
-    const items: Input[] = [];
+    if (!this.#takes('[')) return JSON.parse(this.#raw().toString()) as RequestValue;
+    const items: RequestValue[] = [];
     this.#each(']', () => items.push(this.value(`${path}[${items.length}]`, depth + 1)));
     return items;
   }

@@ -5,7 +5,7 @@
 import { isUtf8 } from 'node:buffer';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { valueEnd } from '../../lib/text/json-scanner.ts';
-import type { Input } from './parse-body.ts';
+import type { RequestValue } from './parse-body.ts';
 import { readText } from './scalars.ts';
 
 /** The suffixes of the forms, and the content type that each implies. */
@@ -27,7 +27,7 @@ const JSON_TYPE = /^$|[/+]json\s*(?:;|$)/i;
 const CONTROL = /[\0-\x08\v\f\x0e-\x1f]/;
 
 /** Returns the bytes of a payload in the form with this suffix. Throws INVALID_ARGUMENT. */
-export function readPayload(value: Input, suffix: string, path: string): Uint8Array {
+export function readPayload(value: RequestValue, suffix: string, path: string): Uint8Array {
   if (value instanceof Buffer) return value;
   const text = readText(value, path);
   if (suffix !== 'Base64') return Buffer.from(text);

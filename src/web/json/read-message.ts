@@ -8,7 +8,7 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import type { DescField, DescMessage } from '@bufbuild/protobuf';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { formOf, isPayload, readList } from './field-forms.ts';
-import type { Input, InputObject } from './parse-body.ts';
+import type { RequestValue, InputObject } from './parse-body.ts';
 import { PAYLOAD_FORMS, readPayload } from './payload.ts';
 import { UnknownName } from './request-errors.ts';
 
@@ -53,7 +53,7 @@ export function namesOf(type: DescMessage): ReadonlyMap<string, Named> {
   return names;
 }
 
-function readObject(type: DescMessage, input: Input, path: string, notes: { madeIds: boolean }): Values {
+function readObject(type: DescMessage, input: RequestValue, path: string, notes: { madeIds: boolean }): Values {
   if (!(input instanceof Map)) throw invalidArgument(path, 'is not an object');
   const names = namesOf(type);
   const values: Values = {};
@@ -89,9 +89,9 @@ function checkNullable({ parent, name }: DescField, path: string): void {
   }
 }
 
-function readField(field: DescField, input: Input, path: string, notes: { madeIds: boolean }): unknown {
+function readField(field: DescField, input: RequestValue, path: string, notes: { madeIds: boolean }): unknown {
   const form = formOf(field);
-  const read = (item: Input, at: string): unknown =>
+  const read = (item: RequestValue, at: string): unknown =>
     'schema' in form ? form.read(item, at) : readObject(form, item, at, notes);
   return field.fieldKind === 'list' ? readList(input, path, read) : read(input, path);
 }

@@ -4,19 +4,19 @@
  */
 import { countText, invalidArgument } from '../../domain/validate/validate-text.ts';
 import { Parameter } from './parse-body.ts';
-import type { Input } from './parse-body.ts';
+import type { RequestValue } from './parse-body.ts';
 
 const TIME = /^(\d{4}-\d\d-(\d\d))T(\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(Z|[+-]\d\d:\d\d)$/i;
 
 /** Returns the text of a parameter, or else the value itself. */
-export function single(value: Input, path: string): Input {
+export function single(value: RequestValue, path: string): RequestValue {
   if (!(value instanceof Parameter)) return value;
   if (value.values.length > 1) throw invalidArgument(path, 'is given twice');
   return value.values[0] ?? '';
 }
 
 /** Text that UTF-8 can encode. */
-export function readText(input: Input, path: string): string {
+export function readText(input: RequestValue, path: string): string {
   const value = single(input, path);
   if (typeof value !== 'string') throw invalidArgument(path, 'is not a string');
   if (!value.isWellFormed()) throw invalidArgument(path, 'contains a lone surrogate, which UTF-8 cannot encode');
@@ -24,7 +24,7 @@ export function readText(input: Input, path: string): string {
 }
 
 /** In a URL, the name alone means true. */
-export function readBoolean(input: Input, path: string): boolean {
+export function readBoolean(input: RequestValue, path: string): boolean {
   if (typeof input === 'boolean') return input;
   const text = input instanceof Parameter ? single(input, path) : null;
   if (text === 'true' || text === '' || text === 'false') return text !== 'false';
@@ -32,7 +32,7 @@ export function readBoolean(input: Input, path: string): boolean {
 }
 
 /** A whole number from `min` to `max`. */
-export function readInteger(input: Input, path: string, min = 0, max = Number.MAX_SAFE_INTEGER): number {
+export function readInteger(input: RequestValue, path: string, min = 0, max = Number.MAX_SAFE_INTEGER): number {
   const value = single(input, path);
   const number =
     input instanceof Parameter && typeof value === 'string' && /^-?\d+$/.test(value) ? Number(value) : value;
@@ -42,7 +42,7 @@ export function readInteger(input: Input, path: string, min = 0, max = Number.MA
 }
 
 /** Reads one of `words`. `others` tells the error message what else the field may be. */
-export function readWord<W extends string>(input: Input, path: string, words: readonly W[], others = ''): W {
+export function readWord<W extends string>(input: RequestValue, path: string, words: readonly W[], others = ''): W {
   const value = single(input, path);
   const word = words.find((one) => one === value);
   if (word !== undefined) return word;
@@ -51,7 +51,7 @@ export function readWord<W extends string>(input: Input, path: string, words: re
 }
 
 /** Reads an RFC 3339 time, and returns it in microseconds since the epoch. */
-export function readTime(input: Input, path: string): number {
+export function readTime(input: RequestValue, path: string): number {
   const value = single(input, path);
   const [, date = '', day, time = '', fraction = '', zone = ''] =
     TIME.exec(typeof value === 'string' ? value : '') ?? [];

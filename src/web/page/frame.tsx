@@ -11,7 +11,7 @@ import { Users } from './access/users.tsx';
 import { useSession } from './core/rights.ts';
 import type { Session } from './core/rights.ts';
 import { link, useRoute } from './core/route.ts';
-import type { Route } from './core/route.ts';
+import type { PageRoute } from './core/route.ts';
 import { AllEvents } from './events/all-events.tsx';
 import { Append } from './events/append.tsx';
 import { EventDrawer } from './events/event-drawer.tsx';
@@ -31,7 +31,7 @@ import { Projections } from './projections/projections.tsx';
 import { Stream } from './streams/stream.tsx';
 import { Streams } from './streams/streams.tsx';
 
-type View = FunctionComponent<Route>;
+type View = FunctionComponent<PageRoute>;
 
 /** The entries of the navigation: address, label, who may see it, and the view. */
 const VIEWS: readonly [string, string, (session: Session) => boolean, View][] = [
@@ -92,7 +92,7 @@ export function Frame({ gone }: { gone: ComponentChildren }): VNode {
   );
 }
 
-function Missing({ view }: Route): VNode {
+function Missing({ view }: PageRoute): VNode {
   const isKnown = view === '' || VIEWS.some(([name]) => name === view);
   return (
     <>

@@ -5,7 +5,7 @@
 import { Metadata } from '@grpc/grpc-js';
 import type { Client } from '@grpc/grpc-js';
 import { AppendSession } from '../../../src/client/append/append-session.ts';
-import { Caller } from '../../../src/client/connection/caller.ts';
+import { RpcCaller } from '../../../src/client/connection/caller.ts';
 import { APPEND } from '../../../src/client/append/shared-appends.ts';
 import { encodeAppend } from '../../../src/client/append/encode-append.ts';
 import type { Endpoints } from '../../../src/client/connection/endpoints.ts';
@@ -31,7 +31,7 @@ interface Run {
   readonly random: SeededRandom;
   readonly model: SessionModel;
   readonly clock: ManualClock;
-  readonly caller: Caller;
+  readonly caller: RpcCaller;
 }
 
 const APPENDS = 40;
@@ -59,7 +59,7 @@ function start(seed: number, isOrdered: boolean): Run {
     clock,
     traces: new Traces(false),
   };
-  return { seed, random, model, clock, caller: new Caller(endpoints, settings) };
+  return { seed, random, model, clock, caller: new RpcCaller(endpoints, settings) };
 }
 
 /** A grpc-js client. Its unary call is a call of the model with one append. */

@@ -3,7 +3,7 @@
  * order the events of a key may be delivered.
  */
 import { expect } from 'vitest';
-import type { Checkpoint, Parking } from '../../../src/jobs/consumer-groups/dispatch/checkpoint.ts';
+import type { GroupCheckpoint, Parking } from '../../../src/jobs/consumer-groups/dispatch/checkpoint.ts';
 import type { FeedEvent } from '../../../src/jobs/consumer-groups/dispatch/entry.ts';
 
 /** An event, and what really happened to it. */
@@ -34,7 +34,7 @@ export interface Situation {
  * settled or parked before.
  */
 export function judgeCheckpoint(
-  { after, open, postponed }: Checkpoint,
+  { after, open, postponed }: GroupCheckpoint,
   parkings: readonly Parking[],
   facts: Iterable<Fact>,
   isOver: (fact: Fact) => boolean,

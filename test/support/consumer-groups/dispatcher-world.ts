@@ -7,7 +7,7 @@ import { expect } from 'vitest';
 import { DEFAULT_GROUP_SETTINGS } from '../../../src/domain/consumer-group.ts';
 import type { GroupSettings } from '../../../src/domain/consumer-group.ts';
 import { checkpointAt } from '../../../src/jobs/consumer-groups/dispatch/checkpoint.ts';
-import type { Checkpoint, Parking } from '../../../src/jobs/consumer-groups/dispatch/checkpoint.ts';
+import type { GroupCheckpoint, Parking } from '../../../src/jobs/consumer-groups/dispatch/checkpoint.ts';
 import type { Dispatched } from '../../../src/jobs/consumer-groups/dispatch/delivery.ts';
 import { Dispatcher } from '../../../src/jobs/consumer-groups/dispatch/dispatcher.ts';
 import type { Postponed } from '../../../src/jobs/consumer-groups/dispatch/postponed-keys.ts';
@@ -53,7 +53,7 @@ export class DispatcherWorld {
   readonly #byContent = new Map<Uint8Array, Fact>();
   readonly #members = new Map<number, Member>();
   /** What is durable. */
-  #durable: Checkpoint = checkpointAt(null);
+  #durable: GroupCheckpoint = checkpointAt(null);
   readonly #parked = new Map<number, Parking>();
   #dispatcher: Dispatcher;
   #end = 0;

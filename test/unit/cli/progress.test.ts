@@ -1,6 +1,6 @@
 // Progress and tables, on a terminal and in a log.
 import { describe, expect, it } from 'vitest';
-import { Progress } from '../../../src/cli/progress.ts';
+import { CommandProgress } from '../../../src/cli/progress.ts';
 import { grouped, oneLine, renderTable } from '../../../src/cli/table.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
 
@@ -36,7 +36,7 @@ describe('progress', () => {
     const { clock, advance, timers } = manualClock();
     const written: string[] = [];
     const stream = { isTTY: true, columns: 80, write: (text: string) => written.push(text) };
-    const progress = new Progress({ clock, stream, unit: 'events' });
+    const progress = new CommandProgress({ clock, stream, unit: 'events' });
     advance(1000);
     expect(written).toHaveLength(10);
     progress.update(500, 0.5);
@@ -50,9 +50,9 @@ describe('progress', () => {
     const { clock, advance } = manualClock();
     const written: string[] = [];
     const stream = { write: (text: string) => written.push(text) };
-    new Progress({ clock, stream, unit: 'events' }).finish();
+    new CommandProgress({ clock, stream, unit: 'events' }).finish();
     expect(written).toEqual([]);
-    const progress = new Progress({ clock, stream, unit: 'events' });
+    const progress = new CommandProgress({ clock, stream, unit: 'events' });
     progress.update(1_000_000, null);
     advance(10_000);
     expect(written).toEqual(['1,000,000 events  200,000/s  5 s\n', '1,000,000 events  100,000/s  10 s\n']);

@@ -12,7 +12,7 @@ import { SourceCalls, SourceError } from '../../../grpc/kurrent/source/source-ca
 import { SourceStore } from '../../../grpc/kurrent/source/source-store.ts';
 import { delay } from '../../../lib/clock.ts';
 import { printable } from '../../../lib/text/printable.ts';
-import { Progress } from '../../progress.ts';
+import { CommandProgress } from '../../progress.ts';
 import { withClient } from '../../server-address.ts';
 import type { ServerFlags } from '../../server-address.ts';
 import { warningsTo } from '../../terminal.ts';
@@ -57,7 +57,7 @@ export async function runStoreImport(
       ? `catching up, lag at least ${Math.max(0, Math.round(backlogMicros / 1e6))} s`
       : `lag ${((clock.monotonicMillis() - caughtUpAt) / 1000).toFixed(1)} s`;
   const remark = (): string => (follow ? `${lag()}  ${status}` : status);
-  const progress = new Progress({ clock, stream: terminal.stderr, unit: 'events', remark });
+  const progress = new CommandProgress({ clock, stream: terminal.stderr, unit: 'events', remark });
   const options: StoreImportOptions = {
     exclude: new Set(flags.exclude),
     eventsOnly,

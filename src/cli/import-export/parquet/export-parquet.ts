@@ -12,7 +12,7 @@ import { counted } from '../../../lib/text/quantities.ts';
 import { localFilter } from '../../events/local-filter.ts';
 import { searchOf } from '../../events/search-flags.ts';
 import type { SearchFlags } from '../../events/search-flags.ts';
-import { Progress } from '../../progress.ts';
+import { CommandProgress } from '../../progress.ts';
 import { withClient } from '../../server-address.ts';
 import type { ServerFlags } from '../../server-address.ts';
 import { warningsTo } from '../../terminal.ts';
@@ -55,7 +55,7 @@ export async function exportParquet(
       for (const foreign of await folder.foreignFiles()) {
         warningsTo(terminal)(`${foreign} is not part of the export: queries may read it, and erasures do not reach it`);
       }
-      const progress = new Progress({ clock, stream: stderr, unit: 'events' });
+      const progress = new CommandProgress({ clock, stream: stderr, unit: 'events' });
       const lines: string[] = [];
       try {
         const report = (line: string): number => lines.push(line);

@@ -10,7 +10,7 @@ import { CommandFailure, stopIfInterrupted } from '../../../exit/failure.ts';
 import { MiB } from '../../../lib/sizes.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { ErasedRevisions } from '../../../storage/state/erased-revisions.ts';
-import type { Progress } from '../../progress.ts';
+import type { CommandProgress } from '../../progress.ts';
 import { eventOf } from './columns.ts';
 import type { ExportFolder } from './export-folder.ts';
 import type { ExportSource } from './export-source.ts';
@@ -27,7 +27,7 @@ export interface Update {
   readonly folder: ExportFolder;
   readonly source: ExportSource;
   readonly selects: (event: RecordedEvent) => boolean;
-  readonly progress: Progress;
+  readonly progress: CommandProgress;
   readonly interrupted: AbortSignal;
   /** Gets a line for each file that was corrected. */
   readonly report: (line: string) => void;

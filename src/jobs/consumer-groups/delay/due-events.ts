@@ -20,7 +20,10 @@ export interface DueParts {
   readonly clock: Clock;
 }
 
-/** Each pass reads up to one batch in vain, so events that follow closely share a pass. */
+/**
+ * The shortest time between two passes. Each pass reads up to one batch that is not due, so events
+ * that follow closely share a pass.
+ */
 const PASS_MILLIS_MIN = 100;
 
 /** Like {@link EventSource.follow}, but yields each event only when it is due. */

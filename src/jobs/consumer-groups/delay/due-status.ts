@@ -10,7 +10,7 @@ import { isNotFound } from '../state/stream-reads.ts';
 import type { DelayParts } from './store-clock.ts';
 
 /** Times are in microseconds since the epoch. */
-export interface Due {
+export interface DueRange {
   /** The events that were created up to this time are due. */
   readonly until: number;
   /** The due events lie below this place. */
@@ -32,7 +32,7 @@ export class DueStatus {
   }
 
   /** Returns null without a delay. The consumer group has read its source up to `after`. */
-  async read(group: GroupDefinition, after: number | null, signal: AbortSignal): Promise<Due | null> {
+  async read(group: GroupDefinition, after: number | null, signal: AbortSignal): Promise<DueRange | null> {
     const { pipeline, store, storeClock } = this.#parts;
     const { source, settings } = group;
     if (settings.delayMillis === undefined) return null;

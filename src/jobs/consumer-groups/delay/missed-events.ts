@@ -14,7 +14,7 @@ import type { PageItem } from '../../../record/removed-records.ts';
 import { eventsOf } from '../../../record/stored-append.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import { mayHaveMetadata } from '../../may-have-metadata.ts';
-import type { Checkpoint, Missed } from '../dispatch/checkpoint.ts';
+import type { GroupCheckpoint, MissedCounts } from '../dispatch/checkpoint.ts';
 import { visibilityOf } from '../feed/event-source.ts';
 import type { SourceStep } from '../feed/event-source.ts';
 import type { GroupDefinition } from '../state/records.ts';
@@ -25,14 +25,14 @@ const WARNING = 'events were removed before a delayed consumer group got to them
 const WARNING_PAUSE_MILLIS = 60_000;
 
 type MissedParts = DelayParts & { readonly logger: Logger; readonly nextTurn: () => Promise<void> };
-type Counts = { -readonly [Name in keyof Missed]: number };
+type Counts = { -readonly [Name in keyof MissedCounts]: number };
 
 /** Returns the counts of a new consumer group, which has not missed what was removed long ago. */
 export async function noneMissed(
   parts: DelayParts,
   { source, settings: { delayMillis = 0 } }: GroupDefinition,
   signal: AbortSignal,
-): Promise<Missed> {
+): Promise<MissedCounts> {
   const first =
     source.kind === 'stream'
       ? await firstKept(parts, source.streamId, signal)
@@ -51,7 +51,7 @@ async function firstKept({ store, pipeline }: DelayParts, streamId: string, sign
 
 export class MissedEvents {
   /** The counts for the next checkpoint. */
-  counts: Missed;
+  counts: MissedCounts;
   readonly #parts: MissedParts;
   readonly #group: GroupDefinition;
   readonly #filter: CompiledFilter | null;
@@ -59,7 +59,7 @@ export class MissedEvents {
   #warnAt = -Infinity;
 
   /** Continues from a checkpoint. `changed` is called when events were missed. */
-  constructor(parts: MissedParts, group: GroupDefinition, { after, missed }: Checkpoint, changed: () => void) {
+  constructor(parts: MissedParts, group: GroupDefinition, { after, missed }: GroupCheckpoint, changed: () => void) {
     const { source } = group;
     this.#parts = parts;
     this.#group = group;
@@ -139,7 +139,7 @@ export class MissedEvents {
       // The earlier appends of a deleted stream leave only their positions.
       if (!item.hasIds) suspect(counts, item.firstRevision);
     } else if (item.isSystem) {
-      // So do all appends of a tombstoned stream.
+      // The appends of a tombstoned stream leave only their positions.
       const { state, removedBelow } = decodeRetention(item.event(item.count - 1).metadata);
       if (state === 'tombstoned') suspect(counts, removedBelow);
     } else {
@@ -151,7 +151,10 @@ export class MissedEvents {
   }
 }
 
-/** Counts as many of these events as may have been at the unnamed positions. */
+/**
+ * Counts up to `events` events as possibly missed, but no more than there are positions without a
+ * known stream.
+ */
 function suspect(counts: Counts, events: number): void {
   const count = Math.min(events, counts.unnamed);
   counts.possible += count;

@@ -8,7 +8,7 @@ import type { AppendPipeline } from '../../../pipeline/append/append-pipeline.ts
 import type { StoreReads } from '../../../ports/store-reads.ts';
 import type { SourceParts } from '../feed/event-source.ts';
 
-/** What tells which events are due. */
+/** What is needed to decide which events are due. */
 export interface DelayParts extends SourceParts {
   readonly clock: Clock;
   readonly store: StoreReads;

@@ -5,7 +5,7 @@ import type { DispatchEntry } from './entry.ts';
 import type { PostponedKey, PostponedKeys } from './postponed-keys.ts';
 
 /** Every event up to `after` is settled, except the open and the postponed ones. */
-export interface Checkpoint {
+export interface GroupCheckpoint {
   /** A place; null: before the first. */
   readonly after: number | null;
   /** Ascending. */
@@ -20,11 +20,11 @@ export interface Checkpoint {
    * The events that were removed before they were due. Only a consumer group with a delay counts
    * them.
    */
-  readonly missed?: Missed | undefined;
+  readonly missed?: MissedCounts | undefined;
 }
 
 /** The events that were removed before a consumer group got to them. */
-export interface Missed {
+export interface MissedCounts {
   /** The places below this one are counted. */
   readonly end: number;
   readonly certain: number;
@@ -57,7 +57,7 @@ export interface Parking {
 export const NO_PLACE = Number.MAX_SAFE_INTEGER;
 
 /** The checkpoint of a consumer group that begins after a place. */
-export function checkpointAt(after: number | null): Checkpoint {
+export function checkpointAt(after: number | null): GroupCheckpoint {
   return { after, open: [], parked: 0, postponed: [], postponedEvents: 0 };
 }
 
@@ -72,7 +72,7 @@ export function checkpointOf(
   begun: number,
   examined: number,
   now: number,
-): Omit<Checkpoint, 'parked'> {
+): Omit<GroupCheckpoint, 'parked'> {
   let after = examined;
   const open: OpenPlace[] = [];
   for (const { place, attempts, state, dueAt } of entries) {
@@ -91,7 +91,7 @@ export function checkpointOf(
 }
 
 /** The place before the first event that is not settled. */
-export function settledUntil({ after, open, postponed }: Omit<Checkpoint, 'parked'>): number | null {
+export function settledUntil({ after, open, postponed }: Omit<GroupCheckpoint, 'parked'>): number | null {
   const first = Math.min(open[0]?.place ?? Infinity, ...postponed.map(({ place }) => place));
   if (first === Infinity) return after;
   return first === 0 ? null : first - 1;

@@ -12,7 +12,7 @@ import { HELD_EVENTS_MAX, isKeyed, retryDelay } from '../../../domain/consumer-g
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import { defined } from '../../../lib/assert.ts';
 import { checkpointOf, NO_PLACE } from './checkpoint.ts';
-import type { Checkpoint, Parking } from './checkpoint.ts';
+import type { GroupCheckpoint, Parking } from './checkpoint.ts';
 import type { Dispatched, DispatcherCounts, DeliveryRefusal } from './delivery.ts';
 import type { DispatchEntry, EntryState, EventQueue, FeedEvent } from './entry.ts';
 import { Holders } from './holders.ts';
@@ -57,7 +57,7 @@ export class Dispatcher {
   changes = 0;
 
   /** Continues from a checkpoint. Add its open events with {@link offer} before any other. */
-  constructor(settings: GroupSettings, { after, parked, postponed, postponedEvents }: Checkpoint) {
+  constructor(settings: GroupSettings, { after, parked, postponed, postponedEvents }: GroupCheckpoint) {
     this.#settings = settings;
     this.#examined = after ?? -1;
     this.postponed = new PostponedKeys(postponed, postponedEvents, this.#examined);
@@ -345,14 +345,14 @@ export class Dispatcher {
   }
 
   /** What to write: the events to park, and a checkpoint that is valid together with them. */
-  progress(now: number): { readonly checkpoint: Checkpoint; readonly parkings: readonly Parking[] } {
+  progress(now: number): { readonly checkpoint: GroupCheckpoint; readonly parkings: readonly Parking[] } {
     const checkpoint = checkpointOf(this.#open.all, this.postponed, this.#begun, this.#examined, now);
     const parkings = this.parked.pending.slice();
     return { checkpoint: { ...checkpoint, parked: this.parked.durable + parkings.length }, parkings };
   }
 
   /** Returns a checkpoint that lists all events in memory, up to the last examined place. */
-  unsettled(now: number): Omit<Checkpoint, 'parked'> {
+  unsettled(now: number): Omit<GroupCheckpoint, 'parked'> {
     return checkpointOf(this.#open.all, this.postponed, Infinity, this.#examined, now);
   }
 

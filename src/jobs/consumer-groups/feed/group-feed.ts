@@ -9,7 +9,7 @@ import type { Clock } from '../../../lib/clock.ts';
 import { forEachArriving } from '../../../lib/flow/for-each-arriving.ts';
 import { countFailures, FailureLog } from '../../../telemetry/keep-trying.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
-import type { Checkpoint } from '../dispatch/checkpoint.ts';
+import type { GroupCheckpoint } from '../dispatch/checkpoint.ts';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';
 import { RemovedStreams } from '../dispatch/removed-streams.ts';
 import { LOAD_PLACES_MAX } from './event-source.ts';
@@ -83,7 +83,7 @@ export class GroupFeed {
    * Adds the open events of a checkpoint that was written at `createdAt`, in microseconds since the
    * epoch. Rejects on a permanent error, and when the feed is stopped.
    */
-  async restore({ open }: Checkpoint, createdAt: number): Promise<void> {
+  async restore({ open }: GroupCheckpoint, createdAt: number): Promise<void> {
     const { dispatcher, clock } = this.#parts;
     // The previous leader's clock may have been ahead; that must not lengthen a delay.
     const writtenAt = clock.monotonicMillis() - Math.max(0, clock.nowMicros() - createdAt) / 1000;

@@ -4,7 +4,7 @@
  * may have been removed. If time runs out, the remaining events count as if they still existed.
  */
 import type { DelayParts } from '../delay/store-clock.ts';
-import type { Checkpoint } from '../dispatch/checkpoint.ts';
+import type { GroupCheckpoint } from '../dispatch/checkpoint.ts';
 import { EventSource, LOAD_PLACES_MAX, visibilityOf } from '../feed/event-source.ts';
 import type { SourceRemovals } from '../feed/removals.ts';
 import { placeInStream } from '../feed/start-place.ts';
@@ -21,7 +21,7 @@ export interface LagParts extends DelayParts {
 }
 
 /** The events that a consumer group has not settled. */
-export interface Unsettled extends Omit<Checkpoint, 'parked'> {
+export interface Unsettled extends Omit<GroupCheckpoint, 'parked'> {
   /** When its oldest open or postponed event was created, or null without such an event. */
   readonly oldestCreatedAt: number | null;
   /** Whether it is known that no event above `after` waits. */

@@ -10,7 +10,7 @@ import { isByCorrelation } from '../../../domain/consumer-group.ts';
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import type { ProposedEvent, RecordedEvent } from '../../../domain/event.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
-import type { Checkpoint, Missed, OpenPlace } from '../dispatch/checkpoint.ts';
+import type { GroupCheckpoint, MissedCounts, OpenPlace } from '../dispatch/checkpoint.ts';
 import type { PostponedKey } from '../dispatch/postponed-keys.ts';
 import { jsonEvent } from '../../job-events.ts';
 import { isCount, isCounts } from './records.ts';
@@ -20,7 +20,7 @@ const CHECKPOINT = '$checkpoint';
 type Ordering = Pick<GroupSettings, 'strategy' | 'tagPrefix'>;
 
 /** Encodes a checkpoint of a consumer group with these settings. */
-export function checkpointEvent(checkpoint: Checkpoint, ordering: Ordering): ProposedEvent {
+export function checkpointEvent(checkpoint: GroupCheckpoint, ordering: Ordering): ProposedEvent {
   const { postponed, postponedEvents, parked, missed } = checkpoint;
   if (postponed.length === 0) return jsonEvent(CHECKPOINT, { ...placesOf(checkpoint), parked, missed });
   const after = Math.min(...postponed.map(({ place }) => place)) - 1;
@@ -35,7 +35,7 @@ export function checkpointEvent(checkpoint: Checkpoint, ordering: Ordering): Pro
 }
 
 /** Encodes the checkpoint of a consumer group that begins after a place. */
-export function startEvent(after: number | null, missed?: Missed): ProposedEvent {
+export function startEvent(after: number | null, missed?: MissedCounts): ProposedEvent {
   return jsonEvent(CHECKPOINT, { ...placesOf({ after, open: [] }), parked: 0, missed, isStart: true });
 }
 
@@ -56,7 +56,7 @@ export function isStartEvent({ data, revision }: Pick<RecordedEvent, 'data' | 'r
 }
 
 /** Decodes a checkpoint for a consumer group with these settings. Null when it is invalid. */
-export function readCheckpoint(data: Uint8Array, ordering: Ordering): Checkpoint | null {
+export function readCheckpoint(data: Uint8Array, ordering: Ordering): GroupCheckpoint | null {
   const { parked, missed, exact, ...places } = parseObject(new TextDecoder().decode(data)) ?? {};
   const coarse = readPlaces(places);
   if (coarse === null || !isCount(parked)) return null;
@@ -77,14 +77,14 @@ export function orderOf({ strategy, tagPrefix }: Ordering): string {
 }
 
 /** Open places are written as deltas, because there may be thousands. */
-function placesOf({ after, open }: Pick<Checkpoint, 'after' | 'open'>): object {
+function placesOf({ after, open }: Pick<GroupCheckpoint, 'after' | 'open'>): object {
   const distances = open.map(({ place }, at) => place - (open[at - 1]?.place ?? 0));
   const places = { after, open: distances, attempts: open.map(({ attempts }) => attempts) };
   const isDelayed = open.some(({ delayMillis }) => delayMillis > 0);
   return isDelayed ? { ...places, delays: open.map(({ delayMillis }) => delayMillis) } : places;
 }
 
-function readPlaces(fields: Record<string, unknown>): Pick<Checkpoint, 'after' | 'open'> | null {
+function readPlaces(fields: Record<string, unknown>): Pick<GroupCheckpoint, 'after' | 'open'> | null {
   const { after, open, attempts, delays = [] } = fields;
   if (!(after === null || isCount(after)) || !isCounts(open) || !isCounts(attempts) || !isCounts(delays)) return null;
   let place = 0;
@@ -94,7 +94,7 @@ function readPlaces(fields: Record<string, unknown>): Pick<Checkpoint, 'after' |
   return { after, open: places };
 }
 
-function isMissed(value: unknown): value is Missed {
+function isMissed(value: unknown): value is MissedCounts {
   const { end, certain, possible, unnamed } = (value ?? {}) as Record<string, unknown>;
   return isCounts([end, certain, possible, unnamed]);
 }

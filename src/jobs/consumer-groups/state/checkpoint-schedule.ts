@@ -2,7 +2,7 @@
  * Decides when the progress of a consumer group is written. Pure.
  */
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
-import type { Checkpoint } from '../dispatch/checkpoint.ts';
+import type { GroupCheckpoint } from '../dispatch/checkpoint.ts';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';
 
 /**
@@ -22,7 +22,7 @@ export class CheckpointSchedule {
   #after: number;
 
   /** The interval causes a checkpoint only if there are at least `changesMin` changes. */
-  constructor(settings: GroupSettings, { after }: Checkpoint, now: number, changesMin = 1) {
+  constructor(settings: GroupSettings, { after }: GroupCheckpoint, now: number, changesMin = 1) {
     this.#changesMin = changesMin;
     this.#settings = settings;
     this.#writtenAt = now;
@@ -47,7 +47,7 @@ export class CheckpointSchedule {
   }
 
   /** A checkpoint is durable. It contains the first `changes` of {@link Dispatcher.changes}. */
-  written({ after }: Checkpoint, changes: number, now: number): void {
+  written({ after }: GroupCheckpoint, changes: number, now: number): void {
     this.#changes = changes;
     this.#after = after ?? -1;
     this.#writtenAt = now;

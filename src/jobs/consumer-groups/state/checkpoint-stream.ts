@@ -8,7 +8,7 @@ import { groupNotFound } from '../../../domain/errors.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { FencedCheckpoint } from '../../fenced-checkpoint.ts';
 import type { CheckpointParts } from '../../fenced-checkpoint.ts';
-import type { Checkpoint } from '../dispatch/checkpoint.ts';
+import type { GroupCheckpoint } from '../dispatch/checkpoint.ts';
 import { checkpointAt } from '../dispatch/checkpoint.ts';
 import {
   checkpointEvent,
@@ -25,7 +25,7 @@ export class CheckpointStream {
   readonly #fenced: FencedCheckpoint;
   readonly #definition: GroupDefinition;
   /** The checkpoint that {@link open} has read. */
-  readonly checkpoint: Checkpoint;
+  readonly checkpoint: GroupCheckpoint;
   /** When the checkpoint was written, in microseconds since the epoch. */
   readonly createdAt: number;
   /** Whether the checkpoint records no progress yet. */
@@ -67,7 +67,7 @@ export class CheckpointStream {
   }
 
   /** Writes a checkpoint together with `others`. See {@link FencedCheckpoint.write}. */
-  write(checkpoint: Checkpoint, others: readonly StreamAppend[], signal: AbortSignal): Promise<void> {
+  write(checkpoint: GroupCheckpoint, others: readonly StreamAppend[], signal: AbortSignal): Promise<void> {
     return this.#fenced.write(checkpointEvent(checkpoint, this.#definition.settings), others, signal);
   }
 }

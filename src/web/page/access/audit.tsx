@@ -5,7 +5,7 @@ import type { VNode } from 'preact';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import { grouped } from '../core/format.ts';
 import { go, link } from '../core/route.ts';
-import type { Route } from '../core/route.ts';
+import type { PageRoute } from '../core/route.ts';
 import type { StoredEvent } from '../core/shapes.ts';
 import { eventLink } from '../events/event-cells.tsx';
 import { EventList, listCommand } from '../events/event-list.tsx';
@@ -31,7 +31,7 @@ const COLUMNS: Column<StoredEvent>[] = [
 ];
 
 /** Shows the audit trail. */
-export function Audit({ params }: Route): VNode {
+export function Audit({ params }: PageRoute): VNode {
   const [user = '', outcome = '', text = ''] = ['user', 'outcome', 'text'].map((name) => params.get(name) ?? '');
   // The server writes entries as compact JSON, so a search for text can match a whole field.
   const texts = [user && `"user":${JSON.stringify(user)}`, outcome && `"outcome":${JSON.stringify(outcome)}`, text];

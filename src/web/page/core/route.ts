@@ -6,7 +6,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { queryText } from './api.ts';
 import type { QueryParameters } from './api.ts';
 
-export interface Route {
+export interface PageRoute {
   readonly view: string;
   readonly params: URLSearchParams;
 }
@@ -31,7 +31,7 @@ export function go(address: string, how: 'assign' | 'replace' = 'assign'): void 
 }
 
 /** Returns the current route. */
-export function useRoute(): Route {
+export function useRoute(): PageRoute {
   const [route, setRoute] = useState(currentRoute);
   useEffect(() => {
     const update = (): void => setRoute(currentRoute());
@@ -43,7 +43,7 @@ export function useRoute(): Route {
 }
 
 /** Returns the route of this moment, which a view may not have been rendered with yet. */
-export function currentRoute(): Route {
+export function currentRoute(): PageRoute {
   const [, view = '', query = ''] = /^#\/([^?]*)(.*)/.exec(location.hash) ?? [];
   return { view, params: new URLSearchParams(query) };
 }

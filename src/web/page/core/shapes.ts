@@ -52,7 +52,7 @@ export interface EventPage {
   readonly store?: { readonly clusterId: string; readonly lineage: string };
 }
 
-export interface StreamPage {
+export interface StreamPageJson {
   readonly streams: readonly { streamId: string; lastRevision: number; lastPosition: number }[];
   readonly nextPageToken: string;
 }

@@ -5,7 +5,7 @@ import type { VNode } from 'preact';
 import { listText, parseList } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { go, link } from '../core/route.ts';
-import type { Route } from '../core/route.ts';
+import type { PageRoute } from '../core/route.ts';
 import { CommandButton } from '../parts/copy.tsx';
 import { Check, Field, valuesOf } from '../parts/form.tsx';
 import { Heading } from '../parts/heading.tsx';
@@ -21,7 +21,7 @@ import { isFiltered } from './read-events.ts';
 const SEARCHED_BYTES = 16 * 1024;
 
 /** Shows the events of the whole store, with the filter that the URL names. */
-export function AllEvents({ params }: Route): VNode {
+export function AllEvents({ params }: PageRoute): VNode {
   const { administrator } = useSession();
   const text = params.get('text') ?? '';
   const data = params.get('data') ?? '';

@@ -9,7 +9,7 @@ import type { Command } from '../core/command.ts';
 import { grouped, parseCount, parseList } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { link } from '../core/route.ts';
-import type { Route } from '../core/route.ts';
+import type { PageRoute } from '../core/route.ts';
 import { CommandButton, CommandLine } from '../parts/copy.tsx';
 import { Field, Form } from '../parts/form.tsx';
 import type { Values } from '../parts/form.tsx';
@@ -24,7 +24,7 @@ const EXPECTED = new Map([
 ]);
 
 /** Shows the form that appends an event. */
-export function Append({ params }: Route): VNode {
+export function Append({ params }: PageRoute): VNode {
   const id = useRef('');
   const [last, setLast] = useState<{ name: string; revision: number; position: number } | null>(null);
   const [expected, setExpected] = useState({ text: params.get('expect') ?? 'any' });

@@ -8,7 +8,7 @@ import { get, send, unless } from '../core/api.ts';
 import { age, grouped } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { here, link } from '../core/route.ts';
-import type { Route } from '../core/route.ts';
+import type { PageRoute } from '../core/route.ts';
 import type { Group, StoredEvent } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
 import { eventLink } from '../events/event-cells.tsx';
@@ -42,7 +42,7 @@ interface Parked {
 }
 
 /** Shows the consumer group that the URL names. */
-export function GroupView({ params }: Route): VNode {
+export function GroupView({ params }: PageRoute): VNode {
   const { mayChange } = useSession();
   const name = params.get('name') ?? '';
   const loaded = useLoad((signal) => get<{ group: Group }>('groups/-', { name }, signal), name, POLL_MILLIS);

@@ -6,7 +6,7 @@ import { get } from '../core/api.ts';
 import { age, grouped } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { here, link } from '../core/route.ts';
-import type { Route } from '../core/route.ts';
+import type { PageRoute } from '../core/route.ts';
 import type { Group } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
 import { isUnattended } from '../overview/problems.ts';
@@ -20,7 +20,7 @@ import { NewGroup } from './group-form.tsx';
 const POLL_MILLIS = 2_000;
 
 /** Lists the consumer groups. */
-export function Groups({ params }: Route): VNode {
+export function Groups({ params }: PageRoute): VNode {
   const { may } = useSession();
   const after = params.get('after');
   const loaded = useLoad(

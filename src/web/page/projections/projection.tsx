@@ -7,7 +7,7 @@ import { get, send } from '../core/api.ts';
 import { age, grouped } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { go, here, link } from '../core/route.ts';
-import type { Route } from '../core/route.ts';
+import type { PageRoute } from '../core/route.ts';
 import { useLoad } from '../core/use-load.ts';
 import { Payload } from '../events/payload.tsx';
 import { CommandButton } from '../parts/copy.tsx';
@@ -20,7 +20,7 @@ import { POLL_MILLIS } from './projections.tsx';
 import type { Projection } from './projections.tsx';
 
 /** Shows the projection and the partition that the URL names. */
-export function ProjectionView({ params }: Route): VNode {
+export function ProjectionView({ params }: PageRoute): VNode {
   const name = params.get('name') ?? '';
   const mayChange = useSession().mayChangeProjection(name);
   const loaded = useLoad(

@@ -11,7 +11,7 @@ export const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 export const PAYLOAD_BYTES = 64 * 1024;
 
 /** An event in a timeline. */
-export interface Step extends StoredEvent {
+export interface TimelineStep extends StoredEvent {
   /** The number of causes above the event in a tree. */
   readonly depth: number;
   /** The time of the event before it, or in a tree of its cause. */
@@ -34,7 +34,7 @@ export function belongsTo(id: string, event: StoredEvent): boolean {
 }
 
 /** Makes a step of each event. The events must be oldest first. */
-export function byTime(events: readonly StoredEvent[]): Step[] {
+export function byTime(events: readonly StoredEvent[]): TimelineStep[] {
   return events.map((event, at) => ({ ...event, depth: 0, after: events[at - 1]?.createdAt }));
 }
 
@@ -42,7 +42,7 @@ export function byTime(events: readonly StoredEvent[]): Step[] {
  * Puts each event below its cause. The events must be oldest first. Only an earlier event counts as
  * a cause, so every event appears once, whatever the ids claim.
  */
-export function byCause(events: readonly StoredEvent[]): Step[] {
+export function byCause(events: readonly StoredEvent[]): TimelineStep[] {
   const earlier = new Map<string | undefined, StoredEvent>();
   const effects = new Map<StoredEvent | undefined, StoredEvent[]>();
   for (const event of events) {
@@ -50,7 +50,7 @@ export function byCause(events: readonly StoredEvent[]): Step[] {
     effects.set(cause, [...(effects.get(cause) ?? []), event]);
     earlier.set(event.id.toLowerCase(), event);
   }
-  const below = (cause: StoredEvent | undefined, depth: number): Step[] =>
+  const below = (cause: StoredEvent | undefined, depth: number): TimelineStep[] =>
     (effects.get(cause) ?? []).flatMap((event) => [
       { ...event, depth, after: cause?.createdAt },
       ...below(event, depth + 1),

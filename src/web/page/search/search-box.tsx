@@ -4,10 +4,10 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import { go, link } from '../core/route.ts';
-import type { Route } from '../core/route.ts';
+import type { PageRoute } from '../core/route.ts';
 
 /** Shows the box, with the text of the current search. */
-export function SearchBox({ view, params }: Route): VNode {
+export function SearchBox({ view, params }: PageRoute): VNode {
   const input = useRef<HTMLInputElement>(null);
   const text = (view === 'events' && params.get('text')) || '';
   useLayoutEffect(() => {

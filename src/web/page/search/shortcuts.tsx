@@ -5,7 +5,7 @@
 import type { VNode } from 'preact';
 import { get, unless } from '../core/api.ts';
 import { link } from '../core/route.ts';
-import type { StoredEvent, StreamPage } from '../core/shapes.ts';
+import type { StoredEvent, StreamPageJson } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
 import { eventLink, Marked } from '../events/event-cells.tsx';
 import { contains } from '../events/event-text.ts';
@@ -18,8 +18,8 @@ const POLL_MILLIS = 5_000;
 /** Links to what the results name. What an index finds need not wait for the scan. */
 export function Shortcuts({ text, events }: { text: string; events: readonly StoredEvent[] }): VNode {
   // The text may be too long for a stream id.
-  const load = (signal: AbortSignal): Promise<StreamPage | null> =>
-    get<StreamPage>('streams', { prefix: text, pageSize: LINKS_MAX + 1 }, signal).catch(unless('INVALID_ARGUMENT'));
+  const load = (signal: AbortSignal): Promise<StreamPageJson | null> =>
+    get<StreamPageJson>('streams', { prefix: text, pageSize: LINKS_MAX + 1 }, signal).catch(unless('INVALID_ARGUMENT'));
   const listed = useLoad(load, text, POLL_MILLIS).value?.streams ?? [];
   const indexed = useLoad((signal) => findById(text, signal), text, POLL_MILLIS).value ?? [];
   const own = indexed.find(({ id }) => id === text.toLowerCase());

@@ -5,7 +5,7 @@
 import type { VNode } from 'preact';
 import { grouped } from '../core/format.ts';
 import { here, link } from '../core/route.ts';
-import type { Route } from '../core/route.ts';
+import type { PageRoute } from '../core/route.ts';
 import type { StoredEvent } from '../core/shapes.ts';
 import { eventLink, EventTime, Preview, StreamLink, TIME_TITLE } from '../events/event-cells.tsx';
 import { EventTable } from '../events/event-table.tsx';
@@ -21,14 +21,14 @@ import type { Column } from '../parts/table.tsx';
 import { Facts, Text } from '../parts/text.tsx';
 import { nowMillis } from '../time.ts';
 import { belongsTo, byCause, byTime, causationId, PAYLOAD_BYTES, UUID } from './correlation.ts';
-import type { Step } from './correlation.ts';
+import type { TimelineStep } from './correlation.ts';
 
 const EVENTS_MAX = 200;
 /** Deeper events are not indented further, and show their depth as a number. */
 const DEPTH_MAX = 8;
 
 /** Shows the events with the correlation id that the URL names. */
-export function Timeline({ params }: Route): VNode {
+export function Timeline({ params }: PageRoute): VNode {
   const id = params.get('name') ?? '';
   const loaded = useEventWindow({ ...searchFor(id), size: EVENTS_MAX, to: params.get('to') ?? '', since: '' });
   return (
@@ -103,12 +103,17 @@ function Process({ shown, params }: { shown: Shown; params: URLSearchParams }): 
   );
 }
 
-function columnsOf(first: StoredEvent, last: StoredEvent, streams: readonly string[], isTree: boolean): Column<Step>[] {
+function columnsOf(
+  first: StoredEvent,
+  last: StoredEvent,
+  streams: readonly string[],
+  isTree: boolean,
+): Column<TimelineStep>[] {
   const span = between(first.createdAt, last.createdAt) || 1;
   const share = (from: string, to: string): string => `${(100 * between(from, to)) / span}%`;
   // Steps of the golden angle keep the colours of any number of streams apart.
-  const hueOf = ({ streamId }: Step): number => 180 + 137.5 * streams.indexOf(streamId);
-  const name = (step: Step): VNode => (
+  const hueOf = ({ streamId }: TimelineStep): number => 180 + 137.5 * streams.indexOf(streamId);
+  const name = (step: TimelineStep): VNode => (
     <div
       class={step.depth > 0 ? 'step caused' : 'step'}
       style={{ '--depth': Math.min(step.depth, DEPTH_MAX), '--hue': hueOf(step) }}
@@ -123,7 +128,7 @@ function columnsOf(first: StoredEvent, last: StoredEvent, streams: readonly stri
       <Preview event={step} />
     </div>
   );
-  const wait = (step: Step): VNode => {
+  const wait = (step: TimelineStep): VNode => {
     const { createdAt, after = createdAt } = step;
     const isOrphan = isTree && (causationId(step)?.toLowerCase() ?? step.id) !== step.id;
     const blank = isOrphan ? 'cause not shown' : '–';

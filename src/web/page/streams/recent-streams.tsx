@@ -5,7 +5,7 @@
 import type { ComponentChildren, VNode } from 'preact';
 import { get } from '../core/api.ts';
 import { grouped } from '../core/format.ts';
-import type { StoredEvent, StreamPage } from '../core/shapes.ts';
+import type { StoredEvent, StreamPageJson } from '../core/shapes.ts';
 import { useFeed } from '../core/use-load.ts';
 import { eventLink, EventTime, StreamLink, TIME_TITLE } from '../events/event-cells.tsx';
 import { EventTable } from '../events/event-table.tsx';
@@ -68,7 +68,7 @@ export function RecentStreams({ prefix, children }: { prefix: string; children: 
 }
 
 async function loadRecent(prefix: string, signal: AbortSignal): Promise<Recent> {
-  const { streams, nextPageToken } = await get<StreamPage>('streams', { prefix, pageSize: CONSIDERED_MAX }, signal);
+  const { streams, nextPageToken } = await get<StreamPageJson>('streams', { prefix, pageSize: CONSIDERED_MAX }, signal);
   if (nextPageToken !== '') return ofNewestEvents(prefix, signal);
   const newest = streams.toSorted((one, other) => other.lastPosition - one.lastPosition).slice(0, STREAMS_MAX);
   const names = newest.map(({ streamId, lastRevision }) => ({ streamId, revision: lastRevision }));

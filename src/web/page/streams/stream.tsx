@@ -6,7 +6,7 @@ import { counted, describeDuration } from '../../../lib/text/quantities.ts';
 import { grouped } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { link } from '../core/route.ts';
-import type { Route } from '../core/route.ts';
+import type { PageRoute } from '../core/route.ts';
 import type { MetadataJson } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
 import { FirstAppend } from '../events/append.tsx';
@@ -24,7 +24,7 @@ import type { StreamFacts } from './stream-facts.ts';
 const POLL_MILLIS = 3_000;
 
 /** Shows the stream that the URL names. */
-export function Stream({ params }: Route): VNode {
+export function Stream({ params }: PageRoute): VNode {
   const session = useSession();
   const name = params.get('name') ?? '';
   const loaded = useLoad((signal) => loadFacts(name, signal), name, POLL_MILLIS);

@@ -6,8 +6,8 @@ import { useState } from 'preact/hooks';
 import { get } from '../core/api.ts';
 import { grouped } from '../core/format.ts';
 import { go, here, link } from '../core/route.ts';
-import type { Route } from '../core/route.ts';
-import type { StreamPage } from '../core/shapes.ts';
+import type { PageRoute } from '../core/route.ts';
+import type { StreamPageJson } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
 import { FirstAppend } from '../events/append.tsx';
 import { StreamLink } from '../events/event-cells.tsx';
@@ -22,16 +22,16 @@ const PAGE_STREAMS = 50;
 const POLL_MILLIS = 5_000;
 
 /** The store answers with empty pages while it passes many deleted streams. */
-async function firstWithStreams(query: Record<string, string | number>, signal: AbortSignal): Promise<StreamPage> {
-  let page = await get<StreamPage>('streams', query, signal);
+async function firstWithStreams(query: Record<string, string | number>, signal: AbortSignal): Promise<StreamPageJson> {
+  let page = await get<StreamPageJson>('streams', query, signal);
   while (page.streams.length === 0 && page.nextPageToken !== '') {
-    page = await get<StreamPage>('streams', { ...query, pageToken: page.nextPageToken }, signal);
+    page = await get<StreamPageJson>('streams', { ...query, pageToken: page.nextPageToken }, signal);
   }
   return page;
 }
 
 /** Lists the streams with the prefix that the user types. */
-export function Streams({ params }: Route): VNode {
+export function Streams({ params }: PageRoute): VNode {
   const prefix = params.get('prefix') ?? '';
   const recent = params.has('recent');
   const search = ({ target }: Event): void =>

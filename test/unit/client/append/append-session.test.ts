@@ -2,7 +2,7 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, it } from 'vitest';
 import { AppendSession } from '../../../../src/client/append/append-session.ts';
-import type { Caller, OpenedCall } from '../../../../src/client/connection/caller.ts';
+import type { RpcCaller, OpenedCall } from '../../../../src/client/connection/caller.ts';
 import { DeadlineExceededError } from '../../../../src/client/index.ts';
 import { Traces } from '../../../../src/client/traces/traces.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
@@ -52,7 +52,7 @@ function sessionOf(window: number) {
     return Promise.resolve({ call, failed: (error: unknown) => error } as unknown as OpenedCall);
   };
   const settings = { deadlineMillis: 1_000, backoff: { first: 1, longest: 1 }, clock, traces: new Traces(false) };
-  const session = new AppendSession({ duplex, settings, mayTryAgain: () => true } as unknown as Caller, { window });
+  const session = new AppendSession({ duplex, settings, mayTryAgain: () => true } as unknown as RpcCaller, { window });
   const append = (): Promise<unknown> => session.append('s', [{ type: 't' }]).catch((error: unknown) => error);
   return { clock, calls, session, append };
 }

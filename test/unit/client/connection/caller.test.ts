@@ -2,7 +2,7 @@
 // wait for credentials.
 import { describe, expect, it } from 'vitest';
 import type { Client } from '@grpc/grpc-js';
-import { Caller } from '../../../../src/client/connection/caller.ts';
+import { RpcCaller } from '../../../../src/client/connection/caller.ts';
 import type { CallOptions } from '../../../../src/client/index.ts';
 import { Endpoints } from '../../../../src/client/connection/endpoints.ts';
 import { DeadlineExceededError, NotLeaderError, UnavailableError } from '../../../../src/client/errors.ts';
@@ -21,7 +21,7 @@ describe('an append that ends while its member is being connected', () => {
     const clock = new ManualClock();
     const options = { tls: null, clock, connectMillis: Infinity, discover: false, useProxy: false };
     const endpoints = new Endpoints(['a.example:4000', 'b.example:4000'], options);
-    const caller = new Caller(endpoints, {
+    const caller = new RpcCaller(endpoints, {
       deadlineMillis: 30_000,
       backoff: { first: 1, longest: 1 },
       clock,
@@ -45,7 +45,7 @@ describe('an append that was redirected to a leader whose name does not resolve'
     const clock = new ManualClock();
     const options = { tls: null, clock, connectMillis: Infinity, discover: false, useProxy: false };
     const endpoints = new Endpoints(['a.example:4000'], options);
-    const caller = new Caller(endpoints, {
+    const caller = new RpcCaller(endpoints, {
       deadlineMillis: 30_000,
       backoff: { first: 1, longest: 1 },
       clock,
@@ -86,7 +86,7 @@ describe('a call whose credentials are not available yet', () => {
       traces: new Traces(false),
       authorization,
     };
-    const started = { caller: new Caller(endpoints, settings), endpoints, authorization, open: client(false) };
+    const started = { caller: new RpcCaller(endpoints, settings), endpoints, authorization, open: client(false) };
     endpoints.next('append').open = () => Promise.resolve(started.open);
     return started;
   }

@@ -308,7 +308,8 @@ export class AppendPipeline {
       logger.info('the system clock has caught up with the newest event');
       return;
     }
-    logger.warn('the newest event is ahead of the system clock: new events get its time until the clock catches up', {
+    const effect = 'new events get its time until the clock catches up, and their deadlines wait that much longer';
+    logger.warn(`the newest event is ahead of the system clock: ${effect}`, {
       aheadSeconds: Math.round(millis / 1000),
       advice:
         'if this clock is right, a wrong one set the time of earlier events: export them, and import them into a new store with --keep-times',

@@ -1,6 +1,7 @@
 /**
  * Warns when this server's clock differs from the leader's. Its reads measure the age of events
  * with that clock, so they hide events too early or too late, and no caller can tell.
+ * It also warns when the clock jumps, because a leader's jump moves all deadlines.
  *
  * Old events also arrive during a catch-up or an import. But only with a wrong clock, or a steady
  * lag, are they always equally old.
@@ -20,7 +21,18 @@ export function watchClock(
   let newest: number | null = null;
   let ageMicros = -Infinity;
   let warnedAt = -Infinity;
+  const readOffset = (): number => clock.nowMicros() - clock.monotonicMillis() * 1000;
+  let offset = readOffset();
+  const noticeJump = (): void => {
+    const jump = readOffset() - offset;
+    offset += jump;
+    if (Math.abs(jump) <= AHEAD_MICROS) return;
+    logger.warn('the system clock has changed: if it is wrong now, deadlines and expiries may come early or late', {
+      jumpSeconds: Math.round(jump / 1e6),
+    });
+  };
   const compare = (): void => {
+    noticeJump();
     const { newestEventAt } = admin.status();
     if (newestEventAt === null || newestEventAt === newest) return;
     const earlierAge = ageMicros;

@@ -6,6 +6,7 @@ import { messageEvent } from '../../../../src/jobs/consumer-groups/feed/wire-eve
 import { deletion } from '../../../../src/jobs/consumer-groups/state/records.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';
+import { silentLogger } from '../../../../src/telemetry/logger.ts';
 import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
@@ -121,10 +122,12 @@ it('goes by the newest event on a new leader whose clock is behind', async () =>
   await appendOrder();
   await groups.stop();
   clock.micros -= DAY * 1000;
-  const pipeline = createPipeline(store, { clock });
+  const warn = vi.fn<(message: string) => void>();
+  const pipeline = createPipeline(store, { clock, append: { logger: { ...silentLogger, warn } } });
   const next = new ConsumerGroups({ pipeline, store, clock });
   onTestFinished(() => next.stop().then(() => pipeline.stop()));
   const { revisions } = await consume(next);
+  expect(warn.mock.lastCall?.[0]).toContain('deadlines wait');
   await wait(DAY + 30 * MINUTE - 1);
   expect(revisions).toEqual([0]);
   await wait(1);

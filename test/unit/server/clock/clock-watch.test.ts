@@ -30,3 +30,25 @@ it.each([
   await watching;
   expect(warned).toEqual(expected);
 });
+
+it.each([
+  [60, []],
+  [61, [61]],
+  [-60, []],
+  [-61, [-61]],
+])('an idle server whose clock jumps by %d s warns of %j', async (seconds, expected) => {
+  const clock = new ManualClock();
+  const warned: unknown[] = [];
+  const logger = { ...silentLogger, warn: (_: string, fields?: LogFields) => warned.push(fields?.['jumpSeconds']) };
+  const admin = { status: () => ({ newestEventAt: null }) } as ClusterAdmin;
+  const stopped = new AbortController();
+  const watching = watchClock(admin, { clock, logger, signal: stopped.signal });
+  for (const jump of [0, seconds, 0, 0]) {
+    await setImmediate();
+    clock.micros += jump * 1e6;
+    clock.jump(100_000);
+  }
+  stopped.abort();
+  await watching;
+  expect(warned).toEqual(expected);
+});

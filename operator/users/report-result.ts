@@ -36,6 +36,7 @@ export async function reportResult(
   const isDeleted = given.metadata?.deletionTimestamp !== undefined;
   const isOver = isDeleted && (result?.reason === 'Released' || result?.reason === 'ClusterNotFound');
   const isHeld = isActive(given) && given.spec?.deletionPolicy === 'Delete' && !isOver;
+  if (result?.warning !== undefined) parts.recorder.record(given, { type: 'Warning', ...result.warning });
   try {
     const resource = await withFinalizer(parts, given, isHeld, limits);
     if (result === undefined) return;

@@ -24,6 +24,8 @@ export interface Found<Spec = ObjectSpec> {
   readonly basis: unknown;
   /** The user with whose rights the object runs, or null if it needs no rights. */
   readonly owner: string | null;
+  /** It changes with the settings that the store does not show. */
+  readonly version?: string | undefined;
   readonly progress: Pick<ObjectStatus, 'state' | 'lag' | 'parked'>;
   /** Why the object does not work, or null if it works. */
   readonly problem: Pick<UserResult, 'reason' | 'message'> | null;
@@ -48,6 +50,7 @@ export interface Adapter<Spec extends ObjectSpec = ObjectSpec> {
   lossOf(spec: Spec): string | null;
   secretName?(spec: Spec): string | undefined;
   find(target: Target): Promise<Found<Spec> | null>;
+  /** A reset to a definition that the store refuses must leave the object as it is. */
   save(target: Target, spec: Spec, change: Change, secret: Secret | null): Promise<void>;
   remove(target: Target): Promise<unknown>;
 }

@@ -7,7 +7,7 @@ import { invalid } from '../../../src/client/arguments.ts';
 import { hasDelay, isSameSource } from '../../../src/client/consumer-groups/group-messages.ts';
 import type { ConsumerGroup, NewGroup } from '../../../src/client/consumer-groups/group-messages.ts';
 import type { WebhookSettings } from '../../../src/client/consumer-groups/webhook-messages.ts';
-import { GroupNotFoundError } from '../../../src/client/errors.ts';
+import { GroupExistsError, GroupNotFoundError } from '../../../src/client/errors.ts';
 import { DEFAULT_GROUP_SETTINGS, DEFAULT_WEBHOOK } from '../../../src/domain/consumer-group.ts';
 import { GROUP_RESOURCE } from '../../api/users/object-definitions.ts';
 import type { Secret } from '../../observe/kinds.ts';
@@ -33,7 +33,13 @@ export const groupAdapter: Adapter<Spec> = {
     const { from, settings = {} } = spec;
     const webhook = webhookOf(spec, secret);
     const group: NewGroup = { ...sourceOf(spec), after: from === 'End' ? 'end' : null, settings, webhook };
-    if (change === 'reset') await groups.delete(name, call());
+    if (change === 'reset') {
+      // The store checks the definition and the rights before it finds that the name is taken.
+      await groups.create(name, group, call()).catch((error: unknown) => {
+        if (!(error instanceof GroupExistsError)) throw error;
+      });
+      await groups.delete(name, call());
+    }
     if (change !== 'update') return groups.create(name, group, call());
     if (webhook === undefined) await groups.removeWebhook(name, call());
     return groups.ensure(name, group, call());
@@ -47,6 +53,7 @@ function foundOf(group: ConsumerGroup): Found<Spec> {
   return {
     basis: [source, hasDelay(settings)],
     owner: webhook?.owner ?? null,
+    version: webhook?.version,
     progress: { state: stall === null ? activity : 'stalled', lag: group.lagEvents, parked: group.parked },
     problem: stall && { reason: 'NotRunning', message: stall.message },
     hasBasisOf: (spec) => isSameSource(source, sourceOf(spec)) && hasDelay(settings) === hasDelay(spec.settings),

@@ -3,7 +3,9 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import type { z } from 'zod';
+import { InvalidArgumentError } from '../../../src/client/errors.ts';
 import { describeState } from '../../../src/domain/query/index-definition.ts';
+import { needsQuotes, unquoted } from '../../../src/domain/query/key-warnings.ts';
 import { matches } from '../../../src/security/role.ts';
 import { INDEX_RESOURCE } from '../../api/users/object-definitions.ts';
 import type { Adapter } from './adapter.ts';
@@ -28,13 +30,28 @@ export const indexAdapter: Adapter<z.output<typeof INDEX_RESOURCE.spec>> = {
       progress: { state, lag: state === 'ready' ? 0 : end - index.end },
       problem: state === 'ready' ? null : { reason, message: `the index is ${describeState(index, end)}` },
       hasBasisOf: (spec) =>
-        isDeepStrictEqual([Object.entries(spec.field), new Set(spec.types)], [[[source, ...paths]], new Set(types)]),
+        isDeepStrictEqual(
+          [Object.entries(spec.field).map(asStored), new Set(spec.types)],
+          [[[source, ...paths]], new Set(types)],
+        ),
       hasSettingsOf: () => true,
     };
   },
   async save({ client: { indexes }, name, call }, { field, types }, change) {
-    if (change === 'reset') await indexes.drop(name, call());
+    if (change === 'reset') {
+      // The store checks the definition before it finds that the name is taken.
+      await indexes.create(name, { ...field, types }, call()).catch((error: unknown) => {
+        if (!(error instanceof InvalidArgumentError && error.field === 'name')) throw error;
+      });
+      await indexes.drop(name, call());
+    }
     if (change !== 'update') await indexes.create(name, { ...field, types }, call());
   },
   remove: ({ client, name, call }) => client.indexes.drop(name, call()),
 };
+
+/** The store keeps an unusual name without its quotes. */
+function asStored([source, text]: [string, string]): [string, string] {
+  const path = unquoted(text);
+  return [source, path !== null && needsQuotes(path) ? path : text];
+}

@@ -49,7 +49,7 @@ export async function syncObject(
     };
   }
   const found = await adapter.find(targetOf(sync, key));
-  if (found === null) return save(sync, declared, account, null, 'create');
+  if (found === null) return create(sync, declared, account);
   if (declared.wasRefused && ownClaim(sync, declared)?.saved === null) await sync.claims.remove(key);
   const conflict = conflictOf(sync, declared, found);
   if (conflict !== null) return { reason: 'NameTaken', message: `${titleOf(declared)} ${conflict}` };
@@ -85,6 +85,15 @@ export function targetOf({ admin, limits }: ObjectSync, { name }: Pick<Claim, 'n
   return { client: admin, name, call: limits };
 }
 
+/** An object that comes back is ready at once, so only an Event can tell what was lost. */
+async function create(sync: ObjectSync, declared: Declared, account: Account): Promise<UserResult> {
+  const saved = ownClaim(sync, declared)?.saved ?? null;
+  const result = await save(sync, declared, account, null, 'create');
+  if (saved === null) return result;
+  const message = `${titleOf(declared)} was deleted in the store, and has been created again without its progress`;
+  return { ...result, warning: { reason: 'Recreated', message } };
+}
+
 /** Changes nothing in the store if the object is current. */
 async function save(
   sync: ObjectSync,
@@ -97,9 +106,9 @@ async function save(
   const name = adapter.secretName?.(spec);
   const secret =
     name === undefined ? null : await readSecret(sync.api, { namespace: key.namespace, name }, sync.limits());
-  const inputs = hashOf([spec, secret?.data, account.version]);
+  const inputsOf = ({ version }: Found): string => hashOf([spec, secret?.data, account.version, version]);
   const claim = ownClaim(sync, declared);
-  if (found !== null && claim?.saved?.inputs === inputs && isCurrent(found, spec, account))
+  if (found !== null && claim?.saved?.inputs === inputsOf(found) && isCurrent(found, spec, account))
     return resultOf(declared, found);
   // With this claim, the next operator recognizes the object if this one ends right after the save.
   if (found === null) await sync.claims.set({ ...key, allowReset: spec.allowReset, saved: null });
@@ -114,9 +123,10 @@ async function save(
   if (after?.hasBasisOf(spec) !== true)
     return { reason: 'InProgress', message: 'the store does not show the change yet' };
   const allowReset = Math.max(spec.allowReset, claim?.allowReset ?? 0);
-  await sync.claims.set({ ...key, allowReset, saved: { basis: hashOf(after.basis), inputs } });
+  await sync.claims.set({ ...key, allowReset, saved: { basis: hashOf(after.basis), inputs: inputsOf(after) } });
   // A script or a receiver that fails shows only after a moment.
-  return { ...resultOf(declared, after), ...(claim?.saved?.inputs !== inputs && { dueAt: sync.now + 1000 }) };
+  const isNew = found === null || claim?.saved?.inputs !== inputsOf(found);
+  return { ...resultOf(declared, after), ...(isNew && { dueAt: sync.now + 1000 }) };
 }
 
 function isCurrent(found: Found, spec: ObjectSpec, { name }: Account): boolean {
@@ -139,7 +149,8 @@ function conflictOf(sync: ObjectSync, declared: Declared, found: Found): string 
     return `belongs to another namespace; choose another name, or have the role ${claimRole(key)} removed`;
   }
   if (other !== null && sync.isDeclared(other)) return `belongs to ${key.kind} ${other.resource}`;
-  return spec.adopt ? null : 'was made or changed by somebody else; set spec.adopt to take it over';
+  const origin = other === null ? 'made or changed by somebody else' : `left by ${key.kind} ${other.resource}`;
+  return spec.adopt ? null : `was ${origin}; set spec.adopt to take it over`;
 }
 
 function runsForOthers({ key }: Declared, { owner }: Found): boolean {

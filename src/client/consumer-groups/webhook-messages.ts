@@ -38,6 +38,8 @@ export interface Webhook {
   readonly owner: string;
   /** How much longer the previous secret also signs. */
   readonly overlapMillis: number;
+  /** It changes with the hidden settings. Servers before version 0.5.0 leave it empty. */
+  readonly version?: string;
 }
 
 /** Settings that are missing are not set. Throws InvalidArgumentError, which quotes no secret. */

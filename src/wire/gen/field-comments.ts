@@ -537,6 +537,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "Webhook.refusals": "The statuses that blame the event and never the receiver.",
   "Webhook.owner": "The user whose rights apply. It is empty if the webhook was saved without authentication.",
   "Webhook.overlapMillis": "How much longer the previous secret also signs.",
+  "Webhook.version": "An opaque value that changes with the URL, the headers, the secrets and the authorities. It is empty before version 0.5.0.",
   "CreateWebhookRequest.group": "The consumer group.",
   "CreateWebhookRequest.webhook": "Its webhook.",
   "SetWebhookRequest.name": "The consumer group.",

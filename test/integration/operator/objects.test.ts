@@ -39,6 +39,8 @@ interface Subject {
   readonly kind: string;
   /** Another word needs a reset. */
   readonly spec: (word: string) => object;
+  /** It needs a reset, and only the store finds it invalid. */
+  readonly refused: object;
   readonly make: (client: GraveyarClient, word: string) => Promise<unknown>;
   readonly remove: (client: GraveyarClient) => Promise<unknown>;
   readonly show: (client: GraveyarClient) => Promise<unknown>;
@@ -48,6 +50,7 @@ describe.each<Subject>([
   {
     kind: GROUP,
     spec: (stream) => ({ source: { stream } }),
+    refused: { source: { streamRegex: '(' } },
     make: ({ groups }, stream) => groups.create('thing', { stream }),
     remove: ({ groups }) => groups.delete('thing'),
     show: ({ groups }) => Array.fromAsync(groups.list()),
@@ -55,6 +58,7 @@ describe.each<Subject>([
   {
     kind: PROJECTION,
     spec: (stream) => ({ script: counting(stream) }),
+    refused: { script: '(' },
     make: ({ serverProjections }, stream) => serverProjections.create('thing', counting(stream)),
     remove: async ({ serverProjections }) => {
       await serverProjections.delete('thing');
@@ -65,11 +69,12 @@ describe.each<Subject>([
   {
     kind: 'GraveyarIndex',
     spec: (data) => ({ field: { data }, types: ['b', 'a'] }),
+    refused: { field: { data: '$.pear' } },
     make: ({ indexes }, data) => indexes.create('thing', { data, types: ['a', 'b'] }),
     remove: ({ indexes }) => indexes.drop('thing'),
     show: ({ indexes }) => indexes.list(),
   },
-])('a $kind', ({ kind, spec, make, remove, show }) => {
+])('a $kind', ({ kind, spec, refused, make, remove, show }) => {
   const stored = async (admin: GraveyarClient): Promise<unknown> =>
     /apple|pear/.exec(JSON.stringify(await show(admin)))?.[0];
   const doomed = { ...spec('apple'), deletionPolicy: 'Delete' };
@@ -89,6 +94,25 @@ describe.each<Subject>([
     await apply({ ...spec('pear'), allowReset: 1 });
     expect(await apply({ ...spec('apple'), allowReset: 1 })).toMatchObject({ message: containing('allowReset to 2') });
     expect(await stored(admin)).toBe('pear');
+  });
+
+  it('survives a reset to a definition that the store refuses', async () => {
+    const { admin, apply } = await start(kind);
+    await apply(spec('apple'));
+    expect(await apply({ ...refused, allowReset: 1 })).toMatchObject({ reason: 'Failed' });
+    expect(await stored(admin)).toBe('apple');
+  });
+
+  it('is created again with a warning after somebody has deleted it', async () => {
+    const { scene, admin, apply, later } = await start(kind);
+    const warnings = (): unknown[] =>
+      [...scene.api.objects.values()].filter((one) => 'reason' in one && one.reason === 'Recreated');
+    await apply(spec('apple'));
+    await remove(admin);
+    expect(warnings()).toEqual([]);
+    await later();
+    expect(await stored(admin)).toBe('apple');
+    await expect.poll(warnings, SOON).toMatchObject([{ type: 'Warning', message: containing('progress') }]);
   });
 
   it('neither takes over nor deletes what was made by hand, unless it adopts that', async () => {
@@ -111,7 +135,11 @@ describe.each<Subject>([
     await apply(spec('apple'));
     const rival = { ...spec('pear'), name: 'thing', adopt: true, allowReset: 9, deletionPolicy: 'Delete' };
     expect(await apply(rival, { name: 'twin' })).toMatchObject({ message: containing(`belongs to ${kind} thing`) });
-    for (const name of ['twin', 'thing']) await scene.withdraw('billing', name);
+    await scene.withdraw('billing', 'twin');
+    await scene.withdraw('billing', 'thing');
+    const renamed = await apply({ ...spec('apple'), name: 'thing' }, { name: 'twin' });
+    expect(renamed).toMatchObject({ reason: 'NameTaken', message: containing(`was left by ${kind} thing`) });
+    await scene.withdraw('billing', 'twin');
     expect(await apply(rival, { namespace: 'sales' })).toMatchObject({ message: containing('another namespace') });
     await apply(rival, { namespace: 'sales', metadata: DELETED });
     expect(await stored(admin)).toBe('apple');
@@ -157,6 +185,12 @@ describe.each<Subject>([
     scene.ask('billing', { grants });
     expect(await later()).toMatchObject({ reason: 'NameTaken' });
   });
+});
+
+it('an index of a name in quotes becomes ready', async () => {
+  const { apply, later } = await start('GraveyarIndex');
+  await apply({ field: { data: '"a[0]"' } });
+  await expect.poll(later, SOON).toMatchObject({ reason: 'Saved' });
 });
 
 it('a consumer group shows its lag, and loses settings that were changed by hand', async () => {
@@ -208,6 +242,20 @@ it('a webhook follows its Secret, and runs as its user', async () => {
   await expect.poll(() => admin.groups.get('thing'), SOON).toMatchObject({ lagEvents: 0, parked: 0, webhook });
   await apply({ source });
   expect((await admin.groups.get('thing')).webhook).toBeUndefined();
+});
+
+it('a webhook loses hidden settings that its own user has changed by hand', async () => {
+  const { scene, admin, apply, later } = await start(GROUP);
+  const { url, requests } = await startReceiver();
+  scene.put({ metadata: { namespace: 'billing', name: 'hook' }, data: { secret: btoa(SECRET) } });
+  await apply({ source: { stream: 'a' }, webhook: { secretName: 'hook', url: new URL('/declared', url).href } });
+  await scene.application('billing').groups.setWebhook('thing', { url: new URL('/by-hand', url).href });
+  await later();
+  const { audited } = scene;
+  await later();
+  expect(scene.audited, 'it is saved only once').toBe(audited + 3);
+  await admin.append('a', [{ type: 'sent' }]);
+  await expect.poll(() => requests[0], SOON).toMatchObject({ url: '/declared' });
 });
 
 it('projections stop without their user, and go on with their states when it returns', async () => {

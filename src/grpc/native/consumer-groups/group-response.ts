@@ -1,6 +1,7 @@
 /**
  * Encodes what clients see of consumer groups.
  */
+import { hash } from 'node:crypto';
 import { GROUP_NUMBERS } from '../../../domain/consumer-group.ts';
 import type { GroupNumbers, GroupSettings, GroupSource } from '../../../domain/consumer-group.ts';
 import type { Filter } from '../../../domain/query/filter.ts';
@@ -52,7 +53,9 @@ function webhookMessage(
   overlapMillis: number,
 ): ConsumerGroup['webhook'] {
   if (webhook === null) return undefined;
-  return { ...webhook, owner: webhook.owner.user, hasAuthority: webhook.authority !== '', overlapMillis };
+  // The secrets are hashed in encrypted form, so nobody can guess them without the server's key.
+  const version = hash('sha256', webhook.sealed + webhook.authority).slice(0, 16);
+  return { ...webhook, version, owner: webhook.owner.user, hasAuthority: webhook.authority !== '', overlapMillis };
 }
 
 function settingsMessage(settings: GroupSettings): SettingsMessage {

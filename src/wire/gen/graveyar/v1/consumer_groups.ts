@@ -740,6 +740,11 @@ export interface Webhook {
   owner: string;
   /** How much longer the previous secret also signs. */
   overlapMillis: number;
+  /**
+   * An opaque value that changes with the URL, the headers, the secrets and the authorities.
+   * It is empty before version 0.5.0.
+   */
+  version: string;
 }
 
 /** Creates a consumer group with a webhook. */
@@ -4012,6 +4017,7 @@ function createBaseWebhook(): Webhook {
     refusals: [],
     owner: "",
     overlapMillis: 0,
+    version: "",
   };
 }
 
@@ -4044,6 +4050,9 @@ export const Webhook: MessageFns<Webhook> = {
     }
     if (message.overlapMillis !== 0) {
       writer.uint32(64).uint64(message.overlapMillis);
+    }
+    if (message.version !== "") {
+      writer.uint32(74).string(message.version);
     }
     return writer;
   },
@@ -4133,6 +4142,14 @@ export const Webhook: MessageFns<Webhook> = {
             }
 
             message.overlapMillis = longToNumber(reader.uint64());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.version = reader.string();
             continue;
           }
         }

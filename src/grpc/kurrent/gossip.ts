@@ -25,8 +25,9 @@ export function clusterInfo(admin: ClusterAdmin | null, called: string, clock: C
   const members =
     status === undefined || others.length < 2
       ? [member(status?.memberId ?? 1, called, true, clock)]
-      : others.map(({ id, clientAddress, active, stuck = null }) => ({
+      : others.map(({ id, role, clientAddress, active, stuck = null }) => ({
           ...member(id, clientAddress, id === status.leaderId, clock),
+          ...(role === 'learner' && { state: MemberInfo_VNodeState.ReadOnlyReplica }),
           isAlive: active !== false && stuck === null,
         }));
   return ClusterInfo.encode({ members }).finish();

@@ -142,7 +142,7 @@ export class RequestIntake {
 
   #arrived(stream: FollowedStream, chunk: Buffer): void {
     const arrival = this.#arrivals.size === 0 ? undefined : this.#arrivals.get(stream);
-    if (arrival === undefined && isOneMessage(chunk)) return;
+    if (arrival === undefined && hasWholeMessages(chunk)) return;
     const call = stream[CALL];
     if (call === undefined || call.ended) return;
     this.#count(stream, call, arrival ?? this.#begin(stream, call), chunk);
@@ -160,7 +160,7 @@ export class RequestIntake {
       sweeps: 0,
     };
     this.#arrivals.set(stream, arrival);
-    // A session begins an arrival for each chunk that is not exactly one message.
+    // A session begins an arrival for each chunk that ends within a message.
     if (stream[ASSEMBLED] === true) return arrival;
     stream[ASSEMBLED] = true;
     // The library's decoder is between messages: it gets this chunk only after this listener.
@@ -303,7 +303,11 @@ export class RequestIntake {
   }
 }
 
-/** Whether the chunk is exactly one uncompressed message, which is the common case. */
-function isOneMessage(chunk: Buffer): boolean {
-  return chunk.length >= PREFIX_BYTES && chunk[0] === 0 && chunk.readUInt32BE(1) === chunk.length - PREFIX_BYTES;
+/** Whether the chunk is a few complete, uncompressed messages, which is the common case. */
+function hasWholeMessages(chunk: Buffer): boolean {
+  let at = 0;
+  for (let count = 0; count < CHUNK_MESSAGES_MAX && at + PREFIX_BYTES <= chunk.length && chunk[at] === 0; count++) {
+    at += PREFIX_BYTES + chunk.readUInt32BE(at + 1);
+  }
+  return at === chunk.length;
 }

@@ -11,13 +11,15 @@ import type {
   AppendReq_Options as Options,
   AppendResp_WrongExpectedVersion as WrongExpectedVersion,
 } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
+import { varintLength } from '../../../lib/varint.ts';
+import { PREFIX_BYTES } from '../../../wire/message-prefix.ts';
 import { decodeRequest, withLargeNumbers } from '../../../wire/request-reader.ts';
 import { collecting } from '../collecting-call.ts';
 import type { Collector } from '../collecting-call.ts';
 import { NO_STREAM_REVISION, readExpectedVersion } from '../values/expected-version.ts';
 import { checkLeader } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { twice, wirePosition } from '../values/position.ts';
+import { fieldBytes, MessageBuffer, numeric, sized } from '../message-buffer.ts';
 import { readStreamName } from '../values/stream-name.ts';
 import { readProposedEvent } from './proposed-event.ts';
 import { runAppend } from './run-append.ts';
@@ -71,18 +73,19 @@ function encodeOutcome(outcome: AppendOutcome, options: Options): Uint8Array {
     const wrongExpectedVersion = conflictMessage(revision, options);
     return AppendResp.encode({ result: { $case: 'wrongExpectedVersion', wrongExpectedVersion } }).finish();
   }
-  const { position } = outcome;
-  const success = {
-    currentRevisionOption:
-      revision === null
-        ? ({ $case: 'noStream', noStream: {} } as const)
-        : ({ $case: 'currentRevision', currentRevision: BigInt(revision) } as const),
-    positionOption:
-      position === null
-        ? ({ $case: 'noPosition', noPosition: {} } as const)
-        : ({ $case: 'position', position: wirePosition(twice(position)) } as const),
-  };
-  return AppendResp.encode({ result: { $case: 'success', success } }).finish();
+  return encodeSuccess(revision, outcome.position);
+}
+
+/** Encodes AppendResp.success. The generated encoder would allocate native memory for each call. */
+function encodeSuccess(revision: number | null, position: number | null): Uint8Array {
+  const positionBytes = position === null ? 0 : 2 * (1 + varintLength(position));
+  const length = 1 + varintLength(revision ?? 0) + fieldBytes(positionBytes);
+  const out = new MessageBuffer().begin(fieldBytes(length)).field(sized(1), length);
+  if (revision === null) out.field(sized(2), 0);
+  else out.field(numeric(1), revision);
+  if (position === null) out.field(sized(4), 0);
+  else out.field(sized(3), positionBytes).field(numeric(1), position).field(numeric(2), position);
+  return out.take().subarray(PREFIX_BYTES);
 }
 
 /** Clients from before version 20.10 read the fields that end with `2060`. */

@@ -49,8 +49,8 @@ export interface AppendOptions {
   /** Whether the rules of `system/await-import.ts` apply. */
   readonly awaitsImport: boolean;
   /**
-   * Resolves one turn of the event loop later. After idle time, this lets requests that arrive
-   * together join the first group.
+   * Resolves one turn of the event loop later. When the queue was empty, this lets requests that
+   * arrive together join one group.
    */
   readonly nextTurn: () => Promise<void>;
   /** Time slices in which long work shares the event loop. */

@@ -162,10 +162,11 @@ export class AppendPipeline {
       if (this.#groups.count === 0 && (this.#groups.broken || this.#stale)) this.#startAfresh();
       const healthy = !this.#groups.broken && !this.#stale;
       if (healthy && this.#mayTake()) return true;
-      const idle = this.#admission.count === 0 && this.#groups.count === 0;
-      if (this.#stopping && idle && this.#conditions.count === 0) return false;
+      const wasEmpty = this.#admission.count === 0;
+      if (this.#stopping && wasEmpty && this.#groups.count === 0 && this.#conditions.count === 0) return false;
       await this.#sleep();
-      if (idle) await this.#options.nextTurn();
+      // Otherwise the first append of a turn would take a whole group for itself.
+      if (wasEmpty && this.#admission.count > 0) await this.#options.nextTurn();
     }
   }
 

@@ -73,11 +73,13 @@ function ownStateOf({ spec, status = {} }: Pod): State {
   const fork = initContainerStatuses.find((one) => isInitContainer(one) && one.state?.terminated?.exitCode !== 0);
   if (fork !== undefined) return forkStateOf(fork);
   const container = containerStatuses.find(({ name }) => name === CONTAINER);
+  const ready = conditions.some(({ type, status: value }) => type === 'Ready' && value === 'True');
+  return containerStateOf(container, ready);
+}
+
+function containerStateOf(container: ContainerStatus | undefined, ready: boolean): State {
   const { waiting, running, terminated } = container?.state ?? {};
-  if (running !== undefined && running !== null) {
-    const ready = conditions.some(({ type, status: value }) => type === 'Ready' && value === 'True');
-    return { state: ready ? 'ready' : 'running', error: null };
-  }
+  if (running !== undefined && running !== null) return { state: ready ? 'ready' : 'running', error: null };
   if (terminated !== undefined) return { state: 'failing', error: describeEnd(terminated) };
   const ended = container?.lastState?.terminated;
   if (waiting?.reason === 'CrashLoopBackOff' && ended !== undefined) {

@@ -105,11 +105,7 @@ function viewMember(member: ConfiguredMember, leader: MemberAnswer, slots: Slots
   const follows = present && answer.term === leader.term && answer.leaderId === leader.memberId;
   const pod = slot?.pod ?? null;
   const works = follows && reportedHealthy && pod !== null && !pod.deleting;
-  const claim = slot?.claim ?? null;
-  const current = slot?.answer;
-  const emptied = current?.kind === 'waiting' && current.memberId !== member.id;
-  const volumeStays = claim !== null && !claim.deleting && claim.phase !== 'Lost' && !emptied;
-  const ready = pod?.state === 'ready' || (member.role === 'learner' && pod?.state === 'running');
+  const volumeStays = keepsVolume(member, slot);
   return {
     ...member,
     slot,
@@ -119,6 +115,17 @@ function viewMember(member: ConfiguredMember, leader: MemberAnswer, slots: Slots
     reportedHealthy,
     works,
     volumeStays,
-    healthy: works && ready && volumeStays,
+    healthy: works && isReady(member, pod) && volumeStays,
   };
+}
+
+function isReady({ role }: ConfiguredMember, pod: Slot['pod']): boolean {
+  return pod?.state === 'ready' || (role === 'learner' && pod?.state === 'running');
+}
+
+function keepsVolume(member: ConfiguredMember, slot: Slot | undefined): boolean {
+  const claim = slot?.claim ?? null;
+  const current = slot?.answer;
+  const emptied = current?.kind === 'waiting' && current.memberId !== member.id;
+  return claim !== null && !claim.deleting && claim.phase !== 'Lost' && !emptied;
 }

@@ -28,25 +28,15 @@ export function statusOf(
   decided: Decided | null,
 ): ClusterStatus {
   const { resource, certificates } = situation.observed;
-  const { clusterId, founder, forkMember, forkVolume, replicas } = resource.status;
-  const bootstrapMember = decided?.bootstrapMember ?? resource.status.bootstrapMember ?? founder;
-  const isForking = forkMember !== undefined && clusterId === undefined && decided?.clusterId === undefined;
-  const hasBegun = (decided?.forkMember ?? forkMember ?? clusterId) !== undefined;
-  const bootstrap = resource.status.bootstrap ?? (hasBegun ? resource.bootstrap : undefined);
   const volumeSize = reachedSize(situation);
   return {
     observedGeneration: resource.generation,
-    ...(clusterId === undefined ? {} : { clusterId }),
-    ...(bootstrapMember === undefined ? {} : { bootstrapMember, founder: bootstrapMember }),
-    ...(isFormed(resource.status) || reportsData(situation, view) ? { formed: true } : {}),
-    ...(isForking ? { forkMember, ...(forkVolume === undefined ? {} : { forkVolume }) } : {}),
-    ...(bootstrap === undefined ? {} : { bootstrap }),
-    ...(isCorrectable(situation) ? { restoreFailed: true } : {}),
+    ...originOf(situation, view, decided),
     ...standbyOf(resource.status),
     ...peerDomainsOf(situation.observed, view),
     ...(decided ?? {}),
     ...(view === null ? {} : { leader: view.leader.name }),
-    replicas: view?.voters.length ?? replicas ?? 0,
+    replicas: view?.voters.length ?? resource.status.replicas ?? 0,
     readyReplicas: readyVoters(situation, view),
     selector: clusterSelectorText(resource.name),
     ...(volumeSize === undefined ? {} : { volumeSize }),
@@ -134,4 +124,22 @@ function waitingIn(slots: Slots): MemberStatus[] {
   return [...slots.values()].flatMap(({ name, answer }): MemberStatus[] => {
     return answer.kind === 'waiting' ? [{ name, id: String(answer.memberId), role: 'waiting', healthy: false }] : [];
   });
+}
+
+/** Returns the fields that record how the cluster began. */
+function originOf(situation: Situation, view: ClusterView | null, decided: Decided | null): Partial<ClusterStatus> {
+  const { resource } = situation.observed;
+  const { clusterId, founder, forkMember, forkVolume } = resource.status;
+  const bootstrapMember = decided?.bootstrapMember ?? resource.status.bootstrapMember ?? founder;
+  const isForking = forkMember !== undefined && clusterId === undefined && decided?.clusterId === undefined;
+  const hasBegun = (decided?.forkMember ?? forkMember ?? clusterId) !== undefined;
+  const bootstrap = resource.status.bootstrap ?? (hasBegun ? resource.bootstrap : undefined);
+  return {
+    ...(clusterId === undefined ? {} : { clusterId }),
+    ...(bootstrapMember === undefined ? {} : { bootstrapMember, founder: bootstrapMember }),
+    ...(isFormed(resource.status) || reportsData(situation, view) ? { formed: true } : {}),
+    ...(isForking ? { forkMember, ...(forkVolume === undefined ? {} : { forkVolume }) } : {}),
+    ...(bootstrap === undefined ? {} : { bootstrap }),
+    ...(isCorrectable(situation) ? { restoreFailed: true } : {}),
+  };
 }

@@ -146,14 +146,11 @@ export class UserReconciler {
     const wanted = accessHash(cluster, tokenIds);
     const now = clock.nowMicros() / 1000;
     const progress = this.#progressOf(key, cluster);
-    progress.pendingSince = progress.hash === null || progress.hash === wanted ? null : (progress.pendingSince ?? now);
+    progress.pendingSince = pendingSince(progress, wanted, now);
     this.#progress.set(key, progress);
     if (isPaused(cluster)) throw new Error('it is paused');
     if (own.length > 0) source.distrust(cluster);
-    // While TLS is turned on, clients must do without it until the last member has restarted.
-    const isMixed = cluster.spec.security.mode === 'Preferred' && !readyPods(pods).every(usesTls);
-    const tls = isMixed ? null : await source.of(cluster, limits());
-    const authority = tls?.tls.ca === undefined ? null : Buffer.from(tls.tls.ca).toString();
+    const { tls, authority } = await this.#clientTls(cluster, pods, limits());
     const versions = [cluster, ...own].map(({ metadata }) => [metadata?.uid, metadata?.generation].join()).sort();
     const inputsWith = (hash: string | null): string =>
       JSON.stringify([versions, cluster.status?.clusterId, authority, hash]);
@@ -188,6 +185,18 @@ export class UserReconciler {
       this.#synced.set(key, { inputs: inputsWith(progress.hash), dueAt: Math.min(...dues) });
   }
 
+  async #clientTls(
+    cluster: ReturnType<typeof validCluster>['cluster'],
+    pods: ClusterObjects['pods'],
+    limits: CallLimits,
+  ): Promise<ClientTls> {
+    // While TLS is turned on, clients must do without it until the last member has restarted.
+    const isMixed = cluster.spec.security.mode === 'Preferred' && !readyPods(pods).every(usesTls);
+    const tls = isMixed ? null : await this.#options.tls.of(cluster, limits);
+    const authority = tls?.tls.ca === undefined ? null : Buffer.from(tls.tls.ca).toString();
+    return { tls, authority };
+  }
+
   /** Tries every resource, and then rejects with the first failure. */
   async #report(
     key: string,
@@ -210,4 +219,14 @@ export class UserReconciler {
 
 function isUser({ kind }: UserObject): boolean {
   return kind === USER_KIND;
+}
+
+interface ClientTls {
+  readonly tls: Parameters<typeof openStore>[3];
+  readonly authority: string | null;
+}
+
+/** Returns since when the store lacks the access whose hash is `wanted`, or null if it has it. */
+function pendingSince(progress: Progress, wanted: string | null, now: number): number | null {
+  return progress.hash === null || progress.hash === wanted ? null : (progress.pendingSince ?? now);
 }

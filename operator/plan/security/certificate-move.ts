@@ -60,6 +60,13 @@ export function nextTls(facts: MoveFacts): NextTls {
   if (move === undefined && TRUSTED_PARTS.every((part) => staysTrusted(facts, secrets[part], wanted[part]))) {
     return atOnce;
   }
+  return advanceMove(facts, recorded, isBroken) ?? atOnce;
+}
+
+/** Returns the next phase of a move, or null if the move is complete. */
+function advanceMove(facts: MoveFacts, recorded: NextTls['tls'], isBroken: boolean): NextTls | null {
+  const { wanted, now } = facts;
+  const { secrets, move } = recorded;
   const authorities = bundles(facts, recorded);
   if (Object.values(authorities).some(({ length }) => length > BUNDLE_BYTES_MAX)) {
     return { tls: recorded, error: `the old and the new ca.crt together have more than ${BUNDLE_BYTES_MAX} bytes` };
@@ -67,7 +74,7 @@ export function nextTls(facts: MoveFacts): NextTls {
   const isKnown = move !== undefined && isEqual(move.authorities, authorities);
   const begun: TlsMove = isKnown ? move : { phase: 'Trusting', since: now, to: wanted, authorities };
   const isDone = isKnown && facts.isRolledOut;
-  if (isDone && move.phase === 'Switching' && isEqual(move.to, wanted)) return atOnce;
+  if (isDone && move.phase === 'Switching' && isEqual(move.to, wanted)) return null;
   const awaitsClients =
     !staysTrusted(facts, secrets.client, wanted.client) && Date.parse(now) - Date.parse(begun.since) < CLIENTS_MILLIS;
   const phase = isBroken || (isDone && !awaitsClients) ? 'Switching' : begun.phase;

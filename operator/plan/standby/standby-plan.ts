@@ -50,7 +50,7 @@ export function planStandby(whole: Situation): Plan {
   const begins = isAsked && !paused && occupied === null && refusal === null;
   const promotion = begins ? beginPromotion(observed, record) : null;
   const replicating = replicatingOf(observed, slot);
-  const isBroken = replicating.status !== 'True' && (record?.completeUntil !== undefined || !isSettingUp(slot));
+  const isBroken = replicating.status !== 'True' && !isSettingUp(slot, record);
   const waiting = replicating.status === 'True' || isBroken ? null : hold('Starting', replicating.message);
   return restingPlan(observed, {
     state: STANDBY,
@@ -68,7 +68,8 @@ export function planStandby(whole: Situation): Plan {
 }
 
 /** It is no problem that a new standby starts, waits for its primary, or gets its first copy. */
-function isSettingUp(slot: Slot): boolean {
+function isSettingUp(slot: Slot, record: StandbyStatus | undefined): boolean {
+  if (record?.completeUntil !== undefined) return false;
   const { pod, answer } = slot;
   if (answer.kind === 'member') return answer.leaderId !== null && answer.quarantine === null;
   return answer.kind === 'waiting' || !(isFailing(slot) || typeof pod?.error === 'string' || pod?.overdue === true);

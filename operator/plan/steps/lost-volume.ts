@@ -62,7 +62,7 @@ export const releaseLostVolumes: Concern = (situation) => {
 
 function releaseVolume(situation: LedSituation, slot: Slot, member: ViewedMember | undefined): Intent | null {
   const { observed, rules, view } = situation;
-  const { claim, pod, name } = slot;
+  const { claim, name } = slot;
   if (claim === null) return null;
   const useless = rules.isFormerMember(view, slot);
   const quarantine = member?.quarantine ?? null;
@@ -72,6 +72,18 @@ function releaseVolume(situation: LedSituation, slot: Slot, member: ViewedMember
     const other = member?.role === 'learner' ? null : beingReplaced(view, slot);
     if (other !== null) return wait('ReplacingMember', `${name} is quarantined; ${other} is being replaced first`);
   }
+  return giveUpVolume(situation, slot, claim, member);
+}
+
+/** Takes the next step to delete a volume that must go, as far as the other members allow it. */
+function giveUpVolume(
+  { rules, view }: LedSituation,
+  slot: Slot,
+  claim: NonNullable<Slot['claim']>,
+  member: ViewedMember | undefined,
+): Intent | null {
+  const { pod, name } = slot;
+  const quarantine = member?.quarantine ?? null;
   if (claim.deleting && (pod === null || pod.deleting))
     return wait('ReplacingMember', `waiting until the volume of ${name} is deleted`);
   if (member !== undefined && !rules.mayStop(view, member)) {
@@ -86,7 +98,7 @@ function releaseVolume(situation: LedSituation, slot: Slot, member: ViewedMember
   if (!rules.mayDeleteVolume(view, slot)) return null;
   const step = { kind: 'delete-claim', member: name, claimUid: claim.uid } as const;
   const lost = quarantine === null ? 'is lost' : `holds a quarantined member (${quarantine.text})`;
-  const why = useless ? 'belongs to a removed member' : lost;
+  const why = rules.isFormerMember(view, slot) ? 'belongs to a removed member' : lost;
   return doStep('ReplacingMember', step, 'DeletingVolume', `deleting the volume claim of ${name}: the volume ${why}`);
 }
 

@@ -17,6 +17,8 @@ export class Refusals {
 
 /** Returns the failure of `cause`, with the event's place in the source before its message. */
 export function failureAt(place: string, cause: unknown): CommandFailure {
-  const { lines, exitCode } = describeFailure(cause instanceof EventLineError ? new CommandFailure(cause.message) : cause);
+  const { lines, exitCode } = describeFailure(
+    cause instanceof EventLineError ? new CommandFailure(cause.message) : cause,
+  );
   return new CommandFailure(`${place}: ${lines.join('\n')}`, exitCode, { cause });
 }

@@ -13,7 +13,7 @@ export interface UnaryMethod<Request, Response> {
   /** Decodes and validates. Throws StoreError. */
   readonly read: (message: Uint8Array) => Request;
   /**
-   * The same for requests from {@link LARGE_REQUEST_BYTES} on, without holding up the event loop.
+   * Decodes requests from {@link LARGE_REQUEST_BYTES} on, without holding up the event loop.
    * Absent when these are cheap to read.
    */
   readonly readLarge?: (message: Uint8Array) => Promise<Request>;

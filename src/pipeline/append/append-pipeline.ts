@@ -162,11 +162,11 @@ export class AppendPipeline {
       if (this.#groups.count === 0 && (this.#groups.broken || this.#stale)) this.#startAfresh();
       const healthy = !this.#groups.broken && !this.#stale;
       if (healthy && this.#mayTake()) return true;
-      const wasEmpty = this.#admission.count === 0;
-      if (this.#stopping && wasEmpty && this.#groups.count === 0 && this.#conditions.count === 0) return false;
+      const queued = this.#admission.count;
+      if (this.#stopping && queued === 0 && this.#groups.count === 0 && this.#conditions.count === 0) return false;
       await this.#sleep();
       // Otherwise the first append of a turn would take a whole group for itself.
-      if (wasEmpty && this.#admission.count > 0) await this.#options.nextTurn();
+      if (queued === 0 && this.#admission.count > 0) await this.#options.nextTurn();
     }
   }
 

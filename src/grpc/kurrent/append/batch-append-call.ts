@@ -81,7 +81,7 @@ class BatchAppendCall extends ServerCall {
   readonly #deadlines: BatchDeadlines<OpenAppend>;
   /** Appends whose last message has arrived, but whose answer the transport has not accepted. */
   #inFlight = 0;
-  /** Those of them that are not answered. */
+  /** The appends in flight that have no answer yet. */
   #unanswered = 0;
   #bytes = 0;
   /** Answers that wait for the others of their group, and their appends. */

@@ -179,6 +179,8 @@ describe('limits over the wire', () => {
       ...['defaultPageSize', 'responseBytes'],
       // test/unit/domain/query/compiled-filter.test.ts
       'regexInstructions',
+      // test/unit/domain/query/field-condition.test.ts
+      'searchValues',
       // test/contract/security/limits.test.ts
       ...['users', 'rolesPerUser', 'roles', 'grantsPerRole', 'passwordBytesMin', 'passwordBytes'],
       ...['tokensPerUser', 'tokenDescriptionBytes'],

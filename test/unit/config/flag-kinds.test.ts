@@ -17,11 +17,12 @@ const LISTS = names(`
   trusted-proxies type type-prefix type-regex web-hosts workload
   export:metadata query:metadata read:metadata tail:metadata text
   create:data create:metadata export:data query:data read:data tail:data
+  erase:data erase:metadata types:data types:metadata where where-metadata
 `);
 const ONE_VALUE = names(`
   append:id append:type delete:id erase:id drill:lineage extract:lineage restore:lineage retire:lineage
   batch headers-file overlap receiver-ca requests secret-file url webhook webhook-key-file
-  export:archive export:lineage
+  export:archive export:lineage import:type data-from delay within
   address admin-password-file advertise-client advertise-peer after after-parked archive-keep archive-key-file
   archive-to as at at-least at-position audit audit-retention authentication await-import
   correlation-id emit-from event-cache-size event-id since store

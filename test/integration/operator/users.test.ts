@@ -87,7 +87,9 @@ describe('a GraveyarUser', () => {
     expect(scene.audited).toBe(audited);
     await scene.reconcile(31);
     expect(scene.audited).toBe(audited + 3);
-    expect([new Set(scene.api.calls), scene.secret('billing')]).toEqual([new Set(['get']), secret]);
+    // In the background, the caches keep trying to list the kinds whose definitions are missing.
+    const calls = scene.api.calls.filter((call) => call !== 'list');
+    expect([new Set(calls), scene.secret('billing')]).toEqual([new Set(['get']), secret]);
   });
 
   it('gets a new token at half of the lifetime, while the old one lasts', async () => {

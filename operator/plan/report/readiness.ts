@@ -40,7 +40,13 @@ type Looked = Pick<Observed, 'now' | 'resource'>;
 export function summaryOf(problems: readonly Problem[]): Problem | null {
   const [worst] = problems;
   if (worst === undefined) return null;
-  return { reason: worst.reason, message: problems.map(({ message }) => message).join(' | ') };
+  const told: string[] = [];
+  for (const { message } of problems) {
+    // A problem of the whole cluster already lists the problems of its members.
+    const isTold = told.some((earlier) => message.split('; ').every((part) => earlier.includes(part)));
+    if (!isTold) told.push(message);
+  }
+  return { reason: worst.reason, message: told.join(' | ') };
 }
 
 /** Returns the verdicts for Ready, Reconciling and Stalled. */

@@ -47,6 +47,13 @@ it.each<[Partial<SceneMember>, string]>([
   expect(told({ members: [member(1), member(2, fault), member(3)] }, 'Degraded')).toContain(text);
 });
 
+it.each([[[1]], [[1, 2, 3]], [[1, 3]]])('gives each cause once when the pods %j fail without a leader', (numbers) => {
+  const fault = { answers: 'silent', pod: { state: 'failing', error: 'OOMKilled' } } as const;
+  const members = three.map((one) => (numbers.includes(one.number) ? { ...one, ...fault } : one));
+  const message = told({ members, leader: null, status: planned({ members: three }).status }, 'Degraded');
+  expect(message.match(/OOMKilled/g)).toHaveLength(numbers.length);
+});
+
 it('repeats why members say that they are not ready', () => {
   const scene = { members: three, leader: null };
   const notReady = 'the name cannot be resolved';

@@ -102,6 +102,11 @@ export async function openNewest(target: BackupTarget, wanted: Wanted, tell: (te
     );
   }
   if (lives.length > 0) tell(`using lineage ${lineage}, the newest of ${archives.length}; --lineage chooses another`);
+  // A trial copy looks the same as a promoted standby whose old primary has returned.
+  const fork = lives.findLast(({ archive }) => isLiveForkOf(lineage, archive))?.archive.manifest.lineage;
+  if (fork !== undefined) {
+    tell(`this leaves out the events of a fork; if that fork has replaced the store, pass --lineage ${fork}`);
+  }
   assertKey(target, newest.archive.manifest, wanted.key);
   return newest.archive;
 }
@@ -121,6 +126,16 @@ async function livesOf(archives: readonly Archive[]): Promise<Life[]> {
   return [...lives.values()].sort(
     (a, b) => a.active - b.active || Number(hasOwnEvents(a.archive)) - Number(hasOwnEvents(b.archive)),
   );
+}
+
+function isLiveForkOf(lineage: string, archive: Archive): boolean {
+  return (
+    !isRetired(archive) && hasOwnEvents(archive) && archive.manifest.ancestors.some((one) => one.lineage === lineage)
+  );
+}
+
+function isRetired(archive: Archive): boolean {
+  return archive.reach <= (archive.mark('retired')?.position ?? 0);
 }
 
 function hasOwnEvents({ manifest, reach }: Archive): boolean {
@@ -149,7 +164,7 @@ async function forkTime(archive: Archive): Promise<number | null> {
 /** Returns a reason why the user may mean the other lineage, or null if there is no doubt. */
 function doubtAbout(newest: Life, { archive, began, active }: Life): string | null {
   const { manifest, reach, links } = archive;
-  if (reach <= (archive.mark('retired')?.position ?? 0)) return null;
+  if (isRetired(archive)) return null;
   if (sharedEvents(newest.archive.manifest, manifest) < 0) return 'are unrelated';
   const isAncestor = newest.archive.manifest.ancestors.some(({ lineage }) => lineage === manifest.lineage);
   if (!isAncestor && reach > (links.at(-1)?.to ?? 0))

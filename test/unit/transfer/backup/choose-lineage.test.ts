@@ -31,6 +31,16 @@ it.each([
   expect(await newest(await family(first, second))).toBe(expected);
 });
 
+it.each([
+  ['warns when an old primary has returned after its fork', original().wait(DAY).append('a'), true],
+  ['does not warn when it takes the fork', original(), false],
+])('%s', async (_, first, warns) => {
+  const told: string[] = [];
+  const target = memoryTarget(await family(first, restored().append('promoted')));
+  await openNewest(target, { lineage: null, key: null }, (text) => told.push(text));
+  expect(told.slice(1)).toEqual(warns ? [expect.stringContaining('--lineage second')] : []);
+});
+
 it('refuses lineages that ran side by side, until one is retired or has been silent for a day', async () => {
   const first = original()
     .wait(9 * SECOND)

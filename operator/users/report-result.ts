@@ -26,7 +26,10 @@ export function isActive({ metadata, spec }: UserObject): boolean {
   return spec?.deletionPolicy === 'Delete' && metadata.finalizers?.includes(FINALIZER) === true;
 }
 
-/** Without a result, the status stays. Rejects if the resource has changed since it was read. */
+/**
+ * Without a result, an active resource keeps its status. Rejects if the resource has changed since
+ * it was read.
+ */
 export async function reportResult(
   parts: Parts,
   given: UserObject,
@@ -36,9 +39,10 @@ export async function reportResult(
   const isDeleted = given.metadata?.deletionTimestamp !== undefined;
   const isOver = isDeleted && (result?.reason === 'Released' || result?.reason === 'ClusterNotFound');
   const isHeld = isActive(given) && given.spec?.deletionPolicy === 'Delete' && !isOver;
-  if (result?.warning !== undefined) parts.recorder.record(given, { type: 'Warning', ...result.warning });
+  recordWarning(parts, given, result?.warning);
   try {
     const resource = await withFinalizer(parts, given, isHeld, limits);
+    if (!isActive(given)) await reportHeld(parts, resource, limits);
     if (result === undefined) return;
     const { reason, message } = result;
     if (isOver) parts.recorder.record(resource, { type: 'Normal', reason, message });
@@ -47,6 +51,19 @@ export async function reportResult(
     // The cache may still have a resource that is gone.
     if (!isApiError(error, 'NOT_FOUND')) throw error;
   }
+}
+
+function recordWarning({ recorder }: Parts, resource: UserObject, warning: UserResult['warning']): void {
+  if (warning === undefined || warning.message === resource.status?.conditions?.[0]?.message) return;
+  recorder.record(resource, { type: 'Warning', ...warning });
+}
+
+/** Other finalizers can keep a deleted resource, whose last status is then no longer true. */
+async function reportHeld(parts: Parts, resource: UserObject, limits: CallLimits): Promise<void> {
+  const { finalizers = [] } = resource.metadata ?? {};
+  if (finalizers.length === 0) return;
+  const message = `the resource counts as deleted, and waits for the finalizers ${finalizers.join(', ')}`;
+  await writeStatus(parts, resource, { reason: 'Released', message, issued: {} }, limits);
 }
 
 async function withFinalizer(
@@ -71,6 +88,7 @@ async function writeStatus(parts: Parts, resource: UserObject, result: UserResul
   users.put(await api.replace(kindOf(resource), { ...resource, status }, { ...limits, subresource: 'status' }));
   const { reason, message } = result;
   if (resource.status?.conditions?.[0]?.reason === reason) return;
-  const isNormal = status.conditions?.[0]?.status === 'True' || reason === 'InProgress' || reason === 'ClusterInactive';
+  const isNormal =
+    status.conditions?.[0]?.status === 'True' || ['InProgress', 'ClusterInactive', 'Released'].includes(reason);
   recorder.record(resource, { type: isNormal ? 'Normal' : 'Warning', reason, message });
 }

@@ -6,7 +6,7 @@
 import { UnauthenticatedError } from '../../src/client/errors.ts';
 import { InvariantViolation } from '../../src/lib/assert.ts';
 import { errorMessage } from '../../src/lib/error-message.ts';
-import { isPaused, writeBarrier } from '../api/graveyar-cluster.ts';
+import { isPaused, isStandby, writeBarrier } from '../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { USER_KIND } from '../api/users/graveyar-user.ts';
 import type { AppliedAccess, Outcome, ReconcilerOptions, ReconcileSignals } from '../controller/reconciler.ts';
@@ -137,9 +137,8 @@ export class UserReconciler {
     const { cluster } = validCluster(object);
     const barrier = writeBarrier(cluster);
     if (barrier !== null) {
-      const message = `nothing is saved, renewed or revoked while ${barrier}`;
       this.#progressOf(key, cluster).pendingSince = null;
-      for (const resource of own) results.set(resource, { reason: 'ClusterInactive', message });
+      for (const resource of own) results.set(resource, inactiveResult(cluster, resource, barrier));
       return;
     }
     const tokenIds = await readTokenIds(api, own, limits);
@@ -215,6 +214,13 @@ export class UserReconciler {
     this.#synced.delete(key);
     throw failures[0];
   }
+}
+
+/** A standby may never be promoted, so no deletion waits for that. */
+function inactiveResult(cluster: GraveyarCluster, { metadata }: UserObject, barrier: string): UserResult {
+  if (isStandby(cluster) && cluster.spec.standby?.promote === undefined && metadata?.deletionTimestamp !== undefined)
+    return { reason: 'Released', message: 'the object was kept, because only the primary can delete it' };
+  return { reason: 'ClusterInactive', message: `nothing is saved, renewed or revoked while ${barrier}` };
 }
 
 function isUser({ kind }: UserObject): boolean {

@@ -46,7 +46,7 @@ export interface UserResult {
   /** What the resource has now. If this is absent, only a user keeps what it had before. */
   readonly issued?: Omit<UserStatus & ObjectStatus, 'observedGeneration' | 'conditions'>;
   readonly account?: Account;
-  /** An Event about something that the status does not show. */
+  /** An Event, which is left out if the status had its message before. */
   readonly warning?: { readonly reason: string; readonly message: string };
   /** The id of the token that was issued or kept. */
   readonly tokenId?: string | undefined;

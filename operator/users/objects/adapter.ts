@@ -29,6 +29,8 @@ export interface Found<Spec = ObjectSpec> {
   readonly progress: Pick<ObjectStatus, 'state' | 'lag' | 'parked'>;
   /** Why the object does not work, or null if it works. */
   readonly problem: Pick<UserResult, 'reason' | 'message'> | null;
+  /** Why the object may not do what its author expects, although it works. */
+  readonly warnings?: readonly string[];
   hasBasisOf(spec: Spec): boolean;
   /** Compares the rest of the definition, as far as the store shows it. */
   hasSettingsOf(spec: Spec): boolean;

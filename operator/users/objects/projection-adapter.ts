@@ -41,6 +41,7 @@ function foundOf(projection: ServerProjection): Found<Spec> {
     owner,
     progress: { state: status, lag: lagPositions },
     problem: problemOf(projection),
+    warnings: projection.warnings,
     hasBasisOf: (spec) => spec.script === script && spec.kurrentRules === kurrentRules,
     hasSettingsOf: (spec) => spec.emit === emit && spec.stopped === (status === 'stopped'),
   };

@@ -162,8 +162,11 @@ function ownClaim({ claims }: ObjectSync, { key }: Declared): Claim | null {
   return claim?.namespace === key.namespace && claim.resource === key.resource ? claim : null;
 }
 
-function resultOf(declared: Declared, { problem, progress }: Found): UserResult {
-  return { reason: 'Saved', message: `${titleOf(declared)} is as declared`, ...problem, issued: progress };
+function resultOf(declared: Declared, { problem, progress, warnings = [] }: Found): UserResult {
+  if (problem !== null) return { ...problem, issued: progress };
+  const message = [`${titleOf(declared)} is as declared`, ...warnings].join('. Warning: ');
+  const warning = { reason: 'StoreWarns', message };
+  return { reason: 'Saved', message, issued: progress, ...(warnings.length > 0 && { warning }) };
 }
 
 function titleOf({ adapter, key }: Declared): string {

@@ -108,7 +108,9 @@ export class Directory implements JobInstance {
       const level = count < limits.projections ? levelOfRules : LEVEL_0_5;
       await this.#withScript(definition, async (script) => {
         const erasuresEnd = await this.#readErasuresEnd();
-        const checkpoint = firstCheckpoint({ isStarted, erasuresEnd, emptyAt: this.parts.store.appliedEnd });
+        const repeats = given.emit && (await oldestOutput(this.parts.store, name)) !== null;
+        const first = firstCheckpoint({ isStarted, erasuresEnd, emptyAt: this.parts.store.appliedEnd });
+        const checkpoint = { ...first, warnings: repeats ? ['earlier-output'] : [] };
         const [revision] = await writeFenced(this.parts, name, creationParts(definition, checkpoint), level);
         await this.#add({ definition, checkpoint, revision: defined(revision, 'a revision') }, script);
       });

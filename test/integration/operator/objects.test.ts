@@ -283,6 +283,37 @@ it('projections stop without their user, and go on with their states when it ret
   await expect.poll(later, SOON).toMatchObject({ status: 'False', reason: 'NotRunning', state: 'faulted' });
 });
 
+it('a reinstalled projection warns that it emits its events again', async () => {
+  const { scene, admin, apply, later } = await start(PROJECTION);
+  const all: AccessRule['grants'] = [...grants, { actions: ['append'], streams: 'out' }];
+  scene.changeCluster({ access: [{ namespaces: ['billing', 'sales'], grants: all }] });
+  scene.ask('billing', { grants: all });
+  const script = "fromStream('a').when({ $any() { emit('out', 'copied', {}) } })";
+  const spec = { script, emit: true, deletionPolicy: 'Delete' };
+  await admin.append('a', [{ type: 'sent' }]);
+  await apply(spec);
+  await admin.serverProjections.state('thing', { atLeast: 'end' });
+  expect(await later()).toMatchObject({ message: 'server projection "thing" is as declared' });
+  await apply(spec, { metadata: DELETED });
+  await scene.withdraw('billing', 'thing');
+  await expect.poll(() => admin.serverProjections.list(), SOON).toEqual([]);
+  await apply(spec);
+  const message = containing('a second time');
+  await expect.poll(later, SOON).toMatchObject({ status: 'True', message });
+  const event: unknown = expect.objectContaining({ type: 'Warning', reason: 'StoreWarns', message });
+  await expect.poll(() => [...scene.api.objects.values()], SOON).toContainEqual(event);
+});
+
+it('a deleted resource is not ready while the finalizer of somebody else holds it', async () => {
+  const { scene, apply } = await start(GROUP);
+  const spec = { source: { all: true } };
+  await apply(spec);
+  const metadata = { ...DELETED, finalizers: ['example.com/hold'] };
+  scene.declare('GraveyarUser', 'billing', 'app', { grants }, metadata);
+  const held = { status: 'False', reason: 'Released', message: containing('example.com/hold') };
+  expect([await apply(spec, { metadata }), scene.status('billing')]).toMatchObject([held, held]);
+});
+
 it('the store of a standby gets no call', async () => {
   const { scene, apply } = await start(GROUP);
   scene.changeCluster({ standby: { primaryDomain: 'primary.test' } });
@@ -290,6 +321,16 @@ it('the store of a standby gets no call', async () => {
   const inactive = { status: 'Unknown', reason: 'ClusterInactive', message: containing('standby') };
   expect([await apply({ source: { all: true } }), scene.status('billing')]).toMatchObject([inactive, inactive]);
   expect(scene.audited).toBe(audited);
+});
+
+it('a standby lets a resource go, and leaves its object to the primary', async () => {
+  const { scene, admin, apply, finalizers } = await start(GROUP);
+  const spec = { source: { all: true }, deletionPolicy: 'Delete' };
+  await apply(spec);
+  scene.changeCluster({ standby: { primaryDomain: 'primary.test' } });
+  await apply(spec, { metadata: DELETED });
+  expect(finalizers()).toEqual([]);
+  expect(await admin.groups.get('thing')).toMatchObject({ name: 'thing' });
 });
 
 it('objects leave half of the roles to users', async () => {

@@ -15,6 +15,8 @@ export async function scriptWarnings({ definition, checkpoint, feed }: Runner, s
   const script = feed?.script.definition;
   const names = new Set([...(script?.warnings ?? []), ...checkpoint.warnings, ...(feed?.script.warnings ?? [])]);
   if (definition.lacksKurrentRules === true) names.add('own-rules');
+  // A projection that was taken over goes on after its imported output.
+  if (checkpoint.imported !== null || (checkpoint.emitFrom ?? 0) > 0) names.delete('earlier-output');
   if (script !== undefined && !SYSTEM_SCRIPTS.has(definition.name) && (await missesMetadata(script, store)))
     names.add('metadata');
   const list = script?.source?.streams.find((streamId) => streamId.startsWith('$category-'));

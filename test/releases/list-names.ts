@@ -46,7 +46,9 @@ export async function settingNames(root: string): Promise<string[]> {
 /** The SDK's exports, with the members of its classes and types, and the values of its unions. */
 export function sdkNames(root: string): string[] {
   const entry = join(root, 'src/client/index.ts');
-  const options = { allowImportingTsExtensions: true, module: ts.ModuleKind.NodeNext, noLib: true, types: [] };
+  // The smallest library has the utility types, such as Extract.
+  const lib = ['lib.es5.d.ts'];
+  const options = { allowImportingTsExtensions: true, module: ts.ModuleKind.NodeNext, lib, types: [] };
   const host = ts.createCompilerHost(options);
   // Parsing the declarations of packages takes seconds, and none of them is ours.
   host.fileExists = (path) => !path.includes('/node_modules/') && existsSync(path);
@@ -59,7 +61,8 @@ export function sdkNames(root: string): string[] {
     if (type.isStringLiteral()) return [`${path} = ${type.value}`];
     if (depth === 0) return [];
     return type.getProperties().flatMap((member) => {
-      if (/^(#|__)/.test(member.name)) return [];
+      const isBuiltIn = member.declarations?.every((one) => program.isSourceFileDefaultLibrary(one.getSourceFile()));
+      if (isBuiltIn === true || /^(#|__)/.test(member.name)) return [];
       const name = `${path}.${member.name}`;
       return [name, ...membersOf(checker.getTypeOfSymbol(member), name, depth - 1)];
     });

@@ -172,7 +172,8 @@ export class ReadModel {
     if (lacks !== Infinity) return lacks;
     if (read.examinedPosition !== null) return read.examinedPosition + 1;
     // Neither an empty store nor a server before 0.4.0 tells its end.
-    return isStoreEmpty ? 0 : Infinity;
+    // Programs pass 0 when they have appended nothing, so that position does not wait.
+    return isStoreEmpty ? 1 : Infinity;
   }
 
   async #checkpointUnlessAway(signal: AbortSignal): Promise<Checkpoint | null> {

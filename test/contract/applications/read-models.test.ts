@@ -238,12 +238,13 @@ it.each([0, 2])('waits for a position beyond the end of a store with %i events',
   const database = { ...memory, checkpoint: (name: string) => (looks++, memory.checkpoint(name)) };
   const readModel = store.client.typed().readModel({ name: 'n', database, reset: () => 0, handle: () => 0 });
   await readModel.run({ untilCaughtUp: true });
+  await readModel.until(0);
   looks = 0;
   let isReached = false;
-  const waiting = readModel.until(count, { deadlineMillis: 60_000 }).then(() => (isReached = true));
+  const waiting = readModel.until(Math.max(1, count), { deadlineMillis: 60_000 }).then(() => (isReached = true));
   await eventually('a second look', () => isReached || looks > 1);
   expect(isReached).toBe(false);
-  await append();
+  await Promise.all([append(), append()]);
   await Promise.all([waiting, readModel.run({ untilCaughtUp: true })]);
 });
 

@@ -208,7 +208,7 @@ it.each(RELEASES)('imports, transactions and reads of this version work with a s
   if (RELEASES.indexOf(release) >= RELEASES.indexOf('d5dd0d9f')) return;
   const byData = { ...filter, data: { key: 'n', value: 1 } };
   for (const events of [client.readAll({ filter: byData }), client.subscribe({ filter: byData })]) {
-    await expect(take(events, 1)).rejects.toThrow('that this server does not know');
+    await expect(take(events, 1)).rejects.toThrow('this server does not know');
   }
   await expect(client.indexes.list()).rejects.toThrow(/indexes need 0\.4\.0.*asked \S+:\d+/);
 });

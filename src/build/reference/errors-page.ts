@@ -78,16 +78,16 @@ const ADVICE: Readonly<Record<ErrorCode, string>> = {
 };
 
 export function errorsPage(): string {
-  const rows = (Object.keys(ADVICE) as ErrorCode[]).map((name) => {
-    const { retryable } = new StoreError(name, '', {} as ErrorDetails[ErrorCode]);
-    return [code(name), code(status[canonicalCode(name)]), retryable ? 'yes' : 'no', ADVICE[name]];
-  });
+  const names = Object.keys(ADVICE) as ErrorCode[];
+  const retried = names.filter((name) => new StoreError(name, '', {} as ErrorDetails[ErrorCode]).retryable);
+  const rows = names.map((name) => [code(name), code(status[canonicalCode(name)]), ADVICE[name]]);
   const otherRows = Object.entries(OTHER_ADVICE).map(([name, advice]) => [code(name), advice]);
   return page(
     'Errors',
     INTRODUCTION,
     '## Codes of the store',
-    table(['code', 'gRPC status', 'SDK retries', 'what to do'], rows),
+    `Of these codes, the SDK retries only ${new Intl.ListFormat('en-GB').format(retried.map(code))}.`,
+    table(['code', 'gRPC status', 'what to do'], rows),
     HIDDEN_CAUSES,
     '## Further codes in the SDK',
     table(['code', 'what to do'], otherRows),

@@ -19,7 +19,8 @@ import { ROOT } from '../checkout.ts';
 import { code, page, plain } from './markdown.ts';
 
 const INTRODUCTION = `\`curl 127.0.0.1:4001/metrics\` prints these metrics for Prometheus, together with the usual \`process_\` and \`nodejs_\`
-metrics. All names below begin with \`graveyar_\`. [Monitoring](../operating/monitoring.md) says what to alert on.`;
+metrics. All names below begin with \`graveyar_\`. [Monitoring](../operating/monitoring.md) says what to alert on.
+Unless an entry names its type, a metric that ends with \`_total\` is a counter, and any other metric is a gauge.`;
 
 /** The storage engine and TLS report only names and values, so their metrics are described here. */
 const MEANINGS: Readonly<Record<string, string>> = {
@@ -78,7 +79,7 @@ const CQL_GAUGES: Readonly<Record<CqlGauge, string>> = {
 
 function cqlGauges(): string {
   return Object.entries(CQL_GAUGES)
-    .map(([name, meaning]) => `- ${code(`store_${name}`)} (gauge): ${meaning}`)
+    .map(([name, meaning]) => `- ${code(`store_${name}`)}: ${meaning}`)
     .join('\n');
 }
 
@@ -123,7 +124,10 @@ function list(printed: string): string {
   return [...printed.matchAll(/^# HELP graveyar_(\S+) (.*)\n# TYPE \S+ (\w+)$/gm)]
     .map(([, name = '', help = '', type = '']) => ({ name, help, type }))
     .sort((a, b) => (a.name < b.name ? -1 : 1))
-    .map(({ name, help, type }) => `- ${code(name)} (${type}): ${plain(MEANINGS[name] ?? help)}`)
+    .map(({ name, help, type }) => {
+      const usualType = name.endsWith('_total') ? 'counter' : 'gauge';
+      return `- ${code(name)}${type === usualType ? '' : ` (${type})`}: ${plain(MEANINGS[name] ?? help)}`;
+    })
     .join('\n');
 }
 

@@ -39,6 +39,17 @@ const AS_IN_KUBERNETES = new Set([
   'r',
 ]);
 
+/** Fields in which the operator tracks its own work. Only `kubectl explain` lists their parts. */
+const OPERATOR_STATE = new Set([
+  'status.bootstrapMember',
+  'status.founder',
+  'status.bootstrap',
+  'status.tls.secrets',
+  'status.tls.move.to',
+  'status.tls.move.authorities',
+  'status.optionalSecrets',
+]);
+
 /** A description of at most this many characters is repeated instead of referred to. */
 const SHORT_DESCRIPTION = 50;
 
@@ -46,9 +57,10 @@ const SHORT_DESCRIPTION = 50;
 function fields(schema: Schema | undefined, prefix: string, described: Map<string, string>): string[] {
   return Object.entries(schema?.properties ?? {}).flatMap(([key, field]) => {
     const inner = field.items ?? field;
-    const parts = AS_IN_KUBERNETES.has(key)
-      ? []
-      : fields(inner, `${prefix}${key}${inner === field ? '' : '[]'}.`, described);
+    const parts =
+      AS_IN_KUBERNETES.has(key) || OPERATOR_STATE.has(prefix + key)
+        ? []
+        : fields(inner, `${prefix}${key}${inner === field ? '' : '[]'}.`, described);
     const hasDefault = field.default !== undefined && parts.length === 0;
     const notes = [
       ...(schema?.required?.includes(key) === true ? ['required'] : []),
@@ -76,7 +88,7 @@ function fieldLists(definition: unknown): FieldLists {
   };
 }
 
-const CONVENTIONS = `\`kubectl explain\` also shows these descriptions. The API version is \`${API_GROUP}/${API_VERSION}\`. A required field is required only if its parent is set.`;
+const CONVENTIONS = `\`kubectl explain\` also shows these descriptions, and all nested fields. The API version is \`${API_GROUP}/${API_VERSION}\`. A required field is required only if its parent is set.`;
 
 function resourcePage(definition: unknown, kind: string, origin: string): string {
   const { spec, status } = fieldLists(definition);

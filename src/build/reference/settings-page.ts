@@ -6,8 +6,9 @@ import { SETTING_KEYS, settingOf } from '../../config/settings.ts';
 import { code, page, plain, table } from './markdown.ts';
 
 const INTRODUCTION = `\`graveyar serve --print-config > graveyar.json\` writes the settings in effect, and
-\`graveyar serve --config graveyar.json\` reads them. The key in the file is the flag in camel case: \`dataDirectory\`.
-Flags override environment variables, and variables override the file. Secrets have no flag, because every user of a
+\`graveyar serve --config graveyar.json\` reads them. Each flag, such as \`--data-directory\`, is also a key in that file
+(\`dataDirectory\`) and an environment variable (\`GRAVEYAR_DATA_DIRECTORY\`).
+Flags override variables, and variables override the file. Secrets have no flag, because every user of a
 machine can see the command line of a process.
 An empty variable counts as not set. An unknown \`GRAVEYAR_\` variable causes a warning, or an error if it looks misspelt.
 
@@ -22,12 +23,7 @@ An empty variable counts as not set. An unknown \`GRAVEYAR_\` variable causes a 
 export function settingsPage(): string {
   const rows = SETTING_KEYS.map((key) => {
     const { description, fallback, flagless } = settingOf(key);
-    return [
-      flagless === true ? '' : code(flagOf(key)),
-      code(variableOf(key)),
-      code(fallback ?? ''),
-      plain(description),
-    ];
+    return [code(flagless === true ? variableOf(key) : flagOf(key)), code(fallback ?? ''), plain(description)];
   });
-  return page('Settings', INTRODUCTION, table(['flag', 'variable', 'default', 'meaning'], rows));
+  return page('Settings', INTRODUCTION, table(['setting', 'default', 'meaning'], rows));
 }

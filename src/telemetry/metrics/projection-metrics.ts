@@ -8,8 +8,14 @@ import type { MetricsRegistry } from './metrics-registry.ts';
 
 const GAUGES: Readonly<Record<string, readonly [help: string, value: (one: ProjectionGauges) => number]>> = {
   lag_seconds: ['Age of the oldest event that waits for the server projection.', ({ lagMillis }) => lagMillis / 1000],
-  lag_positions: ['Positions from that event to the end of the store.', ({ lagPositions }) => lagPositions],
-  handled_events: ['Events that it has handled since its creation or last reset.', (one) => one.handledEvents],
+  lag_positions: [
+    "Positions from the projection's oldest waiting event to the end of the store.",
+    ({ lagPositions }) => lagPositions,
+  ],
+  handled_events: [
+    'Events that the projection has handled since its creation or last reset.',
+    (one) => one.handledEvents,
+  ],
   stopped: ['1 while the server projection is stopped.', ({ status }) => Number(status === 'stopped')],
   failing: ['1 while the server projection is faulted or blocked.', ({ error }) => Number(error !== null)],
 };

@@ -31,11 +31,17 @@ const STEPS_PER_HOST_CALL = 200;
 const LOGS_PER_EVENT = 10;
 /** Finds every integer beyond 2^53, but no time in microseconds. */
 const LONG_NUMBER = /(?<![\d."])(?:9|\d\d)\d{15}/;
+/** Rules out most texts first. V8 skips through a text only if the pattern has no quantifier. */
+const SIXTEEN_DIGITS = new RegExp('\\d'.repeat(16));
+/** A message to another thread has one copy of a shared array, however often it occurs. */
+const NONE: readonly never[] = [];
 /** The most that garbage, a batch and a shadow execution may hold between events. */
 const IDLE_BYTES = 2 * MiB;
 const BIGINT_ADVICE =
   'an integer beyond 2^53 is a BigInt: write Number(value) / 1000, or value / 1000n to keep its digits';
 
+const hasLongNumber = (text: string | null): boolean =>
+  text !== null && SIXTEEN_DIGITS.test(text) && LONG_NUMBER.test(text);
 const textOf = (value: JSValueHandle): string => value.toString();
 
 type Method = keyof Guest | 'nextBatch';
@@ -47,9 +53,9 @@ class Usage {
   steps = 0;
   randoms = 0;
   emittedBytes = 0;
-  readonly emitted: Emitted[] = [];
+  emitted: Emitted[] | null = null;
   streams: Set<string> | null = null;
-  readonly logs: string[] = [];
+  logs: string[] | null = null;
   /** A broken rule. It fails the call even if the script catches the error. */
   problem: string | null = null;
 }
@@ -145,7 +151,8 @@ export class Machine {
     validateText(state, 1, scriptLimits.stateBytes, () => 'the state');
     if (result !== state) validateText(result, 0, scriptLimits.stateBytes, () => 'the result');
     const { index, partition } = event;
-    const { emitted, logs } = this.#usage;
+    const emitted = this.#usage.emitted ?? NONE;
+    const logs = this.#usage.logs ?? NONE;
     const isChanged = state !== before;
     const step = { index, partition, state, isChanged, result: result === '' ? null : result, emitted, logs };
     if (sharedPartition === null || shared === '' || (shared === sharedBefore && partition !== sharedPartition))
@@ -193,7 +200,7 @@ export class Machine {
     this.#usage.event = event;
     this.#usage.mayEmit = method.startsWith('handle');
     const { data, metadata, linkMetadata } = event;
-    const hasLongNumbers = [data, metadata, linkMetadata, state, shared].some((text) => text && LONG_NUMBER.test(text));
+    const hasLongNumbers = [data, metadata, linkMetadata, state, shared].some(hasLongNumber);
     const dataEnd = this.#dataAt + shortData(event).length;
     const values = [
       this.#at,
@@ -211,7 +218,7 @@ export class Machine {
     );
     if (text.length <= SHORT_LENGTH) this.#last = text;
     const [first = '', result = first, sharedAfter = ''] = text.includes('\n') ? text.split('\n') : [text];
-    return [[first, result, sharedAfter], this.#usage.emitted];
+    return [[first, result, sharedAfter], this.#usage.emitted ?? NONE];
   }
 
   /** What one call has left must not count against the next one. */
@@ -268,7 +275,9 @@ export class Machine {
       };
       host.setProp(name, vm.newFunction(name, callback));
     };
-    define('log', (message) => (this.#usage.logs.length < LOGS_PER_EVENT ? this.#usage.logs.push(message) : 0));
+    define('log', (message) =>
+      (this.#usage.logs ??= []).length < LOGS_PER_EVENT ? this.#usage.logs.push(message) : 0,
+    );
     define('warn', (warning) => this.warnings.add(warning as ScriptWarning).size);
     define('column', (field) => JSON.stringify(columnOf(this.#batch, field as keyof Headers)));
     define('random', () => this.#random());
@@ -295,6 +304,7 @@ export class Machine {
       validateText(event.metadata, 0, limits.metadataBytes - 4 * KiB, () => 'the metadata') +
       Buffer.byteLength(event.data);
     validateCount(usage.emittedBytes, 0, scriptLimits.emittedBytes, 'bytes', output);
+    usage.emitted ??= [];
     validateCount(usage.emitted.length + 1, 0, scriptLimits.emittedEvents, 'events', output);
     validateCount(
       (usage.streams ??= new Set()).add(event.streamId).size,

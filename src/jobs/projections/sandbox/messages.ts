@@ -29,7 +29,7 @@ export interface SentEvent {
   /** Null: the data is no UTF-8, or too large. */
   readonly data: string | null;
   /** Whether the event is left out unless its data is valid JSON. */
-  readonly mustBeJson?: boolean;
+  readonly mustBeJson: boolean;
   readonly metadata: string;
   readonly linkMetadata: string;
   readonly partition: string;

@@ -70,6 +70,7 @@ export class Selection {
       tags,
       kind: isTooLarge ? 'too large' : MAY_BE_JSON.test(event.contentType) ? 'json' : 'other',
       data: isTooLarge ? null : textOf(event.data),
+      mustBeJson: false,
       metadata: textOf(event.metadata) ?? '',
       linkMetadata: event === input ? '' : (textOf(input.metadata) ?? ''),
       partition: this.#definition.partitioning === 'stream' ? input.streamId : '',

@@ -56,7 +56,7 @@ async function run({ task, scriptId, code, kurrentRules, sharedPartition, events
     for (const event of machine.each(events)) {
       Atomics.store(current, 0, values.length);
       const state = states.get(event.partition) ?? null;
-      if (event.mustBeJson === true && !isJsonText(event.data ?? '')) values.push(null);
+      if (event.mustBeJson && !isJsonText(event.data ?? '')) values.push(null);
       else if (task === 'partition') values.push(machine.partition(event));
       else if (event.kind === 'deletion' && state === null && !kurrentRules) values.push(null);
       else {

@@ -100,6 +100,14 @@ describe.each([false, true])(`with the seed ${SAMPLE_SEED} and KurrentDB's rules
     ]);
   });
 
+  it('refused output names its own line, wherever the steps are counted next', async () => {
+    const text = `fromAll().when({ A() {
+      try { emit('', 'T', {}); }
+      finally { for (let i = 0; i < 20000; i++); }
+    } })`;
+    expect(await outcomes(text, [{}])).toMatchObject([{ line: 2 }]);
+  });
+
   it('a lazy event behaves like an event that was built at once', async () => {
     const random = new SeededRandom(SAMPLE_SEED);
     const text = `const uses = [${USES.map((use) => `(e) => ${use}`).join()}];

@@ -253,12 +253,16 @@ export class Machine {
     }
   }
 
+  /**
+   * Only the limit of steps interrupts a script. The moment of an interrupt depends on earlier
+   * events, so it must not replace the error and the line of another problem.
+   */
   #mustStop(): boolean {
     const usage = this.#usage;
     usage.steps += STEPS_PER_INTERRUPT;
-    if (usage.steps > scriptLimits.steps)
-      usage.problem ??= `the script takes more than ${countText(scriptLimits.steps)} steps`;
-    return usage.problem !== null;
+    if (usage.steps <= scriptLimits.steps) return false;
+    usage.problem ??= `the script takes more than ${countText(scriptLimits.steps)} steps`;
+    return true;
   }
 
   #hostObject(): JSValueHandle {

@@ -2,7 +2,7 @@
  * Encodes one event; see `event-fields.ts`.
  */
 import { CanonicalEvent } from './canonical-event.ts';
-import type { ProposedEvent, SourcePosition } from '../domain/event.ts';
+import type { ProposedEvent, RecordedEvent, SourcePosition } from '../domain/event.ts';
 import { varintLength, writeVarint } from '../lib/varint.ts';
 import { utf8Length, writeUtf8 } from './utf8.ts';
 import {
@@ -55,6 +55,15 @@ export function writeEvent(target: Buffer, at: number, event: ProposedEvent, pla
   if (event.sourcePosition !== undefined) offset = writeSource(target, offset, event.sourcePosition);
   offset = writeBytes(target, offset, DATA, event.data);
   return writeBytes(target, offset, METADATA, event.metadata);
+}
+
+/** Returns the message in a new buffer. Like {@link writeEvent}, it omits the field `erased`. */
+export function encodeRecordedEvent(event: RecordedEvent): Buffer {
+  const { streamId, revision, position, createdAt } = event;
+  const place = { streamId, streamIdLength: Buffer.byteLength(streamId), revision, position, createdAt };
+  const wire = Buffer.allocUnsafe(eventLength(event, place));
+  writeEvent(wire, 0, event, place);
+  return wire;
 }
 
 /** A request has the same field numbers as a record, so only the order changes. */

@@ -10,7 +10,7 @@ import { compileFilter, matchesFilter } from '../../domain/query/compiled-filter
 import { toReadFilter } from '../../grpc/native/search-request.ts';
 import { testsOf } from '../../pipeline/search/event-tests.ts';
 import { ERASED } from '../../record/event-fields.ts';
-import { eventLength, writeEvent } from '../../record/write-event.ts';
+import { encodeRecordedEvent } from '../../record/write-event.ts';
 
 /** Returns the test. A null filter matches all events. Throws INVALID_ARGUMENT. */
 export function localFilter(given: ReadFilter | null): (event: RecordedEvent) => boolean {
@@ -21,12 +21,8 @@ export function localFilter(given: ReadFilter | null): (event: RecordedEvent) =>
   }
   const tests = testsOf(filter, null);
   return (event) => {
-    const { streamId, revision, position, createdAt } = event;
-    const place = { streamId, streamIdLength: Buffer.byteLength(streamId), revision, position, createdAt };
-    const erased = [ERASED, event.erased === true ? 1 : 0];
-    const wire = Buffer.allocUnsafe(eventLength(event, place) + erased.length);
-    writeEvent(wire, 0, event, place);
-    wire.set(erased, wire.length - erased.length);
+    const erased = Uint8Array.of(ERASED, event.erased === true ? 1 : 0);
+    const wire = Buffer.concat([encodeRecordedEvent(event), erased]);
     return tests.every(({ matches }) => matches(wire, 0, wire.length) === true);
   };
 }

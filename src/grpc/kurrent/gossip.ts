@@ -41,7 +41,7 @@ function member(id: number, address: string, leads: boolean, clock: Clock): Memb
   const { host, port } = parseHostPort(address, HTTPS_PORT) ?? { host: address, port: HTTPS_PORT };
   const hex = id.toString(16).padStart(ID_PADDING.length, ID_PADDING);
   return {
-    instanceId: writeUuid(hex, true),
+    instanceId: writeUuid(hex),
     timeStamp: BigInt(ticks(clock.nowMicros())),
     state: leads ? MemberInfo_VNodeState.Leader : MemberInfo_VNodeState.Follower,
     isAlive: true,

@@ -12,7 +12,7 @@ import { defined } from '../../../lib/assert.ts';
 import type { CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { reportAppend } from '../surprises.ts';
+import { warnOfIgnoredWrites } from '../compatibility-warnings.ts';
 import { appendDefaultAcl, setsDefaultAcl } from './default-acl-append.ts';
 import { streamPart } from './stream-part.ts';
 
@@ -53,7 +53,7 @@ export async function runAppend(
     const result = defined(results[0], 'a result for the one stream of an append');
     if (result.duplicate && (await isRepeatedElsewhere(parts.pipeline, part, result, signal)))
       return { kind: 'conflict', revision: await last() };
-    if (result.duplicate || part.change !== undefined) await reportAppend(parts, [part], results, signal);
+    if (result.duplicate || part.change !== undefined) await warnOfIgnoredWrites(parts, [part], results, signal);
     const positions = await positionsOf(parts, null);
     const position = await positions.ofResult(result);
     return { kind: 'appended', revision: result.lastRevision, position };

@@ -22,7 +22,7 @@ import type { AppendRecord, ConsistencyCheck } from '../../../wire/gen/bigint/ku
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { reportAppend } from '../surprises.ts';
+import { warnOfIgnoredWrites } from '../compatibility-warnings.ts';
 import type { Positions } from '../values/position.ts';
 import { recordConverter, toExpectedVersion } from './record.ts';
 import { repetitionConflict } from './repetition.ts';
@@ -45,7 +45,7 @@ export function appendRecordsMethod(parts: StoreParts): CallFactory {
       // The last result of each stream.
       const byStream = new Map(results.map((result, at) => [answered[at]?.streamId ?? '', result]));
       if (isRepeated) await checkRepetition(pipeline, append, byStream, signal);
-      await reportAppend(parts, answered, results, signal);
+      await warnOfIgnoredWrites(parts, answered, results, signal);
       return responseOf(append, byStream, await positionsOf({ pipeline }, null));
     },
     encode: (response) => AppendRecordsResponse.encode(response).finish(),

@@ -14,7 +14,7 @@ import { collecting } from '../collecting-call.ts';
 import type { Collector } from '../collecting-call.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { reportAppend } from '../surprises.ts';
+import { warnOfIgnoredWrites } from '../compatibility-warnings.ts';
 import type { Positions } from '../values/position.ts';
 import { recordConverter, toExpectedVersion } from './record.ts';
 import { repetitionConflict } from './repetition.ts';
@@ -56,7 +56,7 @@ class SessionCollector implements Collector {
       const conflict = await repetitionConflict(this.#parts.pipeline, part, results[at], signal);
       if (conflict !== null) throw conflict;
     }
-    await reportAppend(this.#parts, append.streams, results, signal);
+    await warnOfIgnoredWrites(this.#parts, append.streams, results, signal);
     return encodeResults(append, results, await positionsOf(this.#parts, null));
   }
 }

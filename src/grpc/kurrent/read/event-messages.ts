@@ -6,7 +6,7 @@ import type { RecordedEvent } from '../../../domain/event.ts';
 import { limits } from '../../../domain/limits.ts';
 import { varintLength } from '../../../lib/varint.ts';
 import type { CallerPipeline } from '../../../pipeline/event-pipeline.ts';
-import { eventLength, writeEvent } from '../../../record/write-event.ts';
+import { encodeRecordedEvent } from '../../../record/write-event.ts';
 import { fieldBytes, MessageBuffer, numeric, sized } from '../message-buffer.ts';
 import { EventCopier } from './event-copier.ts';
 import type { EventForm } from './event-copier.ts';
@@ -70,12 +70,10 @@ export class EventMessages extends MessageBuffer {
 
   /** Adds an event that is not stored as it is shown. */
   async addListed(event: ListedEvent): Promise<void> {
-    const place = { ...event, streamIdLength: Buffer.byteLength(event.streamId) };
-    const wire = Buffer.allocUnsafe(eventLength(event, place));
-    const end = writeEvent(wire, 0, event, place);
+    const wire = encodeRecordedEvent(event);
     const { target = null } = event;
-    if (target === null || !this.#reader.form.resolveLinks) await this.addStored(wire, 0, end);
-    else this.#write(linked.open(target, 0, target.length), listed.open(wire, 0, end));
+    if (target === null || !this.#reader.form.resolveLinks) await this.addStored(wire, 0, wire.length);
+    else this.#write(linked.open(target, 0, target.length), listed.open(wire, 0, wire.length));
   }
 
   /** A link whose event is gone comes alone. */

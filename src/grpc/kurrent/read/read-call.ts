@@ -11,7 +11,7 @@ import { VIEW_PREFIX } from '../consumer-groups/group-view.ts';
 import { viewAnswers } from '../consumer-groups/view-answers.ts';
 import { checkLeader } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { reportAbsent, reportLinkFilter } from '../surprises.ts';
+import { warnOfUnsupportedStream, warnOfLinkFilter } from '../compatibility-warnings.ts';
 import type { Answers } from './event-answers.ts';
 import { readAnswers } from './finite-read.ts';
 import { LostCheckpoints } from './lost-checkpoints.ts';
@@ -75,8 +75,8 @@ class ReadCall extends ServerCall {
       checkLeader(this.#parts, this);
       const source = request.kind === 'subscription' ? request.target : request.read;
       const streamId = source !== null && 'streamId' in source ? source.streamId : '';
-      reportAbsent(this.#parts, streamId);
-      if (source !== null && 'filter' in source) reportLinkFilter(this.#parts, source.filter);
+      warnOfUnsupportedStream(this.#parts, streamId);
+      if (source !== null && 'filter' in source) warnOfLinkFilter(this.#parts, source.filter);
       const view = streamId.startsWith(VIEW_PREFIX) ? await this.#viewAnswers(request) : null;
       const answers =
         view ??

@@ -22,9 +22,8 @@ export function readUuid(uuid: UUID | undefined, field: string): string {
   }
 }
 
-/** The message for a canonical UUID. */
-export function writeUuid(id: string, structured: boolean): UUID {
-  if (!structured) return { value: { $case: 'string', string: id } };
+/** Returns the UUID in its structured form, as two numbers. The hyphens of `id` are optional. */
+export function writeUuid(id: string): UUID {
   const hex = id.replaceAll('-', '');
   const bits = (from: number): bigint => BigInt.asIntN(64, BigInt(`0x${hex.slice(from, from + 16)}`));
   return {

@@ -44,7 +44,7 @@ const forms = fc.record({
 
 function expected(event: RecordedEvent, structured: boolean) {
   return {
-    id: writeUuid(event.id, structured),
+    id: structured ? writeUuid(event.id) : { value: { $case: 'string', string: event.id } },
     streamIdentifier: { streamName: Buffer.from(event.streamId) },
     streamRevision: BigInt(event.revision),
     ...wirePosition(positions.ofEvent(event)),

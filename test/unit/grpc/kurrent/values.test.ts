@@ -13,17 +13,18 @@ import { anyText } from '../../../support/texts.ts';
 describe('values of the compatible protocol', () => {
   it('accept ids without hyphens', () => {
     const id = '01234567-89ab-cdef-0123-456789abcdef';
-    expect(readUuid(writeUuid(id.replaceAll('-', ''), false), 'id')).toBe(id);
+    expect(readUuid({ value: { $case: 'string', string: id.replaceAll('-', '') } }, 'id')).toBe(id);
   });
 
   it('keep ids in both forms', () => {
     fc.assert(
-      fc.property(fc.uuid(), fc.boolean(), (id, structured) => {
-        expect(readUuid(writeUuid(id, structured), 'id')).toBe(id);
+      fc.property(fc.uuid(), (id) => {
+        expect(readUuid(writeUuid(id), 'id')).toBe(id);
+        expect(readUuid({ value: { $case: 'string', string: id } }, 'id')).toBe(id);
       }),
     );
     const least = { mostSignificantBits: -1n, leastSignificantBits: 0n };
-    expect(writeUuid('ffffffff-ffff-ffff-0000-000000000000', true)).toEqual({
+    expect(writeUuid('ffffffff-ffff-ffff-0000-000000000000')).toEqual({
       value: { $case: 'structured', structured: least },
     });
     expect(() => readUuid(undefined, 'id')).toThrow('id: must be set');

@@ -1,8 +1,8 @@
 /**
- * Tells the operator of calls that succeed, but do not do what their clients may expect. Releases
+ * Logs warnings for calls that succeed, but do not do what their clients may expect. Releases
  * have accepted these calls, so they cannot be refused, and the protocol has no warnings.
  *
- * Invariant: a report never changes the answer to a call, and logs no content of an event.
+ * Invariant: a warning never changes the answer to a call, and logs no content of an event.
  */
 import type { AppendResult, StreamAppend } from '../../domain/append.ts';
 import { isStoreError } from '../../domain/errors.ts';
@@ -14,29 +14,30 @@ import { VIEW_PREFIX } from './consumer-groups/group-view.ts';
 import type { StoreParts } from './parts.ts';
 
 /** KurrentDB writes or serves these streams, and this store does not. */
-const ABSENT = /^\$(?:scavenges|stats-|idx-|connectors)/u;
+const UNSUPPORTED_STREAMS = /^\$(?:scavenges|stats-|idx-|connectors)/u;
 
-/** Reports a read of, or a subscription to, a stream that stays empty here. */
-export function reportAbsent({ warn }: StoreParts, streamId: string): void {
-  if (ABSENT.test(streamId)) warn('a client reads a stream that only KurrentDB has, and gets no events', { streamId });
+/** Warns of a read of, or a subscription to, a stream that stays empty here. */
+export function warnOfUnsupportedStream({ warn }: StoreParts, streamId: string): void {
+  if (UNSUPPORTED_STREAMS.test(streamId))
+    warn('a client reads a stream that only KurrentDB has, and gets no events', { streamId });
 }
 
-/** Reports a persistent subscription to the parked events or the checkpoint of another one. */
-export function reportViewAsSource({ warn }: StoreParts, streamId: string): void {
+/** Warns of a persistent subscription to the parked events or the checkpoint of another one. */
+export function warnOfViewAsSource({ warn }: StoreParts, streamId: string): void {
   if (!streamId.startsWith(VIEW_PREFIX)) return;
   warn('a persistent subscription gets no events from a view; use a catch-up subscription', { streamId });
 }
 
-/** Reports a filter for the links of `$ce-` or `$et-`, which only KurrentDB has in `$all`. */
-export function reportLinkFilter({ warn }: StoreParts, filter: Filter | Search | null): void {
+/** Warns of a filter for the links of `$ce-` or `$et-`, which only KurrentDB has in `$all`. */
+export function warnOfLinkFilter({ warn }: StoreParts, filter: Filter | Search | null): void {
   if (filter?.kind !== 'stream-prefix' || !/^\$(?:ce|et)-/u.test(filter.prefix)) return;
   warn('a filter selects links of $ce- or $et-, which are not in $all; read that stream instead', {
     prefix: filter.prefix,
   });
 }
 
-/** Reports the parts of an answered append that have not taken effect as they were sent. */
-export async function reportAppend(
+/** Warns of the parts of an answered append that have not taken effect as they were sent. */
+export async function warnOfIgnoredWrites(
   parts: StoreParts,
   streams: readonly StreamAppend[],
   results: readonly AppendResult[],
@@ -45,8 +46,8 @@ export async function reportAppend(
   try {
     for (const [at, part] of streams.entries()) {
       const result = results[at];
-      if (result?.duplicate === true) await reportReusedId(parts, part, result, signal);
-      else if (part.change === 'set') await reportTruncation(parts, part, signal);
+      if (result?.duplicate === true) await warnOfReusedId(parts, part, result, signal);
+      else if (part.change === 'set') await warnOfIgnoredTruncation(parts, part, signal);
     }
   } catch (error) {
     if (!isStoreError(error) || signal.aborted) throw error;
@@ -55,7 +56,7 @@ export async function reportAppend(
 }
 
 /** Metadata is not compared, because the tracing of an SDK changes it for each attempt. */
-async function reportReusedId(
+async function warnOfReusedId(
   { pipeline, warn }: StoreParts,
   { streamId, events }: StreamAppend,
   { firstRevision: fromRevision }: AppendResult,
@@ -71,7 +72,7 @@ async function reportReusedId(
   }
 }
 
-async function reportTruncation(
+async function warnOfIgnoredTruncation(
   { pipeline, warn }: StoreParts,
   part: StreamAppend,
   signal: AbortSignal,

@@ -22,7 +22,7 @@ export const APPEND_MILLIS = 3_000;
 /** An idle store records this often that its archive is still complete. That costs two requests. */
 export const QUIET_MILLIS = 10_000;
 
-export interface FeedParts extends StoreTimeParts {
+export interface ArchiveFeedParts extends StoreTimeParts {
   /** Called with a time after the last event, once the archive can be restored to that time. */
   readonly onCurrent?: (time: number) => void;
   readonly fileBytes: number;
@@ -30,7 +30,7 @@ export interface FeedParts extends StoreTimeParts {
 
 export class ArchiveFeed {
   readonly #archive: Archive;
-  readonly #parts: FeedParts;
+  readonly #parts: ArchiveFeedParts;
   readonly #unarchived: Unarchived;
   #nextAt = -Infinity;
   #quietAt = -Infinity;
@@ -41,7 +41,7 @@ export class ArchiveFeed {
   /** Whether the target has taken a file. */
   hasWritten = false;
 
-  constructor(archive: Archive, parts: FeedParts) {
+  constructor(archive: Archive, parts: ArchiveFeedParts) {
     this.#archive = archive;
     this.#parts = parts;
     this.#end = archive.end;

@@ -21,14 +21,14 @@ import { FencedCheckpoint } from '../fenced-checkpoint.ts';
 import { jsonEvent, keepNewest } from '../job-events.ts';
 import type { JobInstance } from '../leader-job.ts';
 import { ArchiveFeed } from './archive-feed.ts';
-import type { FeedParts } from './archive-feed.ts';
+import type { ArchiveFeedParts } from './archive-feed.ts';
 import { ArchiveRestorePoints } from './archive-restore-points.ts';
 import { ArchiveScrub } from './archive-scrub.ts';
 import { ArchiveMaintenance } from './archive-maintenance.ts';
 import type { MaintenanceParts } from './archive-maintenance.ts';
 import { LastError } from './last-error.ts';
 
-export interface InstanceParts extends FeedParts, Omit<MaintenanceParts, 'store'> {
+export interface InstanceParts extends ArchiveFeedParts, Omit<MaintenanceParts, 'store'> {
   readonly own: ArchiveSettings;
   /** A failed checkpoint ends the instance, so the next instance reports the recovery. */
   readonly recordFailures: FailureLog;

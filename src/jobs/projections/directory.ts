@@ -22,7 +22,7 @@ import { oldestOutput } from './erasing/clearing.ts';
 import { reachOf } from './erasing/erasure-reach.ts';
 import type { PlacedErasure, Reach } from './erasing/erasure-reach.ts';
 import { coversResultsOf, isOutputOf, validateTarget } from './output.ts';
-import type { Declared } from './output.ts';
+import type { NamedScript } from './output.ts';
 import { OwnerRights } from './owner-rights.ts';
 import { writeFenced } from './progress.ts';
 import { creationParts, firstCheckpoint, namesEverUsed, readProjections } from './records.ts';
@@ -279,7 +279,7 @@ export class Directory implements JobInstance {
     }
     for (const { definition, feed } of this.runners) {
       if (feed === null) continue;
-      const other: Declared = [definition.name, feed.script.definition];
+      const other: NamedScript = [definition.name, feed.script.definition];
       if (!coversResultsOf([name, script], other) && !coversResultsOf(other, [name, script])) continue;
       const problem = `could share result streams with server projection "${definition.name}"`;
       throw invalidArgument('name', problem, 'another name, or other streams through outputTo');

@@ -162,13 +162,13 @@ export function validateChain({ tags }: ProposedEvent): void {
 }
 
 /** A projection's name, and what its script declares. */
-export type Declared = readonly [name: string, script: ScriptDefinition];
+export type NamedScript = readonly [name: string, script: ScriptDefinition];
 
 /**
  * Returns whether a default result stream of the first projection can be one of the second. The
  * partition `b-c` of `a` and the partition `c` of `a-b` would share `$projections-a-b-c-result`.
  */
-export function coversResultsOf([name, script]: Declared, [otherName, other]: Declared): boolean {
+export function coversResultsOf([name, script]: NamedScript, [otherName, other]: NamedScript): boolean {
   const hasDefaults = ({ partitioning, partitionResultStream: pattern }: ScriptDefinition): boolean =>
     partitioning !== 'none' && pattern === null;
   // KurrentDB allows such names.

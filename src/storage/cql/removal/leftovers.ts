@@ -11,10 +11,13 @@ import { decodePlace } from '../../state/values.ts';
 import { CHUNKS_AT_ONCE } from '../log/fenced-log.ts';
 import type { ChunkPlace } from '../log/log-table.ts';
 import type { Intent } from './intent-log.ts';
-import type { Removal } from './removing-term.ts';
+import type { RemovalDatabase } from './removing-term.ts';
 
 /** Empties the chunks to which no row refers. No write under way may make a row refer to them. */
-export async function emptyUnused({ term, tables, pages }: Removal, chunks: readonly ChunkPlace[]): Promise<void> {
+export async function emptyUnused(
+  { term, tables, pages }: RemovalDatabase,
+  chunks: readonly ChunkPlace[],
+): Promise<void> {
   const rows = await pages.rowsAt([...new Set(chunks.map(({ position }) => position))]);
   const unused = chunks.filter(({ position, group }) => rows.get(position)?.group !== group);
   const limit = new ConcurrencyLimit(CHUNKS_AT_ONCE);

@@ -16,14 +16,14 @@ import { CHUNK_BYTES } from '../log/group-rows.ts';
 import { emptyUnused } from './leftovers.ts';
 import { NOTES } from './notes.ts';
 import { deposed } from './removal-key-value.ts';
-import type { Removal } from './removing-term.ts';
+import type { RemovalDatabase } from './removing-term.ts';
 
 /**
  * A server that has just passed its version check is listed within this many updates of `nodes`.
  */
 export const START_LOOKS = 10;
 
-export interface OlderServersParts extends Removal {
+export interface OlderServersParts extends RemovalDatabase {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly pace: Pace;

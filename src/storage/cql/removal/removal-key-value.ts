@@ -24,11 +24,11 @@ import { chunkPlaces } from '../log/group-rows.ts';
 import { deleteEntries } from './delete-entries.ts';
 import { emptyUnused } from './leftovers.ts';
 import { NOTES, writeErased } from './notes.ts';
-import type { Removal } from './removing-term.ts';
+import type { RemovalDatabase } from './removing-term.ts';
 import { planRewrite, writeRewrite } from './rewrite-log.ts';
 import type { PageChanges } from './rewrite-log.ts';
 
-export interface RemovalKeyValueParts extends Removal {
+export interface RemovalKeyValueParts extends RemovalDatabase {
   readonly random: () => number;
   /** Resolves when the pages up to this position may be rewritten. */
   readonly untilWritable: (position: number) => Promise<void>;

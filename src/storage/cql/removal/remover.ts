@@ -32,7 +32,7 @@ import { danglingKeys, emptyUnused } from './leftovers.ts';
 import { readErased } from './notes.ts';
 import { OlderServers } from './older-servers.ts';
 import { deposed, RemovalKeyValue } from './removal-key-value.ts';
-import type { Removal, RemovingTerm } from './removing-term.ts';
+import type { RemovalDatabase, RemovingTerm } from './removing-term.ts';
 import { ONLY_FENCE, rewriteBucket } from './rewrite-log.ts';
 import { WorkClock } from './work-clock.ts';
 
@@ -79,7 +79,7 @@ export class Remover {
   readonly reclaimer: Reclaimer;
   readonly #parts: RemoverParts;
   readonly #indexBuilder: IndexBuilder;
-  readonly #removal: Removal;
+  readonly #removal: RemovalDatabase;
   readonly #keyValue: RemovalKeyValue;
   readonly #state: ReclaimableState;
 

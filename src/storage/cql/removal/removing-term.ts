@@ -32,7 +32,7 @@ export interface RemovingTerm {
 }
 
 /** The database as removal sees it: nothing comes from memory, which may have older pages. */
-export interface Removal {
+export interface RemovalDatabase {
   readonly term: RemovingTerm;
   readonly tables: CqlTables;
   readonly pages: LogPages;

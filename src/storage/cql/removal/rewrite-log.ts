@@ -11,7 +11,7 @@ import { chunksOf } from '../log/group-rows.ts';
 import type { ChunkedPage } from '../log/group-rows.ts';
 import type { LogChunk, LogRow, RowRewrite } from '../log/log-table.ts';
 import { rewrittenId } from '../log/row-version.ts';
-import type { Removal } from './removing-term.ts';
+import type { RemovalDatabase } from './removing-term.ts';
 
 /**
  * The new bytes of pages, by position. Null means that the page has become part of the removed
@@ -32,7 +32,7 @@ export const ONLY_FENCE: RowRewrite = { expected: null, rows: [], dropped: [] };
 
 /** Plans a rewrite, and writes nothing. No other leader may be able to change these pages. */
 export async function planRewrite(
-  { term, pages }: Removal,
+  { term, pages }: RemovalDatabase,
   changes: PageChanges,
   random: () => number,
 ): Promise<LogRewrite> {
@@ -63,7 +63,7 @@ export async function planRewrite(
 }
 
 /** Writes the chunks and then the rows. Returns false if the term is over. */
-export async function writeRewrite(removal: Removal, { buckets, chunks }: LogRewrite): Promise<boolean> {
+export async function writeRewrite(removal: RemovalDatabase, { buckets, chunks }: LogRewrite): Promise<boolean> {
   const { term, tables } = removal;
   const limit = new ConcurrencyLimit(CHUNKS_AT_ONCE);
   const stored = await Promise.all(chunks.map((one) => limit.run(() => term.ask(() => tables.log.addChunk(one)))));
@@ -73,7 +73,11 @@ export async function writeRewrite(removal: Removal, { buckets, chunks }: LogRew
 }
 
 /** Returns false if the term is over. Earlier leaders cannot change the bucket afterwards. */
-export async function rewriteBucket({ term, tables }: Removal, bucket: number, change: RowRewrite): Promise<boolean> {
+export async function rewriteBucket(
+  { term, tables }: RemovalDatabase,
+  bucket: number,
+  change: RowRewrite,
+): Promise<boolean> {
   const write = async (): Promise<CommitOutcome> => {
     if (await term.ask(() => tables.log.rewrite(bucket, term.log.epoch, change))) return 'committed';
     // An attempt without an answer may have been the one that took effect.

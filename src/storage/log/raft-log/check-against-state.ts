@@ -4,10 +4,10 @@
 import { StoreError } from '../../../domain/errors.ts';
 import { DAMAGE_ADVICE } from '../segment-log/damage.ts';
 import type { LogReplay } from './log-replay.ts';
-import type { AppliedState } from './types.ts';
+import type { LastApplied } from './types.ts';
 
 /** Throws STORAGE_CORRUPT if the state cannot have been built from this log. */
-export function checkAgainstState(directory: string, { index, base }: LogReplay, applied: AppliedState): void {
+export function checkAgainstState(directory: string, { index, base }: LogReplay, applied: LastApplied): void {
   const refuse = (problem: string): never => {
     const advice = DAMAGE_ADVICE;
     throw new StoreError('STORAGE_CORRUPT', `${directory} is damaged: ${problem}. ${advice}`, {

@@ -10,7 +10,7 @@ import { inspectSegmentLog } from '../segment-log/inspect.ts';
 import { checkAgainstState } from './check-against-state.ts';
 import { LogReplay } from './log-replay.ts';
 import { replayFrame } from './replay-frame.ts';
-import type { AppliedState } from './types.ts';
+import type { LastApplied } from './types.ts';
 
 export interface RaftLogInspection extends SegmentLogInspection {
   readonly firstIndex: number;
@@ -29,7 +29,7 @@ export async function inspectRaftLog(
   fileSystem: FileSystem,
   directory: string,
   logId: number,
-  applied: AppliedState,
+  applied: LastApplied,
 ): Promise<RaftLogInspection> {
   const replay = new LogReplay();
   let lastChangeIndex = 0;

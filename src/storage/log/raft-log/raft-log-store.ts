@@ -33,14 +33,14 @@ import { decodePayload, encodeBase, encodeCheckpoint } from './payload-codec.ts'
 import type { Piece } from './split-batch.ts';
 import { replayFrame } from './replay-frame.ts';
 import { splitBatch } from './split-batch.ts';
-import type { AppliedState, PersistBatch, RaftLogOptions, RaftLogStatus } from './types.ts';
+import type { LastApplied, PersistBatch, RaftLogOptions, RaftLogStatus } from './types.ts';
 
 const DEFAULT_CACHE_BYTES = 16 << 20;
 
 export class RaftLogStore implements RaftStorage {
   readonly #log: SegmentLog;
   readonly #replay: LogReplay;
-  readonly #applied: AppliedState;
+  readonly #applied: LastApplied;
   readonly #cache = new EntryCache();
   readonly #cacheBytes: number;
   readonly #pieceBytes: number;

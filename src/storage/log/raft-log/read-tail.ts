@@ -11,13 +11,13 @@ import { openSegmentFiles } from '../segment-log/segment-file.ts';
 import { checkAgainstState } from './check-against-state.ts';
 import { LogReplay } from './log-replay.ts';
 import { replayFrame } from './replay-frame.ts';
-import type { AppliedState } from './types.ts';
+import type { LastApplied } from './types.ts';
 
 export interface TailOptions {
   readonly fileSystem: FileSystem;
   readonly directory: string;
   readonly logId: number;
-  readonly applied: AppliedState;
+  readonly applied: LastApplied;
   /** The most bytes of data that the entries may have together. */
   readonly bytesMax: number;
 }

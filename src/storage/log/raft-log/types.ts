@@ -24,7 +24,7 @@ export interface PersistBatch {
 }
 
 /** The applied state of the state machine at process start. */
-export interface AppliedState {
+export interface LastApplied {
   /** Index of the last entry whose effects are durable in the state; 0 if there is none. */
   readonly index: number;
   /** Configuration as of `index`. Default: the one in the log. */
@@ -37,7 +37,7 @@ export interface RaftLogOptions {
   /** See SegmentLogOptions. */
   readonly logId: number;
   /** A log whose last index is below the applied index has lost its tail and is refused. */
-  readonly applied: AppliedState;
+  readonly applied: LastApplied;
   /** See SegmentLogOptions. */
   readonly create?: boolean;
   readonly segmentBytes?: number;

@@ -36,7 +36,7 @@ import { liveRuns, runId } from './live-runs.ts';
 import type { LiveRun } from './live-runs.ts';
 import { RecentIds } from './recent-ids.ts';
 import { NOTHING_REMOVED, removeForgotten } from './remove-forgotten.ts';
-import type { Removal } from './remove-forgotten.ts';
+import type { RemovalBytes } from './remove-forgotten.ts';
 import { areDisjoint, mergeEmptyRuns, missingBucket, RunMerger } from './run-merger.ts';
 import type { BucketRange, IndexDraft } from './run-merger.ts';
 import { addRuns } from './run-ranges.ts';
@@ -193,7 +193,7 @@ export class EventIdIndex {
     fromBucket: number,
     toBucket: number,
     isForgotten: (position: number) => boolean,
-  ): Promise<Removal> {
+  ): Promise<RemovalBytes> {
     const live = this.#runs.find((one) => one.id === id);
     const from = Math.max(fromBucket, live?.fromBucket ?? toBucket);
     const to = Math.min(toBucket, live?.toBucket ?? 0);

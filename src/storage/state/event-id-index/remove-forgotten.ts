@@ -9,12 +9,12 @@ import { missingBucket } from './run-merger.ts';
 import type { BucketRange } from './run-merger.ts';
 
 /** Bytes of buckets that were read, and how many of them were freed. */
-export interface Removal {
+export interface RemovalBytes {
   readonly read: number;
   readonly freed: number;
 }
 
-export const NOTHING_REMOVED: Removal = { read: 0, freed: 0 };
+export const NOTHING_REMOVED: RemovalBytes = { read: 0, freed: 0 };
 
 /**
  * Rewrites the buckets of the range's first run, in one atomic write. `isForgotten` gets the place
@@ -24,7 +24,7 @@ export async function removeForgotten(
   keyValue: KeyValue,
   { level, fromRun, fromBucket, toBucket }: BucketRange,
   isForgotten: (place: number) => boolean,
-): Promise<Removal> {
+): Promise<RemovalBytes> {
   const keys = Array.from({ length: toBucket - fromBucket }, (_, i) => {
     return eventIdBucketKey(level, fromRun, fromBucket + i);
   });

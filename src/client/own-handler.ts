@@ -1,8 +1,9 @@
 /**
- * Prevents the deadlock of a handler that awaits a call which waits for that handler.
+ * Prevents the deadlock of an event handler that awaits a call which waits for that handler:
+ * `stop()` of its consumer group worker, or `rebuild()` of its read model.
  *
  * A promise does not show who awaits it. A handler may also pass the promise on and return, and the
- * call must then keep its full meaning. So the handler first gets some time to end.
+ * promise must then resolve only when the work is done. So the handler first gets some time to end.
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Clock } from '../lib/clock.ts';

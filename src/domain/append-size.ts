@@ -1,5 +1,5 @@
 /**
- * The size of an append, for the limits of queues and groups. Pure.
+ * The size of an append, for the limits of queues, group commits and append rates. Pure.
  */
 import type { Append } from './append.ts';
 import type { ProposedEvent } from './event.ts';
@@ -11,7 +11,7 @@ import type { ProposedEvent } from './event.ts';
 const EVENT_OVERHEAD = 256;
 
 /** Number of events in all streams of the append. */
-export function appendEvents(append: Append): number {
+export function countEvents(append: Append): number {
   let events = 0;
   for (const part of append.streams) events += part.events.length;
   return events;

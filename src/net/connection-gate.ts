@@ -10,7 +10,10 @@ import type { ClosableSocket } from './connection-slots.ts';
 import { listen } from './listen.ts';
 import type { BoundAddress } from './listen.ts';
 
-/** Is told that this side closes a connection. Many connections have the same `reason`. */
+/**
+ * A callback for each connection that the server closes. `reason` does not name the connection,
+ * so the log can use it to suppress repeated warnings.
+ */
 export type ClosedConnection = (address: string, reason: string) => void;
 
 export interface ConnectionGateOptions {
@@ -27,13 +30,13 @@ export interface ConnectionGateOptions {
   /** Called for each connection that the gate closes, except by {@link ConnectionGate.cut}. */
   readonly closed?: ClosedConnection;
   /**
-   * For connections that another thread serves. The gate then reads nothing from a socket, keeps
-   * its stand-in, and does not call `accepted`.
+   * Set if worker threads serve the connections. Returns a proxy object, which the gate tracks in
+   * place of the socket. The gate then reads nothing from the socket, and does not call `accepted`.
    */
   readonly standInFor?: (socket: Socket) => DistantConnection;
 }
 
-/** Stands in for a socket that another thread serves. */
+/** The main thread's proxy object for a socket that a worker thread serves. */
 export interface DistantConnection extends ClosableSocket {
   /** Moves the socket to that thread. */
   handOver(): void;
@@ -46,14 +49,15 @@ function keyOf({ remoteAddress, remotePort }: RemoteEnd): string {
   return `${remoteAddress ?? ''} ${remotePort ?? 0}`;
 }
 
-/** A connection must send this many bytes ... */
-const GREETING_BYTES = 24;
-/** ... within this time. The HTTP/2 preface has 24 bytes, a TLS ClientHello more. */
-const GREETING_MILLIS = 10_000;
+/** A new connection must send this much. The HTTP/2 preface has 24 bytes, a ClientHello more. */
+const PREFACE_BYTES = 24;
+/** The gate closes a connection that has not sent {@link PREFACE_BYTES} within this time. */
+const PREFACE_MILLIS = 10_000;
 /**
- * Connections accepted beyond `max`, so that new ones get a slot while closed ones still close.
+ * The listener accepts this many connections beyond `max`, because evicted connections still count
+ * until they have closed.
  */
-const LEAVING = 64;
+const CLOSING_HEADROOM = 64;
 
 export class ConnectionGate {
   readonly #servers: Server[] = [];
@@ -66,7 +70,7 @@ export class ConnectionGate {
   readonly #accepted: (socket: Socket) => void;
   readonly #closed: ClosedConnection;
   /** Connections in other threads. Node's servers no longer count them. */
-  readonly #distant = new Set<Promise<void>>();
+  readonly #handedOver = new Set<Promise<void>>();
   #cancelSweep: CancelTimer | null = null;
 
   constructor({ max, clock, accepted, refused, closed = () => undefined, standInFor }: ConnectionGateOptions) {
@@ -80,7 +84,7 @@ export class ConnectionGate {
     this.#accepted = accepted;
     const take = (socket: Socket): void => {
       if (standInFor === undefined) this.adopt(socket);
-      else if (this.#distant.size < max + LEAVING) this.#handOver(standInFor(socket));
+      else if (this.#handedOver.size < max + CLOSING_HEADROOM) this.#handOver(standInFor(socket));
       else {
         noRoom(socket);
         socket.destroy();
@@ -88,7 +92,7 @@ export class ConnectionGate {
     };
     this.#createServer = () => {
       const server = createServer({ noDelay: true, pauseOnConnect: standInFor !== undefined }, take);
-      server.maxConnections = max + LEAVING;
+      server.maxConnections = max + CLOSING_HEADROOM;
       return server.on('drop', noRoom);
     };
   }
@@ -132,7 +136,7 @@ export class ConnectionGate {
   /** Stops accepting. Resolves when the last connection is closed. */
   async close(): Promise<void> {
     await Promise.all(this.#servers.map((server) => new Promise((resolve) => server.close(resolve))));
-    await Promise.all(this.#distant);
+    await Promise.all(this.#handedOver);
     this.#cancelSweep?.();
   }
 
@@ -159,20 +163,20 @@ export class ConnectionGate {
     if (!this.#take(connection)) return;
     const closed = new Promise<void>((resolve) => {
       connection.once('close', () => {
-        this.#distant.delete(closed);
+        this.#handedOver.delete(closed);
         resolve();
       });
     });
-    this.#distant.add(closed);
+    this.#handedOver.add(closed);
     connection.handOver();
   }
 
   #sweepLater(): CancelTimer {
-    return this.#clock.setTimer(GREETING_MILLIS / 4, () => {
-      const before = this.#clock.monotonicMillis() - GREETING_MILLIS;
+    return this.#clock.setTimer(PREFACE_MILLIS / 4, () => {
+      const before = this.#clock.monotonicMillis() - PREFACE_MILLIS;
       this.#slots.closeIdle((socket) => {
-        const isSilent = (this.#acceptedAt.get(socket) ?? 0) <= before && socket.bytesRead < GREETING_BYTES;
-        if (isSilent) this.#closed(socket.remoteAddress ?? '', `the client was silent for ${GREETING_MILLIS / 1000} s`);
+        const isSilent = (this.#acceptedAt.get(socket) ?? 0) <= before && socket.bytesRead < PREFACE_BYTES;
+        if (isSilent) this.#closed(socket.remoteAddress ?? '', `the client was silent for ${PREFACE_MILLIS / 1000} s`);
         return isSilent;
       });
       this.#cancelSweep = this.#slots.count > 0 ? this.#sweepLater() : null;

@@ -142,7 +142,10 @@ export const MessageType = {
   MsgStorageAppendResp: 20,
   /** Local: an apply task is done. */
   MsgStorageApplyResp: 22,
-  /** Local: forget the leader. */
+  /**
+   * Forget the leader. Not in {@link isLocalMessage}, so the driver can pass it to `step` like a
+   * message of a peer, which it does to raise the term.
+   */
   MsgForgetLeader: 23,
 } as const;
 export type MessageType = (typeof MessageType)[keyof typeof MessageType];

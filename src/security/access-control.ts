@@ -360,7 +360,7 @@ export class AccessControl {
     return this.#operations.follow({ check, end, expiresAt: caller.expiresAt });
   }
 
-  /** The pipeline as the caller may use it. One for each call. */
+  /** The pipeline, restricted to the caller's rights. One for each call. */
   pipelineFor(caller: Caller, call: CallInfo): CallerPipeline {
     const guarded = this.#guarded(this.#identify(caller, call));
     if (call.audited) return guarded;

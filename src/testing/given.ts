@@ -31,22 +31,22 @@ export function given<State, Command, E extends DomainEvent, Input extends Domai
   options: NoInfer<Pick<TypedOptions<E>, 'schemas'>> = {},
 ): { readonly when: (command: Command) => Outcome<E | Input> } {
   const codec = new EventCodec<E>(options);
-  const rules = new DeciderRunner(decider, codec);
+  const runner = new DeciderRunner(decider, codec);
   const past = events.map((event, at) => codec.encode(event, `given[${at}]`));
-  const state = (): HeldState<State> => rules.afterNew(rules.initial(), past);
+  const state = (): HeldState<State> => runner.evolveNew(runner.initial(), past);
   const stored = (all: unknown): unknown => JSON.parse(JSON.stringify(all));
   return {
     when: (command) => ({
       thenEvents(expected) {
-        const decision = rules.decide(command, state(), null);
+        const decision = runner.decide(command, state(), null);
         for (const [at, event] of expected.entries()) codec.encode(event, `expected[${at}]`);
         assert.deepEqual(stored(decision.events), stored(expected));
-        rules.afterNew(state(), decision.encoded);
+        runner.evolveNew(state(), decision.encoded);
       },
       thenThrows(expected) {
         const before = state();
         assert.throws(
-          () => rules.withDecision(command, before, () => undefined),
+          () => runner.withDecision(command, before, () => undefined),
           expected,
           `the command is not rejected with ${inspect(expected)}`,
         );

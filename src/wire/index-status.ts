@@ -9,9 +9,9 @@ const SOURCES = ['category', 'event-id', 'data', 'metadata'] as const;
 const STATES = ['off', 'building', 'paused', 'ready'] as const;
 
 /** Returns the message. */
-export function indexMessage({ source, state, paths, types, ...same }: IndexStatus): Index {
+export function indexMessage({ source, state, paths, types, ...rest }: IndexStatus): Index {
   return {
-    ...same,
+    ...rest,
     source: (SOURCES.indexOf(source) + 1) as IndexSource,
     state: (STATES.indexOf(state) + 1) as IndexState,
     paths: [...paths],
@@ -20,9 +20,9 @@ export function indexMessage({ source, state, paths, types, ...same }: IndexStat
 }
 
 /** Returns the status. A source or state of a later release reads as `data` or `building`. */
-export function indexStatusOf({ source, state, types, ...same }: Index): IndexStatus {
+export function indexStatusOf({ source, state, types, ...rest }: Index): IndexStatus {
   return {
-    ...same,
+    ...rest,
     source: SOURCES[source - 1] ?? 'data',
     state: STATES[state - 1] ?? 'building',
     types: types?.names ?? null,

@@ -1,6 +1,6 @@
 /**
- * `graveyar groups parked`, `replay` and `discard`: what happens to events that no consumer
- * handled.
+ * `graveyar groups parked`, `replay` and `discard`: the commands for parked events, which are the
+ * dead letters of a consumer group.
  */
 import type { Command } from 'commander';
 import type { ParkedEvent, ParkedSelection } from '../../client/index.ts';
@@ -20,7 +20,7 @@ interface SelectionFlags extends ServerFlags {
 }
 
 /** The table is printed in parts of this many rows. */
-const PART = 100;
+const ROWS_PER_TABLE = 100;
 
 /** Adds the commands to `graveyar groups`. */
 export function addParkedCommands(groups: Command, terminal: Terminal): void {
@@ -77,9 +77,9 @@ async function parked(name: string, flags: ServerFlags & { json?: boolean }, ter
     let isEmpty = true;
     for await (const one of client.groups.parked(name, { signal })) {
       isEmpty = false;
-      if (flags.json === true) await writeJson(stdout, factsOf(one));
+      if (flags.json === true) await writeJson(stdout, jsonOf(one));
       else rows.push(rowOf(one));
-      if (rows.length === PART) await flush();
+      if (rows.length === ROWS_PER_TABLE) await flush();
     }
     await flush();
     if (isEmpty && flags.json !== true) terminal.stderr.write('no parked events\n');
@@ -87,8 +87,8 @@ async function parked(name: string, flags: ServerFlags & { json?: boolean }, ter
 }
 
 function rowOf({ id, event, attempts, reason, parkedAt }: ParkedEvent): string[] {
-  const place = event === null ? ['(removed)', '', ''] : [event.streamId, String(event.revision), event.type];
-  const [stream = '', revision = '', type = ''] = place;
+  const eventCells = event === null ? ['(removed)', '', ''] : [event.streamId, String(event.revision), event.type];
+  const [stream = '', revision = '', type = ''] = eventCells;
   return [
     String(id),
     parkedAt.toISOString(),
@@ -100,7 +100,7 @@ function rowOf({ id, event, attempts, reason, parkedAt }: ParkedEvent): string[]
   ];
 }
 
-function factsOf({ event, ...rest }: ParkedEvent): object {
+function jsonOf({ event, ...rest }: ParkedEvent): object {
   if (event === null) return rest;
   const { streamId: stream, revision, position, type, id } = event;
   return { ...rest, event: { stream, revision, position, type, id } };

@@ -49,7 +49,7 @@ export interface CommandResult<State, E extends DomainEvent> {
 /** What one command needs. */
 export interface CommandExecution<State, Command, E extends DomainEvent> {
   readonly command: Command;
-  readonly rules: DeciderRunner<State, Command, E>;
+  readonly runner: DeciderRunner<State, Command, E>;
   readonly boundary: Boundary<State>;
   readonly trace: CommandTrace;
   /** Whether the caller gave the id. Otherwise only this call can have applied the command. */
@@ -99,11 +99,11 @@ export async function runCommand<State, Command, E extends DomainEvent>(
 
 /** Returns a folded state as its caller gets it. */
 export function loadedOf<State, E extends DomainEvent>(
-  rules: DeciderRunner<State, never, E>,
+  runner: DeciderRunner<State, never, E>,
   { isStream }: Boundary<State>,
   { held, last }: FoldedState<State>,
 ): LoadedState<State> {
-  return { state: rules.take(held), revision: isStream ? (last?.revision ?? null) : null };
+  return { state: runner.take(held), revision: isStream ? (last?.revision ?? null) : null };
 }
 
 /** Resolves with the result, with a conflict, or with null if it needs a current state. */
@@ -112,17 +112,21 @@ async function attempt<State, Command, E extends DomainEvent>(
   folded: FoldedState<State>,
   isCurrent: boolean,
 ): Promise<CommandResult<State, E> | Error | null> {
-  const { rules, boundary, trace } = execution;
+  const { runner, boundary, trace } = execution;
   const { held, last } = folded;
   let decision;
   try {
     if (execution.checkOrigin !== null) await execution.checkOrigin(folded);
     checkVersion(boundary.streamId, execution.expectedVersion, last?.revision ?? null);
-    const { events, encoded } = rules.decide(execution.command, held, execution.metadata);
+    const { events, encoded } = runner.decide(execution.command, held, execution.metadata);
     // The new events are folded before the append, so that no event is stored that `evolve`
     // refuses.
     const included = encoded.filter((event) => boundary.includes(event));
-    decision = { events: events.map((event) => rules.outputOf(event)), encoded, next: rules.afterNew(held, included) };
+    decision = {
+      events: events.map((event) => runner.outputOf(event)),
+      encoded,
+      next: runner.evolveNew(held, included),
+    };
   } catch (rejection) {
     if (!isCurrent) return null;
     const earlier = await appliedBefore(execution);
@@ -134,7 +138,7 @@ async function attempt<State, Command, E extends DomainEvent>(
     if (!isCurrent) return null;
     const position = last?.position ?? null;
     return (
-      (await appliedBefore(execution)) ?? { ...loadedOf(rules, boundary, folded), events, position, duplicate: false }
+      (await appliedBefore(execution)) ?? { ...loadedOf(runner, boundary, folded), events, position, duplicate: false }
     );
   }
   let revision;
@@ -142,7 +146,7 @@ async function attempt<State, Command, E extends DomainEvent>(
     const identified = encoded.map((event, at) => ({ ...event, id: trace.idOf(at) }));
     const result = await boundary.append(identified, next);
     if (!result.duplicate) {
-      const after = { state: rules.take(next), revision: boundary.isStream ? result.lastRevision : null };
+      const after = { state: runner.take(next), revision: boundary.isStream ? result.lastRevision : null };
       return { ...after, events, position: result.lastPosition, duplicate: false };
     }
     revision = result.firstRevision;
@@ -175,16 +179,16 @@ async function appliedBefore<State, Command, E extends DomainEvent>(
 }
 
 async function appliedAt<State, Command, E extends DomainEvent>(
-  { rules, boundary, trace, hasId }: CommandExecution<State, Command, E>,
+  { runner, boundary, trace, hasId }: CommandExecution<State, Command, E>,
   revision: number,
 ): Promise<CommandResult<State, E>> {
   const [stored, folded] = await Promise.all([trace.events(revision), boundary.load()]).catch((error: unknown) => {
     const isClosed = error instanceof GraveyarError && error.code === 'CLOSED';
     throw isClosed ? afterDoubt(error, error) : error;
   });
-  const events = stored.filter(({ erased }) => !erased).map((event) => rules.contentOf(event));
+  const events = stored.filter(({ erased }) => !erased).map((event) => runner.contentOf(event));
   const position = stored.at(-1)?.position ?? folded.last?.position ?? null;
-  return { ...loadedOf(rules, boundary, folded), events, position, duplicate: hasId };
+  return { ...loadedOf(runner, boundary, folded), events, position, duplicate: hasId };
 }
 
 /** Whether the command was decided on a state that is outdated. */

@@ -68,20 +68,20 @@ export interface CommandOptions extends CallOptions, CommandMetadata {
 /** Made by `TypedClient.commandHandler`. Keep one for each decider. */
 export class CommandHandler<State, Command, E extends DomainEvent> {
   readonly #parts: ClientParts;
-  readonly #rules: DeciderRunner<State, Command, E>;
+  readonly #runner: DeciderRunner<State, Command, E>;
   readonly #shared: StreamParts<State, E>;
   readonly #attemptsMax: number;
   readonly #turns = new Turns();
 
-  constructor(parts: ClientParts, rules: DeciderRunner<State, Command, E>, options: CommandHandlerOptions) {
+  constructor(parts: ClientParts, runner: DeciderRunner<State, Command, E>, options: CommandHandlerOptions) {
     checkKeys(options, ['attemptsMax', 'cache', 'snapshots'], 'options');
     this.#attemptsMax = checkWhole(options.attemptsMax ?? 20, 'options.attemptsMax', 1);
     const cache = options.cache === undefined ? null : new CommandStateCache<State>(options.cache, parts);
     const snapshots =
-      options.snapshots === undefined ? null : new CommandSnapshots<State>(options.snapshots, parts, rules);
+      options.snapshots === undefined ? null : new CommandSnapshots<State>(options.snapshots, parts, runner);
     this.#parts = parts;
-    this.#rules = rules;
-    this.#shared = { client: parts.client, rules, cache, snapshots, lastStore: null };
+    this.#runner = runner;
+    this.#shared = { client: parts.client, runner, cache, snapshots, lastStore: null };
   }
 
   /**
@@ -114,7 +114,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
     const trace = new CommandTrace(client, boundary.streamId, commandId ?? randomUUID(), nextCall);
     const execution = {
       command,
-      rules: this.#rules,
+      runner: this.#runner,
       boundary,
       trace,
       hasId: commandId !== null,
@@ -141,7 +141,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
     const boundary = this.#boundaryOf(target, this.#begin(options, 'the load'));
     boundary.cached();
     const folded = await boundary.load();
-    return { ...loadedOf(this.#rules, boundary, folded), store: folded.last === null ? null : folded.store };
+    return { ...loadedOf(this.#runner, boundary, folded), store: folded.last === null ? null : folded.store };
   }
 
   /**
@@ -170,7 +170,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
 
   #boundaryOf(target: string | QueryTarget, nextCall: NextCall): Boundary<State> {
     return typeof target === 'object'
-      ? queryBoundary(this.#parts.client, this.#rules, target, nextCall)
+      ? queryBoundary(this.#parts.client, this.#runner, target, nextCall)
       : new StreamBoundary(this.#shared, checkText(target, 'streamId'), nextCall);
   }
 

@@ -93,7 +93,7 @@ export class DeciderRunner<State, Command, E extends DomainEvent> {
   }
 
   /** Returns the state after stored events. */
-  afterStored(held: HeldState<State>, events: readonly RecordedEvent[]): HeldState<State> {
+  evolveStored(held: HeldState<State>, events: readonly RecordedEvent[]): HeldState<State> {
     return this.#after(held, events, (before, recorded) => {
       if (!recorded.erased) return this.#decider.evolve(before, this.contentOf(recorded));
       if (this.#decider.evolveErased !== undefined) return this.#decider.evolveErased(before, recorded.type);
@@ -102,7 +102,7 @@ export class DeciderRunner<State, Command, E extends DomainEvent> {
   }
 
   /** Returns the state that a load will give after these events are stored. */
-  afterNew(held: HeldState<State>, events: readonly NewEvent[]): HeldState<State> {
+  evolveNew(held: HeldState<State>, events: readonly NewEvent[]): HeldState<State> {
     return this.#after(held, events, (before, event) => this.#decider.evolve(before, this.#codec.readBack(event)));
   }
 

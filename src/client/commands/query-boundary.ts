@@ -25,7 +25,7 @@ export interface QueryTarget {
 /** Throws InvalidArgumentError. */
 export function queryBoundary<State, E extends DomainEvent>(
   client: UntypedClient,
-  rules: DeciderRunner<State, never, E>,
+  runner: DeciderRunner<State, never, E>,
   target: QueryTarget,
   nextCall: NextCall,
 ): Boundary<State> {
@@ -35,10 +35,10 @@ export function queryBoundary<State, E extends DomainEvent>(
   let folded: FoldedState<State> | null = null;
   const load = async (): Promise<FoldedState<State>> => {
     const read = client.readAll({ ...nextCall(), filter: { kind: 'query', query } });
-    folded = { held: rules.initial(), last: null, store: null };
+    folded = { held: runner.initial(), last: null, store: null };
     try {
       for await (const batch of read.batches()) {
-        folded = { held: rules.afterStored(folded.held, batch), last: batch.at(-1) ?? null, store: read.store };
+        folded = { held: runner.evolveStored(folded.held, batch), last: batch.at(-1) ?? null, store: read.store };
       }
     } catch (error) {
       if (error instanceof StoreChangedError) return load();

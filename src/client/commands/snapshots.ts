@@ -63,21 +63,21 @@ interface Stored<State> extends StateJson<State>, Omit<CommandSnapshot<State>, '
 export class CommandSnapshots<State> {
   readonly every: number;
   readonly #parts: ClientParts;
-  readonly #rules: { readonly constants: Constants };
+  readonly #runner: { readonly constants: Constants };
   readonly #name: string;
   readonly #version: number;
   /** Whether a failure was reported since the last snapshot was stored. */
   #hasWarned = false;
 
   /** Throws InvalidArgumentError. */
-  constructor(options: SnapshotOptions, parts: ClientParts, rules: { readonly constants: Constants }) {
+  constructor(options: SnapshotOptions, parts: ClientParts, runner: { readonly constants: Constants }) {
     checkKeys(options, ['name', 'version', 'every'], 'options.snapshots');
     this.#name = checkText(options.name, 'options.snapshots.name');
     if (!/^[^:]+$/u.test(this.#name)) throw invalid('options.snapshots.name', 'is empty or has a colon', 'other text');
     this.#version = checkWhole(options.version, 'options.snapshots.version');
     this.every = checkWhole(options.every ?? 100, 'options.snapshots.every', 1);
     this.#parts = parts;
-    this.#rules = rules;
+    this.#runner = runner;
   }
 
   /**
@@ -121,7 +121,7 @@ export class CommandSnapshots<State> {
     const call = nextCall();
     try {
       if (!held.isReusable) throw invalid('state', 'has a function, a getter or an instance of a class', 'JSON');
-      const { constants } = this.#rules;
+      const { constants } = this.#runner;
       constants.check(held);
       const json = stateToJson(held.take());
       const [source, current] = await Promise.all([streamId, own].map((id) => client.streamMetadata(id, nextCall())));
@@ -163,7 +163,7 @@ export class CommandSnapshots<State> {
   }
 
   #stateOf(stored: Stored<State>): HeldState<State> | null {
-    return this.#rules.constants.putBack(stateFromJson(stored), stored.constants ?? {});
+    return this.#runner.constants.putBack(stateFromJson(stored), stored.constants ?? {});
   }
 
   #streamOf(streamId: string): string {

@@ -23,7 +23,7 @@ import type { TurnKeys } from './turns.ts';
 /** What the commands of one handler share. */
 export interface StreamParts<State, E extends DomainEvent> {
   readonly client: UntypedClient;
-  readonly rules: DeciderRunner<State, never, E>;
+  readonly runner: DeciderRunner<State, never, E>;
   readonly cache: CommandStateCache<State> | null;
   readonly snapshots: CommandSnapshots<State> | null;
   /**
@@ -116,14 +116,14 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     const missed = conflict?.missedEvents ?? [];
     const newest = missed.at(-1);
     if (newest !== undefined && missed[0]?.revision === last.revision + 1) {
-      return { held: this.#parts.rules.afterStored(held, missed), last: refOf(newest), store };
+      return { held: this.#parts.runner.evolveStored(held, missed), last: refOf(newest), store };
     }
     const read = await this.#read(held, last);
     return store === null || isSameStore(store, read?.store ?? store) ? read : null;
   }
 
   async #loadAnew(): Promise<Read<State>> {
-    const { client, rules, cache, snapshots } = this.#parts;
+    const { client, runner, cache, snapshots } = this.#parts;
     this.#origin = cache?.begin(this.streamId);
     const stored = (await snapshots?.read(this.streamId, this.#nextCall)) ?? null;
     const snapshot = stored?.snapshot ?? null;
@@ -132,14 +132,14 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
       snapshot !== null && matchesRef(await firstOf(client, this.streamId, this.#nextCall()), snapshot.first);
     let read = isWhole ? await this.#read(snapshot.held, snapshot.last) : null;
     const base = read === null ? null : snapshot;
-    while (read === null) read = await this.#read(rules.initial(), null);
+    while (read === null) read = await this.#read(runner.initial(), null);
     if (snapshots === null || stored === null || read.first === null || read.last === null) return read;
     const { held, first, last, erased } = read;
     const count = last.revision - first.revision + 1;
     if (count < snapshots.every) return read;
     const foldAgain = async (): Promise<HeldState<State> | null> => {
       const again = await (base === null
-        ? this.#read(rules.initial(), null, { limit: count })
+        ? this.#read(runner.initial(), null, { limit: count })
         : this.#read(base.parseAgain(), base.last, { limit: count + 1 }));
       const isSame =
         again?.erased === erased &&
@@ -161,7 +161,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
     after: EventRef | null,
     bounds: { limit?: number } = {},
   ): Promise<Read<State> | null> {
-    const { client, rules } = this.#parts;
+    const { client, runner } = this.#parts;
     const read = client.readStream(this.streamId, { ...this.#nextCall(), from: after?.revision, ...bounds });
     let held = start;
     let first: EventRef | null = null;
@@ -177,7 +177,7 @@ export class StreamBoundary<State, E extends DomainEvent> implements Boundary<St
         const newest = events.at(-1);
         if (oldest === undefined || newest === undefined) continue;
         if (newest.revision !== (last?.revision ?? oldest.revision - 1) + events.length) return null;
-        held = rules.afterStored(held, events);
+        held = runner.evolveStored(held, events);
         for (const event of events) if (event.erased) erased += 1;
         first ??= refOf(oldest);
         last = refOf(newest);

@@ -11,9 +11,9 @@ const SHORT_BYTES = 48;
 const EMPTY: Buffer = Buffer.alloc(0);
 
 /** The tag of a length-delimited field. */
-export const sized = (field: number): number => (field << 3) | 2;
+export const delimitedTag = (field: number): number => (field << 3) | 2;
 /** The tag of a varint field. */
-export const numeric = (field: number): number => field << 3;
+export const varintTag = (field: number): number => field << 3;
 
 /** Bytes of a field with this many bytes of content, and a tag of one byte. */
 export function fieldBytes(length: number): number {

@@ -1,6 +1,6 @@
 /**
- * The methods of the Projections service. The leader answers all of them, and the job validates the
- * requests and checks the rights.
+ * The methods of the Projections service. The leader answers all of them, and {@link Projections}
+ * validates the requests and checks the rights.
  */
 import { isStoreError } from '../../domain/errors.ts';
 import { PROJECTION_STATUSES } from '../../domain/server-projection.ts';
@@ -18,12 +18,15 @@ type Key = keyof typeof wire.ProjectionsService;
 
 const NO_FIELDS = new Uint8Array(0);
 
-/** Returns the call as the job takes it. */
+/** Returns what {@link Projections} needs of a call: its signal, and the caller's access check. */
 export function projectionCall(signal: AbortSignal, { admitted }: ServedCall): ProjectionCall {
   return { signal, guard: admitted?.projections ?? null };
 }
 
-/** Creates the calls of each method. */
+/**
+ * Returns a handler for each method. The `knows…` fields of responses tell the client that this
+ * server has read request fields that older releases ignore.
+ */
 export function projectionMethods(job: Projections, forwarder: Forwarder | null): Record<Key, CallFactory> {
   const method = <Request extends object>(
     key: Key,
@@ -36,7 +39,8 @@ export function projectionMethods(job: Projections, forwarder: Forwarder | null)
       run: (request, signal, call) => run(request, projectionCall(signal, call)),
       encode: (response) => (response instanceof Uint8Array ? response : NO_FIELDS),
     };
-    return leaderCalls(definition, wire.ProjectionsService[key].path, forwarder, true);
+    const repeatable = true;
+    return leaderCalls(definition, wire.ProjectionsService[key].path, forwarder, repeatable);
   };
   return {
     createProjection: method('createProjection', wire.CreateProjectionRequest, (one, call) =>
@@ -82,14 +86,14 @@ export function projectionMethods(job: Projections, forwarder: Forwarder | null)
   };
 }
 
-function messageOf({ status, error, fault, position, logs, ...same }: ServerProjection): wire.ServerProjection {
+function messageOf({ status, error, fault, position, logs, ...rest }: ServerProjection): wire.ServerProjection {
   return {
-    ...same,
+    ...rest,
     status: (PROJECTION_STATUSES.indexOf(status) + 1) as wire.ProjectionStatus,
     error: error ?? undefined,
     fault: fault === null ? undefined : { ...fault, line: fault.line ?? undefined },
     position: position ?? undefined,
     logs: [...logs],
-    warnings: [...same.warnings],
+    warnings: [...rest.warnings],
   };
 }

@@ -17,7 +17,10 @@ export const PART_BYTES = 64 * KiB;
  */
 const FIRST_PAUSE_MILLIS = 100;
 
-/** Ends the request with the body, unless the receiver refuses it first. */
+/**
+ * Ends the request with the body, unless the receiver refuses it first. Set `isPaced` if a body of
+ * this size has broken a connection before: pauses between the parts let a refusal arrive in time.
+ */
 export function sendBody(request: ClientRequest, body: Buffer, isPaced: boolean, clock: Clock): void {
   if (body.length <= PART_BYTES) {
     request.end(body);

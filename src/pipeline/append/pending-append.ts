@@ -3,7 +3,7 @@
  * one answer; later ones are ignored. Must not know the stages.
  */
 import type { Append, AppendResult } from '../../domain/append.ts';
-import { appendEvents, appendMemory } from '../../domain/append-size.ts';
+import { countEvents, appendMemory } from '../../domain/append-size.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
 import type { ChurningMap } from '../../lib/collections/churning-map.ts';
 import type { LinkedQueue, QueueItem } from '../../lib/collections/linked-queue.ts';
@@ -52,7 +52,7 @@ export class PendingAppend implements QueueItem<PendingAppend> {
   constructor(append: Append, context: AnswerContext, resolve: Resolve, reject: Reject) {
     this.append = append;
     this.condition = append.condition === null ? null : new ConditionProgress(append.condition);
-    this.events = appendEvents(append);
+    this.events = countEvents(append);
     this.bytes = appendMemory(append);
     this.admittedAt = context.clock.monotonicMillis();
     this.#context = context;

@@ -23,8 +23,8 @@ export interface ScanPlan {
   readonly open: (from: number) => AsyncIterable<readonly StoredAppend[]>;
   /** Whether `open` leaves out appends that cannot match the filter. */
   readonly isIndexed: boolean;
-  /** The last `ScanStep.looked` of an earlier pass. Default: the place before `from`. */
-  readonly looked?: number;
+  /** The last `ScanStep.lastExamined` of an earlier pass. Default: the place before `from`. */
+  readonly lastExamined?: number;
   readonly store: Pick<StoreReads, 'removals' | 'appliedEnd' | 'isShortOfMemory'>;
   /** Whether to include events of system streams. */
   readonly includeSystem: boolean;
@@ -48,12 +48,12 @@ export interface ScanPlan {
 }
 
 /**
- * `batch` is null when a chunk of the store had no matching event. `looked` is the position of the
- * last event examined, but never that of a hidden event that an index has found.
+ * `batch` is null when a chunk of the store had no matching event. `lastExamined` is the
+ * position of the last event examined, but never that of a hidden event that an index has found.
  */
 export interface ScanStep {
   readonly batch: EventBatch | null;
-  readonly looked: number;
+  readonly lastExamined: number;
 }
 
 /** A forwards scan of the whole store. Other plans override some of its fields. */
@@ -151,7 +151,7 @@ function planAfter(plan: ScanPlan, { lastPosition, lastRevision }: EventBatch, g
   const last = plan.by === 'position' ? lastPosition : lastRevision;
   const from = plan.direction === 'forwards' ? last + 1 : last - 1;
   const limit = plan.limit === null ? null : plan.limit - given;
-  return from < 0 ? null : { ...plan, from, limit, looked: lastPosition };
+  return from < 0 ? null : { ...plan, from, limit, lastExamined: lastPosition };
 }
 
 /** Events that a cheap filter tests between two readings of the clock. */
@@ -171,7 +171,7 @@ class ChunkScan {
   readonly #testsAtOnce: number;
   #tests = 0;
   #remaining: number;
-  #looked: number;
+  #lastExamined: number;
   /** The end or the limit of the plan was reached. */
   ended = false;
 
@@ -180,7 +180,7 @@ class ChunkScan {
     this.#builder = new BatchBuilder(plan.batchBytesMax, null, plan.batchEventsMax);
     this.#testsAtOnce = testsAtOnce(plan.filter);
     this.#remaining = plan.limit ?? Number.MAX_SAFE_INTEGER;
-    this.#looked = plan.looked ?? (plan.direction === 'forwards' ? plan.from - 1 : plan.from + 1);
+    this.#lastExamined = plan.lastExamined ?? (plan.direction === 'forwards' ? plan.from - 1 : plan.from + 1);
   }
 
   /** The plan for what follows a chunk that was scanned completely; null when nothing does. */
@@ -190,7 +190,7 @@ class ChunkScan {
     const from = plan.direction === 'forwards' ? first + count : first - 1;
     // The next pass sees newer events, so a slow read would never end.
     const untilPosition = plan.untilPosition ?? plan.store.appliedEnd;
-    return from < 0 ? null : { ...plan, from, untilPosition, limit: this.#remaining, looked: this.#looked };
+    return from < 0 ? null : { ...plan, from, untilPosition, limit: this.#remaining, lastExamined: this.#lastExamined };
   }
 
   /**
@@ -199,7 +199,7 @@ class ChunkScan {
    */
   *steps(chunk: readonly StoredAppend[], hidden: ReadonlySet<string>): Generator<ScanStep | null, void, undefined> {
     // An empty chunk is a step too: the caller may want to stop.
-    let hasLooked = chunk.length === 0;
+    let hasExamined = chunk.length === 0;
     for (const append of chunk) {
       const { direction, untilPosition } = this.#plan;
       // Backwards, the first append may begin after the start, if its first events were removed.
@@ -210,11 +210,11 @@ class ChunkScan {
       const isHidden = hidden.size > 0 && hidden.has(append.streamId);
       if (!isHidden && !this.#takeWhole(append)) yield* this.#take(append);
       // Otherwise a checkpoint would reveal that a hidden event matches the filter, and where.
-      if (!isHidden || !this.#plan.isIndexed) this.#looked = this.#lastLooked(append);
-      hasLooked = true;
+      if (!isHidden || !this.#plan.isIndexed) this.#lastExamined = this.#lastExaminedIn(append);
+      hasExamined = true;
       if (this.ended) break;
     }
-    if (hasLooked) yield { batch: this.#builder.take(), looked: this.#looked };
+    if (hasExamined) yield { batch: this.#builder.take(), lastExamined: this.#lastExamined };
   }
 
   /**
@@ -272,7 +272,7 @@ class ChunkScan {
         if (forwards) from = this.#builder.add(append, from, to);
         else to = this.#builder.addReversed(append, from, to);
         const batch = this.#builder.isFull() ? this.#builder.take() : null;
-        if (batch !== null) yield { batch, looked: batch.lastPosition };
+        if (batch !== null) yield { batch, lastExamined: batch.lastPosition };
       }
     }
   }
@@ -286,7 +286,7 @@ class ChunkScan {
     return [Math.max(0, offset), end];
   }
 
-  #lastLooked(append: StoredAppend): number {
+  #lastExaminedIn(append: StoredAppend): number {
     if (this.#plan.direction === 'backwards') return append.firstPosition;
     const last = append.firstPosition + append.count - 1;
     return this.#plan.untilPosition === null ? last : Math.min(last, this.#plan.untilPosition - 1);

@@ -1,7 +1,8 @@
 /**
- * Removes hidden appends from what an index has found, and divides the rest into new chunks.
- * A batch ends where its chunk ends, so the store's own chunks would tell a reader how many hidden
- * events match its filter. Must not know filters.
+ * Drops the appends that the reader has no right to see from an index scan, and divides the rest
+ * into new chunks. A chunk is a list of appends, and each batch of a response ends with its chunk.
+ * So the store's own chunks would leak how many hidden events match the reader's filter. Must not
+ * depend on the kind of filter.
  *
  * Invariants: the non-empty chunks depend only on the visible appends. Appends may wait long for
  * their chunk to fill, so they are read again if events were removed or erased meanwhile.
@@ -12,7 +13,7 @@ import type { Visibility } from '../event-pipeline.ts';
 
 type Chunk = readonly StoredAppend[];
 
-/** A pass over an index, starting at a position. */
+/** A scan of an index. Each call of `open` begins a pass: one iteration from a position on. */
 interface IndexPass {
   readonly open: (from: number) => AsyncIterable<Chunk>;
   readonly store: Pick<StoreReads, 'isShortOfMemory' | 'removals'>;
@@ -21,7 +22,7 @@ interface IndexPass {
 }
 
 /** An incomplete chunk, and the store's count of removals when its first append was read. */
-interface Found {
+interface PendingChunk {
   readonly appends: StoredAppend[];
   removals: number;
 }
@@ -42,30 +43,30 @@ export function endsPass(chunk: Chunk, store: IndexPass['store']): boolean {
 
 /** Also yields an empty chunk after each chunk of the store, so that the caller can stop. */
 export async function* visibleChunks(pass: IndexPass, visibility: Visibility): AsyncGenerator<Chunk, void, undefined> {
-  const found: Found = { appends: [], removals: pass.store.removals };
+  const pending: PendingChunk = { appends: [], removals: pass.store.removals };
   let from: number | null = pass.from;
-  while (from !== null) from = yield* onePass({ ...pass, from }, visibility, found);
-  yield* takeFound(pass, found);
+  while (from !== null) from = yield* onePass({ ...pass, from }, visibility, pending);
+  yield* flushPending(pass, pending);
 }
 
-/** Leaves an incomplete chunk in `found`. Returns where to continue; null at the end. */
+/** Leaves an incomplete chunk in `pending`. Returns where to continue; null at the end. */
 async function* onePass(
   pass: IndexPass,
   visibility: Visibility,
-  found: Found,
+  pending: PendingChunk,
 ): AsyncGenerator<Chunk, number | null, undefined> {
   const { open, store, from, direction } = pass;
-  let bytes = found.appends.reduce((sum, append) => sum + append.bytes.length, 0);
+  let bytes = pending.appends.reduce((sum, append) => sum + append.bytes.length, 0);
   for await (const chunk of open(from)) {
     const { removals } = store;
     const hidden = await visibility.hidden(() => new Set(chunk.map(({ streamId }) => streamId)));
     for (const append of chunk) {
       if (hidden.has(append.streamId)) continue;
-      if (found.appends.push(append) === 1) found.removals = removals;
+      if (pending.appends.push(append) === 1) pending.removals = removals;
       bytes += append.bytes.length;
-      if (found.appends.length < CHUNK_MAX.appends && bytes < CHUNK_MAX.bytes) continue;
+      if (pending.appends.length < CHUNK_MAX.appends && bytes < CHUNK_MAX.bytes) continue;
       bytes = 0;
-      yield* takeFound(pass, found);
+      yield* flushPending(pass, pending);
     }
     yield [];
     const last = chunk.at(-1);
@@ -76,10 +77,13 @@ async function* onePass(
   return null;
 }
 
-/** Empties `found`, and yields its appends as they are now. */
-async function* takeFound({ open, store, direction }: IndexPass, found: Found): AsyncGenerator<Chunk, void, undefined> {
-  let stale = found.appends.splice(0);
-  if (store.removals === found.removals) {
+/** Empties `pending`, and yields its appends as they are now. */
+async function* flushPending(
+  { open, store, direction }: IndexPass,
+  pending: PendingChunk,
+): AsyncGenerator<Chunk, void, undefined> {
+  let stale = pending.appends.splice(0);
+  if (store.removals === pending.removals) {
     yield stale;
     return;
   }

@@ -124,13 +124,13 @@ async function* matches(
   const take = async (): Promise<(ScanStep & { readonly found: EventBatch | null }) | null> => {
     const next = await steps.next();
     if (next.done === true) return null;
-    const { batch, looked } = next.value;
-    return { batch, looked, found: batch === null ? null : await running.filter.matching(batch, left) };
+    const { batch, lastExamined } = next.value;
+    return { batch, lastExamined, found: batch === null ? null : await running.filter.matching(batch, left) };
   };
   for (let step = await running.paced(take); step !== null; step = await running.paced(take)) {
-    const { batch, looked, found } = step;
+    const { batch, lastExamined, found } = step;
     left -= found?.count ?? 0;
-    const reached = hidesPlace ? (batch?.lastPosition ?? reported) : looked;
+    const reached = hidesPlace ? (batch?.lastPosition ?? reported) : lastExamined;
     const last = found !== null && left === 0 ? found.lastPosition : reached;
     // A backwards scan overshoots its span. To report that would tell that the span has events.
     const hasAdvanced = last !== reported && last >= span.first;
@@ -142,7 +142,7 @@ async function* matches(
       reported = last;
       reportedAt = clock.monotonicMillis();
     }
-    if (after(looked, span) === 0) break;
+    if (after(lastExamined, span) === 0) break;
   }
   yield finished(total);
 }

@@ -100,13 +100,13 @@ export class LiveQueue {
 
   /**
    * Moves events of the next `most` appends into the batch until it is full or the queue is empty.
-   * Skips ordinals of an append below what `lowest` returns for it.
+   * Skips ordinals of an append below what `firstToDeliver` returns for it.
    */
-  moveTo(builder: BatchBuilder, lowest: (append: StoredAppend) => number, most = Infinity): void {
+  moveTo(builder: BatchBuilder, firstToDeliver: (append: StoredAppend) => number, most = Infinity): void {
     for (let left = most; left > 0 && this.length > 0 && !builder.isFull(); left--) {
       const { events } = defined(this.#entries[this.#head], 'the first entry');
       const { append, ranges } = events;
-      const skip = Math.max(this.#ordinal, lowest(append));
+      const skip = Math.max(this.#ordinal, firstToDeliver(append));
       while (this.#pair < ranges.length && !builder.isFull()) {
         const to = defined(ranges[this.#pair + 1], 'the end of a range');
         const from = Math.max(defined(ranges[this.#pair], 'the start of a range'), this.#ordinal, skip);

@@ -45,7 +45,7 @@ export class SubscriptionProgress {
   }
 
   /** The last position examined; null when there is none. */
-  get looked(): number | null {
+  get lastExamined(): number | null {
     return this.position === 0 ? null : this.position - 1;
   }
 
@@ -71,8 +71,11 @@ export class SubscriptionProgress {
     this.reported = Math.max(this.reported, this.position - 1);
   }
 
-  /** The first ordinal of the append to deliver; at least the append's count when there is none. */
-  readonly lowest = (append: StoredAppend): number => {
+  /**
+   * The ordinal (index within the append) of the first event to deliver. It is at least the
+   * append's count when there is none.
+   */
+  readonly firstToDeliver = (append: StoredAppend): number => {
     const byPosition = this.position - append.firstPosition;
     return this.revision === null ? byPosition : Math.max(byPosition, this.revision - append.firstRevision);
   };

@@ -94,8 +94,8 @@ export class RouteTable {
       add(this.#byShownType.matching(isTombstone ? TOMBSTONE_TYPE : facts.type), ordinal);
       this.#queries.matching(facts, (route, filter) => {
         route.touch(this.#turn, touched);
-        if (route.lookedAt === ordinal) return;
-        route.lookedAt = ordinal;
+        if (route.lastOrdinal === ordinal) return;
+        route.lastOrdinal = ordinal;
         if (filter.test(facts)) extendRanges(route.ranges, ordinal);
       });
     }

@@ -12,7 +12,7 @@ export class Route {
    * evaluated.
    */
   ranges: number[] = [];
-  lookedAt = -1;
+  lastOrdinal = -1;
   #turn = 0;
 
   constructor(filter: CompiledFilter | null) {
@@ -27,7 +27,7 @@ export class Route {
     if (this.#turn === turn) return;
     this.#turn = turn;
     this.ranges = [];
-    this.lookedAt = -1;
+    this.lastOrdinal = -1;
     touched.push(this);
   }
 }

@@ -269,7 +269,7 @@ export class Subscription implements LiveConsumer {
         };
       case 'behind':
         this.#phase = 'catching-up';
-        return { kind: 'fell-behind', position: this.#progress.looked };
+        return { kind: 'fell-behind', position: this.#progress.lastExamined };
       case 'live':
         return this.#takeLive();
       case 'catching-up':
@@ -288,9 +288,9 @@ export class Subscription implements LiveConsumer {
 
   /** Takes events of the next `most` appends that wait, without those of `hidden` streams. */
   #takeLive(hidden = NONE, most = Infinity): SubscriptionMessage | null {
-    const { lowest } = this.#progress;
-    const from = (append: StoredAppend): number => (hidden.has(append.streamId) ? Infinity : lowest(append));
-    this.#queue.moveTo(this.#builder, hidden.size === 0 ? lowest : from, most);
+    const { firstToDeliver } = this.#progress;
+    const from = (append: StoredAppend): number => (hidden.has(append.streamId) ? Infinity : firstToDeliver(append));
+    this.#queue.moveTo(this.#builder, hidden.size === 0 ? firstToDeliver : from, most);
     const batch = this.#builder.take();
     if (batch !== null) return this.#events(batch);
     if (this.#queue.length > 0) return null;
@@ -304,7 +304,7 @@ export class Subscription implements LiveConsumer {
     // The subscription ended in the meantime.
     if (this.#pass !== pass) return null;
     if (step !== null) {
-      this.#progress.advance(step.looked + 1);
+      this.#progress.advance(step.lastExamined + 1);
       if (step.batch !== null) return this.#events(step.batch);
       return this.#checkpoint(this.#context.settings.checkpointPositions);
     }
@@ -314,7 +314,7 @@ export class Subscription implements LiveConsumer {
     assert(this.#liveFrom === pass.end, () => `live from ${this.#liveFrom}, but read up to ${pass.end}`);
     this.#phase = 'live';
     this.#progress.allReported();
-    return { kind: 'caught-up', position: this.#progress.looked };
+    return { kind: 'caught-up', position: this.#progress.lastExamined };
   }
 
   /**

@@ -12,10 +12,11 @@ import { runInNewContext } from 'node:vm';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 
 const CHECK_MILLIS = 100;
-/** How often an idle server collects garbage ... */
+/** An idle server collects garbage at most this often. */
 const IDLE_MILLIS = 10_000;
 /**
- * ... if buffers have grown or shrunk by more than this many bytes since the last such collection.
+ * An idle server collects garbage only if buffers have grown or shrunk by more than this many bytes
+ * since its last idle collection.
  */
 const IDLE_CHANGE = 32 * 1024 * 1024;
 /** A server is idle when its event loop is busy for less than this share of the time. */

@@ -19,7 +19,7 @@ import type { Collector } from '../collecting-call.ts';
 import { NO_STREAM_REVISION, readExpectedVersion } from '../values/expected-version.ts';
 import { checkLeader } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { fieldBytes, MessageBuffer, numeric, sized } from '../message-buffer.ts';
+import { fieldBytes, MessageBuffer, varintTag, delimitedTag } from '../message-buffer.ts';
 import { readStreamName } from '../values/stream-name.ts';
 import { readProposedEvent } from './proposed-event.ts';
 import { runAppend } from './run-append.ts';
@@ -80,11 +80,11 @@ function encodeOutcome(outcome: AppendOutcome, options: Options): Uint8Array {
 function encodeSuccess(revision: number | null, position: number | null): Uint8Array {
   const positionBytes = position === null ? 0 : 2 * (1 + varintLength(position));
   const length = 1 + varintLength(revision ?? 0) + fieldBytes(positionBytes);
-  const out = new MessageBuffer().begin(fieldBytes(length)).field(sized(1), length);
-  if (revision === null) out.field(sized(2), 0);
-  else out.field(numeric(1), revision);
-  if (position === null) out.field(sized(4), 0);
-  else out.field(sized(3), positionBytes).field(numeric(1), position).field(numeric(2), position);
+  const out = new MessageBuffer().begin(fieldBytes(length)).field(delimitedTag(1), length);
+  if (revision === null) out.field(delimitedTag(2), 0);
+  else out.field(varintTag(1), revision);
+  if (position === null) out.field(delimitedTag(4), 0);
+  else out.field(delimitedTag(3), positionBytes).field(varintTag(1), position).field(varintTag(2), position);
   return out.take().subarray(PREFIX_BYTES);
 }
 

@@ -18,7 +18,7 @@ import {
 } from '../../../wire/gen/bigint/kurrent/v1/shared.ts';
 import { Status } from '../../../wire/gen/google/rpc/status.ts';
 import { exceededSize } from '../error-status.ts';
-import { fieldBytes, numeric, sized } from '../message-buffer.ts';
+import { fieldBytes, varintTag, delimitedTag } from '../message-buffer.ts';
 import type { MessageBuffer } from '../message-buffer.ts';
 import type { BatchOptions as Options } from './batch-request.ts';
 import type { AppendOutcome } from './run-append.ts';
@@ -32,7 +32,12 @@ export interface BatchedAppend {
 const TYPES = 'type.googleapis.com/event_store.client.';
 
 /** The tags of the cases of `expected_stream_position`. */
-const EXPECTED_TAGS = { streamPosition: numeric(5), noStream: sized(6), any: sized(7), streamExists: sized(8) };
+const EXPECTED_TAGS = {
+  streamPosition: varintTag(5),
+  noStream: delimitedTag(6),
+  any: delimitedTag(7),
+  streamExists: delimitedTag(8),
+};
 
 /** Adds the answer to an append that was decided. */
 export function writeOutcome(out: MessageBuffer, append: BatchedAppend, outcome: AppendOutcome): void {
@@ -52,10 +57,10 @@ export function writeOutcome(out: MessageBuffer, append: BatchedAppend, outcome:
   const position = outcome.position ?? 0;
   const positionBytes = position === 0 ? 0 : 2 * (1 + varintLength(position));
   const successBytes = 1 + varintLength(revision ?? 0) + fieldBytes(positionBytes);
-  beginAnswer(out, append, successBytes).field(sized(3), successBytes);
-  out.field(revision === null ? sized(2) : numeric(1), revision ?? 0);
-  if (position === 0) out.field(sized(4), 0);
-  else out.field(sized(3), positionBytes).field(numeric(1), position).field(numeric(2), position);
+  beginAnswer(out, append, successBytes).field(delimitedTag(3), successBytes);
+  out.field(revision === null ? delimitedTag(2) : varintTag(1), revision ?? 0);
+  if (position === 0) out.field(delimitedTag(4), 0);
+  else out.field(delimitedTag(3), positionBytes).field(varintTag(1), position).field(varintTag(2), position);
 }
 
 /** Adds the answer to an append that failed. `status`: what a call would end with. */
@@ -93,7 +98,7 @@ function writeError(
 ): void {
   const details = [{ typeUrl: TYPES + type, value: Buffer.from(detail) }];
   const error = Status.encode({ code, message, details }).finish();
-  beginAnswer(out, append, error.length).field(sized(2), error.length).copy(error);
+  beginAnswer(out, append, error.length).field(delimitedTag(2), error.length).copy(error);
 }
 
 /** Writes a BatchAppendResp up to its result, whose content has `resultBytes`. */
@@ -114,8 +119,8 @@ function beginAnswer(
   const expectedBytes = large?.length ?? 1 + varintLength(revision);
   const repeated = fieldBytes(correlationId.length) + fieldBytes(fieldBytes(name.length)) + expectedBytes;
   out.begin(repeated + fieldBytes(resultBytes));
-  out.field(sized(1), correlationId.length).copy(correlationId);
-  out.field(sized(4), fieldBytes(name.length)).field(sized(3), name.length).copy(name);
+  out.field(delimitedTag(1), correlationId.length).copy(correlationId);
+  out.field(delimitedTag(4), fieldBytes(name.length)).field(delimitedTag(3), name.length).copy(name);
   return large === null ? out.field(tag, revision) : out.copy(large);
 }
 

@@ -27,7 +27,7 @@ import { AccessDeniedErrorDetails, NotLeaderNodeErrorDetails } from '../../../wi
 import { STATUS_DETAILS } from '../../../wire/headers.ts';
 import { ProtocolError } from '../../../wire/status.ts';
 import { errorStatus } from '../error-status.ts';
-import { sized } from '../message-buffer.ts';
+import { delimitedTag } from '../message-buffer.ts';
 import { versionNumber } from '../values/expected-version.ts';
 
 /** The packages of the typed details, by the domain of their errors. */
@@ -61,7 +61,12 @@ function detail(type: string, value: Uint8Array): Detail {
 }
 
 function errorInfo(reason: string, domain: keyof typeof PACKAGES): Detail {
-  const value = new BinaryWriter().uint32(sized(1)).string(reason).uint32(sized(2)).string(domain).finish();
+  const value = new BinaryWriter()
+    .uint32(delimitedTag(1))
+    .string(reason)
+    .uint32(delimitedTag(2))
+    .string(domain)
+    .finish();
   return detail('google.rpc.ErrorInfo', value);
 }
 

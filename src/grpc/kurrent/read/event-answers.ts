@@ -11,7 +11,7 @@ import { MessageBuffer } from '../message-buffer.ts';
 import type { Positions } from '../values/position.ts';
 import type { EventForm } from './event-copier.ts';
 import { EventMessages } from './event-messages.ts';
-import type { EventReader } from './event-messages.ts';
+import type { Recipient } from './event-messages.ts';
 
 /** Each item is some messages for one write. */
 export type Answers = AsyncGenerator<Uint8Array, void, undefined>;
@@ -33,20 +33,20 @@ interface Surrounding {
 }
 
 export class EventAnswers {
-  readonly #reader: EventReader;
+  readonly #recipient: Recipient;
   readonly #isOfAll: boolean;
 
-  /** `pipeline`: as the caller may use it. `isOfAll` is false for the events of one stream. */
+  /** `pipeline` checks the caller's rights. `isOfAll` is false for the events of one stream. */
   constructor(pipeline: CallerPipeline, form: EventForm, signal: AbortSignal, isOfAll: boolean) {
-    this.#reader = { pipeline, form, signal };
+    this.#recipient = { pipeline, form, signal };
     this.#isOfAll = isOfAll;
   }
 
   /** Yields a message for each event, in bounded chunks. */
   async *encode({ wire, count }: EventBatch, { preceding, closing }: Surrounding = {}): Answers {
-    const { positions } = this.#reader.form;
+    const { positions } = this.#recipient.form;
     positions.checkStart();
-    const out = new EventMessages(this.#reader, wire.length + count * GROWTH_BYTES);
+    const out = new EventMessages(this.#recipient, wire.length + count * GROWTH_BYTES);
     for (const events = new FieldCursor(wire, 0, wire.length); events.step();) {
       const { start, end } = events;
       const before = preceding?.(positionOf(wire, start, end)) ?? NONE;

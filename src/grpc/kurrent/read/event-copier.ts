@@ -8,7 +8,7 @@ import { FieldCursor } from '../../../lib/field-cursor.ts';
 import { varintLength } from '../../../lib/varint.ts';
 import * as stored from '../../../record/event-fields.ts';
 import { readEvent, readSourcePosition } from '../../../record/read-event.ts';
-import { fieldBytes, numeric, sized } from '../message-buffer.ts';
+import { fieldBytes, varintTag, delimitedTag } from '../message-buffer.ts';
 import type { MessageBuffer } from '../message-buffer.ts';
 import type { Positions } from '../values/position.ts';
 import { ticks } from '../values/ticks.ts';
@@ -31,8 +31,8 @@ export const BINARY_TYPE = 'application/octet-stream';
 
 /** An entry of the map `metadata`, for short ASCII texts. */
 function entry(key: string, value: string): Buffer {
-  const head = String.fromCharCode(sized(6), 4 + key.length + value.length, sized(1), key.length);
-  return Buffer.from(head + key + String.fromCharCode(sized(2), value.length) + value, 'latin1');
+  const head = String.fromCharCode(delimitedTag(6), 4 + key.length + value.length, delimitedTag(1), key.length);
+  return Buffer.from(head + key + String.fromCharCode(delimitedTag(2), value.length) + value, 'latin1');
 }
 
 /** The size of an entry of the map `metadata` whose value has this length. */
@@ -42,8 +42,8 @@ function entryBytes(key: Buffer, length: number): number {
 
 /** Writes an entry of the map `metadata` up to its value, which has this length. */
 function beginEntry(key: Buffer, length: number, out: MessageBuffer): MessageBuffer {
-  out.field(sized(6), fieldBytes(key.length) + fieldBytes(length));
-  return out.field(sized(1), key.length).copy(key);
+  out.field(delimitedTag(6), fieldBytes(key.length) + fieldBytes(length));
+  return out.field(delimitedTag(1), key.length).copy(key);
 }
 
 const JSON_BYTES = Buffer.from(JSON_TYPE);
@@ -151,17 +151,17 @@ export class EventCopier {
   /** Adds the measured event to `out`, under the number `field`. */
   write(field: number, { structured }: EventForm, out: MessageBuffer): void {
     const { length, id, commit, prepare, contentType } = this.#measured;
-    out.field(sized(field), length).field(sized(1), fieldBytes(id));
-    if (structured) out.field(sized(1), id).copy(this.#bits, 0, id);
+    out.field(delimitedTag(field), length).field(delimitedTag(1), fieldBytes(id));
+    if (structured) out.field(delimitedTag(1), id).copy(this.#bits, 0, id);
     else this.#move(stored.ID, 2, out);
-    this.#move(stored.STREAM_ID, 3, out.field(sized(2), fieldBytes(this.#value(stored.STREAM_ID))));
+    this.#move(stored.STREAM_ID, 3, out.field(delimitedTag(2), fieldBytes(this.#value(stored.STREAM_ID))));
     if (this.#isReplaced(stored.REVISION)) out.copy(LAST_REVISION);
-    else out.field(numeric(3), this.#value(stored.REVISION));
-    out.field(numeric(4), prepare).field(numeric(5), commit);
+    else out.field(varintTag(3), this.#value(stored.REVISION));
+    out.field(varintTag(4), prepare).field(varintTag(5), commit);
     this.#move(stored.TYPE, 2, beginEntry(TYPE_KEY, this.#value(stored.TYPE), out));
     out.copy(contentType);
     const created = this.#created.ticks;
-    beginEntry(CREATED_KEY, created.length, out).field(sized(2), created.length).ascii(created);
+    beginEntry(CREATED_KEY, created.length, out).field(delimitedTag(2), created.length).ascii(created);
     this.#move(stored.METADATA, 7, out);
     this.#move(stored.DATA, 8, out);
   }
@@ -201,7 +201,7 @@ export class EventCopier {
 
   /** Writes the stored field `tag` under the number `field`. */
   #move(tag: number, field: number, out: MessageBuffer): void {
-    out.field(sized(field), this.#value(tag));
+    out.field(delimitedTag(field), this.#value(tag));
     if (this.#isReplaced(tag)) out.copy(this.#replacements[tag >> 3] ?? NO_BYTES);
     else out.copy(this.#wire, this.#start(tag), this.#start(tag) + this.#value(tag));
   }
@@ -230,7 +230,7 @@ export class EventCopier {
       low = (low << 4) | ((digit & 0xf) + 9 * (digit >> 6));
     }
     let at = offset;
-    this.#bits[at++] = numeric(field);
+    this.#bits[at++] = varintTag(field);
     for (; high !== 0 || low >>> 7 !== 0; high >>>= 7) {
       this.#bits[at++] = low | 0x80;
       low = (low >>> 7) | (high << 25);

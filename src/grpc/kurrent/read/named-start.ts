@@ -8,7 +8,7 @@ import type { CallerPipeline } from '../../../pipeline/event-pipeline.ts';
 import type { Bound, NamedPlace, Positions } from '../values/position.ts';
 
 interface StartParts {
-  /** The pipeline as the caller may use it. */
+  /** The pipeline, restricted to the caller's rights. */
   readonly pipeline: CallerPipeline;
   readonly positions: Positions;
   readonly filter: Filter | Search | null;

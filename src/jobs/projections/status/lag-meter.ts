@@ -8,7 +8,7 @@ import type { ProjectionGauges } from '../../../domain/server-projection.ts';
 import { waitAtMost } from '../../../lib/flow/deadline.ts';
 import { FailureLog } from '../../../telemetry/keep-trying.ts';
 import type { Runner, RunnerParts } from '../runner.ts';
-import { factsOf, lagOf } from './status.ts';
+import { statusInMemory, lagOf } from './status.ts';
 
 type MeterParts = Pick<RunnerParts, 'store' | 'clock' | 'logger'>;
 
@@ -32,7 +32,7 @@ export class LagMeter {
     this.#measuring ??= this.#measure(runners, signal).finally(() => (this.#measuring = null));
     await waitAtMost(clock, WAIT_MILLIS, this.#measuring);
     return runners.map((runner) => {
-      const facts = factsOf(runner);
+      const facts = statusInMemory(runner);
       const last = this.#last.get(runner) ?? { lagMillis: 0, lagPositions: 0, at: began };
       this.#last.set(runner, last);
       const lagPositions = store.appliedEnd - 1 - (facts.position ?? -1);

@@ -20,14 +20,14 @@ const searched = new WeakMap<Feed, { readonly from: number; readonly end: number
 
 /** Returns the projection with its script and logs. */
 export async function describe(runner: Runner, parts: StatusParts): Promise<ServerProjection> {
-  const facts = factsOf(runner);
+  const facts = statusInMemory(runner);
   const missed = missedWarnings(runner.checkpoint);
   const lag = await lagOf(runner, parts);
   return { ...facts, ...lag, warnings: [...missed, ...(await scriptWarnings(runner, parts.store))] };
 }
 
-/** Returns what needs no read of the store. */
-export function factsOf(runner: Runner): Omit<ServerProjection, keyof Lag | 'warnings'> {
+/** Returns the fields of a projection's status that need no read of the store. */
+export function statusInMemory(runner: Runner): Omit<ServerProjection, keyof Lag | 'warnings'> {
   const { definition, checkpoint, status, fault, lastError, logs } = runner;
   const { name, script, emit, version, owner } = definition;
   const [end, handledEvents] =

@@ -147,7 +147,7 @@ describe('reads, compared with a naive filter over the log', () => {
           const compiled = filter === null ? null : compileFilter(filter);
           const open = (next: number) => store.readAll(next, 'forwards');
           const positions: number[] = [];
-          let looked = from - 1;
+          let lastExamined = from - 1;
           for await (const step of scan({
             ...wholeScan,
             open,
@@ -160,11 +160,11 @@ describe('reads, compared with a naive filter over the log', () => {
             if (step.batch !== null) {
               const events = await collectEvents(only(step.batch));
               positions.push(...events.map((event) => event.position));
-              expect(nth(events, 0).position).toBeGreaterThan(looked);
+              expect(nth(events, 0).position).toBeGreaterThan(lastExamined);
               if (events.length > 1) expect(step.batch.wire.length).toBeLessThanOrEqual(batchBytesMax);
             }
-            expect(step.looked).toBeGreaterThanOrEqual(looked);
-            looked = step.looked;
+            expect(step.lastExamined).toBeGreaterThanOrEqual(lastExamined);
+            lastExamined = step.lastExamined;
           }
           const end = untilPosition ?? writer.log.length;
           const expected = writer.log.slice(from, Math.max(from, end));
@@ -172,7 +172,7 @@ describe('reads, compared with a naive filter over the log', () => {
             expected.filter((event) => compiled === null || matchesFilter(compiled, event)).map((e) => e.position),
           );
           if (expected.length > 0 && filter?.kind !== 'query')
-            expect(looked).toBe(nth(expected, expected.length - 1).position);
+            expect(lastExamined).toBe(nth(expected, expected.length - 1).position);
         },
       ),
       { numRuns: runs(200) },

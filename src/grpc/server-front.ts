@@ -31,7 +31,7 @@ interface FrontOptions extends Partial<Pick<TransportSettings, 'tlsOptional' | '
 /** What lies between the sockets and the calls of a server. */
 export interface ServerFront {
   /** Where the connection gate passes connections. */
-  readonly connections: Pick<ConnectionGateOptions, 'accepted' | 'closed' | 'standInFor'>;
+  readonly connections: Pick<ConnectionGateOptions, 'accepted' | 'closed' | 'assignToWorker'>;
   /** Calls `listen` when connections can be served. Leaves nothing running if it rejects. */
   start<T>(listen: () => Promise<T>): Promise<T>;
   /** Lets the health check over HTTP pass from now on. */
@@ -71,7 +71,7 @@ export function openFront(
   }
   const pool = new WorkerPool(workers, { ...shared, settings, onFatal });
   return {
-    connections: { accepted: () => undefined, closed, standInFor: pool.standInFor },
+    connections: { accepted: () => undefined, closed, assignToWorker: pool.assignToWorker },
     start: (listen) =>
       pool
         .start()

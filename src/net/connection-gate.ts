@@ -33,11 +33,11 @@ export interface ConnectionGateOptions {
    * Set if worker threads serve the connections. Returns a proxy object, which the gate tracks in
    * place of the socket. The gate then reads nothing from the socket, and does not call `accepted`.
    */
-  readonly standInFor?: (socket: Socket) => DistantConnection;
+  readonly assignToWorker?: (socket: Socket) => WorkerConnection;
 }
 
 /** The main thread's proxy object for a socket that a worker thread serves. */
-export interface DistantConnection extends ClosableSocket {
+export interface WorkerConnection extends ClosableSocket {
   /** Moves the socket to that thread. */
   handOver(): void;
 }
@@ -73,7 +73,7 @@ export class ConnectionGate {
   readonly #handedOver = new Set<Promise<void>>();
   #cancelSweep: CancelTimer | null = null;
 
-  constructor({ max, clock, accepted, refused, closed = () => undefined, standInFor }: ConnectionGateOptions) {
+  constructor({ max, clock, accepted, refused, closed = () => undefined, assignToWorker }: ConnectionGateOptions) {
     this.#clock = clock;
     this.#closed = closed;
     const noRoom = (remote?: RemoteEnd): void => {
@@ -83,15 +83,15 @@ export class ConnectionGate {
     this.#slots = new ConnectionSlots(max, noRoom);
     this.#accepted = accepted;
     const take = (socket: Socket): void => {
-      if (standInFor === undefined) this.adopt(socket);
-      else if (this.#handedOver.size < max + CLOSING_HEADROOM) this.#handOver(standInFor(socket));
+      if (assignToWorker === undefined) this.adopt(socket);
+      else if (this.#handedOver.size < max + CLOSING_HEADROOM) this.#handOver(assignToWorker(socket));
       else {
         noRoom(socket);
         socket.destroy();
       }
     };
     this.#createServer = () => {
-      const server = createServer({ noDelay: true, pauseOnConnect: standInFor !== undefined }, take);
+      const server = createServer({ noDelay: true, pauseOnConnect: assignToWorker !== undefined }, take);
       server.maxConnections = max + CLOSING_HEADROOM;
       return server.on('drop', noRoom);
     };
@@ -159,7 +159,7 @@ export class ConnectionGate {
     return true;
   }
 
-  #handOver(connection: DistantConnection): void {
+  #handOver(connection: WorkerConnection): void {
     if (!this.#take(connection)) return;
     const closed = new Promise<void>((resolve) => {
       connection.once('close', () => {

@@ -372,12 +372,12 @@ export class AccessControl {
     });
   }
 
-  /** Consumer groups as the caller may use them. */
+  /** Consumer groups with the caller's rights. */
   groupsFor(caller: Caller, call: CallInfo): ConsumerGroupGuard {
     return this.#groupGuard(this.#identify(caller, call));
   }
 
-  /** Server projections as the caller may use them. */
+  /** Server projections with the caller's rights. */
   projectionsFor(caller: Caller, call: CallInfo): ProjectionGuard {
     const { rights } = this.#identify(caller, call);
     const may: ProjectionGuard['may'] = (action, name) => mayUseProjection(rights(), action, name);

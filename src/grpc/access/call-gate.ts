@@ -41,7 +41,7 @@ export class AdmittedCall {
     this.#call = call;
   }
 
-  /** The pipeline as the caller may use it. Throws UNAUTHENTICATED if there is no caller. */
+  /** The pipeline with the caller's rights. Throws UNAUTHENTICATED if there is no caller. */
   get pipeline(): CallerPipeline {
     if (this.caller === null) throw unauthenticated('the call has no credentials');
     return (this.#pipeline ??= this.#access.pipelineFor(this.caller, this.#call));
@@ -89,13 +89,13 @@ export class AdmittedCall {
     return pipeline.checkSelection(selection, signal);
   }
 
-  /** Consumer groups as the caller may use them. Throws UNAUTHENTICATED if there is no caller. */
+  /** Consumer groups with the caller's rights. Throws UNAUTHENTICATED if there is no caller. */
   get groups(): ConsumerGroupGuard {
     if (this.caller === null) throw unauthenticated('the call has no credentials');
     return (this.#groups ??= this.#access.groupsFor(this.caller, this.#call));
   }
 
-  /** Server projections as the caller may use them. Throws like {@link groups}. */
+  /** Server projections with the caller's rights. Throws like {@link groups}. */
   get projections(): ProjectionGuard {
     if (this.caller === null) throw unauthenticated('the call has no credentials');
     return this.#access.projectionsFor(this.caller, this.#call);

@@ -75,7 +75,7 @@ function streaming<Request, Message>(definition: StreamingMethod<Request, Messag
   return (base, context, name) => new StreamingCall(base, context, name, definition);
 }
 
-/** The pipeline as the caller may use it. */
+/** The pipeline with the caller's rights. */
 export type PipelineOf = (call: ServedCall) => CallerPipeline;
 
 /**

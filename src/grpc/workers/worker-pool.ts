@@ -5,7 +5,7 @@ import { Socket } from 'node:net';
 import { MessageChannel } from 'node:worker_threads';
 import type { Transferable } from 'node:worker_threads';
 import { defined } from '../../lib/assert.ts';
-import type { DistantConnection } from '../../net/connection-gate.ts';
+import type { WorkerConnection } from '../../net/connection-gate.ts';
 import type { TlsSource } from '../../net/tls/tls-source.ts';
 import type { TransportSettings } from '../grpc-js/call-transport.ts';
 import { readsAtOnce } from './relayed-calls.ts';
@@ -69,9 +69,9 @@ export class WorkerPool {
     await Promise.all(this.#threads.map(({ started }) => started));
   }
 
-  /** See `ConnectionGateOptions.standInFor`. */
-  readonly standInFor = (socket: Socket): DistantConnection =>
-    this.#threads.reduce((best, each) => (each.connections < best.connections ? each : best)).standInFor(socket);
+  /** See `ConnectionGateOptions.assignToWorker`. */
+  readonly assignToWorker = (socket: Socket): WorkerConnection =>
+    this.#threads.reduce((best, each) => (each.connections < best.connections ? each : best)).assignToWorker(socket);
 
   /** Lets the health check over HTTP pass. */
   goLive(): void {

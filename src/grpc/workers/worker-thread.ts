@@ -9,7 +9,7 @@ import { InvariantViolation } from '../../lib/assert.ts';
 import { afterMicrotasks } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { MiB } from '../../lib/sizes.ts';
-import type { ClosedConnection, DistantConnection } from '../../net/connection-gate.ts';
+import type { ClosedConnection, WorkerConnection } from '../../net/connection-gate.ts';
 import { WorkerBacklog } from './backlog.ts';
 import { deliver, WorkerLink } from './link.ts';
 import type { MessageBatch } from './link.ts';
@@ -104,7 +104,7 @@ export class WorkerThread {
   }
 
   /** Stands in for a socket that has not been read, which this worker is to get. */
-  standInFor(socket: Socket): DistantConnection {
+  assignToWorker(socket: Socket): WorkerConnection {
     const id = ++this.#newestConnection;
     const connection = Object.assign(new EventEmitter(), {
       remoteAddress: socket.remoteAddress,

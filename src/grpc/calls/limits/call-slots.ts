@@ -11,7 +11,7 @@
 import { SHARE_OF_FREE } from '../../../net/connection-slots.ts';
 
 /** Whose calls they are: the HTTP/2 session of a connection, or the address of a new one. */
-export type Caller = object | string;
+export type CallSource = object | string;
 
 /** The share of all slots that a call must leave free, by how many calls its connection has. */
 const RESERVED = { streaming: { many: 1 / 8, few: 1 / 16 }, single: { many: 1 / 32, few: 0 } };
@@ -22,7 +22,7 @@ export type CallKind = keyof typeof RESERVED;
 
 export class CallSlots {
   readonly max: number;
-  readonly #byCaller = new Map<Caller, number>();
+  readonly #byCaller = new Map<CallSource, number>();
   #count = 0;
 
   /** `max`: the maximum number of calls at once. */
@@ -43,19 +43,19 @@ export class CallSlots {
   /**
    * Returns whether this caller has no slot for another call. Without `kind`, no slot is reserved.
    */
-  isFullFor(caller: Caller, kind?: CallKind): boolean {
+  isFullFor(caller: CallSource, kind?: CallKind): boolean {
     const held = this.#byCaller.get(caller) ?? 0;
     const reserved = kind === undefined ? 0 : RESERVED[kind][held < MANY_CALLS ? 'few' : 'many'];
     return held >= SHARE_OF_FREE * (Math.ceil(this.max * (1 - reserved)) - this.#count);
   }
 
   /** Counts a call. Each needs one {@link leave}. */
-  enter(caller: Caller): void {
+  enter(caller: CallSource): void {
     this.#count += 1;
     this.#byCaller.set(caller, (this.#byCaller.get(caller) ?? 0) + 1);
   }
 
-  leave(caller: Caller): void {
+  leave(caller: CallSource): void {
     const left = (this.#byCaller.get(caller) ?? 0) - 1;
     this.#count -= 1;
     if (left > 0) this.#byCaller.set(caller, left);

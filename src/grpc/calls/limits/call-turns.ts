@@ -13,7 +13,7 @@
 import type { Clock } from '../../../lib/clock.ts';
 import { WorkSlices } from '../../../lib/flow/work-slices.ts';
 import { CallSlots } from './call-slots.ts';
-import type { Caller } from './call-slots.ts';
+import type { CallSource } from './call-slots.ts';
 
 /**
  * A caller is alone after this many pieces of work in a row: about as many calls as a client can
@@ -33,11 +33,11 @@ type Work = () => void;
 export class CallTurns {
   readonly #slices: WorkSlices;
   /** Waiting work. The first one has the next turn. */
-  readonly #waiting = new Map<Caller, Work[]>();
+  readonly #waiting = new Map<CallSource, Work[]>();
   readonly #slots: CallSlots;
   readonly #aloneAfter: number;
   #draining = false;
-  #newest: Caller | null = null;
+  #newest: CallSource | null = null;
   /** Pieces of work of the newest caller since another caller had any. */
   #inARow = ALONE_AFTER;
 
@@ -61,12 +61,12 @@ export class CallTurns {
    * Whether so much work waits that this caller should be refused more. False for a caller without
    * waiting work, so the number of connections adds to the bound.
    */
-  isFullFor(caller: Caller): boolean {
+  isFullFor(caller: CallSource): boolean {
     return this.#waiting.has(caller) && this.#slots.isFullFor(caller);
   }
 
   /** Runs `work` at once, or when it is the turn of `caller`. Returns whether it has run. */
-  run(caller: Caller, work: Work): boolean {
+  run(caller: CallSource, work: Work): boolean {
     const competes = this.#competes(caller);
     const before = this.#waiting.get(caller);
     if (before === undefined && !(competes && this.#slices.over)) {
@@ -80,7 +80,7 @@ export class CallTurns {
     return false;
   }
 
-  #competes(caller: Caller): boolean {
+  #competes(caller: CallSource): boolean {
     if (caller === this.#newest) this.#inARow += 1;
     else this.#inARow = this.#newest === null ? ALONE_AFTER : 0;
     this.#newest = caller;

@@ -7,7 +7,7 @@
  */
 import type { Metadata } from '@grpc/grpc-js';
 import type { CallListener } from '../call.ts';
-import type { Caller } from './call-slots.ts';
+import type { CallSource } from './call-slots.ts';
 import type { CallTurns } from './call-turns.ts';
 
 /** The fixed cost of handling a message, as an equivalent number of bytes. */
@@ -18,10 +18,10 @@ const TURN_BYTES = 16 * 1024;
 export class PacedListener implements CallListener {
   readonly #call: CallListener & { readonly ended: boolean };
   readonly #turns: CallTurns;
-  readonly #caller: Caller;
+  readonly #caller: CallSource;
   #bytes = 0;
 
-  constructor(call: CallListener & { readonly ended: boolean }, turns: CallTurns, caller: Caller) {
+  constructor(call: CallListener & { readonly ended: boolean }, turns: CallTurns, caller: CallSource) {
     this.#call = call;
     this.#turns = turns;
     this.#caller = caller;

@@ -9,14 +9,13 @@ import type { Http2Session, ServerHttp2Stream } from 'node:http2';
 import { yieldToEventLoop } from '../../../lib/clock.ts';
 import type { Clock } from '../../../lib/clock.ts';
 
-/** A connection may have this many rapid resets ... */
+/** A connection may have this many rapid resets in each period. */
 export const RAPID_RESETS_MAX = 1_000;
-/** ... in each period of this length. */
 export const RESETS_PERIOD_MILLIS = 10_000;
 
-/** Floods evade that limit by connecting again. So after this many on all connections ... */
+/** Floods evade that limit by connecting again. So this many on all connections are a flood. */
 export const FLOOD_RESETS = 5_000;
-/** ... the limit of each is this, for the rest of the period. */
+/** A flood lowers the limit of each connection to this, for the rest of the period. */
 export const FLOOD_RESETS_EACH_MAX = 50;
 
 // Source: RFC 9113, sections 3.4, 4.1 and 6.4.

@@ -7,9 +7,9 @@ import type { Http2Session, ServerHttp2Stream } from 'node:http2';
 import { yieldToEventLoop } from '../../../lib/clock.ts';
 import { dropStream } from '../call-stream.ts';
 
-/** While this many streams are refused and not yet freed ... */
+/** While this many streams are refused and not yet freed, `REFUSED_EACH_MAX` applies. */
 const REFUSED_MAX = 2_000;
-/** ... a connection that has this many of them is closed at its next refusal. */
+/** A connection that has this many refused streams is closed at its next refusal. */
 const REFUSED_EACH_MAX = 4;
 
 export class RefusedStreams {

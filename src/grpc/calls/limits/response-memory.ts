@@ -25,9 +25,9 @@ const SWEEP_MILLIS = 250;
 const STALLED_MILLIS = 500;
 /** Stalled clients may hold the budget plus this much, so that the largest events always pass. */
 const STALLED_BYTES = 3 * limits.eventBytes;
-/** While others wait for memory, a response may take this long ... */
+/** While others wait for memory, a response may take this long, plus the time for its bytes. */
 const TAKE_MILLIS = 3_000;
-/** ... plus the time for its bytes at this rate, in bytes per millisecond. */
+/** A client must take at least this many bytes of a response per millisecond. */
 const SLOWEST_RATE = 1_024;
 
 interface Pending {

@@ -28,7 +28,7 @@ type Request<Kind> = Extract<ReadRequest, { kind: Kind }> & { readonly positions
 /** What one read works with. */
 interface Reading {
   readonly parts: StoreParts;
-  /** The pipeline as the caller may use it. */
+  /** The pipeline with the caller's rights. */
   readonly pipeline: CallerPipeline;
   readonly answers: EventAnswers;
   readonly signal: AbortSignal;

@@ -22,7 +22,7 @@ const warnings = new Set(operatorVariables(process.env).warnings);
 const settings = readSettings();
 if (settings !== null) await run(settings);
 
-/** Null: exit with the code that is already set. */
+/** Returns null if the process should exit, after printing help, the version or errors. */
 function readSettings(): OperatorSettings | null {
   try {
     const parsed = parseArguments(process.argv.slice(2), BUILD_VERSION);

@@ -10,7 +10,7 @@ import type { ListWatchObserver } from './kubernetes/list-watch.ts';
 const PREFIX = `${METRIC_PREFIX}operator_`;
 
 /** Values that are read when the metrics are scraped. */
-export interface OperatorNumbers {
+export interface OperatorGauges {
   readonly clusters: () => number;
   readonly queued: () => number;
   readonly connections: () => number;
@@ -55,7 +55,7 @@ export class OperatorMetrics implements ControllerObserver, ReconcileObserver, L
   }
 
   /** Adds values that are read when the metrics are scraped. Call it once. */
-  read(numbers: OperatorNumbers): void {
+  read(numbers: OperatorGauges): void {
     const registers = [this.#registry.registry];
     const gauge = (name: string, help: string, read: () => number): void => {
       new Gauge({

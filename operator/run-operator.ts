@@ -102,10 +102,10 @@ function assemble(settings: OperatorSettings, environment: OperatorEnvironment, 
   const kubeConfig = loadKubeConfig(settings.kubeconfig);
   const connection = new ApiConnection(kubeConfig, clock, `graveyar-db-operator/${version}`);
   const api = new ApiClient(connection, { fieldManager: FIELD_MANAGER, deadlineMillis: settings.callTimeout });
-  const world = { api, clock, random: randomFraction, logger };
+  const dependencies = { api, clock, random: randomFraction, logger };
   const instance = settings.identity ?? hostname();
   const election = new LeaseElection({
-    ...world,
+    ...dependencies,
     lease: { namespace: settings.leaseNamespace ?? namespaceOf(kubeConfig) ?? 'default', name: settings.leaseName },
     // A restarted process must have another identity.
     identity: `${instance}_${randomUUID().slice(0, 8)}`,
@@ -116,20 +116,20 @@ function assemble(settings: OperatorSettings, environment: OperatorEnvironment, 
   const pool = new MemberPool(settings.memberTimeout);
   const metrics = new OperatorMetrics();
   const { workers, resync, namespaces, relist: relistMillis } = settings;
-  const scheduling = { ...world, workers, longestWaitMillis: resync };
+  const scheduling = { ...dependencies, workers, longestWaitMillis: resync };
   const controller = new Controller({ ...scheduling, observer: metrics });
   const ofUsers = new Controller({ ...scheduling, observer: { reconciled: () => undefined } });
   const watchFor = (...controllers: readonly Controller[]): ClusterCachesOptions => {
     const changed = (key: string): void => {
       if (election.isHeld) for (const one of controllers) one.changed(key);
     };
-    return { ...world, namespaces, relistMillis, observer: metrics, changed };
+    return { ...dependencies, namespaces, relistMillis, observer: metrics, changed };
   };
   const caches = new ClusterCaches(watchFor(controller, ofUsers));
   const userCaches = new UserCaches(watchFor(ofUsers));
-  const recorder = new EventRecorder({ ...world, component: FIELD_MANAGER, instance }, ended);
+  const recorder = new EventRecorder({ ...dependencies, component: FIELD_MANAGER, instance }, ended);
   const options = {
-    ...world,
+    ...dependencies,
     caches,
     pool,
     tls: new MemberTlsSource(api, clock),

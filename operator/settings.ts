@@ -28,7 +28,7 @@ const SECOND = 1000;
 const PREFIX = 'OPERATOR_';
 const NAMESPACE = /^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$/;
 
-/** In the order of the help. */
+/** The settings, in the order in which the help lists them. */
 const operatorSettings = {
   namespaces: namespacesSetting('namespaces to manage, separated by commas; repeatable; default: all'),
   kubeconfig: optionalTextSetting(
@@ -86,7 +86,7 @@ export type OperatorSettings = {
 
 const KEYS = Object.keys(operatorSettings) as readonly Key[];
 
-/** Text to print instead of running. */
+/** The flags to run with, or a text to print instead, such as the help. */
 export type ParsedArguments =
   | {
       readonly kind: 'run';
@@ -160,7 +160,10 @@ export function operatorVariables(environment: Environment): Variables {
   return readVariables(environment, PREFIX, KEYS.map(variableOf));
 }
 
-/** Namespace names; null: all namespaces. An empty string counts as not set, as charts pass one. */
+/**
+ * Defines a list of namespaces, whose default, null, means all namespaces. An empty string counts
+ * as not set, because charts pass empty strings.
+ */
 function namespacesSetting(description: string): Setting<readonly string[] | null> {
   const rule = 'must be a comma-separated list of namespaces';
   const schema = z.string({ error: rule }).transform((text, context): readonly string[] | null => {

@@ -88,7 +88,7 @@ export function isStandby({ spec, status }: GraveyarCluster): boolean {
  * Returns why the operator must not write to the store of this cluster, or null if it may. A
  * standby would forward the writes to its primary. Both states are wanted, so neither is a failure.
  */
-export function writeBarrier(cluster: GraveyarCluster): string | null {
+export function readOnlyReason(cluster: GraveyarCluster): string | null {
   if (cluster.spec.hibernate === true) return 'the cluster hibernates';
   return isStandby(cluster) ? 'the cluster is a standby' : null;
 }

@@ -10,8 +10,8 @@ import type { SettingKey } from '../../src/config/settings.ts';
 import { rules } from './member-settings.ts';
 import type { Rule } from './member-settings.ts';
 
-/** The settings that belong to the operator, by what to tell a user who sets one. */
-export const OWN_SETTINGS: Readonly<Record<string, readonly SettingKey[]>> = {
+/** The settings that only the operator may set, grouped by the advice for a user who sets one. */
+export const RESERVED_SETTINGS: Readonly<Record<string, readonly SettingKey[]>> = {
   'it names the members and changes the membership': [
     'name',
     'owner',
@@ -62,10 +62,10 @@ export const OWN_SETTINGS: Readonly<Record<string, readonly SettingKey[]>> = {
   'use the Secrets <name>-admin and <name>-operator': ['adminPassword', 'adminPasswordFile', 'operatorTokenFile'],
 };
 
-const OWN_KEYS = new Set(Object.values(OWN_SETTINGS).flat());
+const RESERVED_KEYS = new Set(Object.values(RESERVED_SETTINGS).flat());
 
 /** Secrets have no flag, and must not be in a resource: they are set as variables. */
-const SECRET_KEYS = SETTING_KEYS.filter((key) => settingOf(key).flagless === true && !OWN_KEYS.has(key));
+const SECRET_KEYS = SETTING_KEYS.filter((key) => settingOf(key).flagless === true && !RESERVED_KEYS.has(key));
 
 const celList = (texts: readonly string[]): string => `[${texts.map((text) => `'${text}'`).join(', ')}]`;
 
@@ -86,7 +86,7 @@ export const config = z
         `!(key in ${celList(SETTING_KEYS)})`,
         '%s is no setting of the server: write keys as in its configuration file, such as jwtIssuer for --jwt-issuer',
       ),
-      ...Object.entries(OWN_SETTINGS).map(([advice, keys]) =>
+      ...Object.entries(RESERVED_SETTINGS).map(([advice, keys]) =>
         refuse(`key in ${celList(keys)}`, `%s is set by the operator: ${advice}`),
       ),
       ...SECRET_KEYS.map((key) => refuse(`key == '${key}'`, `%s is a secret: set ${variableOf(key)} in spec.env`)),

@@ -4,7 +4,7 @@
 import { unreachable } from '../../src/lib/assert.ts';
 import type { ClusterSecrets } from '../observe/cluster-secrets.ts';
 import type { MemberPool, MemberTarget } from '../observe/members/member-pool.ts';
-import type { Step, Upkeep } from '../plan/action.ts';
+import type { Step, Maintenance } from '../plan/action.ts';
 import {
   applySharedObjects,
   applyStatefulSet,
@@ -28,7 +28,7 @@ import { setClaimOwner, untieVolume } from './retention-actions.ts';
 export interface ActionTarget extends KubernetesTarget {
   readonly pool: MemberPool;
   readonly clusterKey: string;
-  /** Where to reach each member; null: it has no address. */
+  /** Where to reach each member, by its name. A member without an address has null. */
   readonly members: ReadonlyMap<string, MemberTarget | null>;
   readonly secrets: ClusterSecrets;
   /** Milliseconds since the epoch. */
@@ -38,7 +38,7 @@ export interface ActionTarget extends KubernetesTarget {
 }
 
 /** Rejects with an ApiError, a GraveyarError, a ForeignObject, or the signal's reason. */
-export async function applyAction(target: ActionTarget, action: Step | Upkeep): Promise<void> {
+export async function applyAction(target: ActionTarget, action: Step | Maintenance): Promise<void> {
   switch (action.kind) {
     case 'apply-shared-objects':
       return applySharedObjects(target);

@@ -15,9 +15,9 @@ import type { Claim, StatefulSet } from '../observe/kinds.ts';
 import { memberOf } from '../observe/members/member-objects.ts';
 import { outdatedClaims } from '../observe/outdated-objects.ts';
 import { bytesOf } from '../observe/quantity.ts';
-import type { Step, Upkeep } from '../plan/action.ts';
+import type { Step, Maintenance } from '../plan/action.ts';
 import { memberClaim } from '../resources/additions/member-claim.ts';
-import { inspector } from '../resources/fork/inspector.ts';
+import { inspector } from '../resources/inspector.ts';
 import { claimName, LABEL, podName } from '../resources/names.ts';
 import { memberStatefulSet } from '../resources/member-stateful-set.ts';
 import { sharedObjects } from '../resources/shared-objects.ts';
@@ -37,7 +37,7 @@ export interface KubernetesTarget {
 }
 
 /** The action of this kind. */
-export type Action<K extends (Step | Upkeep)['kind']> = Extract<Step | Upkeep, { readonly kind: K }>;
+export type Action<K extends (Step | Maintenance)['kind']> = Extract<Step | Maintenance, { readonly kind: K }>;
 
 /**
  * Carries out `apply-shared-objects`, which includes the mutable fields of claims. Applies every
@@ -75,7 +75,7 @@ export async function applySharedObjects({
   if (errors.length > 0) throw new AggregateError(errors, messages.join('; '));
 }
 
-/** `apply-stateful-set` and `restore-stateful-set`. */
+/** Applies a member's StatefulSet from the spec, and keeps an existing claim template. */
 export async function applyStatefulSet(
   { api, cluster, limits, updateCache }: KubernetesTarget,
   { member }: Action<'apply-stateful-set' | 'restore-stateful-set'>,
@@ -97,7 +97,7 @@ export async function applyStatefulSet(
   });
 }
 
-/** `restore-replicas`. */
+/** Scales a member's StatefulSet back to one replica. */
 export async function restoreReplicas(
   { api, objects, limits, updateCache }: KubernetesTarget,
   { statefulSetUid }: Action<'restore-replicas'>,
@@ -109,12 +109,12 @@ export async function restoreReplicas(
   if (changed !== null) updateCache({ statefulSets: [changed] });
 }
 
-/** `delete-pod`. */
+/** Deletes a member's pod, if it still has the observed uid. */
 export function deletePod(target: KubernetesTarget, { member, podUid }: Action<'delete-pod'>): Promise<void> {
   return remove(target, podKind, podName(member), podUid);
 }
 
-/** `delete-stateful-set`. */
+/** Deletes a member's StatefulSet, if it still has the observed uid. */
 export function deleteStatefulSet(
   target: KubernetesTarget,
   { member, statefulSetUid }: Action<'delete-stateful-set'>,
@@ -122,12 +122,12 @@ export function deleteStatefulSet(
   return remove(target, statefulSetKind, member, statefulSetUid);
 }
 
-/** `delete-claim`. */
+/** Deletes a member's volume claim, if it still has the observed uid. */
 export function deleteClaim(target: KubernetesTarget, { member, claimUid }: Action<'delete-claim'>): Promise<void> {
   return remove(target, claimKind, claimName(member), claimUid);
 }
 
-/** `delete-extra-claim`. */
+/** Deletes a claim that a StatefulSet created for an additional replica. */
 export function deleteExtraClaim(
   target: KubernetesTarget,
   { claim, uid }: Action<'delete-extra-claim'>,
@@ -149,7 +149,7 @@ export function endInspection(target: KubernetesTarget, { name, uid }: Action<'e
   return remove(target, statefulSetKind, name, uid);
 }
 
-/** `resize-claim`. */
+/** Sets the storage request of a member's volume claim. */
 export async function resizeClaim(
   { api, cluster, limits, updateCache }: KubernetesTarget,
   { member, claimUid, bytes }: Action<'resize-claim'>,
@@ -175,7 +175,7 @@ async function remove(
   await unlessGone(api.delete(kind, { namespace, name }, { ...limits, uid, propagation: 'Background' }));
 }
 
-/** Null: the object was deleted or replaced. */
+/** Resolves to the result of the call, or to null if its object was deleted or replaced. */
 export async function unlessGone<T>(call: Promise<T>): Promise<T | null> {
   try {
     return await call;

@@ -11,7 +11,7 @@ import { claimName, LABEL, LEADER_ROLE, memberSelector, podName } from '../resou
 import { unlessGone } from './kubernetes-actions.ts';
 import type { Action, KubernetesTarget } from './kubernetes-actions.ts';
 
-/** `label-member`. */
+/** Labels a member's StatefulSet and pod with the member's id. */
 export async function labelMember(
   target: KubernetesTarget,
   { member, memberId }: Action<'label-member'>,
@@ -26,7 +26,7 @@ export async function labelMember(
   }
 }
 
-/** `label-role` and `flag-pod`. */
+/** Sets or removes the leader label of a pod, or one of `POD_FLAGS`. */
 export async function labelPod(target: KubernetesTarget, action: Action<'label-role' | 'flag-pod'>): Promise<void> {
   const pod = target.objects.pods.find(({ metadata }) => metadata?.uid === action.podUid);
   if (pod === undefined) return;
@@ -37,7 +37,7 @@ export async function labelPod(target: KubernetesTarget, action: Action<'label-r
   target.updateCache({ pods: await label<Pod>(target, podKind, pod, labels) });
 }
 
-/** `restore-labels`. The StatefulSet adopts a pod that has its labels again. */
+/** Restores the labels of a pod or claim. The StatefulSet then adopts its pod again. */
 export async function restoreLabels(
   { api, cluster, limits, updateCache }: KubernetesTarget,
   { object, member, uid }: Action<'restore-labels'>,

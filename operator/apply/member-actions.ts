@@ -23,7 +23,7 @@ export type MemberStep = Extract<
   }
 >;
 
-/** Whether a member carries it out. */
+/** Returns whether the step is a call to a member, rather than to the API server. */
 export function isMemberStep(step: Step): step is MemberStep {
   return ['bootstrap', 'add-learner', 'add-standby', 'promote', 'replace', 'remove', 'transfer-leadership'].includes(
     step.kind,

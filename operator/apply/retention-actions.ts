@@ -8,7 +8,7 @@ import { ownerReference } from '../resources/built-object.ts';
 import { unlessGone } from './kubernetes-actions.ts';
 import type { Action, KubernetesTarget } from './kubernetes-actions.ts';
 
-/** `untie-volume`. */
+/** Sets a StatefulSet's retention policy to Retain, so that its volume outlives it. */
 export async function untieVolume(
   { api, objects, limits, updateCache }: KubernetesTarget,
   { statefulSetUid }: Action<'untie-volume'>,
@@ -22,7 +22,7 @@ export async function untieVolume(
   if (changed !== null) updateCache({ statefulSets: [changed] });
 }
 
-/** `set-claim-owner`. Owners of other kinds stay. */
+/** Adds or removes the GraveyarCluster as an owner of a claim. Other owners stay. */
 export async function setClaimOwner(
   { api, cluster, objects, limits, updateCache }: KubernetesTarget,
   { claimUid, owned }: Action<'set-claim-owner'>,

@@ -14,7 +14,7 @@ import type { SecretObjects } from '../observe/cluster-secrets.ts';
 import { secretKind } from '../observe/kinds.ts';
 import type { Secret } from '../observe/kinds.ts';
 import { textIn } from '../observe/read-secret.ts';
-import { AUTHORITY_MILLIS, CERTIFICATE_MILLIS, secretTasks, trustedBeside } from '../plan/secrets.ts';
+import { AUTHORITY_MILLIS, CERTIFICATE_MILLIS, secretTasks, trustedAuthorityIds } from '../plan/secrets.ts';
 import type { SecretTask } from '../plan/secrets.ts';
 import type { Built } from '../resources/built-object.ts';
 import {
@@ -33,7 +33,7 @@ import { writeObject } from './write-object.ts';
 const CLOCK_DIFFERENCE_MILLIS = 3_600_000;
 const SECRET_BYTES = 32;
 
-/** `write-secrets`. `now`: milliseconds since the epoch. */
+/** Creates and renews the cluster's Secrets. `now` is in milliseconds since the epoch. */
 export async function writeSecrets(target: KubernetesTarget, now: number): Promise<void> {
   const { api, cluster, limits } = target;
   const current = await readSecrets(api, cluster, limits);
@@ -80,7 +80,10 @@ async function writeContents(
   await write(certificateSecret(cluster, certificate, bundleOf(authority.pair, current, now)));
 }
 
-/** Owners of other kinds stay. An earlier GraveyarCluster of the same name does not. */
+/**
+ * Sets a Secret's labels, annotations and owners. It removes an earlier GraveyarCluster of the same
+ * name from the owners, and keeps all other owners.
+ */
 async function setMetadata({ api, cluster, limits }: KubernetesTarget, secret: Secret): Promise<void> {
   const { name = '', uid, resourceVersion, ownerReferences = [] } = secret.metadata ?? {};
   const others = ownerReferences.filter((owner) => owner.kind !== KIND || owner.name !== cluster.metadata.name);
@@ -124,7 +127,7 @@ function bundleOf({ certificate }: KeyPair, current: SecretObjects, now: number)
   });
   const [own, ...others] = observed;
   if (own === undefined) throw new Error('the authority has no certificate');
-  return trustedBeside(own, others, now)
+  return trustedAuthorityIds(own, others, now)
     .map((id) => String(all.find(({ fingerprint256 }) => fingerprint256 === id)))
     .join('');
 }

@@ -48,7 +48,7 @@ export async function writeObject<T extends KubernetesObject>(
   });
 }
 
-/** The current object; null: there is none. */
+/** Reads an object from the API server. Resolves to null if the object does not exist. */
 export async function findObject<T extends KubernetesObject>(
   api: KubernetesApi,
   kind: Kind<T>,

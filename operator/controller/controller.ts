@@ -34,8 +34,8 @@ export interface ControllerOptions {
   readonly longestWaitMillis: number;
 }
 
-/** Changes come in bursts: a starting pod causes several at once. */
-const GATHER_MILLIS = 50;
+/** The delay that merges a burst of changes, as a starting pod causes, into one reconciliation. */
+const DEBOUNCE_MILLIS = 50;
 const BACKOFF = { first: 500, longest: 15_000 };
 
 /** Runs reconciliations in parallel, but never two of the same cluster. */
@@ -55,7 +55,7 @@ export class Controller {
 
   /** Schedules a cluster after a change. `key` is `namespace/name`. */
   changed(key: string): void {
-    this.#queue.addAfter(key, GATHER_MILLIS);
+    this.#queue.addAfter(key, DEBOUNCE_MILLIS);
   }
 
   /**
@@ -67,7 +67,7 @@ export class Controller {
     const over = new AbortController();
     const work = async (key: string): Promise<void> => {
       try {
-        await this.#look(reconciler, key, stopping, signal);
+        await this.#reconcile(reconciler, key, stopping, signal);
       } catch (error) {
         // No reconciliation may start before the process exits.
         over.abort(error);
@@ -78,7 +78,7 @@ export class Controller {
     await Promise.race([withAnySignal([stopping, signal, over.signal], ended), fatal.promise]);
   }
 
-  async #look(reconciler: AnyReconciler, key: string, stopping: AbortSignal, signal: AbortSignal): Promise<void> {
+  async #reconcile(reconciler: AnyReconciler, key: string, stopping: AbortSignal, signal: AbortSignal): Promise<void> {
     const { clock, logger, observer, longestWaitMillis } = this.#options;
     const started = clock.monotonicMillis();
     const seconds = (): number => (clock.monotonicMillis() - started) / 1000;

@@ -37,7 +37,7 @@ import type { MissingPods } from '../observe/missing-pods.ts';
 import { observeCluster } from '../observe/observe-cluster.ts';
 import { observeCql } from '../observe/observe-cql.ts';
 import type { OptionalSecrets } from '../observe/optional-secrets.ts';
-import type { Plan, Step, Upkeep } from '../plan/action.ts';
+import type { Plan, Step, Maintenance } from '../plan/action.ts';
 import { planCql } from '../plan/cql/cql-plan.ts';
 import { planForInvalid } from '../plan/invalid-object.ts';
 import type { ObservedFailure } from '../plan/observed.ts';
@@ -91,8 +91,8 @@ export interface ReconcileSignals {
 }
 
 /** The result of a reconciliation. */
-export type Outcome =
-  /** `stepped`: reconcile again immediately. */
+export type ReconcileResult =
+  /** If `stepped` is true, a step has succeeded, and the cluster is requeued at once. */
   | { readonly kind: 'done'; readonly stepped: boolean; readonly requeueAfterMillis: number }
   /** Something failed; reconcile again after a backoff. */
   | { readonly kind: 'failed' }
@@ -100,7 +100,7 @@ export type Outcome =
   | { readonly kind: 'gone' };
 
 /** A plan, and what it was made from. */
-interface Look {
+interface PlannedCluster {
   readonly cluster: GraveyarCluster;
   /** The status that the API server has. */
   readonly stored: ClusterStatus;
@@ -117,7 +117,7 @@ const PROGRESS_MILLIS = 10_000;
 /** Reconciles clusters, each by one call at a time. */
 export class Reconciler {
   readonly #options: ReconcilerOptions;
-  /** By cluster. */
+  /** The failed actions of the last plan, by cluster key. */
   readonly #failures = new Map<string, readonly ObservedFailure[]>();
   /** When the status was last written, by cluster. */
   readonly #written = new Map<string, number>();
@@ -127,7 +127,7 @@ export class Reconciler {
   }
 
   /** Rejects if the cluster cannot be observed, with LeaseLost, and with the signal's reason. */
-  async reconcile(key: string, ref: ObjectRef, signals: ReconcileSignals): Promise<Outcome> {
+  async reconcile(key: string, ref: ObjectRef, signals: ReconcileSignals): Promise<ReconcileResult> {
     try {
       return await this.#reconcile(key, ref, signals);
     } catch (error) {
@@ -137,22 +137,22 @@ export class Reconciler {
     }
   }
 
-  async #reconcile(key: string, ref: ObjectRef, signals: ReconcileSignals): Promise<Outcome> {
+  async #reconcile(key: string, ref: ObjectRef, signals: ReconcileSignals): Promise<ReconcileResult> {
     const { caches, api } = this.#options;
     const { signal } = signals;
     const known = caches.objectsOf(ref);
     if (known === null) return this.#forget(key);
-    let look = await this.#look(key, known, signal);
-    if (look.plan.step !== null) {
+    let planned = await this.#observeAndPlan(key, known, signal);
+    if (planned.plan.step !== null) {
       const objects = await listLive(api, ref, known.shared, { signal });
       if (objects === null) return this.#forget(key);
       caches.put(objects);
-      look = await this.#look(key, objects, signal);
+      planned = await this.#observeAndPlan(key, objects, signal);
     }
-    return this.#carryOut(key, look, signals);
+    return this.#applyPlan(key, planned, signals);
   }
 
-  async #look(key: string, known: ClusterObjects, signal: AbortSignal): Promise<Look> {
+  async #observeAndPlan(key: string, known: ClusterObjects, signal: AbortSignal): Promise<PlannedCluster> {
     const { api, clock, missingPods } = this.#options;
     const { cluster: valid, specError } = validCluster(known.cluster);
     const optional = await this.#options.optionalSecrets.of(valid, { signal });
@@ -180,45 +180,45 @@ export class Reconciler {
       lastFailures: this.#failures.get(key) ?? [],
     });
     const { cql } = cluster.spec.storage;
-    const planned =
+    const enginePlan =
       cql === undefined ? plan(observed) : planCql(observeCql(cluster, cql, objects, observed, podErrors));
     const status = {
-      ...withLastValidSpec(planned.status, cluster),
+      ...withLastValidSpec(enginePlan.status, cluster),
       ...optional.status,
       ...(access.hash === null ? {} : { accessHash: access.hash }),
     };
-    return { cluster, stored: valid.status ?? {}, objects, members: statuses.targets, plan: { ...planned, status } };
+    return { cluster, stored: valid.status ?? {}, objects, members: statuses.targets, plan: { ...enginePlan, status } };
   }
 
-  async #carryOut(key: string, look: Look, signals: ReconcileSignals): Promise<Outcome> {
+  async #applyPlan(key: string, planned: PlannedCluster, signals: ReconcileSignals): Promise<ReconcileResult> {
     const { recorder } = this.#options;
-    const { stored, plan: now } = look;
+    const { stored, plan: now } = planned;
     const isStopping = (): boolean => signals.stopping.aborted;
-    const done: Outcome = { kind: 'done', stepped: false, requeueAfterMillis: now.requeueAfterMillis };
+    const done: ReconcileResult = { kind: 'done', stepped: false, requeueAfterMillis: now.requeueAfterMillis };
     if (isStopping()) return done;
     // False: the status was not written, for example because the object has a newer version.
     const writeStatus = async (): Promise<boolean> => {
       const failure = await this.#attempt(key, 'status', signals.signal, () =>
-        this.#writeStatus(key, look, signals.signal),
+        this.#writeStatus(key, planned, signals.signal),
       );
       return failure === null;
     };
     const differs = !isDeepStrictEqual(now.status, stored);
-    const isNews = differs && !isDeepStrictEqual(withoutProgress(now.status), withoutProgress(stored));
-    if (isNews && !(await writeStatus())) return { kind: 'failed' };
-    for (const event of now.events) recorder.record(look.objects.cluster, event);
+    const isSignificant = differs && !isDeepStrictEqual(withoutProgress(now.status), withoutProgress(stored));
+    if (isSignificant && !(await writeStatus())) return { kind: 'failed' };
+    for (const event of now.events) recorder.record(planned.objects.cluster, event);
     const failures: ObservedFailure[] = [];
-    for (const action of [...now.upkeep, ...(now.step === null ? [] : [now.step])]) {
+    for (const action of [...now.maintenance, ...(now.step === null ? [] : [now.step])]) {
       if (isStopping()) return done;
-      const failure = await this.#act(key, look, action, signals.signal);
+      const failure = await this.#act(key, planned, action, signals.signal);
       if (failure !== null) failures.push({ ...failure, member: 'member' in action ? action.member : null });
     }
     this.#failures.set(key, failures);
-    // A successful step leads to the next one. Failed upkeep is repeated by the next plan.
+    // A successful step leads to the next one. Failed maintenance is repeated by the next plan.
     const stepped = now.step !== null && !failures.some(({ action }) => action === now.step?.kind);
     if (failures.length > 0 && !stepped) return { kind: 'failed' };
     // Log progress is written only when there is no step.
-    const isDue = differs && !isNews && now.step === null && this.#isProgressDue(key);
+    const isDue = differs && !isSignificant && now.step === null && this.#isProgressDue(key);
     if (isDue && !(await writeStatus())) return { kind: 'failed' };
     return { ...done, stepped };
   }
@@ -229,10 +229,10 @@ export class Reconciler {
     objects: ClusterObjects,
     { message }: InvalidCluster,
     { signal, stopping }: ReconcileSignals,
-  ): Promise<Outcome> {
+  ): Promise<ReconcileResult> {
     const { clock, recorder } = this.#options;
     const now = planForInvalid(objects.cluster, message, time(clock.nowMicros()));
-    const done: Outcome = { kind: 'done', stepped: false, requeueAfterMillis: now.requeueAfterMillis };
+    const done: ReconcileResult = { kind: 'done', stepped: false, requeueAfterMillis: now.requeueAfterMillis };
     if (stopping.aborted || isDeepStrictEqual(now.status, objects.cluster.status)) return done;
     const write = (): Promise<void> => this.#writeStatus(key, { objects, plan: now }, signal);
     if ((await this.#attempt(key, 'status', signal, write)) !== null) return { kind: 'failed' };
@@ -242,7 +242,7 @@ export class Reconciler {
 
   async #writeStatus(
     key: string,
-    { objects, plan: { status } }: Pick<Look, 'objects' | 'plan'>,
+    { objects, plan: { status } }: Pick<PlannedCluster, 'objects' | 'plan'>,
     signal: AbortSignal,
   ): Promise<void> {
     const { api, caches, clock } = this.#options;
@@ -253,8 +253,8 @@ export class Reconciler {
 
   #act(
     key: string,
-    { cluster, objects, members }: Look,
-    action: Step | Upkeep,
+    { cluster, objects, members }: PlannedCluster,
+    action: Step | Maintenance,
     signal: AbortSignal,
   ): Promise<ObservedFailure | null> {
     const { api, caches, pool, secrets, clock, changeMillis, logger } = this.#options;
@@ -282,7 +282,10 @@ export class Reconciler {
     });
   }
 
-  /** Null: it succeeded. Rejects only if this process must stop immediately. */
+  /**
+   * Runs an action, and resolves to its failure, or to null if it succeeds. Rejects only if this
+   * process must stop immediately.
+   */
   async #attempt(
     key: string,
     kind: string,
@@ -309,7 +312,7 @@ export class Reconciler {
     return this.#options.clock.monotonicMillis() - written >= PROGRESS_MILLIS;
   }
 
-  #forget(key: string): Outcome {
+  #forget(key: string): ReconcileResult {
     this.#failures.delete(key);
     this.#written.delete(key);
     this.#options.pool.retain(key, new Set());

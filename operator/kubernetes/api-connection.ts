@@ -76,7 +76,7 @@ export function loadKubeConfig(path: string | null): KubeConfig {
   return config;
 }
 
-/** The namespace in the configuration, such as that of the pod; null: none. */
+/** Returns the namespace of the current context, or null if the context names none. */
 export function namespaceOf(config: KubeConfig): string | null {
   return config.getContextObject(config.getCurrentContext())?.namespace ?? null;
 }

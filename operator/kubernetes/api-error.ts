@@ -40,7 +40,7 @@ export interface ApiStatus {
 export class ApiError extends Error {
   override readonly name = 'ApiError';
   readonly code: ApiErrorCode;
-  /** The wait that the server asks for; null: none. */
+  /** The delay that the API server asks for, or null if it asks for none. */
   readonly retryAfterMillis: number | null;
 
   constructor(code: ApiErrorCode, message: string, retryAfterMillis: number | null = null, options?: ErrorOptions) {
@@ -55,7 +55,7 @@ export class ApiError extends Error {
   }
 }
 
-/** Whether it is an {@link ApiError} with one of these codes. */
+/** Returns whether the error is an {@link ApiError} with one of these codes. */
 export function isApiError(error: unknown, ...codes: readonly ApiErrorCode[]): error is ApiError {
   return error instanceof ApiError && codes.includes(error.code);
 }

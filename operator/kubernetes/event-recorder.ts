@@ -72,7 +72,7 @@ const MESSAGE_LENGTH_MAX = 1024;
 export class EventRecorder {
   readonly #options: EventRecorderOptions;
   readonly #recorded = new Map<string, Recorded>();
-  readonly #allowances = new Map<string, { tokens: number; since: number }>();
+  readonly #tokenBuckets = new Map<string, { tokens: number; since: number }>();
   readonly #waiting: (() => Promise<void>)[] = [];
   readonly #ended: AbortSignal;
   #writing: Promise<void> | null = null;
@@ -165,15 +165,15 @@ export class EventRecorder {
   }
 
   #isAllowed(uid: string, now: number): boolean {
-    const allowance = this.#allowances.get(uid) ?? { tokens: BURST, since: now };
-    this.#allowances.delete(uid);
-    this.#allowances.set(uid, allowance);
-    const refill = Math.floor((now - allowance.since) / REFILL_MILLIS);
-    allowance.tokens = Math.min(BURST, allowance.tokens + refill);
-    allowance.since += refill * REFILL_MILLIS;
-    dropOldest(this.#allowances, REMEMBERED_MAX);
-    if (allowance.tokens === 0) return false;
-    allowance.tokens--;
+    const bucket = this.#tokenBuckets.get(uid) ?? { tokens: BURST, since: now };
+    this.#tokenBuckets.delete(uid);
+    this.#tokenBuckets.set(uid, bucket);
+    const refill = Math.floor((now - bucket.since) / REFILL_MILLIS);
+    bucket.tokens = Math.min(BURST, bucket.tokens + refill);
+    bucket.since += refill * REFILL_MILLIS;
+    dropOldest(this.#tokenBuckets, REMEMBERED_MAX);
+    if (bucket.tokens === 0) return false;
+    bucket.tokens--;
     return true;
   }
 

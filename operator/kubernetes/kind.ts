@@ -20,8 +20,8 @@ export function namespacedKind<T extends KubernetesObject>(apiVersion: string, k
 }
 
 /**
- * The API path of the kind's objects. `namespace` null: all namespaces, or a kind without
- * namespaces.
+ * Returns the API path of the kind's objects. `namespace` is null for all namespaces, and for a
+ * cluster-scoped kind.
  */
 export function pathOf(kind: Kind, namespace: string | null, ...rest: readonly string[]): string {
   const root = kind.apiVersion.includes('/') ? '/apis' : '/api';

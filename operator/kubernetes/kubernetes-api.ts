@@ -9,11 +9,11 @@ import type { KubernetesObject, ObjectRef } from './object.ts';
 
 /** Selects the objects of a list or watch. */
 export interface Scope {
-  /** Null: all namespaces. */
+  /** Null selects all namespaces. */
   readonly namespace: string | null;
-  /** Only those with these labels. */
+  /** Selects only the objects with these labels. */
   readonly labelSelector?: string;
-  /** Only those with these values of the fields that the kind can be selected by. */
+  /** Selects only the objects with these field values. */
   readonly fieldSelector?: string;
 }
 
@@ -29,7 +29,10 @@ export interface ListPage<T> {
   readonly items: readonly T[];
   /** The version of the whole list, from which a watch can continue. */
   readonly resourceVersion: string;
-  /** Requests the next page; null: this is the last one. It expires after some minutes (GONE). */
+  /**
+   * The token for the next page, or null on the last page. A token expires after some minutes
+   * (GONE).
+   */
   readonly continueToken: string | null;
 }
 

@@ -77,7 +77,7 @@ export class LeaseElection {
     if (!this.isHeld) throw new LeaseLost('the lease is not held');
   }
 
-  /** The last known holder; null: none. */
+  /** The last known holder of the Lease, or null if no holder is known. */
   get holder(): string | null {
     const holder = this.#seen?.lease.spec?.holderIdentity ?? '';
     return holder === '' ? null : holder;

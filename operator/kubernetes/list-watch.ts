@@ -47,7 +47,7 @@ export interface ListWatchOptions<T extends KubernetesObject> {
 const PAGE = 250;
 /** A watch that lasted this long counts as successful. */
 const WORKED_MILLIS = 5_000;
-/** Ends a list with endless pages. */
+/** A list fails after this many pages, so that a faulty server cannot keep it running forever. */
 const PAGES_MAX = 10_000;
 
 /** The list and watch of one kind. */
@@ -78,7 +78,7 @@ export class ListWatch<T extends KubernetesObject> {
     return this.#synced.promise;
   }
 
-  /** Why it currently fails; null: it works. */
+  /** Why the list or watch currently fails, or null if it works. */
   get lastError(): string | null {
     return this.#lastError;
   }

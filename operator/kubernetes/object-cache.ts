@@ -10,7 +10,10 @@ import { dropOldest } from '../../src/lib/collections/drop-oldest.ts';
 import { keyOf, refOf } from './object.ts';
 import type { KubernetesObject, ManagedFields, ObjectRef } from './object.ts';
 
-/** Called after each change. `before` null: added. `after` null: removed. Must not throw. */
+/**
+ * Called after each change. `before` is null for an added object, and `after` for a removed object.
+ * A listener must not throw.
+ */
 export type ChangeListener<T> = (after: T | null, before: T | null) => void;
 
 /**

@@ -56,7 +56,7 @@ export interface KubernetesObject {
   readonly status?: unknown;
 }
 
-/** The location of an object. `namespace` null: a kind without namespaces. */
+/** The location of an object. `namespace` is null for a cluster-scoped kind. */
 export interface ObjectRef {
   readonly namespace: string | null;
   readonly name: string;

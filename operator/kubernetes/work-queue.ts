@@ -21,11 +21,11 @@ export interface WorkQueueOptions {
 /** A queue of keys. */
 export class WorkQueue {
   readonly #options: WorkQueueOptions;
-  /** In order. */
+  /** The keys that wait for a worker, the oldest first. */
   readonly #ready = new Set<string>();
   readonly #busy = new Set<string>();
-  /** Added while a worker handles them. */
-  readonly #again = new Set<string>();
+  /** The keys that were added while a worker was handling them. */
+  readonly #dirty = new Set<string>();
   readonly #timers = new Map<string, { readonly at: number; readonly cancel: () => void }>();
   readonly #failures = new Map<string, number>();
   #idle: (() => void)[] = [];
@@ -37,7 +37,7 @@ export class WorkQueue {
 
   /** The number of keys that are ready or will be queued again. */
   get depth(): number {
-    return this.#ready.size + this.#again.size;
+    return this.#ready.size + this.#dirty.size;
   }
 
   /** The number of keys with a timer. */
@@ -51,7 +51,7 @@ export class WorkQueue {
     this.#timers.get(key)?.cancel();
     this.#timers.delete(key);
     if (this.#busy.has(key)) {
-      this.#again.add(key);
+      this.#dirty.add(key);
       return;
     }
     this.#ready.add(key);
@@ -60,7 +60,7 @@ export class WorkQueue {
 
   /** Queues a key in `millis`, or at its current time if that is earlier. */
   addAfter(key: string, millis: number): void {
-    if (this.#closed || this.#ready.has(key) || this.#again.has(key)) return;
+    if (this.#closed || this.#ready.has(key) || this.#dirty.has(key)) return;
     if (millis <= 0) {
       this.add(key);
       return;
@@ -111,12 +111,12 @@ export class WorkQueue {
         await work(key);
       } finally {
         this.#busy.delete(key);
-        if (this.#again.delete(key)) this.add(key);
+        if (this.#dirty.delete(key)) this.add(key);
       }
     }
   }
 
-  /** The next key, marked as busy; null: the queue is closed. */
+  /** Waits for the next key, and marks it as busy. Resolves to null once the queue is closed. */
   async #take(): Promise<string | null> {
     for (;;) {
       if (this.#closed) return null;
@@ -137,7 +137,7 @@ export class WorkQueue {
     for (const { cancel } of this.#timers.values()) cancel();
     this.#timers.clear();
     this.#ready.clear();
-    this.#again.clear();
+    this.#dirty.clear();
     const idle = this.#idle;
     this.#idle = [];
     for (const wake of idle) wake();

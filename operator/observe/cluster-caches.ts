@@ -18,7 +18,7 @@ export interface ClusterCachesOptions extends Omit<
   ListWatchOptions<KubernetesObject>,
   'kind' | 'scope' | 'cache' | 'observer'
 > {
-  /** Null: all namespaces. */
+  /** The namespaces to watch, or null for all namespaces. */
   readonly namespaces: readonly string[] | null;
   readonly observer?: ListWatchObserver;
   /**
@@ -30,7 +30,7 @@ export interface ClusterCachesOptions extends Omit<
 
 /** The caches of one kind. */
 class KindCaches<T extends KubernetesObject> {
-  /** By namespace; '' for all namespaces. */
+  /** The caches by namespace. A cache of all namespaces has the empty string as its key. */
   readonly caches: ReadonlyMap<string, ObjectCache<T>>;
   readonly listWatches: readonly ListWatch<T>[];
 
@@ -98,7 +98,7 @@ export class ClusterCaches {
     await Promise.all(this.#listWatches.map((listWatch) => listWatch.synced));
   }
 
-  /** Which caches are not filled yet, and why; null: all are. */
+  /** How many caches have not synced yet, and why. It is null once all have synced. */
   get notSynced(): string | null {
     const waiting = this.#listWatches.filter(({ isSynced }) => !isSynced);
     const [first] = waiting;
@@ -111,7 +111,7 @@ export class ClusterCaches {
     return [...this.#clusters.caches.values()].flatMap((cache) => cache.all().map((object) => keyOf(refOf(object))));
   }
 
-  /** The cached objects of a cluster; null: there is no such cluster. */
+  /** Returns the cached objects of a cluster, or null if the cluster does not exist. */
   objectsOf(ref: ObjectRef): ClusterObjects | null {
     const [cluster] = this.#clusters.ofCluster(ref);
     if (cluster === undefined) return null;

@@ -26,12 +26,12 @@ export interface ClusterObjects {
 export const ANY_CLUSTER = `app.kubernetes.io/name=graveyar-db,${LABEL.cluster}`;
 
 const PAGE = 500;
-/** A cluster has a few dozen objects. */
+/** A list fails after this many pages. A cluster normally has a few dozen objects. */
 const PAGES_MAX = 20;
 
 /**
- * Lists the current objects, except shared ones, which are taken from `known`. Null: there is no
- * such cluster.
+ * Lists the current objects of a cluster, but takes the shared objects from `known`. Resolves to
+ * null if the cluster does not exist.
  */
 export async function listLive(
   api: KubernetesApi,

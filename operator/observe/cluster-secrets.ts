@@ -20,16 +20,16 @@ import type { SecretNames } from '../resources/security.ts';
 import type { Secret } from './kinds.ts';
 import { findSecret, SecretUnreadable, textIn } from './read-secret.ts';
 
-/** The Secrets of a cluster. Null: it does not exist. */
+/** The Secrets of a cluster. A Secret that does not exist is null. */
 export type SecretObjects = Readonly<Record<keyof SecretNames, Secret | null>>;
 
-/** `error`: why they cannot be read; null: no problem. */
+/** The result of reading the Secrets. `error` is null unless they cannot be read. */
 interface FoundSecrets {
   readonly secrets: ObservedSecrets | null;
   readonly error: string | null;
 }
 
-interface Known {
+interface CacheEntry {
   readonly secrets: ObservedSecrets;
   /** The generation of the spec that the Secrets were compared with. */
   readonly generation: number;
@@ -41,13 +41,13 @@ export const REREAD_MILLIS = 60_000;
 /** Secrets are read this often while somebody is expected to correct one of them. */
 export const CORRECTION_MILLIS = 5_000;
 /** The number of clusters whose Secrets are remembered. */
-export const REMEMBERED_MAX = 1000;
+export const CACHED_CLUSTERS_MAX = 1000;
 
 /** The Secrets of all clusters. */
 export class ClusterSecrets {
   readonly #api: KubernetesApi;
   readonly #clock: Clock;
-  readonly #known = new Map<string, Known>();
+  readonly #known = new Map<string, CacheEntry>();
 
   constructor(api: KubernetesApi, clock: Clock) {
     this.#api = api;
@@ -55,8 +55,8 @@ export class ClusterSecrets {
   }
 
   /**
-   * `secrets` null: the cluster needs none, or they cannot be read. Rejects only with the signal's
-   * reason.
+   * Observes the Secrets of a cluster. `secrets` is null if the cluster needs no Secrets, or if
+   * they cannot be read. Rejects only with the signal's reason.
    */
   async of(cluster: GraveyarCluster, limits: CallLimits): Promise<FoundSecrets> {
     if (!isSecured(cluster)) return { secrets: null, error: null };
@@ -69,11 +69,11 @@ export class ClusterSecrets {
     } catch (error) {
       limits.signal.throwIfAborted();
       if (!(error instanceof SecretUnreadable)) throw error;
-      const isPassing = error.cause instanceof ApiError && error.cause.retryable;
+      const isTransient = error.cause instanceof ApiError && error.cause.retryable;
       // The Secrets may not follow a new spec, so the cluster is not settled before they were read.
-      const followPolicy = known?.generation === cluster.metadata.generation && known.secrets.followPolicy;
-      return isPassing && known !== undefined
-        ? { secrets: { ...known.secrets, followPolicy }, error: null }
+      const haveCurrentOwners = known?.generation === cluster.metadata.generation && known.secrets.haveCurrentOwners;
+      return isTransient && known !== undefined
+        ? { secrets: { ...known.secrets, haveCurrentOwners }, error: null }
         : { secrets: null, error: error.message };
     }
   }
@@ -84,11 +84,11 @@ export class ClusterSecrets {
     const millis = secrets.foreign.length > 0 || secrets.passwordError !== null ? CORRECTION_MILLIS : REREAD_MILLIS;
     this.#known.delete(uid);
     this.#known.set(uid, { secrets, generation, rereadAt: this.#clock.monotonicMillis() + millis });
-    dropOldest(this.#known, REMEMBERED_MAX);
+    dropOldest(this.#known, CACHED_CLUSTERS_MAX);
     return secrets;
   }
 
-  /** To be called after they were written. */
+  /** Drops the cached Secrets of a cluster. Call this after writing them. */
   forget(cluster: GraveyarCluster): void {
     this.#known.delete(cluster.metadata.uid);
   }
@@ -131,7 +131,7 @@ export function observeSecrets(cluster: GraveyarCluster, objects: SecretObjects)
       // The operator must write the certificate, so only its own will do.
       return secret !== null && !(which === 'certificate' ? isMadeFor : isLabelledFor)(cluster, secret);
     }),
-    followPolicy: madeSecrets(cluster, objects).every((secret) => followsPolicy(cluster, secret)),
+    haveCurrentOwners: madeSecrets(cluster, objects).every((secret) => hasCurrentOwners(cluster, secret)),
     haveMetadata: madeSecrets(cluster, objects).every((secret) => hasMetadata(cluster, secret)),
   };
 }
@@ -145,7 +145,7 @@ export function madeSecrets(cluster: GraveyarCluster, objects: SecretObjects): S
 }
 
 /** An earlier GraveyarCluster of the same name must not stay an owner. */
-function followsPolicy({ metadata: { name, uid }, spec }: GraveyarCluster, { metadata }: Secret): boolean {
+function hasCurrentOwners({ metadata: { name, uid }, spec }: GraveyarCluster, { metadata }: Secret): boolean {
   const owners = (metadata?.ownerReferences ?? []).filter((owner) => owner.kind === KIND && owner.name === name);
   return owners.map((owner) => owner.uid).join() === (spec.storage.whenDeleted === 'Delete' ? uid : '');
 }

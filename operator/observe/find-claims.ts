@@ -44,11 +44,11 @@ export async function findClaims(
   limits: CallLimits,
 ): Promise<FoundClaims> {
   const { namespace } = cluster.metadata;
-  return sortClaims(cluster, statefulSets, await listAll(api, claimKind, { namespace }, limits));
+  return classifyClaims(cluster, statefulSets, await listAll(api, claimKind, { namespace }, limits));
 }
 
-/** `all`: the claims of the namespace. */
-export function sortClaims(
+/** Picks the cluster's claims from all claims of the namespace, and classifies them. */
+export function classifyClaims(
   cluster: GraveyarCluster,
   statefulSets: readonly StatefulSet[],
   all: readonly Claim[],

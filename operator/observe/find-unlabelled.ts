@@ -41,15 +41,15 @@ export async function findUnlabelled(
       .filter(({ metadata }) => metadata?.deletionTimestamp === undefined)
       .flatMap((set) => (members.has(memberOf(set)) ? [] : [memberOf(set)]));
   };
-  const look = async (object: ObservedUnlabelled['object'], member: string): Promise<ObservedUnlabelled[]> => {
+  const lookUp = async (object: ObservedUnlabelled['object'], member: string): Promise<ObservedUnlabelled[]> => {
     const [kind, name] = object === 'pod' ? ([podKind, podName(member)] as const) : [claimKind, claimName(member)];
     const unlabelled = await findByName(api, kind, cluster, name, limits);
     if (unlabelled === null || !isUnlabelled(cluster, member, unlabelled)) return [];
     return [{ object, member, uid: unlabelled.metadata?.uid ?? '' }];
   };
   const searches = [
-    ...without(memberPods(pods)).map((member) => look('pod', member)),
-    ...(all === null ? without(memberClaims(known.claims)).map((member) => look('claim', member)) : []),
+    ...without(memberPods(pods)).map((member) => lookUp('pod', member)),
+    ...(all === null ? without(memberClaims(known.claims)).map((member) => lookUp('claim', member)) : []),
   ];
   const found = (await Promise.all(searches)).flat();
   if (all === null) return { objects: known, unlabelled: found, strayClaims: [] };
@@ -73,7 +73,7 @@ async function findByName(
   return items[0] ?? null;
 }
 
-/** It may have been labelled since, or belong to something else. */
+/** An object that was found by name may have its labels by now, or belong to another owner. */
 function isUnlabelled({ metadata: { name } }: GraveyarCluster, member: string, object: KubernetesObject): boolean {
   const { deletionTimestamp, ownerReferences = [] } = object.metadata ?? {};
   if (deletionTimestamp !== undefined) return false;

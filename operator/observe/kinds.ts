@@ -48,13 +48,13 @@ export interface Deployment extends KubernetesObject {
   };
 }
 
-interface Ended {
+interface TerminatedState {
   readonly exitCode?: number;
   readonly reason?: string;
   readonly message?: string;
 }
 
-/** `status.containerStatuses`. */
+/** An item of a pod's `status.containerStatuses`. */
 export interface ContainerStatus {
   readonly name?: string;
   readonly ready?: boolean;
@@ -62,9 +62,9 @@ export interface ContainerStatus {
   readonly state?: {
     readonly waiting?: { readonly reason?: string; readonly message?: string };
     readonly running?: { readonly startedAt?: string } | null;
-    readonly terminated?: Ended;
+    readonly terminated?: TerminatedState;
   };
-  readonly lastState?: { readonly terminated?: Ended };
+  readonly lastState?: { readonly terminated?: TerminatedState };
 }
 
 /** A pod. */
@@ -130,7 +130,7 @@ export const sharedKinds: readonly Kind[] = [
   deploymentKind,
 ];
 
-/** The uid of the controlling owner; null: none. */
+/** Returns the uid of the controlling owner, or null if the object has no controller. */
 export function controllerUid({ metadata }: { readonly metadata?: ObjectMeta }): string | null {
   return metadata?.ownerReferences?.find(({ controller }) => controller === true)?.uid ?? null;
 }

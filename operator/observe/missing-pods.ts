@@ -13,7 +13,7 @@ import type { EventObject } from '../kubernetes/event-recorder.ts';
 import type { CallLimits, KubernetesApi } from '../kubernetes/kubernetes-api.ts';
 import type { KubernetesObject } from '../kubernetes/object.ts';
 import type { ClusterObjects } from './cluster-objects.ts';
-import { waiting } from './members/waiting-objects.ts';
+import { waiting } from './waiting-objects.ts';
 
 interface Missing {
   readonly since: number;

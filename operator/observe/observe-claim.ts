@@ -42,8 +42,8 @@ export function observeClaim(
     capacityBytes: bytesOf(status?.capacity?.storage),
     resizeNeedsRestart: needsRestart(claim, pod, now),
     resizeError: resizeErrorOf(claim),
-    goesWithStatefulSet: owners.some(({ kind, name }) => kind === 'StatefulSet' && name === memberOf(claim)),
-    goesWithCluster: owners.some(({ uid }) => uid === cluster.metadata.uid),
+    ownedByStatefulSet: owners.some(({ kind, name }) => kind === 'StatefulSet' && name === memberOf(claim)),
+    ownedByCluster: owners.some(({ uid }) => uid === cluster.metadata.uid),
     kept: created < clusterCreated,
     ...(phaseOf(claim) === 'Pending' ? pendingOf(cluster, claim, cause) : {}),
   };
@@ -61,13 +61,15 @@ function pendingOf(
   const asked = spec.dataSourceRef === undefined ? metadata.annotations?.[CLASS_ANNOTATION] : undefined;
   if (asked !== undefined && asked !== classNameOf(cluster)) return { otherClass: true };
   if (cause === undefined) return {};
-  const lasts = /storageclass.* not found|no storage class is set/.test(cause);
+  const persistent = /storageclass.* not found|no storage class is set/.test(cause);
   const remedy = `. Correct spec.storage.storageClassName${asked === undefined ? ', and delete the claim' : ''}`;
   const claim = `${metadata.name ?? ''} of storage class ${JSON.stringify(spec.storageClassName ?? '')}`;
-  return { pendingError: { message: `its claim ${claim} gets no volume: ${cause}${lasts ? remedy : ''}`, lasts } };
+  return {
+    pendingError: { message: `its claim ${claim} gets no volume: ${cause}${persistent ? remedy : ''}`, persistent },
+  };
 }
 
-/** Why an expansion is stuck, from the conditions of the claim; null: it is done or in progress. */
+/** Returns why the expansion of a claim is stuck, or null if it is done or in progress. */
 export function resizeErrorOf({ spec, status = {} }: Claim): string | null {
   const { capacity, conditions = [], allocatedResourceStatuses } = status;
   if (bytesOf(capacity?.storage) >= bytesOf(spec?.resources?.requests?.storage)) return null;
@@ -85,7 +87,10 @@ function phaseOf({ spec, status }: Claim): ObservedClaim['phase'] {
   return (spec?.volumeName ?? '') === '' ? 'Pending' : 'Binding';
 }
 
-/** A pod that was created after the expansion has already tried. */
+/**
+ * Returns whether the file system needs a new pod to grow. A pod that was created after the
+ * expansion has already tried to grow it, so another restart would not help.
+ */
 function needsRestart({ status }: Claim, pod: Pod | undefined, now: string): boolean {
   const pending = status?.conditions?.find(({ type }) => type === 'FileSystemResizePending');
   if (pending?.status !== 'True') return false;

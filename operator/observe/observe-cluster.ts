@@ -6,22 +6,23 @@ import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { isPaused, volumeSizeOf } from '../api/graveyar-cluster.ts';
 import type { KubernetesObject } from '../kubernetes/object.ts';
 import type { Answer, Observed, ObservedFailure, ObservedUnlabelled } from '../plan/observed.ts';
-import { inWordsOfValues } from '../resources/archive-advice.ts';
+import { withChartValueNames } from '../resources/archive-advice.ts';
 import { claimName, memberNames, peerHost, standbyName } from '../resources/names.ts';
 import { templateHash } from '../resources/pod-template.ts';
 import type { ClusterObjects } from './cluster-objects.ts';
-import { observeInspections } from './fork/inspections.ts';
+import { observeInspections } from './inspections.ts';
 import { observeFirstRelease } from './members/first-release.ts';
 import { extraClaims, memberClaims, memberOf, memberPods, ownStatefulSets } from './members/member-objects.ts';
 import { observeClaim } from './observe-claim.ts';
 import { observePod, observeStatefulSet } from './observe-stateful-set.ts';
 import { areCurrent } from './outdated-objects.ts';
 import { bytesOf } from './quantity.ts';
-import { observeSecurity } from './members/observe-security.ts';
-import type { ReadSecrets } from './members/observe-security.ts';
+import { observeSecurity } from './observe-security.ts';
+import type { ReadSecrets } from './observe-security.ts';
 
 /** Everything besides the Kubernetes objects. */
-export interface Circumstances extends ReadSecrets, Pick<Observed, 'unusableSecrets' | 'overdueRevocation' | 'zones'> {
+export interface ObservationContext
+  extends ReadSecrets, Pick<Observed, 'unusableSecrets' | 'overdueRevocation' | 'zones'> {
   readonly freshClusterId: string;
   readonly answers: ReadonlyMap<string, Answer>;
   readonly secretError: string | null;
@@ -51,7 +52,7 @@ export function observeCluster(
     overdueRevocation = null,
     zones,
     ...read
-  }: Circumstances,
+  }: ObservationContext,
 ): Observed {
   const statefulSets = ownStatefulSets(cluster, objects.statefulSets);
   const pods = memberPods(objects.pods);
@@ -115,7 +116,10 @@ function observeResource(cluster: GraveyarCluster, specError: string | null): Ob
 
 function withAdvice({ spec: { backup } }: GraveyarCluster, answer: Answer): Answer {
   if (backup === undefined || answer.kind !== 'member' || typeof answer.archive?.error !== 'string') return answer;
-  return { ...answer, archive: { ...answer.archive, error: inWordsOfValues(answer.archive.error, 'backup', backup) } };
+  return {
+    ...answer,
+    archive: { ...answer.archive, error: withChartValueNames(answer.archive.error, 'backup', backup) },
+  };
 }
 
 function copiesOf({ metadata: { name }, spec, status }: GraveyarCluster): string[] {

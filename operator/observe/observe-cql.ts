@@ -21,7 +21,7 @@ export function serverPods(pods: readonly Pod[]): (readonly [name: string, pod: 
     .sort(([a], [b]) => (a < b ? -1 : 1));
 }
 
-/** `common`: the observations that both engines share. */
+/** Adds the Deployment and its pods to `common`, the observations that both engines share. */
 export function observeCql(
   cluster: GraveyarCluster,
   cql: CqlStorage,

@@ -4,7 +4,7 @@
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { ownsAll } from '../kubernetes/field-ownership.ts';
 import type { ObservedPod, ObservedStatefulSet } from '../plan/observed.ts';
-import { inWordsOfValues } from '../resources/archive-advice.ts';
+import { withChartValueNames } from '../resources/archive-advice.ts';
 import { CLASS_ANNOTATION, classNameOf, memberStatefulSet } from '../resources/member-stateful-set.ts';
 import { FIELD_MANAGER, LABEL, LEADER_ROLE, POD_FLAGS, TEMPLATE_HASH_ANNOTATION } from '../resources/names.ts';
 import { templateHash, unhashedTemplate } from '../resources/pod-template.ts';
@@ -17,7 +17,7 @@ import { bytesOf } from './quantity.ts';
 /** The revision that a pod was created from, set by the StatefulSet controller. */
 const REVISION_LABEL = 'controller-revision-hash';
 
-/** `podError`: why it has no pod. */
+/** Translates a member's StatefulSet. `podError` says why it has no pod. */
 export function observeStatefulSet(
   cluster: GraveyarCluster,
   set: StatefulSet,
@@ -39,7 +39,7 @@ export function observeStatefulSet(
   };
 }
 
-/** `set`: the StatefulSet of its member; undefined: there is none. */
+/** Translates a member's pod. `set` is the member's StatefulSet, if that exists. */
 export function observePod(
   cluster: GraveyarCluster,
   pod: Pod,
@@ -53,7 +53,7 @@ export function observePod(
     uid: pod.metadata?.uid ?? '',
     deleting: pod.metadata?.deletionTimestamp !== undefined,
     ...state,
-    error: source === undefined || error === null ? error : inWordsOfValues(error, 'bootstrap.fromBackup', source),
+    error: source === undefined || error === null ? error : withChartValueNames(error, 'bootstrap.fromBackup', source),
     templateHash: hashOf(pod),
     oldRevision: set !== undefined && !isDrifted(cluster, set) && isOldRevision(pod, set),
     leaderLabel: pod.metadata?.labels?.[LABEL.role] === LEADER_ROLE,

@@ -13,7 +13,7 @@ import type { CallLimits, KubernetesApi } from '../kubernetes/kubernetes-api.ts'
 import type { UnusableSecret } from '../plan/observed.ts';
 import { secretUses } from '../resources/additions/secret-uses.ts';
 import type { SecretUse } from '../resources/additions/secret-uses.ts';
-import { certificatesIn, CORRECTION_MILLIS, REMEMBERED_MAX, REREAD_MILLIS } from './cluster-secrets.ts';
+import { certificatesIn, CORRECTION_MILLIS, CACHED_CLUSTERS_MAX, REREAD_MILLIS } from './cluster-secrets.ts';
 import type { Secret } from './kinds.ts';
 import { findSecret, SecretUnreadable, textIn } from './read-secret.ts';
 
@@ -31,7 +31,7 @@ interface Finding {
   readonly text: string;
 }
 
-interface Known {
+interface CacheEntry {
   /** The uses that were checked, as JSON. */
   readonly uses: string;
   readonly findings: readonly Finding[];
@@ -49,7 +49,7 @@ export class OptionalSecrets {
   readonly #api: KubernetesApi;
   readonly #clock: Clock;
   /** What is known of each cluster's Secrets, by the uid of the cluster. */
-  readonly #known = new Map<string, Known>();
+  readonly #known = new Map<string, CacheEntry>();
 
   constructor(api: KubernetesApi, clock: Clock) {
     this.#api = api;
@@ -91,7 +91,7 @@ export class OptionalSecrets {
     const rereadAt = this.#clock.monotonicMillis() + (findings.length === 0 ? REREAD_MILLIS : CORRECTION_MILLIS);
     this.#known.delete(uid);
     this.#known.set(uid, { uses: JSON.stringify(uses), findings, rereadAt });
-    dropOldest(this.#known, REMEMBERED_MAX);
+    dropOldest(this.#known, CACHED_CLUSTERS_MAX);
     return findings;
   }
 }

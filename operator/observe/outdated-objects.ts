@@ -17,7 +17,7 @@ import { memberClaims, memberOf, ownStatefulSets } from './members/member-object
 export function areCurrent(cluster: GraveyarCluster, objects: ClusterObjects): boolean {
   const exists = (wanted: KubernetesObject): boolean =>
     objects.shared.some(
-      (one) => one.kind === wanted.kind && refOf(one).name === refOf(wanted).name && isAs(wanted, one),
+      (one) => one.kind === wanted.kind && refOf(one).name === refOf(wanted).name && isApplied(wanted, one),
     );
   return sharedObjects(cluster).every(exists) && outdatedClaims(cluster, objects).length === 0;
 }
@@ -33,10 +33,10 @@ export function outdatedClaims(cluster: GraveyarCluster, { claims, statefulSets 
   return memberClaims(claims)
     .filter((claim) => members.has(memberOf(claim)) && claim.status?.phase === 'Bound')
     .filter((claim) => claim.metadata?.deletionTimestamp === undefined && (isDescribed || hashOf(claim) !== undefined))
-    .filter((claim) => !isAs(memberClaim(cluster, memberOf(claim)), claim));
+    .filter((claim) => !isApplied(memberClaim(cluster, memberOf(claim)), claim));
 }
 
-function isAs(wanted: KubernetesObject, actual: KubernetesObject): boolean {
+function isApplied(wanted: KubernetesObject, actual: KubernetesObject): boolean {
   return hashOf(actual) === hashOf(wanted) && ownsAll(actual, FIELD_MANAGER, wanted);
 }
 

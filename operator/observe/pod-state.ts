@@ -15,7 +15,7 @@ export const START_MILLIS = 30_000;
 /** A deleted pod is gone within this time after its grace period. */
 const END_MILLIS = 30_000;
 
-/** What a pod does not say itself. */
+/** What is needed besides a pod's status to derive its state. */
 export interface PodContext {
   /** The current time, in RFC 3339. */
   readonly now: string;
@@ -25,13 +25,20 @@ export interface PodContext {
 
 type State = Pick<
   ObservedPod,
-  'state' | 'error' | 'overdue' | 'restoreFailed' | 'serverReady' | 'lastEnd' | 'refusesVolume' | 'hung'
+  | 'state'
+  | 'error'
+  | 'overdue'
+  | 'restoreFailed'
+  | 'serverReady'
+  | 'lastTermination'
+  | 'refusesVolume'
+  | 'stuckTerminating'
 >;
 
 /** The state, and the error if the pod does not run. */
 export function podStateOf(pod: Pod, context?: PodContext): State {
   const now = Date.parse(context?.now ?? '');
-  const own = { ...ownStateOf(pod), ...hungState(pod, now) };
+  const own = { ...ownStateOf(pod), ...terminatingState(pod, now) };
   if (own.state === 'starting') return { ...own, error: context?.podErrors.get(pod.metadata?.name ?? '') ?? null };
   const server = pod.status?.containerStatuses?.find(({ name }) => name === CONTAINER);
   return { ...own, ...serverState(own, server ?? {}, now) };
@@ -40,16 +47,16 @@ export function podStateOf(pod: Pod, context?: PodContext): State {
 function serverState(pod: State, { state = {}, lastState = {}, ready }: ContainerStatus, now: number): Partial<State> {
   const ended = state.terminated ?? lastState.terminated;
   if (pod.state === 'failing') return ended?.exitCode === EXIT.identity ? { refusesVolume: true } : {};
-  const lastEnd = ended === undefined ? null : describeEnd(ended);
+  const lastTermination = ended === undefined ? null : describeEnd(ended);
   const isUnready = pod.state === 'running';
   return {
-    ...(lastEnd === null ? {} : { lastEnd }),
+    ...(lastTermination === null ? {} : { lastTermination }),
     ...(isUnready && ready === true ? { serverReady: true } : {}),
     ...(isUnready && now - Date.parse(state.running?.startedAt ?? '') >= START_MILLIS ? { overdue: true } : {}),
   };
 }
 
-function hungState({ metadata = {}, spec }: Pod, now: number): Pick<State, 'hung'> {
+function terminatingState({ metadata = {}, spec }: Pod, now: number): Pick<State, 'stuckTerminating'> {
   // The deletion timestamp is the end of the grace period.
   const { name = '', namespace = '', deletionTimestamp, finalizers = [] } = metadata;
   const isLate = now - Date.parse(deletionTimestamp ?? '') >= END_MILLIS;
@@ -58,7 +65,7 @@ function hungState({ metadata = {}, spec }: Pod, now: number): Pick<State, 'hung
     finalizers.length > 0
       ? `Check the controllers of its finalizers: ${finalizers.join(', ')}`
       : `Its volume or its node ${spec?.nodeName ?? ''} may hang. Repair or shut down that node. If the pod stays, run "kubectl delete pod ${name} --namespace ${namespace} --force"`;
-  return { hung: `pod ${name} does not end, although its grace period is over. ${remedy}` };
+  return { stuckTerminating: `pod ${name} does not end, although its grace period is over. ${remedy}` };
 }
 
 function ownStateOf({ spec, status = {} }: Pod): State {

@@ -31,7 +31,7 @@ export async function readSecret(api: KubernetesApi, ref: ObjectRef, limits: Cal
   }
 }
 
-/** Like {@link readSecret}; null: it does not exist. */
+/** Works like {@link readSecret}, but resolves to null if the Secret does not exist. */
 export async function findSecret(api: KubernetesApi, ref: ObjectRef, limits: CallLimits): Promise<Secret | null> {
   try {
     return await readSecret(api, ref, limits);

@@ -3,15 +3,15 @@
  *
  * Every action is idempotent. Every deletion names the uid that was observed, which the API server
  * checks as a precondition.
- * *Upkeep* is safe at any time.
+ * *Maintenance* is safe at any time.
  * A *step* changes the membership or stops a process: a plan has at most one, and the next one
  * comes from a new observation.
  */
 import type { ClusterCondition, ClusterStatus, CONDITION_TYPES } from '../api/cluster-status.ts';
 import type { PodFlag } from '../resources/names.ts';
 
-/** Safe at any time and in any order. One that fails blocks neither the others nor the step. */
-export type Upkeep =
+/** An action that is safe at any time and in any order. Its failure blocks no other action. */
+export type Maintenance =
   /**
    * Sets only `persistentVolumeClaimRetentionPolicy.whenDeleted` to Retain, and only if the
    * StatefulSet has not changed since it was observed.
@@ -76,7 +76,7 @@ export type Upkeep =
   /** Sets or removes `graveyar.dev/role: leader` on the member's pod. */
   | { readonly kind: 'label-role'; readonly member: string; readonly podUid: string; readonly leader: boolean };
 
-/** A plan has at most one. */
+/** An action that changes the membership, or starts or stops a member. A plan has at most one. */
 export type Step =
   /**
    * Server-side apply of the member's StatefulSet, built from the spec. An existing one gets the
@@ -137,15 +137,15 @@ export interface PlannedEvent {
  *
  * In this order: write `status` if it differs from the resource's, with the observed
  * resourceVersion (on a conflict, drop the plan and observe again: bootstrapping relies on it);
- * then `upkeep`; then `step`.
+ * then `maintenance`; then `step`.
  * Plan again at once after a step, after a backoff if something failed, otherwise on the next
  * change or after `requeueAfterMillis`.
  */
 export interface Plan {
   /** The complete new status. */
   readonly status: ClusterStatus;
-  readonly upkeep: readonly Upkeep[];
-  /** Null: there is nothing to do. */
+  readonly maintenance: readonly Maintenance[];
+  /** The step to take, or null if no step is due. */
   readonly step: Step | null;
   /** Recorded after the status is written and before the step. */
   readonly events: readonly PlannedEvent[];
@@ -153,14 +153,14 @@ export interface Plan {
   readonly requeueAfterMillis: number;
 }
 
-/** How often members are queried while something is in progress, and otherwise. */
-export const BUSY_MILLIS = 2_000;
-export const SETTLED_MILLIS = 15_000;
+/** The requeue intervals of a cluster that is changing or degraded, and of a settled cluster. */
+export const BUSY_REQUEUE_MILLIS = 2_000;
+export const SETTLED_REQUEUE_MILLIS = 15_000;
 
 type ConditionType = (typeof CONDITION_TYPES)[number];
-/** A condition before it has its type and its times. */
-export type Verdict = Pick<ClusterCondition, 'status' | 'reason' | 'message'>;
-export type Verdicts = readonly (readonly [ConditionType, Verdict])[];
+/** A condition without its type, its transition time and its generation. */
+export type ConditionState = Pick<ClusterCondition, 'status' | 'reason' | 'message'>;
+export type ConditionEntries = readonly (readonly [ConditionType, ConditionState])[];
 
 /** A cause of the condition Degraded. */
 export interface Problem {
@@ -170,5 +170,5 @@ export interface Problem {
   /**
    * The problem is unlikely to go away unless a person acts, so the cluster soon counts as stalled.
    */
-  readonly lasts?: boolean;
+  readonly persistent?: boolean;
 }

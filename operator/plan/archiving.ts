@@ -2,18 +2,24 @@
  * `status.backup` and the condition Archiving, for either engine. Pure.
  */
 import type { ClusterStatus } from '../api/cluster-status.ts';
-import type { Verdict, Verdicts } from './action.ts';
+import type { ConditionState, ConditionEntries } from './action.ts';
 import type { Answer, Observed, ObservedArchive } from './observed.ts';
 
 /** How long the end of the window in the status may lag. It moves with every append. */
 const WINDOW_MILLIS = 60_000;
-/** The archive is normally at most ten seconds behind. */
+/** The lag above which the archive counts as behind. The normal lag is at most ten seconds. */
 export const BEHIND_MILLIS = 60_000;
 
-type Looked = Pick<Observed, 'now' | 'resource' | 'unusableSecrets'>;
+type Observation = Pick<Observed, 'now' | 'resource' | 'unusableSecrets'>;
 
-/** The last known window stays while no leader answers: that is when users need it. */
-export function backupStatus({ now, resource }: Looked, leader: Answer | undefined): Pick<ClusterStatus, 'backup'> {
+/**
+ * Returns `status.backup`. The last known restore window stays while no leader answers, because
+ * that is when users need it.
+ */
+export function backupStatus(
+  { now, resource }: Observation,
+  leader: Answer | undefined,
+): Pick<ClusterStatus, 'backup'> {
   if (!resource.archives) return {};
   const before = resource.status.backup;
   if (leader?.kind !== 'member') return before === undefined ? {} : { backup: before };
@@ -27,26 +33,30 @@ export function backupStatus({ now, resource }: Looked, leader: Answer | undefin
 }
 
 /**
- * Returns no verdicts without `spec.backup`. `available` is the condition that says why no leader
- * answers.
+ * Returns the condition Archiving, or nothing without `spec.backup`. `available` is the condition
+ * that says why no leader answers.
  */
-export function archivingVerdicts(looked: Looked, leader: Answer | undefined, available: Verdict): Verdicts {
-  if (!looked.resource.archives) return [];
-  const verdict = leader?.kind === 'member' ? verdictOf(leader.archive) : withoutLeader(available);
-  const secrets = (looked.unusableSecrets ?? []).filter(({ isOfBackup }) => isOfBackup);
-  const message = [...secrets, verdict].map((one) => one.message).join(' | ');
+export function archivingConditions(
+  observed: Observation,
+  leader: Answer | undefined,
+  available: ConditionState,
+): ConditionEntries {
+  if (!observed.resource.archives) return [];
+  const condition = leader?.kind === 'member' ? archiveCondition(leader.archive) : withoutLeader(available);
+  const secrets = (observed.unusableSecrets ?? []).filter(({ isOfBackup }) => isOfBackup);
+  const message = [...secrets, condition].map((one) => one.message).join(' | ');
   // A leader that has read the Secret earlier goes on archiving.
-  const reason = secrets.length > 0 && verdict.status === 'False' ? 'SecretUnusable' : verdict.reason;
-  return [['Archiving', { ...verdict, reason, message }]];
+  const reason = secrets.length > 0 && condition.status === 'False' ? 'SecretUnusable' : condition.reason;
+  return [['Archiving', { ...condition, reason, message }]];
 }
 
-function withoutLeader(available: Verdict): Verdict {
+function withoutLeader(available: ConditionState): ConditionState {
   if (available.status !== 'True') return available;
   return { status: 'Unknown', reason: 'MembersUnreachable', message: 'no server reports its status' };
 }
 
 /** Messages have no ages or counts, which would change the status with every query. */
-function verdictOf(archive: ObservedArchive | undefined): Verdict {
+function archiveCondition(archive: ObservedArchive | undefined): ConditionState {
   if (archive === undefined) {
     return { status: 'False', reason: 'NotStarted', message: 'the leader has not restarted with spec.backup yet' };
   }

@@ -7,20 +7,20 @@
  * is planned.
  */
 import type { ConfiguredMember, MemberAnswer, Quarantine } from './observed.ts';
-import type { Slot, Slots } from './slot.ts';
-import { answerIn, stuckReason, unavailableReason } from './slot.ts';
+import type { Instance, Instances } from './instance.ts';
+import { answerIn, stuckReason, unavailableReason } from './instance.ts';
 
-/** A member of the configuration, and its slot. */
+/** A member of the Raft configuration, and the instance of the same name. */
 export interface ViewedMember extends Omit<ConfiguredMember, 'healthy'> {
-  /** Undefined: Kubernetes has nothing of that name. */
-  readonly slot: Slot | undefined;
-  /** The process in its slot has this member's id. */
+  /** The instance is undefined if Kubernetes has no object of this member. */
+  readonly instance: Instance | undefined;
+  /** The process in its instance has this member's id. */
   readonly present: boolean;
   /** The leader reports it as healthy: it responds and has caught up. */
   readonly reportedHealthy: boolean;
-  /** Why it must not serve, as it reports itself; null: it may serve, or is not present. */
+  /** The quarantine that the member reports, or null if it may serve or is not present. */
   readonly quarantine: Quarantine | null;
-  /** Why it makes no progress, as it reports itself; null: it is not stuck, or not present. */
+  /** Why the member makes no progress, or null if it is not stuck or not present. */
   readonly stuck: string | null;
   /**
    * Present, not quarantined, follows this leader, caught up, and its pod is not being deleted: it
@@ -28,8 +28,8 @@ export interface ViewedMember extends Omit<ConfiguredMember, 'healthy'> {
    */
   readonly works: boolean;
   /**
-   * Its claim is neither lost nor being deleted, and no other identity is known to be on the
-   * volume.
+   * The member's claim is neither lost nor being deleted, and no other identity is known to be on
+   * the volume.
    */
   readonly volumeStays: boolean;
   /** Working, its pod is ready (of a learner: running), and its volume stays. */
@@ -55,12 +55,12 @@ export function majority(voters: number): number {
   return Math.floor(voters / 2) + 1;
 }
 
-/** Null: no leader is confirmed. */
-export function viewCluster(clusterId: string, slots: Slots): ClusterView | null {
-  const answers = [...slots.values()].flatMap((slot) => answerIn(clusterId, slot) ?? []);
-  const leader = believedLeader(answers);
+/** Returns the cluster as its leader describes it, or null if no leader is confirmed. */
+export function viewCluster(clusterId: string, instances: Instances): ClusterView | null {
+  const answers = [...instances.values()].flatMap((instance) => answerIn(clusterId, instance) ?? []);
+  const leader = confirmedLeader(answers);
   if (leader === null) return null;
-  const members = leader.members.map((member) => viewMember(member, leader, slots));
+  const members = leader.members.map((member) => viewMember(member, leader, instances));
   const self = members.find(({ id }) => id === leader.memberId);
   if (self === undefined) return null;
   return {
@@ -75,15 +75,22 @@ export function viewCluster(clusterId: string, slots: Slots): ClusterView | null
 }
 
 /** Says why a member is unhealthy. If it finds no fault itself, the leader knows the cause. */
-export function unhealthyReason({ slot, present, active, stuck, quarantine, reportedHealthy }: ViewedMember): string {
-  const own = unavailableReason(slot);
+export function unhealthyReason({
+  instance,
+  present,
+  active,
+  stuck,
+  quarantine,
+  reportedHealthy,
+}: ViewedMember): string {
+  const own = unavailableReason(instance);
   if (!present) return reportedHealthy ? `${own}, but the leader reports it as healthy` : own;
-  if (reportedHealthy || quarantine !== null || slot?.pod?.state !== 'ready' || slot.pod.deleting) return own;
+  if (reportedHealthy || quarantine !== null || instance?.pod?.state !== 'ready' || instance.pod.deleting) return own;
   if (stuck !== null) return stuckReason(stuck);
   return `${own}, and ${active === true ? 'has not caught up' : 'does not answer the leader'}`;
 }
 
-function believedLeader(answers: readonly MemberAnswer[]): MemberAnswer | null {
+function confirmedLeader(answers: readonly MemberAnswer[]): MemberAnswer | null {
   const leaders = answers.filter(({ role }) => role === 'leader').sort((a, b) => b.term - a.term);
   const leader = leaders[0];
   if (leader === undefined) return null;
@@ -94,21 +101,21 @@ function believedLeader(answers: readonly MemberAnswer[]): MemberAnswer | null {
   return new Set(followers.map(({ memberId }) => memberId)).size >= majority(voters.size) ? leader : null;
 }
 
-function viewMember(member: ConfiguredMember, leader: MemberAnswer, slots: Slots): ViewedMember {
-  const slot = slots.get(member.name);
-  const answer = slot === undefined ? null : answerIn(leader.clusterId, slot);
+function viewMember(member: ConfiguredMember, leader: MemberAnswer, instances: Instances): ViewedMember {
+  const instance = instances.get(member.name);
+  const answer = instance === undefined ? null : answerIn(leader.clusterId, instance);
   const present = answer?.memberId === member.id && answer.role !== 'removed';
   const quarantine = present ? answer.quarantine : null;
   const stuck = present ? (answer.stuck ?? member.stuck ?? null) : null;
   // The leader may not know of either yet, and an older leader never learns that a member is stuck.
   const reportedHealthy = member.healthy === true && quarantine === null && stuck === null;
   const follows = present && answer.term === leader.term && answer.leaderId === leader.memberId;
-  const pod = slot?.pod ?? null;
+  const pod = instance?.pod ?? null;
   const works = follows && reportedHealthy && pod !== null && !pod.deleting;
-  const volumeStays = keepsVolume(member, slot);
+  const volumeStays = keepsVolume(member, instance);
   return {
     ...member,
-    slot,
+    instance,
     present,
     quarantine,
     stuck,
@@ -119,13 +126,13 @@ function viewMember(member: ConfiguredMember, leader: MemberAnswer, slots: Slots
   };
 }
 
-function isReady({ role }: ConfiguredMember, pod: Slot['pod']): boolean {
+function isReady({ role }: ConfiguredMember, pod: Instance['pod']): boolean {
   return pod?.state === 'ready' || (role === 'learner' && pod?.state === 'running');
 }
 
-function keepsVolume(member: ConfiguredMember, slot: Slot | undefined): boolean {
-  const claim = slot?.claim ?? null;
-  const current = slot?.answer;
+function keepsVolume(member: ConfiguredMember, instance: Instance | undefined): boolean {
+  const claim = instance?.claim ?? null;
+  const current = instance?.answer;
   const emptied = current?.kind === 'waiting' && current.memberId !== member.id;
   return claim !== null && !claim.deleting && claim.phase !== 'Lost' && !emptied;
 }

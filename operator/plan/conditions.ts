@@ -10,59 +10,59 @@
  * `lastTransitionTime` changes only with the status of a condition.
  */
 import type { ClusterCondition } from '../api/cluster-status.ts';
-import type { PlannedEvent, Problem, Verdict, Verdicts } from './action.ts';
-import { archivingVerdicts } from './archiving.ts';
+import type { PlannedEvent, Problem, ConditionState, ConditionEntries } from './action.ts';
+import { archivingConditions } from './archiving.ts';
 import { majority } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
-import { hasFailed } from './concern.ts';
-import type { Intent, Situation } from './concern.ts';
+import { hasFailed } from './subreconciler.ts';
+import type { Decision, ReconcileState } from './subreconciler.ts';
 import { mayHaveLeader } from './report/quorum-lost.ts';
-import { readinessVerdicts, summaryOf } from './report/readiness.ts';
-import { primaryVerdicts } from './standby/primary.ts';
+import { readinessConditions, summaryOf } from './report/readiness.ts';
+import { primaryConditions } from './standby/primary.ts';
 
-/** The limit of the API server. */
+/** The API server accepts no longer message in a condition. */
 const MESSAGE_LENGTH_MAX = 32_768;
 
 /** All conditions, in a fixed order. */
 export function conditionsOf(
-  situation: Situation,
+  state: ReconcileState,
   view: ClusterView | null,
-  intent: Intent | null,
+  decision: Decision | null,
   problems: readonly Problem[],
 ): ClusterCondition[] {
-  const availability = available(situation, view);
-  const pending = intent === null ? null : { reason: intent.work, message: intent.message };
-  const step = intent?.step ?? null;
-  const advances = step !== null && !hasFailed(situation, step);
-  return datedConditions(situation.observed, [
+  const availability = available(state, view);
+  const pending = decision === null ? null : { reason: decision.progress, message: decision.message };
+  const step = decision?.step ?? null;
+  const advances = step !== null && !hasFailed(state, step);
+  return withTransitionTimes(state.observed, [
     ['Available', availability],
-    ['Progressing', progressing(situation, view, intent)],
-    ['Degraded', degraded(view, intent, problems)],
-    ...readinessVerdicts(situation.observed, { available: availability, pending, advances, problems }),
-    ...primaryVerdicts(situation.observed, view),
-    ...archivingVerdicts(situation.observed, view?.leader.slot?.answer, availability),
-    ...zoneVerdicts(situation, view),
+    ['Progressing', progressing(state, view, decision)],
+    ['Degraded', degraded(view, decision, problems)],
+    ...readinessConditions(state.observed, { available: availability, pending, advances, problems }),
+    ...primaryConditions(state.observed, view),
+    ...archivingConditions(state.observed, view?.leader.instance?.answer, availability),
+    ...zoneConditions(state, view),
   ]);
 }
 
-/** The conditions for these verdicts, each with its last transition time. */
-export function datedConditions(
-  { now, resource }: Pick<Situation['observed'], 'now' | 'resource'>,
-  verdicts: Verdicts,
+/** Completes each condition with its last transition time and the observed generation. */
+export function withTransitionTimes(
+  { now, resource }: Pick<ReconcileState['observed'], 'now' | 'resource'>,
+  entries: ConditionEntries,
 ): ClusterCondition[] {
-  return verdicts.map(([type, verdict]) => {
+  return entries.map(([type, condition]) => {
     const before = (resource.status.conditions ?? []).find((one) => one.type === type);
-    const lastTransitionTime = before?.status === verdict.status ? before.lastTransitionTime : now;
-    const message = verdict.message.slice(0, MESSAGE_LENGTH_MAX);
-    return { type, ...verdict, message, lastTransitionTime, observedGeneration: resource.generation };
+    const lastTransitionTime = before?.status === condition.status ? before.lastTransitionTime : now;
+    const message = condition.message.slice(0, MESSAGE_LENGTH_MAX);
+    return { type, ...condition, message, lastTransitionTime, observedGeneration: resource.generation };
   });
 }
 
-function available(situation: Situation, view: ClusterView | null): Verdict {
-  const { observed } = situation;
+function available(state: ReconcileState, view: ClusterView | null): ConditionState {
+  const { observed } = state;
   if (view !== null) {
     const { leader, voters } = view;
-    if (leader.slot?.pod?.state !== 'ready') {
+    if (leader.instance?.pod?.state !== 'ready') {
       return { status: 'False', reason: 'LeaderNotReady', message: `the pod of leader ${leader.name} is not ready` };
     }
     const withRoom = voters.filter(({ disk }) => disk === null || disk.level === 'ample').length;
@@ -84,44 +84,51 @@ function available(situation: Situation, view: ClusterView | null): Verdict {
       message: 'the operator cannot query the members: a Secret is unreadable',
     };
   }
-  if (mayHaveLeader(situation, observed.resource.status.clusterId)) {
+  if (mayHaveLeader(state, observed.resource.status.clusterId)) {
     const message = 'the operator reaches too few members to confirm a leader; check network policies';
     return { status: 'Unknown', reason: 'MembersUnreachable', message };
   }
   return { status: 'False', reason: 'NoLeader', message: 'no leader has a majority' };
 }
 
-function zoneVerdicts({ observed: { zones } }: Situation, view: ClusterView | null): Verdicts {
+function zoneConditions({ observed: { zones } }: ReconcileState, view: ClusterView | null): ConditionEntries {
   if (zones === undefined) return [];
-  const verdict = (status: Verdict['status'], reason: string, message: string): Verdicts => [
+  const condition = (status: ConditionState['status'], reason: string, message: string): ConditionEntries => [
     ['LeaderInZone', { status, reason, message }],
   ];
-  if (view === null) return verdict('Unknown', 'NoLeader', 'no leader is confirmed');
+  if (view === null) return condition('Unknown', 'NoLeader', 'no leader is confirmed');
   const { preferred, ofMembers, error } = zones;
   const inZone = view.voters.filter(({ name }) => ofMembers.get(name) === preferred).map(({ name }) => name);
-  if (inZone.includes(view.leader.name)) return verdict('True', 'InZone', `${view.leader.name} leads in ${preferred}`);
-  if (error !== null) return verdict('Unknown', 'ZoneUnknown', error);
+  if (inZone.includes(view.leader.name))
+    return condition('True', 'InZone', `${view.leader.name} leads in ${preferred}`);
+  if (error !== null) return condition('Unknown', 'ZoneUnknown', error);
   if (inZone.length > 0) {
     const message = `${inZone.join(' or ')} will lead once it has been healthy and up to date for a while; servers before 0.5.0 ignore the zone`;
-    return verdict('False', 'AwaitingTransfer', message);
+    return condition('False', 'AwaitingTransfer', message);
   }
   const places = view.voters.map(({ name }) => `${name} in ${ofMembers.get(name) ?? 'no zone'}`);
-  return verdict('False', 'NoVoterInZone', `no voter runs in ${preferred}: ${places.join(', ')}`);
+  return condition('False', 'NoVoterInZone', `no voter runs in ${preferred}: ${places.join(', ')}`);
 }
 
 /** Says why servers have restarted, as the end of a message. The text is empty if none has. */
-export function restartNotes(pods: readonly { readonly name: string; readonly lastEnd?: string }[]): string {
+export function restartNotes(pods: readonly { readonly name: string; readonly lastTermination?: string }[]): string {
   return pods
-    .map(({ name, lastEnd }) => (lastEnd === undefined ? '' : `; ${name} restarted after ${lastEnd}`))
+    .map(({ name, lastTermination }) =>
+      lastTermination === undefined ? '' : `; ${name} restarted after ${lastTermination}`,
+    )
     .join('');
 }
 
-function progressing({ observed }: Situation, view: ClusterView | null, intent: Intent | null): Verdict {
+function progressing(
+  { observed }: ReconcileState,
+  view: ClusterView | null,
+  decision: Decision | null,
+): ConditionState {
   if (observed.resource.paused) {
-    const message = `paused by the annotation graveyar.dev/paused${intent === null ? '' : `; pending: ${intent.message}`}`;
+    const message = `paused by the annotation graveyar.dev/paused${decision === null ? '' : `; pending: ${decision.message}`}`;
     return { status: 'False', reason: 'Paused', message };
   }
-  if (intent !== null) return { status: 'True', reason: intent.work, message: intent.message };
+  if (decision !== null) return { status: 'True', reason: decision.progress, message: decision.message };
   const voters = view?.voters.length ?? 0;
   return {
     status: 'False',
@@ -130,15 +137,15 @@ function progressing({ observed }: Situation, view: ClusterView | null, intent: 
   };
 }
 
-function degraded(view: ClusterView | null, intent: Intent | null, problems: readonly Problem[]): Verdict {
+function degraded(view: ClusterView | null, decision: Decision | null, problems: readonly Problem[]): ConditionState {
   const summary = summaryOf(problems);
   if (summary !== null) return { status: 'True', ...summary };
   if (view !== null) {
-    const restarts = restartNotes(view.voters.map(({ name, slot }) => ({ ...slot?.pod, name })));
+    const restarts = restartNotes(view.voters.map(({ name, instance }) => ({ ...instance?.pod, name })));
     return { status: 'False', reason: 'Healthy', message: `every member is healthy${restarts}` };
   }
   // Without a leader, only a cluster that is not bootstrapped yet can be free of problems.
-  const message = `the cluster is not bootstrapped yet${intent === null ? '' : `: ${intent.message}`}`;
+  const message = `the cluster is not bootstrapped yet${decision === null ? '' : `: ${decision.message}`}`;
   return { status: 'False', reason: 'NotBootstrapped', message };
 }
 

@@ -5,7 +5,7 @@
 import type { ClusterCondition, ClusterStatus } from '../api/cluster-status.ts';
 import type { Plan } from './action.ts';
 import { transitionEvents } from './conditions.ts';
-import { SETTLED_MILLIS } from './action.ts';
+import { SETTLED_REQUEUE_MILLIS } from './action.ts';
 
 /** The object as the API server returned it. */
 interface UnreadObject {
@@ -21,7 +21,7 @@ export function planForInvalid({ metadata, status }: UnreadObject, problem: stri
   // Only operators write the status, and the API server validates it.
   const before = (status ?? {}) as ClusterStatus;
   const { generation = 0 } = metadata ?? {};
-  const verdicts = [
+  const entries = [
     { type: 'Available', status: 'Unknown', message: WAITING },
     { type: 'Progressing', status: 'False', message: WAITING },
     { type: 'Degraded', status: 'True', message: problem },
@@ -29,16 +29,16 @@ export function planForInvalid({ metadata, status }: UnreadObject, problem: stri
     { type: 'Reconciling', status: 'False', message: WAITING },
     { type: 'Stalled', status: 'True', message: problem },
   ] as const;
-  const conditions = verdicts.map((verdict): ClusterCondition => {
-    const known = (before.conditions ?? []).find(({ type }) => type === verdict.type);
-    const lastTransitionTime = known?.status === verdict.status ? known.lastTransitionTime : now;
-    return { ...verdict, reason: REASON, lastTransitionTime, observedGeneration: generation };
+  const conditions = entries.map((condition): ClusterCondition => {
+    const known = (before.conditions ?? []).find(({ type }) => type === condition.type);
+    const lastTransitionTime = known?.status === condition.status ? known.lastTransitionTime : now;
+    return { ...condition, reason: REASON, lastTransitionTime, observedGeneration: generation };
   });
   return {
     status: { ...before, observedGeneration: generation, conditions },
-    upkeep: [],
+    maintenance: [],
     step: null,
     events: transitionEvents(before.conditions, conditions),
-    requeueAfterMillis: SETTLED_MILLIS,
+    requeueAfterMillis: SETTLED_REQUEUE_MILLIS,
   };
 }

@@ -6,8 +6,8 @@
  * nothing. Kubernetes objects may be stale. A member's answer is current, but may describe an
  * outdated view of the cluster.
  *
- * A member's *name* (`<cluster>-<number>`) identifies its slot: StatefulSet, pod and volume. Its
- * *id* identifies the data on the volume: an empty volume in the same slot has another id.
+ * A member's *name* (`<cluster>-<number>`) identifies its instance: StatefulSet, pod and volume.
+ * Its *id* identifies the data on the volume: an empty volume in the same instance has another id.
  */
 import type { BootstrapSource } from '../api/bootstrap.ts';
 import type { ClusterStatus } from '../api/cluster-status.ts';
@@ -27,17 +27,17 @@ export interface ObservedResource {
   /** `metadata.name`; members are `<name>-<number>`. */
   readonly name: string;
   readonly generation: number;
-  /** It has a `deletionTimestamp`. */
+  /** Whether the GraveyarCluster has a `deletionTimestamp`. */
   readonly deleting: boolean;
   /** The annotation `graveyar.dev/paused` is "true". */
   readonly paused: boolean;
-  /** `spec.replicas`: voters wanted; 1, 3 or 5. */
+  /** The desired number of voters, from `spec.replicas`. */
   readonly replicas: number;
   /** `spec.storage.size` in bytes. */
   readonly storageBytes: number;
   /** `spec.storage.size` as written. */
   readonly storageSize: string;
-  /** `status.volumeSize` in bytes; null: no volume has reached any size yet. */
+  /** `status.volumeSize` in bytes, or null if no volume has been provisioned yet. */
   readonly reachedBytes: number | null;
   /** `spec.storage.whenDeleted`. */
   readonly whenDeleted: Retention;
@@ -73,24 +73,27 @@ export interface ObservedStatefulSet {
   /** Name of the member, which is also that of the StatefulSet. */
   readonly member: string;
   readonly uid: string;
-  /** It has a `deletionTimestamp`. */
+  /** Whether the StatefulSet has a `deletionTimestamp`. */
   readonly deleting: boolean;
-  /** `graveyar.dev/template-hash`: the template of its next pod. Null counts as outdated. */
+  /** The annotation `graveyar.dev/template-hash`, for the next pod. Null counts as outdated. */
   readonly templateHash: string | null;
   /** Size in its `volumeClaimTemplates`, in bytes. */
   readonly storageBytes: number;
   /**
-   * Its retention policy deletes the volume with it. Only earlier versions and manual edits set
-   * that.
+   * Whether the retention policy deletes the volume with the StatefulSet. Only earlier operators
+   * and manual edits set that policy.
    */
   readonly deletesVolume: boolean;
-  /** Label `graveyar.dev/member-id`; null: missing or not a number. */
+  /** The label `graveyar.dev/member-id`, or null if it is missing or not a number. */
   readonly memberId: number | null;
-  /** `spec.replicas`: 1, unless somebody scaled it. */
+  /** `spec.replicas`, which is 1 unless somebody has scaled the StatefulSet. */
   readonly replicas: number;
   /** Somebody changed or removed a field of the operator in its spec. */
   readonly drifted: boolean;
-  /** Why it has created no pod, for messages only. Null: it has one, or may still create it. */
+  /**
+   * Why the StatefulSet has created no pod, for messages only. Null means that the pod exists, or
+   * may still be created.
+   */
   readonly podError: string | null;
   /** Set while its template has the init containers of `spec.bootstrap`. */
   readonly forks?: true;
@@ -113,38 +116,38 @@ export type PodState = 'unscheduled' | 'starting' | 'running' | 'ready' | 'faili
 export interface ObservedPod {
   readonly member: string;
   readonly uid: string;
-  /** It has a `deletionTimestamp`. */
+  /** Whether the pod has a `deletionTimestamp`. */
   readonly deleting: boolean;
   readonly state: PodState;
-  /** Why the container does not run, for messages; null: unknown. */
+  /** Why the container does not run, for messages. Null means that no error is known. */
   readonly error: string | null;
-  /** Set if it is `running`, and has had the time that a start takes. */
+  /** Set if the pod is still `running` and not ready after the time that a start takes. */
   readonly overdue?: true;
   /**
-   * Set if it is `running`, but its server was ready at the last report: its node is silent, or
-   * another container is not ready.
+   * Set if the pod is not ready, although the server's container was ready at the last report. Then
+   * the node is unreachable, or another container is not ready.
    */
   readonly serverReady?: true;
-  /** How its previous server ended, for messages. This is set only while another one runs. */
-  readonly lastEnd?: string;
+  /** How the previous server container terminated. This is set only while a new one runs. */
+  readonly lastTermination?: string;
   /** Set if its server has ended because the volume is a copy, or was rolled back. */
   readonly refusesVolume?: true;
-  /** Set if it is being deleted, and should have ended. The text has the remedy. */
-  readonly hung?: string;
+  /** Set if the pod is stuck in Terminating. The text has the remedy. */
+  readonly stuckTerminating?: string;
   /** The labels of `POD_FLAGS` that it has. */
   readonly flags?: readonly PodFlag[];
   /** Set if its restore has failed and has not succeeded since, so its server has never run. */
   readonly restoreFailed?: true;
-  /** The template that it was created from, by the same annotation. Null counts as outdated. */
+  /** The pod's annotation `graveyar.dev/template-hash`. Null counts as outdated. */
   readonly templateHash: string | null;
   /**
-   * Its StatefulSet has a newer revision (`status.updateRevision`), for example after
+   * Whether the pod's StatefulSet has a newer revision (`status.updateRevision`), for example after
    * `kubectl rollout restart`. False while the revision is unknown.
    */
   readonly oldRevision: boolean;
-  /** It has the label `graveyar.dev/role: leader`. */
+  /** Whether the pod has the label `graveyar.dev/role: leader`. */
   readonly leaderLabel: boolean;
-  /** Label `graveyar.dev/member-id`; null: missing or not a number. */
+  /** The label `graveyar.dev/member-id`, or null if it is missing or not a number. */
   readonly memberId: number | null;
 }
 
@@ -152,7 +155,7 @@ export interface ObservedPod {
 export interface ObservedClaim {
   readonly member: string;
   readonly uid: string;
-  /** It has a `deletionTimestamp`. Kubernetes deletes it once its pod is gone. */
+  /** Whether the claim has a `deletionTimestamp`. It remains until its pod is gone. */
   readonly deleting: boolean;
   /**
    * `status.phase`. `Lost`: its volume is gone. `Binding`: Pending, but its volume is already
@@ -170,13 +173,13 @@ export interface ObservedClaim {
   readonly resizeNeedsRestart: boolean;
   /** Why the volume does not grow, for messages only. */
   readonly resizeError: string | null;
-  /** Its StatefulSet owns it, so Kubernetes may delete it with the StatefulSet. */
-  readonly goesWithStatefulSet: boolean;
-  /** The GraveyarCluster owns it, so Kubernetes deletes it with the GraveyarCluster. */
-  readonly goesWithCluster: boolean;
+  /** If true, Kubernetes may delete the claim together with the StatefulSet. */
+  readonly ownedByStatefulSet: boolean;
+  /** If true, Kubernetes deletes the claim together with the GraveyarCluster. */
+  readonly ownedByCluster: boolean;
   /**
-   * It is older than the GraveyarCluster: kept from an earlier one, and possibly of another
-   * cluster.
+   * Whether the claim is older than the GraveyarCluster. Such a claim was retained from an earlier
+   * GraveyarCluster, and may hold the data of another cluster.
    */
   readonly kept: boolean;
   /**
@@ -188,7 +191,7 @@ export interface ObservedClaim {
    * Why the claim gets no volume, for the status only. It is not set if the claim has a volume, or
    * may still get one.
    */
-  readonly pendingError?: { readonly message: string; readonly lasts: boolean };
+  readonly pendingError?: { readonly message: string; readonly persistent: boolean };
 }
 
 /** A member of the configuration, as the answering member knows it. */
@@ -197,20 +200,23 @@ export interface ConfiguredMember {
   readonly name: string;
   readonly peerAddress?: string;
   readonly role: 'leader' | 'voter' | 'learner';
-  /** It leaves with the joint configuration. */
+  /** Whether the member leaves when the joint configuration ends. */
   readonly outgoing: boolean;
   /**
-   * The leader has heard from it within an election timeout. Null: the answering member does not
-   * lead.
+   * Whether the leader has heard from the member within an election timeout. Null means that the
+   * answering member does not lead.
    */
   readonly active: boolean | null;
-  /** The last log entry known to be on its disk; null: unknown. */
+  /** The last log entry known to be on the member's disk, or null if that is unknown. */
   readonly matchIndex: number | null;
-  /** The free space of its disk, as it reports; null: unknown. */
+  /** The free space that the member reports, or null if that is unknown. */
   readonly disk: { readonly level: string; readonly freeBytes: number; readonly reserveBytes: number } | null;
-  /** Why it is stuck, as it has told the answering member. */
+  /** Why the member is stuck, as it has told the answering member. */
   readonly stuck?: string | null;
-  /** It responds to the leader and has caught up. Null: the answering member does not lead. */
+  /**
+   * Whether the member responds to the leader and has caught up. Null means that the answering
+   * member does not lead.
+   */
   readonly healthy: boolean | null;
 }
 
@@ -245,18 +251,18 @@ export interface MemberAnswer {
   readonly memberId: number;
   readonly role: 'leader' | 'follower' | 'candidate' | 'learner' | 'removed';
   readonly term: number;
-  /** Null: it knows no leader. */
+  /** Null means that the member knows no leader. */
   readonly leaderId: number | null;
   readonly lastIndex: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
   /** A configuration change is in progress. */
   readonly changing: boolean;
-  /** Null: it may serve. */
+  /** Null means that the member may serve. */
   readonly quarantine: Quarantine | null;
-  /** Why it makes no progress. This is not set if it is not stuck, or too old to say so. */
+  /** Why the member is stuck. Members that make progress, and older servers, leave this out. */
   readonly stuck?: string;
-  /** Why it is not ready, for messages. This is not set if it is ready, or too old to say why. */
+  /** Why the member is not ready, for messages. Older servers leave this out. */
   readonly notReady?: string;
   readonly members: readonly ConfiguredMember[];
   /** How far it is behind the leader. Only a learner reports that. */
@@ -265,11 +271,11 @@ export interface MemberAnswer {
   readonly archive?: ObservedArchive;
 }
 
-/** The answer of a slot to the last query. */
+/** The answer of an instance to the last query. */
 export type Answer =
   /** No valid answer in time. It says nothing about the content of the volume. */
   | { readonly kind: 'unreachable'; readonly reason: string }
-  /** It belongs to no cluster: its volume holds only this id. */
+  /** The member belongs to no cluster, and its volume holds only this id. */
   | { readonly kind: 'waiting'; readonly memberId: number }
   | MemberAnswer;
 
@@ -277,7 +283,7 @@ export type Answer =
 export interface ObservedFailure {
   /** The kind of the action. */
   readonly action: string;
-  /** Null: the action concerned no single member. */
+  /** Null means that the action was not about a single member. */
   readonly member: string | null;
   readonly message: string;
 }
@@ -292,7 +298,7 @@ export interface ObservedUnlabelled {
 /** A claim that a StatefulSet made while somebody had scaled it to several replicas. */
 export interface ObservedExtraClaim {
   readonly member: string;
-  /** Its full name, `data-foo-2-1`. */
+  /** The full name of the claim, such as `data-foo-2-1`. */
   readonly claim: string;
   readonly uid: string;
 }
@@ -317,7 +323,10 @@ export interface UnusableSecret {
 /** `spec.scheduling.leaderZone`, and where the members run. */
 export interface ObservedZones {
   readonly preferred: string;
-  /** By member name. Null means that its node has no zone. A missing member's zone is unknown. */
+  /**
+   * The zone of each member, by name. Null means that the member's node has no zone. The zone of a
+   * missing member is unknown.
+   */
   readonly ofMembers: ReadonlyMap<string, string | null>;
   /** Why a node cannot be read, or null if all were read. */
   readonly error: string | null;
@@ -350,7 +359,7 @@ export interface Observed {
   /** This is not set if the spec prefers no zone. */
   readonly zones?: ObservedZones | undefined;
   readonly extraClaims: readonly ObservedExtraClaim[];
-  /** By member name, for every StatefulSet and pod. A missing one counts as unreachable. */
+  /** The answer of each member, by name. A member without an entry counts as unreachable. */
   readonly answers: ReadonlyMap<string, Answer>;
   /** What must be written in the Secrets that the operator makes. */
   readonly secretTasks: readonly SecretTask[];
@@ -371,10 +380,10 @@ export interface Observed {
    */
   readonly certificates: { readonly status: TlsStatus; readonly pending: string | null } | null;
   /**
-   * Why a Secret that is needed to query members cannot be read; null: no problem. No member was
-   * queried then, so unreachable members may well be healthy.
+   * Why a Secret that is needed to query members cannot be read, or null if all are readable. After
+   * such an error, unreachable members may well be healthy.
    */
   readonly secretError: string | null;
-  /** Of the last plan; empty if all its actions succeeded. */
+  /** The actions of the last plan that failed. */
   readonly lastFailures: readonly ObservedFailure[];
 }

@@ -2,17 +2,17 @@
  * Decides what to do next for a cluster. Pure and deterministic: the operator can be killed between
  * any two actions, and a new process continues from what it observes.
  *
- * Concerns run in a fixed order: create what is missing, update broken members, replace lost
+ * Subreconcilers run in a fixed order: create what is missing, update broken members, replace lost
  * volumes, finish the learner; then scale down, replace and scale up; then clean up and update
- * healthy members. The first concern with a step determines the plan's step.
+ * healthy members. The first subreconciler with a step determines the plan's step.
  */
-import { BUSY_MILLIS, SETTLED_MILLIS } from './action.ts';
-import type { Plan, PlannedEvent, Upkeep } from './action.ts';
+import { BUSY_REQUEUE_MILLIS, SETTLED_REQUEUE_MILLIS } from './action.ts';
+import type { Plan, PlannedEvent, Maintenance } from './action.ts';
 import type { ClusterView } from './cluster-view.ts';
-import type { Concern, Intent, LedSituation, Situation } from './concern.ts';
-import { hasFailed } from './concern.ts';
+import type { Subreconciler, Decision, StateWithLeader, ReconcileState } from './subreconciler.ts';
+import { hasFailed } from './subreconciler.ts';
 import { transitionEvents } from './conditions.ts';
-import { inspectionUpkeep, isPreparingFork, prepareFork } from './fork/prepare-fork.ts';
+import { inspectionMaintenance, isPreparingFork, prepareFork } from './fork/prepare-fork.ts';
 import { bootstrap } from './steps/bootstrap.ts';
 import { fullStop } from './steps/full-stop.ts';
 import { withoutLeader } from './steps/leaderless.ts';
@@ -21,13 +21,13 @@ import { cleanUp } from './steps/clean-up.ts';
 import { releaseLostVolumes, replaceLost } from './steps/lost-volume.ts';
 import { awaitConfChange, createMissing } from './steps/missing-stateful-sets.ts';
 import type { Observed } from './observed.ts';
-import { restingPlan } from './report/resting-plan.ts';
-import { keepStandby, localView } from './standby/primary.ts';
+import { inactivePlan } from './report/inactive-plan.ts';
+import { reconcileStandby, localView } from './standby/primary.ts';
 import { discardStandby, stopStandby } from './standby/promotion.ts';
 import { isFollowing, planStandby } from './standby/standby-plan.ts';
 import { hibernate, HIBERNATED, whileResuming } from './steps/hibernation.ts';
-import { slotsOf, standbySlot } from './slot.ts';
-import { hungPods, problemsOf } from './problem.ts';
+import { instancesOf, standbyInstance } from './instance.ts';
+import { podsStuckTerminating, problemsOf } from './problem.ts';
 import { correctRestore, endFork } from './steps/restore.ts';
 import { updateUnhealthy, updateHealthy } from './steps/rolling-update.ts';
 import type { Rules } from './rules.ts';
@@ -36,11 +36,11 @@ import { scaleDown } from './steps/scale-down.ts';
 import { scaleUp } from './steps/scale-up.ts';
 import { recreateWithClass } from './steps/storage-class.ts';
 import { statusOf } from './status.ts';
-import { awaitSecrets, awaitUpkeep, upkeepEvent, upkeepOf } from './upkeep.ts';
+import { awaitSecrets, awaitMaintenance, maintenanceEvent, maintenanceOf } from './maintenance.ts';
 import { recreateOversized } from './volume-size.ts';
 
-/** In order of priority. */
-const CONCERNS: readonly Concern[] = [
+/** The subreconcilers of a cluster with a confirmed leader, in order of priority. */
+const SUBRECONCILERS: readonly Subreconciler[] = [
   createMissing,
   awaitConfChange,
   updateUnhealthy,
@@ -54,107 +54,112 @@ const CONCERNS: readonly Concern[] = [
   cleanUp,
   updateHealthy,
   discardStandby,
-  keepStandby,
+  reconcileStandby,
 ];
 
-/** `rules` are replaced in tests only. */
+/** Returns the next plan for a cluster on volumes. Only tests replace `rules`. */
 export function plan(observed: Observed, rules: Rules = RULES): Plan {
-  const situation: Situation = { observed, slots: slotsOf(observed), rules };
+  const state: ReconcileState = { observed, instances: instancesOf(observed), rules };
   const { resource } = observed;
-  if (resource.deleting) return nothing(observed);
-  if (resource.hibernate === true) return planHibernation(situation);
-  if (isFollowing(situation)) return planStandby(situation);
+  if (resource.deleting) return planWhileDeleting(observed);
+  if (resource.hibernate === true) return planHibernation(state);
+  if (isFollowing(state)) return planStandby(state);
   const clusterId = resource.status.clusterId ?? null;
-  const view = clusterId === null ? null : localView(observed, rules.viewCluster(clusterId, situation.slots));
-  const { intent, decided } = decide(situation, clusterId, view);
-  const held = resource.paused;
-  const upkeep = held ? [] : dueUpkeep(situation, view);
-  const problems = whileResuming(observed, problemsOf(situation, clusterId, view, { intent, upkeep }));
-  const status = statusOf(situation, view, intent, problems, held ? null : decided);
-  const events = eventsOf(situation, status.conditions ?? [], intent, upkeep);
-  const settled = intent === null && problems.length === 0;
+  const view = clusterId === null ? null : localView(observed, rules.viewCluster(clusterId, state.instances));
+  const { decision, statusPatch } = decide(state, clusterId, view);
+  const isPaused = resource.paused;
+  const maintenance = isPaused ? [] : dueMaintenance(state, view);
+  const problems = whileResuming(observed, problemsOf(state, clusterId, view, { decision, maintenance }));
+  const status = statusOf(state, view, decision, problems, isPaused ? null : statusPatch);
+  const events = eventsOf(state, status.conditions ?? [], decision, maintenance);
+  const settled = decision === null && problems.length === 0;
   return {
     status,
-    upkeep,
-    step: held ? null : (intent?.step ?? null),
+    maintenance,
+    step: isPaused ? null : (decision?.step ?? null),
     events,
-    requeueAfterMillis: settled || held ? SETTLED_MILLIS : BUSY_MILLIS,
+    requeueAfterMillis: settled || isPaused ? SETTLED_REQUEUE_MILLIS : BUSY_REQUEUE_MILLIS,
   };
 }
 
-function dueUpkeep(situation: Situation, view: ClusterView | null): Upkeep[] {
-  const { observed } = situation;
+function dueMaintenance(state: ReconcileState, view: ClusterView | null): Maintenance[] {
+  const { observed } = state;
   // Until spec.bootstrap begins, what an earlier cluster has left must not go with this object.
-  const due = upkeepOf(situation, observed.resource.status.clusterId ?? null, view).filter(
+  const due = maintenanceOf(state, observed.resource.status.clusterId ?? null, view).filter(
     ({ kind }) => !isPreparingFork(observed) || kind === 'apply-shared-objects',
   );
-  return [...due, ...inspectionUpkeep(situation)];
+  return [...due, ...inspectionMaintenance(state)];
 }
 
-function planHibernation({ observed, slots, rules }: Situation): Plan {
-  const standby = standbySlot(observed);
-  const all = observed.resource.standby === undefined ? slots : new Map([...slots, [standby.name, standby]]);
-  const situation = { observed, rules, slots: all };
-  return restingPlan(observed, {
+function planHibernation({ observed, instances, rules }: ReconcileState): Plan {
+  const standby = standbyInstance(observed);
+  const all = observed.resource.standby === undefined ? instances : new Map([...instances, [standby.name, standby]]);
+  const state = { observed, rules, instances: all };
+  return inactivePlan(observed, {
     state: HIBERNATED,
-    status: statusOf(situation, null, null, [], null),
-    intent: hibernate(situation) ?? awaitUpkeep(situation),
-    upkeep: dueUpkeep(situation, null),
-    problems: [hungPods(observed.pods)],
+    status: statusOf(state, null, null, [], null),
+    decision: hibernate(state) ?? awaitMaintenance(state),
+    maintenance: dueMaintenance(state, null),
+    problems: [podsStuckTerminating(observed.pods)],
   });
 }
 
-type Decision = Pick<ReturnType<typeof bootstrap>, 'decided'> & { readonly intent: Intent | null };
+type DecisionResult = Pick<ReturnType<typeof bootstrap>, 'statusPatch'> & { readonly decision: Decision | null };
 
-function decide(situation: Situation, clusterId: string | null, view: ClusterView | null): Decision {
-  if (isPreparingFork(situation.observed)) return prepareFork(situation);
-  const waiting =
-    awaitSecrets(situation) ?? fullStop(situation) ?? (clusterId === null ? stopStandby(situation) : null);
-  if (waiting !== null) return { intent: waiting, decided: null };
-  if (clusterId === null) return correctRestore(situation) ?? bootstrap(situation);
-  const ending = endFork(situation);
-  if (ending !== null) return { intent: ending, decided: null };
-  if (view === null) return { intent: withoutLeader(situation, clusterId), decided: null };
-  return { intent: firstIntent({ ...situation, view }) ?? awaitUpkeep(situation), decided: null };
+function decide(state: ReconcileState, clusterId: string | null, view: ClusterView | null): DecisionResult {
+  if (isPreparingFork(state.observed)) return prepareFork(state);
+  const waiting = awaitSecrets(state) ?? fullStop(state) ?? (clusterId === null ? stopStandby(state) : null);
+  if (waiting !== null) return { decision: waiting, statusPatch: null };
+  if (clusterId === null) return correctRestore(state) ?? bootstrap(state);
+  const ending = endFork(state);
+  if (ending !== null) return { decision: ending, statusPatch: null };
+  if (view === null) return { decision: withoutLeader(state, clusterId), statusPatch: null };
+  return { decision: firstDecision({ ...state, view }) ?? awaitMaintenance(state), statusPatch: null };
 }
 
 /**
- * The first step that no earlier concern holds back, otherwise the first intent that waits. A step
- * that has just failed yields to the next one, so that it cannot block unrelated changes.
+ * The first step that no earlier subreconciler blocks, otherwise the first decision that waits. A
+ * step that has just failed yields to the next one, so that it cannot block unrelated changes.
  */
-function firstIntent(situation: LedSituation): Intent | null {
-  let waiting: Intent | null = null;
-  let failed: Intent | null = null;
-  for (const concern of CONCERNS) {
-    const intent = concern(situation);
-    if (intent === null) continue;
-    if (intent.step !== null) {
-      if (!hasFailed(situation, intent.step)) return intent;
-      failed ??= intent;
+function firstDecision(state: StateWithLeader): Decision | null {
+  let waiting: Decision | null = null;
+  let failed: Decision | null = null;
+  for (const subreconciler of SUBRECONCILERS) {
+    const decision = subreconciler(state);
+    if (decision === null) continue;
+    if (decision.step !== null) {
+      if (!hasFailed(state, decision.step)) return decision;
+      failed ??= decision;
       continue;
     }
-    waiting ??= intent;
-    if (intent.holds) break;
+    waiting ??= decision;
+    if (decision.blocks) break;
   }
   return failed ?? waiting;
 }
 
 function eventsOf(
-  { observed }: Situation,
+  { observed }: ReconcileState,
   conditions: NonNullable<Plan['status']['conditions']>,
-  intent: Intent | null,
-  upkeep: readonly Upkeep[],
+  decision: Decision | null,
+  maintenance: readonly Maintenance[],
 ): PlannedEvent[] {
   if (observed.resource.paused) return [];
-  const own = intent?.event ?? null;
+  const own = decision?.event ?? null;
   return [
     ...transitionEvents(observed.resource.status.conditions, conditions),
-    ...upkeep.flatMap((one) => upkeepEvent(one) ?? []),
+    ...maintenance.flatMap((one) => maintenanceEvent(one) ?? []),
     ...(own === null ? [] : [own]),
   ];
 }
 
 /** Kubernetes deletes what the cluster owns; nothing is created meanwhile. */
-function nothing({ resource }: Observed): Plan {
-  return { status: resource.status, upkeep: [], step: null, events: [], requeueAfterMillis: SETTLED_MILLIS };
+function planWhileDeleting({ resource }: Observed): Plan {
+  return {
+    status: resource.status,
+    maintenance: [],
+    step: null,
+    events: [],
+    requeueAfterMillis: SETTLED_REQUEUE_MILLIS,
+  };
 }

@@ -3,62 +3,62 @@
  */
 import { hadMembers, isFormed } from '../api/cluster-status.ts';
 import { claimName } from '../resources/names.ts';
-import type { Problem, Upkeep } from './action.ts';
+import type { Problem, Maintenance } from './action.ts';
 import { unhealthyReason } from './cluster-view.ts';
 import type { ClusterView, ViewedMember } from './cluster-view.ts';
-import type { Intent, Situation } from './concern.ts';
+import type { Decision, ReconcileState } from './subreconciler.ts';
 import { isPreparingFork } from './fork/prepare-fork.ts';
 import type { ObservedPod } from './observed.ts';
 import { clusterIdsOf } from './steps/bootstrap.ts';
 import { fullStopRefusal } from './steps/full-stop.ts';
 import { isReplaceable } from './steps/lost-volume.ts';
 import { lateCorrection, restoreFailure } from './steps/restore.ts';
-import { lacksVolumes, mayHaveLeader, quorumLost, RESTORE } from './report/quorum-lost.ts';
-import { answerIn, isFailing, isForeign, unavailableReasons } from './slot.ts';
+import { lacksVolumes, mayHaveLeader, quorumLost, RESTORE_ADVICE } from './report/quorum-lost.ts';
+import { answerIn, isFailing, isForeign, unavailableReasons } from './instance.ts';
 
 /** What is planned now. Only failures of these actions are reported. */
 interface Planned {
-  readonly intent: Intent | null;
-  readonly upkeep: readonly Upkeep[];
+  readonly decision: Decision | null;
+  readonly maintenance: readonly Maintenance[];
 }
 
 /** All problems, the most severe first. */
 export function problemsOf(
-  situation: Situation,
+  state: ReconcileState,
   clusterId: string | null,
   view: ClusterView | null,
-  { intent, upkeep }: Planned,
+  { decision, maintenance }: Planned,
 ): Problem[] {
   const voters = new Set(view?.voters.map(({ name }) => name));
   const found = [
-    invalidSpec(situation.observed),
-    intent?.problem ?? null,
-    fullStopRefusal(situation),
-    situation.observed.secretProblem,
-    secretUnreadable(situation),
-    conflictingData(situation, clusterId),
-    strayClaims(situation),
-    clusterId === null ? lostBeforeAdoption(situation) : null,
-    view === null && clusterId !== null ? noLeader(situation, clusterId) : null,
-    hungPods(situation.observed.pods),
-    failedStep(situation, intent),
-    failedUpkeep(situation, upkeep),
-    ...(view === null ? [] : [...fullDisks(view), ...unhealthyMembers(situation, view)]),
-    expansionStuck(situation, upkeep),
-    restoreFailure(situation) ?? failingPods(situation, voters),
-    view === null && clusterId !== null && isFormed(situation.observed.resource.status)
+    invalidSpec(state.observed),
+    decision?.problem ?? null,
+    fullStopRefusal(state),
+    state.observed.secretProblem,
+    secretUnreadable(state),
+    conflictingData(state, clusterId),
+    strayClaims(state),
+    clusterId === null ? lostBeforeAdoption(state) : null,
+    view === null && clusterId !== null ? noLeader(state, clusterId) : null,
+    podsStuckTerminating(state.observed.pods),
+    failedStep(state, decision),
+    failedMaintenance(state, maintenance),
+    ...(view === null ? [] : [...fullDisks(view), ...unhealthyMembers(state, view)]),
+    expansionStuck(state, maintenance),
+    restoreFailure(state) ?? failingPods(state, voters),
+    view === null && clusterId !== null && isFormed(state.observed.resource.status)
       ? null
-      : mutePods(situation, voters),
-    lateCorrection(situation),
-    ...featureProblems(situation.observed),
+      : unreachablePods(state, voters),
+    lateCorrection(state),
+    ...featureProblems(state.observed),
   ];
   return found.filter((problem) => problem !== null);
 }
 
 /** Returns null if the operator works with the current spec. */
-export function invalidSpec({ resource: { specError } }: Pick<Situation['observed'], 'resource'>): Problem | null {
+export function invalidSpec({ resource: { specError } }: Pick<ReconcileState['observed'], 'resource'>): Problem | null {
   if (specError === undefined) return null;
-  return { reason: 'InvalidObject', message: `${specError}. The cluster keeps its last valid spec`, lasts: true };
+  return { reason: 'InvalidObject', message: `${specError}. The cluster keeps its last valid spec`, persistent: true };
 }
 
 /**
@@ -68,7 +68,7 @@ export function invalidSpec({ resource: { specError } }: Pick<Situation['observe
 export function featureProblems({
   overdueRevocation = null,
   unusableSecrets = [],
-}: Pick<Situation['observed'], 'overdueRevocation' | 'unusableSecrets'>): Problem[] {
+}: Pick<ReconcileState['observed'], 'overdueRevocation' | 'unusableSecrets'>): Problem[] {
   const secrets = unusableSecrets.flatMap(({ isOfBackup, message }) =>
     isOfBackup ? [] : [{ reason: 'SecretUnusable', message }],
   );
@@ -79,104 +79,104 @@ export function featureProblems({
 
 /** The observed failures, for either engine. */
 interface Failures {
-  readonly observed: Pick<Situation['observed'], 'secretError' | 'lastFailures'>;
+  readonly observed: Pick<ReconcileState['observed'], 'secretError' | 'lastFailures'>;
 }
 
-/** Null: the operator has the Secrets that it needs to query members. */
+/** Returns null if the operator has the Secrets that it needs to query members. */
 export function secretUnreadable({ observed: { secretError } }: Failures): Problem | null {
   if (secretError === null) return null;
   return { reason: 'SecretUnreadable', message: `the operator cannot query the members: ${secretError}` };
 }
 
-function conflictingData({ slots }: Situation, clusterId: string | null): Problem | null {
-  const all = [...slots.values()];
+function conflictingData({ instances }: ReconcileState, clusterId: string | null): Problem | null {
+  const all = [...instances.values()];
   const reason = 'ConflictingData';
   if (clusterId === null) {
     const ids = clusterIdsOf(all);
     if (ids.length < 2) return null;
     const holders = (id: string): string[] =>
-      all.filter((slot) => answerIn(id, slot) !== null).map(({ name }) => claimName(name));
+      all.filter((instance) => answerIn(id, instance) !== null).map(({ name }) => claimName(name));
     const clusters = ids.map((id) => `${id} in ${holders(id).join(', ')}`).join('; ');
     return {
       reason,
-      lasts: true,
+      persistent: true,
       message: `kept volumes belong to different clusters (${clusters}): delete the claims that you do not need, and then their pods`,
     };
   }
-  const foreign = all.filter((slot) => isForeign(clusterId, slot)).map(({ name }) => name);
+  const foreign = all.filter((instance) => isForeign(clusterId, instance)).map(({ name }) => name);
   if (foreign.length === 0) return null;
   return {
     reason,
-    lasts: true,
+    persistent: true,
     message: `the volumes of ${foreign.join(', ')} belong to another cluster than ${clusterId} and are not used`,
   };
 }
 
 /** Claims that prevent a new cluster, and that the operator can neither use nor delete. */
-function strayClaims({ observed }: Situation): Problem | null {
+function strayClaims({ observed }: ReconcileState): Problem | null {
   const { strayClaims: claims, resource } = observed;
   if (claims.length === 0 || isPreparingFork(observed) || isFormed(resource.status)) return null;
   const message = `volume claims that no member can use may hold the data of this cluster, so the operator does not bootstrap an empty one: ${claims.join(', ')}. To start with their data, create the GraveyarCluster again with spec.bootstrap.fromVolumes; to start without it, delete the claims`;
-  return { reason: 'StrayVolumes', message, lasts: true };
+  return { reason: 'StrayVolumes', message, persistent: true };
 }
 
 /** A member reported data, but too few volumes are left for the operator to adopt the cluster. */
-function lostBeforeAdoption(situation: Situation): Problem | null {
-  const { resource } = situation.observed;
-  const all = [...situation.slots.values()];
+function lostBeforeAdoption(state: ReconcileState): Problem | null {
+  const { resource } = state.observed;
+  const all = [...state.instances.values()];
   const [kept, other] = clusterIdsOf(all);
-  if (kept !== undefined && other === undefined && lacksVolumes(situation, kept)) {
-    return mayHaveLeader(situation, kept) ? null : quorumLost(situation, kept);
+  if (kept !== undefined && other === undefined && lacksVolumes(state, kept)) {
+    return mayHaveLeader(state, kept) ? null : quorumLost(state, kept);
   }
   if (!isFormed(resource.status) || all.length === 0 || all.some(({ answer }) => answer.kind !== 'waiting'))
     return null;
   return {
     reason: 'DataLost',
-    lasts: true,
-    message: `all volumes are empty, but a member has reported data before. ${RESTORE}`,
+    persistent: true,
+    message: `all volumes are empty, but a member has reported data before. ${RESTORE_ADVICE}`,
   };
 }
 
-function noLeader(situation: Situation, clusterId: string): Problem | null {
-  const { observed, slots } = situation;
+function noLeader(state: ReconcileState, clusterId: string): Problem | null {
+  const { observed, instances } = state;
   // Members that were not queried may well have a leader.
   if (observed.secretError !== null) return null;
   const { status } = observed.resource;
-  const all = [...slots.values()];
-  if (mayHaveLeader(situation, clusterId)) {
+  const all = [...instances.values()];
+  if (mayHaveLeader(state, clusterId)) {
     const message = `the operator cannot confirm a leader, but the cluster may be serving. ${unavailableReasons(all)}. Check the nodes, the certificates, and the network policies between the operator and the pods`;
     return { reason: 'MembersUnreachable', message };
   }
   const hasData = all.some(({ answer }) => answer.kind === 'member' && answer.clusterId === clusterId);
-  if (hasData) return hadMembers(status.members) ? quorumLost(situation, clusterId) : null;
+  if (hasData) return hadMembers(status.members) ? quorumLost(state, clusterId) : null;
   const waiting = all.filter(({ answer }) => answer.kind === 'waiting');
   if (isFormed(status) || status.bootstrapMember === undefined) {
-    if (all.length === 0 || waiting.length < all.length) return quorumLost(situation, clusterId);
-    const message = `all volumes are empty: the data of cluster ${clusterId} is lost. ${RESTORE}`;
-    return { reason: 'DataLost', message, lasts: true };
+    if (all.length === 0 || waiting.length < all.length) return quorumLost(state, clusterId);
+    const message = `all volumes are empty: the data of cluster ${clusterId} is lost. ${RESTORE_ADVICE}`;
+    return { reason: 'DataLost', message, persistent: true };
   }
   const { name, id } = status.bootstrapMember;
-  const bootstrapMember = slots.get(name);
+  const bootstrapMember = instances.get(name);
   if (bootstrapMember?.answer.kind !== 'waiting' || String(bootstrapMember.answer.memberId) === id) return null;
   const message = `${name} (${id}) lost its volume while it bootstrapped cluster ${clusterId}. Bootstrapping again could hide lost data: if nothing was written yet, delete the GraveyarCluster and create it again`;
-  return { reason: 'BootstrapMemberLost', message, lasts: true };
+  return { reason: 'BootstrapMemberLost', message, persistent: true };
 }
 
 /** Returns null if all deleted pods end in time. */
-export function hungPods(pods: readonly Pick<ObservedPod, 'hung'>[]): Problem | null {
-  const hung = pods.flatMap((pod) => pod.hung ?? []);
-  return hung.length === 0 ? null : { reason: 'PodStuckTerminating', message: hung.join('; ') };
+export function podsStuckTerminating(pods: readonly Pick<ObservedPod, 'stuckTerminating'>[]): Problem | null {
+  const stuckTerminating = pods.flatMap((pod) => pod.stuckTerminating ?? []);
+  return stuckTerminating.length === 0 ? null : { reason: 'PodStuckTerminating', message: stuckTerminating.join('; ') };
 }
 
-/** Returns null unless the step of this intent failed the last time. */
-export function failedStep({ observed: { lastFailures } }: Failures, intent: Intent | null): Problem | null {
-  const failure = lastFailures.find(({ action }) => action === intent?.step?.kind);
-  if (failure === undefined || intent === null) return null;
-  return { reason: 'StepFailed', message: `${intent.message}: ${failure.message}` };
+/** Returns null unless the step of this decision failed the last time. */
+export function failedStep({ observed: { lastFailures } }: Failures, decision: Decision | null): Problem | null {
+  const failure = lastFailures.find(({ action }) => action === decision?.step?.kind);
+  if (failure === undefined || decision === null) return null;
+  return { reason: 'StepFailed', message: `${decision.message}: ${failure.message}` };
 }
 
-/** What could not be done. Null: another problem reports it. */
-const UPKEEP: Readonly<Record<Upkeep['kind'], string | null>> = {
+/** The message for each failed action. Null means that another problem reports the failure. */
+const MAINTENANCE_FAILURES: Readonly<Record<Maintenance['kind'], string | null>> = {
   'write-secrets': 'cannot write all Secrets',
   'apply-shared-objects': 'cannot apply all shared objects',
   'restore-replicas': 'cannot scale a StatefulSet back to 1 replica',
@@ -193,15 +193,18 @@ const UPKEEP: Readonly<Record<Upkeep['kind'], string | null>> = {
   'resize-claim': null,
 };
 
-/** Null: none of this upkeep failed the last time. */
-export function failedUpkeep({ observed: { lastFailures } }: Failures, upkeep: readonly Upkeep[]): Problem | null {
-  const kinds = [...new Set(upkeep.map(({ kind }) => kind))];
+/** Reports the planned maintenance that failed the last time, or returns null if none did. */
+export function failedMaintenance(
+  { observed: { lastFailures } }: Failures,
+  maintenance: readonly Maintenance[],
+): Problem | null {
+  const kinds = [...new Set(maintenance.map(({ kind }) => kind))];
   const failed = kinds.flatMap((kind) => {
-    const what = UPKEEP[kind];
+    const what = MAINTENANCE_FAILURES[kind];
     const messages = lastFailures.filter(({ action }) => action === kind).map(({ message }) => message);
     return what === null || messages.length === 0 ? [] : [`${what}: ${[...new Set(messages)].join('; ')}`];
   });
-  return failed.length === 0 ? null : { reason: 'ObjectsNotApplied', message: failed.join('; '), lasts: true };
+  return failed.length === 0 ? null : { reason: 'ObjectsNotApplied', message: failed.join('; '), persistent: true };
 }
 
 function fullDisks({ voters, learners }: ClusterView): Problem[] {
@@ -218,33 +221,33 @@ function mebibytes(bytes: number): string {
   return `${Math.floor(bytes / 1024 ** 2)} MiB`;
 }
 
-function unhealthyMembers({ observed }: Situation, view: ClusterView): Problem[] {
+function unhealthyMembers({ observed }: ReconcileState, view: ClusterView): Problem[] {
   const unhealthy = view.voters.filter(({ healthy }) => !healthy);
   if (unhealthy.length === 0) return [];
   const how = unhealthy.map((voter) => `${voter.name}: ${unhealthyReason(voter)}`).join('; ');
   const message = `${unhealthy.length} of ${view.voters.length} voters are unhealthy. ${how}`;
   const quarantined = unhealthy.filter(({ quarantine }) => quarantine !== null);
-  const lasts = unhealthy.some(({ slot }) => isFailing(slot));
-  if (quarantined.length === 0) return [{ reason: 'MemberUnhealthy', message, lasts }];
+  const persistent = unhealthy.some(({ instance }) => isFailing(instance));
+  if (quarantined.length === 0) return [{ reason: 'MemberUnhealthy', message, persistent }];
   const isKept = observed.resource.whenQuarantined === 'Keep';
   const remedy = isKept ? '. To replace quarantined members, set spec.storage.whenQuarantined to Replace' : '';
-  return [{ reason: 'MemberQuarantined', message: message + remedy + undecided(quarantined) }];
+  return [{ reason: 'MemberQuarantined', message: message + remedy + manualRepairAdvice(quarantined) }];
 }
 
 /** What to do about quarantined members that the operator never replaces. */
-function undecided(quarantined: readonly ViewedMember[]): string {
+function manualRepairAdvice(quarantined: readonly ViewedMember[]): string {
   const kept = quarantined.filter(({ quarantine }) => quarantine !== null && !isReplaceable(quarantine));
   if (kept.length === 0) return '';
   const names = kept.map(({ name }) => name).join(', ');
   return `. The operator does not replace ${names}, which may have events that the others lack: export them, then run "graveyar cluster rejoin"`;
 }
 
-function expansionStuck({ slots, observed }: Situation, upkeep: readonly Upkeep[]): Problem | null {
+function expansionStuck({ instances, observed }: ReconcileState, maintenance: readonly Maintenance[]): Problem | null {
   const { lastFailures, resource } = observed;
-  const stuck = [...slots.values()].flatMap(({ name, claim, statefulSet, pod }) => {
+  const stuck = [...instances.values()].flatMap(({ name, claim, statefulSet, pod }) => {
     // A kept volume that no member uses is left alone, and must not degrade the cluster for ever.
     if (statefulSet === null && pod === null) return [];
-    const isWanted = upkeep.some((one) => one.kind === 'resize-claim' && one.member === name);
+    const isWanted = maintenance.some((one) => one.kind === 'resize-claim' && one.member === name);
     const refused = lastFailures.find(({ action, member }) => action === 'resize-claim' && member === name);
     const why = (isWanted ? refused?.message : undefined) ?? claim?.resizeError ?? null;
     return claim === null || claim.deleting || why === null ? [] : [`${name}: ${why}`];
@@ -256,9 +259,9 @@ function expansionStuck({ slots, observed }: Situation, upkeep: readonly Upkeep[
 }
 
 /** Pods that do not run or cannot be created, of members that no other problem covers. */
-function failingPods({ slots }: Situation, but: ReadonlySet<string>): Problem | null {
-  const failing = [...slots.values()].filter(({ name, pod, statefulSet, claim }) => {
-    if (but.has(name)) return false;
+function failingPods({ instances }: ReconcileState, except: ReadonlySet<string>): Problem | null {
+  const failing = [...instances.values()].filter(({ name, pod, statefulSet, claim }) => {
+    if (except.has(name)) return false;
     if (statefulSet !== null && claim?.pendingError !== undefined) return true;
     if (pod === null) return statefulSet !== null && statefulSet.podError !== null;
     return !pod.deleting && (pod.state === 'failing' || pod.error !== null);
@@ -268,19 +271,23 @@ function failingPods({ slots }: Situation, but: ReadonlySet<string>): Problem | 
   // The server's own advice is a command, which cannot be run in these pods.
   const isCopy = failing.some(({ pod }) => pod?.refusesVolume === true);
   const advice = '. If the volumes are copies, create the GraveyarCluster with spec.bootstrap.fromVolumes';
-  return { reason: 'PodsNotRunning', message: isCopy ? message + advice : message, lasts: failing.some(isFailing) };
+  return {
+    reason: 'PodsNotRunning',
+    message: isCopy ? message + advice : message,
+    persistent: failing.some(isFailing),
+  };
 }
 
 /**
  * Reports members without a vote that have had the time to start, for example with a bad
  * certificate.
  */
-function mutePods({ slots, observed }: Situation, but: ReadonlySet<string>): Problem | null {
-  const mute = [...slots.values()].filter(({ name, pod, answer }) => {
-    if (but.has(name) || pod === null || pod.deleting || answer.kind !== 'unreachable') return false;
+function unreachablePods({ instances, observed }: ReconcileState, except: ReadonlySet<string>): Problem | null {
+  const unreachable = [...instances.values()].filter(({ name, pod, answer }) => {
+    if (except.has(name) || pod === null || pod.deleting || answer.kind !== 'unreachable') return false;
     return pod.overdue === true || pod.state === 'ready';
   });
-  if (mute.length === 0 || observed.secretError !== null) return null;
-  const how = unavailableReasons(mute);
+  if (unreachable.length === 0 || observed.secretError !== null) return null;
+  const how = unavailableReasons(unreachable);
   return { reason: 'MembersUnreachable', message: `${how}. Check the certificates and the network policies` };
 }

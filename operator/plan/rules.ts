@@ -8,12 +8,12 @@ import { claimName } from '../resources/names.ts';
 import type { ClusterView, ViewedMember } from './cluster-view.ts';
 import { majority, viewCluster } from './cluster-view.ts';
 import type { Observed } from './observed.ts';
-import type { Slot, Slots } from './slot.ts';
-import { answerIn } from './slot.ts';
+import type { Instance, Instances } from './instance.ts';
+import { answerIn } from './instance.ts';
 
 export interface Rules {
-  /** Null: no leader is confirmed. */
-  readonly viewCluster: (clusterId: string, slots: Slots) => ClusterView | null;
+  /** Returns the cluster as its leader describes it, or null if no leader is confirmed. */
+  readonly viewCluster: (clusterId: string, instances: Instances) => ClusterView | null;
   /** The other working voters are a majority, so this member can stop. */
   readonly mayStop: (view: ClusterView, member: ViewedMember) => boolean;
   /** The working voters are a majority before and after this one is removed. */
@@ -25,18 +25,18 @@ export interface Rules {
   /** There is no learner, and no configuration change is in progress. */
   readonly mayAddLearner: (view: ClusterView) => boolean;
   /**
-   * The slot of the member recorded in the status, if that member waits, the cluster was never
-   * formed, and no volume can hold data. Null: bootstrapping is not allowed.
+   * Returns the instance of `status.bootstrapMember` if that member waits, the cluster was never
+   * formed, and no volume can hold data. Otherwise returns null, which forbids bootstrapping.
    */
-  readonly mayBootstrap: (observed: Observed, slots: Slots) => Slot | null;
+  readonly mayBootstrap: (observed: Observed, instances: Instances) => Instance | null;
   /**
-   * The volume of this slot can be deleted: no configured member uses it, and its content is known
-   * or was written by this cluster. Of a configured member, only a volume that Kubernetes reports
-   * as Lost, or that of a quarantined member without which the others are a majority.
+   * The volume of this instance can be deleted: no configured member uses it, and its content is
+   * known or was written by this cluster. Of a configured member, only a volume that Kubernetes
+   * reports as Lost, or that of a quarantined member without which the others are a majority.
    */
-  readonly mayDeleteVolume: (view: ClusterView, slot: Slot) => boolean;
-  /** The member in this slot was removed from this cluster. */
-  readonly isFormerMember: (view: ClusterView, slot: Slot) => boolean;
+  readonly mayDeleteVolume: (view: ClusterView, instance: Instance) => boolean;
+  /** The member in this instance was removed from this cluster. */
+  readonly isFormerMember: (view: ClusterView, instance: Instance) => boolean;
 }
 
 /** The number of working voters other than this one. */
@@ -70,39 +70,39 @@ export const RULES: Rules = {
 
   mayAddLearner: (view) => view.learners.length === 0 && !view.changing,
 
-  mayBootstrap: (observed, slots) => {
+  mayBootstrap: (observed, instances) => {
     const { status } = observed.resource;
     const { clusterId, bootstrapMember } = status;
     if (clusterId === undefined || bootstrapMember === undefined || isFormed(status)) return null;
-    if (hiddenClaims(observed).length > 0 || [...slots.values()].some(mayHoldData)) return null;
-    const slot = slots.get(bootstrapMember.name);
-    if (slot?.answer.kind !== 'waiting' || slot.claim?.deleting === true) return null;
-    return String(slot.answer.memberId) === bootstrapMember.id ? slot : null;
+    if (hiddenClaims(observed).length > 0 || [...instances.values()].some(mayHoldData)) return null;
+    const instance = instances.get(bootstrapMember.name);
+    if (instance?.answer.kind !== 'waiting' || instance.claim?.deleting === true) return null;
+    return String(instance.answer.memberId) === bootstrapMember.id ? instance : null;
   },
 
-  mayDeleteVolume: (view, slot) => {
-    const { claim, statefulSet, answer } = slot;
+  mayDeleteVolume: (view, instance) => {
+    const { claim, statefulSet, answer } = instance;
     const configured = [...view.voters, ...view.learners];
-    const quarantined = configured.find((one) => one.slot === slot && one.quarantine !== null);
+    const quarantined = configured.find((one) => one.instance === instance && one.quarantine !== null);
     if (quarantined !== undefined) return RULES.mayStop(view, quarantined);
-    if (answer.kind === 'member') return isFormerMember(view, slot);
+    if (answer.kind === 'member') return isFormerMember(view, instance);
     if (answer.kind === 'waiting') return !configured.some(({ id }) => id === answer.memberId);
     if (claim?.phase === 'Lost') return true;
-    if (configured.some(({ name }) => name === slot.name)) return false;
+    if (configured.some(({ name }) => name === instance.name)) return false;
     return claim === null || !claim.kept || (statefulSet !== null && statefulSet.memberId !== null);
   },
 
   isFormerMember,
 };
 
-/** Claims without a slot that may hold data of this cluster. */
+/** Claims without an instance that may hold data of this cluster. */
 export function hiddenClaims({ unlabelled, strayClaims }: Observed): string[] {
   const named = unlabelled.flatMap(({ object, member }) => (object === 'claim' ? [claimName(member)] : []));
   return [...named, ...strayClaims];
 }
 
-/** Its volume exists and has not been reported as empty. */
-function mayHoldData({ answer, claim }: Slot): boolean {
+/** Returns whether the instance's volume exists and has not been reported as empty. */
+function mayHoldData({ answer, claim }: Instance): boolean {
   if (answer.kind !== 'unreachable') return answer.kind === 'member';
   return claim?.phase === 'Bound' || claim?.phase === 'Binding';
 }
@@ -111,8 +111,8 @@ function mayHoldData({ answer, claim }: Slot): boolean {
  * The member itself reports that it was removed, or the leader has all of its entries and does not
  * list it. A member with newer entries may just have been added.
  */
-function isFormerMember(view: ClusterView, slot: Slot): boolean {
-  const answer = answerIn(view.clusterId, slot);
+function isFormerMember(view: ClusterView, instance: Instance): boolean {
+  const answer = answerIn(view.clusterId, instance);
   if (answer === null) return false;
   const { memberId } = answer;
   if ([...view.voters, ...view.learners].some(({ id }) => id === memberId)) return false;

@@ -1,6 +1,6 @@
 /**
  * Decides which of a cluster's Secrets to write: missing ones, certificates to renew, and those
- * that would not be kept or deleted with the volumes. Pure.
+ * whose `ownerReferences` do not match `spec.storage.whenDeleted`. Pure.
  *
  * Members and clients notice a changed Secret by themselves, and each trusts a new authority before
  * the first one presents a certificate signed by it (`src/net/tls/tls-rotation.ts`). So a new
@@ -26,7 +26,7 @@ export interface ObservedCertificate {
   readonly isCurrent: boolean;
 }
 
-/** What the Secrets of a cluster contain. Null: nothing usable. */
+/** What the Secrets of a cluster contain. A missing or unusable part is null. */
 export interface ObservedSecrets {
   readonly authority: ObservedAuthority | null;
   /** Whether the operator made the authority. It renews no other one. */
@@ -34,18 +34,20 @@ export interface ObservedSecrets {
   readonly certificate: ObservedCertificate | null;
   /** The authorities that members and clients trust. */
   readonly trusted: readonly ObservedAuthority[];
+  /** Whether the admin Secret has the administrator's password. */
   readonly hasPassword: boolean;
   /** Why members refuse the password, as the end of a sentence. It is null if they accept it. */
   readonly passwordError: string | null;
+  /** Whether the operator Secret has the token for the operator's calls to members. */
   readonly hasToken: boolean;
   /**
-   * The Secrets that the operator neither made nor was given. An authority is given by its name.
+   * The Secrets whose names are taken by objects that the operator did not create. Users can hand
+   * over the admin and operator Secrets by adding the cluster's label. The authority is never
+   * listed, because the operator accepts any Secret with that name.
    */
   readonly foreign: readonly ('certificate' | 'admin' | 'operator')[];
-  /**
-   * Whether the owners of the Secrets that the operator made enforce `spec.storage.whenDeleted`.
-   */
-  readonly followPolicy: boolean;
+  /** Whether the `ownerReferences` of the operator's Secrets match `spec.storage.whenDeleted`. */
+  readonly haveCurrentOwners: boolean;
   /** Whether these Secrets have their labels and annotations. */
   readonly haveMetadata: boolean;
 }
@@ -72,27 +74,27 @@ const DAY = 24 * 3_600_000;
 /** How long an authority is valid, and when it is renewed. */
 export const AUTHORITY_MILLIS = 10 * 365 * DAY;
 const AUTHORITY_RENEWAL_MILLIS = 365 * DAY;
-/** Certificates are renewed at half of this, two weeks before servers warn. */
+/** The lifetime of a certificate. It is renewed after half of it, two weeks before servers warn. */
 export const CERTIFICATE_MILLIS = 90 * DAY;
 /** How long an authority stays trusted after another one has taken its place. */
 const OVERLAP_MILLIS = DAY;
 
-/** What must be written now. `hosts` null: the operator issues no certificates for the cluster. */
+/** Returns what must be written now. `hosts` is null if the operator issues no certificates. */
 export function secretTasks(secrets: ObservedSecrets, hosts: readonly string[] | null, now: number): SecretTask[] {
   return [
     ...(hosts === null ? [] : certificateTasks(secrets, hosts, now)),
     ...(secrets.hasPassword ? [] : ['create-password' as const]),
     ...(secrets.hasToken ? [] : ['create-token' as const]),
-    ...(secrets.followPolicy ? [] : ['set-owners' as const]),
+    ...(secrets.haveCurrentOwners ? [] : ['set-owners' as const]),
     ...(secrets.haveMetadata ? [] : ['set-metadata' as const]),
   ];
 }
 
 /**
- * The fingerprints of the authorities to trust, the current one first. `authority` is the current
- * one.
+ * Returns the fingerprints to trust: the current `authority` first, and for a day also the
+ * unexpired authorities that it has replaced.
  */
-export function trustedBeside(
+export function trustedAuthorityIds(
   authority: ObservedAuthority,
   trusted: readonly ObservedAuthority[],
   now: number,
@@ -113,7 +115,7 @@ function certificateTasks(
   if (certificate === null || !certificate.isCurrent || isHalfOver(certificate, now) || !hasHosts(certificate, hosts)) {
     return [...renewal, 'issue-certificate'];
   }
-  const wanted = trustedBeside(authority, trusted, now);
+  const wanted = trustedAuthorityIds(authority, trusted, now);
   const isComplete = wanted.length === trusted.length && wanted.every((id) => trusted.some((one) => one.id === id));
   return isComplete && renewal.length === 0 ? [] : [...renewal, 'write-bundle'];
 }

@@ -8,62 +8,62 @@ import { clusterSelectorText, STANDBY_NUMBER } from '../resources/names.ts';
 import type { Problem } from './action.ts';
 import { backupStatus } from './archiving.ts';
 import type { ClusterView, ViewedMember } from './cluster-view.ts';
-import type { Decided } from './steps/bootstrap.ts';
+import type { StatusPatch } from './steps/bootstrap.ts';
 import { conditionsOf } from './conditions.ts';
-import type { Intent, Situation } from './concern.ts';
-import type { Slots } from './slot.ts';
+import type { Decision, ReconcileState } from './subreconciler.ts';
+import type { Instances } from './instance.ts';
 import { peerDomainsOf } from './standby/primary.ts';
 import { isCorrectable } from './steps/restore.ts';
 import { reachedSize } from './volume-size.ts';
 
-/** The limit of the schema. */
+/** The schema allows no more items in `status.members`. */
 export const MEMBERS_MAX = 16;
 
-/** The complete status. `decided` is added to it. */
+/** The complete status. `statusPatch` is added to it. */
 export function statusOf(
-  situation: Situation,
+  state: ReconcileState,
   view: ClusterView | null,
-  intent: Intent | null,
+  decision: Decision | null,
   problems: readonly Problem[],
-  decided: Decided | null,
+  statusPatch: StatusPatch | null,
 ): ClusterStatus {
-  const { resource, certificates } = situation.observed;
-  const volumeSize = reachedSize(situation);
+  const { resource, certificates } = state.observed;
+  const volumeSize = reachedSize(state);
   return {
     observedGeneration: resource.generation,
-    ...originOf(situation, view, decided),
+    ...originOf(state, view, statusPatch),
     ...standbyOf(resource.status),
-    ...peerDomainsOf(situation.observed, view),
-    ...(decided ?? {}),
+    ...peerDomainsOf(state.observed, view),
+    ...(statusPatch ?? {}),
     ...(view === null ? {} : { leader: view.leader.name }),
     replicas: view?.voters.length ?? resource.status.replicas ?? 0,
-    readyReplicas: readyVoters(situation, view),
+    readyReplicas: readyVoters(state, view),
     selector: clusterSelectorText(resource.name),
     ...(volumeSize === undefined ? {} : { volumeSize }),
-    ...securityOf(situation),
+    ...securityOf(state),
     ...(certificates === null ? {} : { tls: certificates.status }),
-    ...backupStatus(situation.observed, view?.leader.slot?.answer),
-    members: membersOf(situation, view),
-    conditions: conditionsOf(situation, view, intent, problems),
+    ...backupStatus(state.observed, view?.leader.instance?.answer),
+    members: membersOf(state, view),
+    conditions: conditionsOf(state, view, decision, problems),
   };
 }
 
 /** Counts by the kubelets' reports, so a voter that the operator cannot reach counts too. */
-function readyVoters({ observed, slots }: Situation, view: ClusterView | null): number {
+function readyVoters({ observed, instances }: ReconcileState, view: ClusterView | null): number {
   const voters =
     view?.voters.filter(({ present, reportedHealthy }) => present || reportedHealthy) ??
     remembered(observed.resource.status).filter(({ role }) => role === 'voter');
-  return voters.filter(({ name }) => slots.get(name)?.pod?.state === 'ready').length;
+  return voters.filter(({ name }) => instances.get(name)?.pod?.state === 'ready').length;
 }
 
 /**
  * The mode that all members run with. Not set from the moment when the spec asks for another one
  * until every member has restarted: then some of them may still be unable to connect.
  */
-function securityOf({ observed, slots }: Situation): Pick<ClusterStatus, 'security'> {
+function securityOf({ observed, instances }: ReconcileState): Pick<ClusterStatus, 'security'> {
   const { security, status } = observed.resource;
   if (security === 'Disabled') return {};
-  const members = [...slots.values()].filter(({ pod, statefulSet }) => pod !== null || statefulSet !== null);
+  const members = [...instances.values()].filter(({ pod, statefulSet }) => pod !== null || statefulSet !== null);
   const isCurrent = members.every(
     ({ pod, statefulSet }) =>
       pod?.templateHash === observed.templateHash && statefulSet?.templateHash === observed.templateHash,
@@ -76,11 +76,11 @@ function securityOf({ observed, slots }: Situation): Pick<ClusterStatus, 'securi
  * StatefulSet of this GraveyarCluster: members of an earlier one of the same name may still answer
  * while Kubernetes deletes them and their volumes.
  */
-function reportsData({ observed, slots }: Situation, view: ClusterView | null): boolean {
+function reportsData({ observed, instances }: ReconcileState, view: ClusterView | null): boolean {
   const { clusterId } = observed.resource.status;
   return (
     view !== null ||
-    [...slots.values()].some(({ answer, statefulSet, claim, number }) => {
+    [...instances.values()].some(({ answer, statefulSet, claim, number }) => {
       if (answer.kind !== 'member' || number === STANDBY_NUMBER) return false;
       if (clusterId !== undefined) return answer.clusterId === clusterId;
       return statefulSet !== null && claim?.deleting !== true;
@@ -88,7 +88,7 @@ function reportsData({ observed, slots }: Situation, view: ClusterView | null): 
   );
 }
 
-/** The lag is only true while the standby reports it. */
+/** Carries `status.standby` over without the lag, which is valid only when it is reported. */
 function standbyOf({ standby }: ClusterStatus): Pick<ClusterStatus, 'standby'> {
   if (standby === undefined) return {};
   const lasting = { ...standby };
@@ -96,10 +96,10 @@ function standbyOf({ standby }: ClusterStatus): Pick<ClusterStatus, 'standby'> {
   return { standby: lasting };
 }
 
-function membersOf({ observed, slots }: Situation, view: ClusterView | null): MemberStatus[] {
+function membersOf({ observed, instances }: ReconcileState, view: ClusterView | null): MemberStatus[] {
   const members = view === null ? remembered(observed.resource.status) : configured(view);
   const known = new Set(members.map(({ id }) => id));
-  const all = [...members, ...waitingIn(slots).filter(({ id }) => !known.has(id))];
+  const all = [...members, ...waitingIn(instances).filter(({ id }) => !known.has(id))];
   const unique = [...new Map(all.map((member) => [member.id, member])).values()];
   return unique
     .slice(0, MEMBERS_MAX)
@@ -120,26 +120,30 @@ function remembered({ members }: ClusterStatus): MemberStatus[] {
     .map(({ name, id, role }) => ({ name, id, role: role === 'leader' ? 'voter' : role, healthy: false }));
 }
 
-function waitingIn(slots: Slots): MemberStatus[] {
-  return [...slots.values()].flatMap(({ name, answer }): MemberStatus[] => {
+function waitingIn(instances: Instances): MemberStatus[] {
+  return [...instances.values()].flatMap(({ name, answer }): MemberStatus[] => {
     return answer.kind === 'waiting' ? [{ name, id: String(answer.memberId), role: 'waiting', healthy: false }] : [];
   });
 }
 
 /** Returns the fields that record how the cluster began. */
-function originOf(situation: Situation, view: ClusterView | null, decided: Decided | null): Partial<ClusterStatus> {
-  const { resource } = situation.observed;
+function originOf(
+  state: ReconcileState,
+  view: ClusterView | null,
+  statusPatch: StatusPatch | null,
+): Partial<ClusterStatus> {
+  const { resource } = state.observed;
   const { clusterId, founder, forkMember, forkVolume } = resource.status;
-  const bootstrapMember = decided?.bootstrapMember ?? resource.status.bootstrapMember ?? founder;
-  const isForking = forkMember !== undefined && clusterId === undefined && decided?.clusterId === undefined;
-  const hasBegun = (decided?.forkMember ?? forkMember ?? clusterId) !== undefined;
+  const bootstrapMember = statusPatch?.bootstrapMember ?? resource.status.bootstrapMember ?? founder;
+  const isForking = forkMember !== undefined && clusterId === undefined && statusPatch?.clusterId === undefined;
+  const hasBegun = (statusPatch?.forkMember ?? forkMember ?? clusterId) !== undefined;
   const bootstrap = resource.status.bootstrap ?? (hasBegun ? resource.bootstrap : undefined);
   return {
     ...(clusterId === undefined ? {} : { clusterId }),
     ...(bootstrapMember === undefined ? {} : { bootstrapMember, founder: bootstrapMember }),
-    ...(isFormed(resource.status) || reportsData(situation, view) ? { formed: true } : {}),
+    ...(isFormed(resource.status) || reportsData(state, view) ? { formed: true } : {}),
     ...(isForking ? { forkMember, ...(forkVolume === undefined ? {} : { forkVolume }) } : {}),
     ...(bootstrap === undefined ? {} : { bootstrap }),
-    ...(isCorrectable(situation) ? { restoreFailed: true } : {}),
+    ...(isCorrectable(state) ? { restoreFailed: true } : {}),
   };
 }

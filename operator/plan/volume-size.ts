@@ -1,19 +1,20 @@
 /**
- * Sizes of volumes. Claims are resized as upkeep, regardless of the state of the cluster: a larger
- * volume repairs a member whose disk is full, and an impossible size must not block other changes.
+ * Sizes of volumes. Claims are resized as maintenance, regardless of the state of the cluster: a
+ * larger volume repairs a member whose disk is full, and an impossible size must not block other
+ * changes.
  *
  * Volumes never shrink. Only a request that the volume has not reached can be lowered. Volumes of
  * ready members grow one at a time.
  */
-import type { Upkeep } from './action.ts';
-import type { Intent, Situation } from './concern.ts';
-import { doStep, wait } from './concern.ts';
+import type { Maintenance } from './action.ts';
+import type { Decision, ReconcileState } from './subreconciler.ts';
+import { doStep, wait } from './subreconciler.ts';
 import type { ObservedClaim, ObservedResource } from './observed.ts';
-import type { Slot } from './slot.ts';
-import { isForeign } from './slot.ts';
+import type { Instance } from './instance.ts';
+import { isForeign } from './instance.ts';
 
-/** A slot whose volume can be resized. */
-type Sized = Slot & { readonly claim: ObservedClaim };
+/** An instance whose volume can be resized. */
+type Sized = Instance & { readonly claim: ObservedClaim };
 
 /**
  * New volumes get a size that a volume has already reached, so that a mistaken size does not
@@ -24,9 +25,9 @@ function newVolumeBytes({ storageBytes, reachedBytes }: ObservedResource): numbe
 }
 
 /** `status.volumeSize`: the largest `spec.storage.size` that a volume has reached. */
-export function reachedSize({ observed: { resource }, slots }: Situation): string | undefined {
+export function reachedSize({ observed: { resource }, instances }: ReconcileState): string | undefined {
   const { storageBytes, storageSize, reachedBytes, status } = resource;
-  const isReached = [...slots.values()].some(
+  const isReached = [...instances.values()].some(
     ({ claim }) =>
       claim?.phase === 'Bound' && claim.requestedBytes >= storageBytes && claim.capacityBytes >= storageBytes,
   );
@@ -37,11 +38,11 @@ export function reachedSize({ observed: { resource }, slots }: Situation): strin
  * The claims to resize now. Members that are not ready do not wait for their turn: their disk may
  * be full.
  */
-export function resizeUpkeep(situation: Situation): Upkeep[] {
-  const { storageBytes } = situation.observed.resource;
-  const all = sizedSlots(situation);
+export function resizeMaintenance(state: ReconcileState): Maintenance[] {
+  const { storageBytes } = state.observed.resource;
+  const all = sizedInstances(state);
   let isGrowing = all.some(({ claim }) => isExpanding(claim, storageBytes));
-  return all.flatMap(({ name, pod, claim }): Upkeep[] => {
+  return all.flatMap(({ name, pod, claim }): Maintenance[] => {
     const bytes = requestOf(claim, storageBytes);
     if (bytes === claim.requestedBytes) return [];
     if (bytes > claim.requestedBytes && pod?.state === 'ready') {
@@ -53,9 +54,9 @@ export function resizeUpkeep(situation: Situation): Upkeep[] {
 }
 
 /** Waits until every volume has the size of the spec. */
-export function awaitSize(situation: Situation): Intent | null {
-  const { storageBytes, storageSize } = situation.observed.resource;
-  const small = sizedSlots(situation).filter(({ claim }) => claim.capacityBytes < storageBytes);
+export function awaitSize(state: ReconcileState): Decision | null {
+  const { storageBytes, storageSize } = state.observed.resource;
+  const small = sizedInstances(state).filter(({ claim }) => claim.capacityBytes < storageBytes);
   if (small.length === 0) return null;
   return wait('GrowingVolumes', `growing volumes to ${storageSize}: ${small.map(({ name }) => name).join(', ')}`);
 }
@@ -64,9 +65,9 @@ export function awaitSize(situation: Situation): Intent | null {
  * Recreates pending claims that request too much, after the size was lowered. Kubernetes cannot
  * resize a claim before it is bound, nor change a claim template.
  */
-export function recreateOversized({ observed: { resource }, slots }: Situation): Intent | null {
+export function recreateOversized({ observed: { resource }, instances }: ReconcileState): Decision | null {
   const bytes = newVolumeBytes(resource);
-  for (const { name, claim, statefulSet } of slots.values()) {
+  for (const { name, claim, statefulSet } of instances.values()) {
     if (claim?.phase !== 'Pending' || claim.kept || claim.deleting || claim.requestedBytes <= bytes) continue;
     if (statefulSet?.deleting === true) continue;
     if (statefulSet !== null && statefulSet.storageBytes > bytes) {
@@ -79,13 +80,13 @@ export function recreateOversized({ observed: { resource }, slots }: Situation):
   return null;
 }
 
-function sizedSlots({ observed: { resource }, slots }: Situation): Sized[] {
+function sizedInstances({ observed: { resource }, instances }: ReconcileState): Sized[] {
   const { clusterId } = resource.status;
-  return [...slots.values()].filter((slot): slot is Sized => {
-    const { claim, statefulSet } = slot;
+  return [...instances.values()].filter((instance): instance is Sized => {
+    const { claim, statefulSet } = instance;
     if (claim === null || claim.deleting || claim.phase !== 'Bound') return false;
     if (statefulSet === null || statefulSet.deleting) return false;
-    return clusterId === undefined || !isForeign(clusterId, slot);
+    return clusterId === undefined || !isForeign(clusterId, instance);
   });
 }
 

@@ -18,7 +18,11 @@ const VALUES: Readonly<Record<string, string>> = {
  * Rewrites the text in the words of the chart's values. `parent` is the field that holds `place`. A
  * command in quotes keeps its flags.
  */
-export function inWordsOfValues(text: string, parent: 'backup' | 'bootstrap.fromBackup', place: ArchivePlace): string {
+export function withChartValueNames(
+  text: string,
+  parent: 'backup' | 'bootstrap.fromBackup',
+  place: ArchivePlace,
+): string {
   const secret = (field: 'credentialsSecretName' | 'encryptionSecretName'): string =>
     place[field] === undefined ? `a Secret (${parent}.${field})` : `Secret ${place[field]} (${parent}.${field})`;
   return text

@@ -11,7 +11,7 @@ import { inherit } from './additions/inherited-metadata.ts';
 import { withAdditions } from './additions/pod-additions.ts';
 import { ownedMetadata } from './built-object.ts';
 import type { Built, Plain } from './built-object.ts';
-import { EVERYWHERE, MOUNT, securityFlags, serverContainer, tlsFlags } from './member-container.ts';
+import { ALL_INTERFACES, MOUNT, securityFlags, serverContainer, tlsFlags } from './member-container.ts';
 import type { Flag } from './member-container.ts';
 import { clusterSelector, peersDomain, PORTS, TEMPLATE_HASH_ANNOTATION } from './names.ts';
 import { podMetadata, serverPodSpec } from './pod-template.ts';
@@ -107,9 +107,9 @@ function flags(cluster: GraveyarCluster, cql: CqlStorage): Flag[] {
     ...timeout,
     ...unsynced,
     ...secretFiles(cql).map((file): Flag => [file.flag, `${SECRETS}/${file.name}/${file.key}`]),
-    ['--host', EVERYWHERE],
+    ['--host', ALL_INTERFACES],
     ['--port', PORTS.grpc],
-    ['--metrics-host', EVERYWHERE],
+    ['--metrics-host', ALL_INTERFACES],
     ['--metrics-port', PORTS.metrics],
     ['--advertise-client', `${peersDomain(name, namespace)}:${PORTS.grpc}`],
     ['--kubernetes-pod-ip', '$(POD_IP)'],

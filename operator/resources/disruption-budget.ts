@@ -3,8 +3,8 @@
  *
  * This includes the only member of a cluster: a budget of zero would block every drain of its node
  * forever. Pods that are not ready can only be evicted while the budget is met (IfHealthyBudget),
- * as they still have a vote. Servers over a database have none. The budget leaves out the sick pods
- * that the plan has labelled as evictable.
+ * as they still have a vote. Servers over a database have none. The budget leaves out the unhealthy
+ * pods that the plan has labelled as evictable.
  *
  * Members need `minAvailable`. For `maxUnavailable`, Kubernetes counts the replicas of the owners
  * of existing pods. Each member has its own StatefulSet, so a member without a pod would not count

@@ -24,7 +24,7 @@ export function isForking({ status }: GraveyarCluster): boolean {
  * Returns the cluster for the template of this member. Only one member forks: a second one would
  * become another cluster. The template without a member, for the hash, is like that of the first.
  */
-export function seenBy(cluster: GraveyarCluster, member: string): GraveyarCluster {
+export function clusterForMember(cluster: GraveyarCluster, member: string): GraveyarCluster {
   const { forkMember, ...status } = cluster.status ?? {};
   return member === '' || member === forkMember ? cluster : { ...cluster, status };
 }

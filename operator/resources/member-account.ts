@@ -11,7 +11,7 @@ import { ownedMetadata } from './built-object.ts';
 import type { Built, Plain } from './built-object.ts';
 import { accountName, memberNames, podName, standbyName } from './names.ts';
 
-/** Its token is not mounted by default; the pods of members request it. */
+/** Builds the members' ServiceAccount. Only pods that request its token get it mounted. */
 export function memberServiceAccount(cluster: GraveyarCluster): Built<V1ServiceAccount> {
   return {
     apiVersion: 'v1',

@@ -10,7 +10,7 @@ import { archiveAccess } from './archive-access.ts';
 import type { Plain } from './built-object.ts';
 import { isSecured, secretNames, tlsOf } from './security.ts';
 import { clientAddress, CONTAINER, DATA_VOLUME, peerAddress, PORTS } from './names.ts';
-import { authorityFile, trustBundles } from './tls/trust-bundles.ts';
+import { authorityFile, trustBundles } from './trust-bundles.ts';
 
 /** Names of the volumes besides the data volume. */
 export const VOLUME = {
@@ -33,7 +33,7 @@ export const MOUNT = {
 } as const;
 
 /** All addresses of the pod, IPv4 and IPv6. */
-export const EVERYWHERE = '::';
+export const ALL_INTERFACES = '::';
 
 /** What the restricted Pod Security Standard requires of a container. */
 export const RESTRICTED = {
@@ -44,7 +44,7 @@ export const RESTRICTED = {
   runAsNonRoot: true,
 };
 
-/** A flag and its value; null: it has none. */
+/** A flag and its value. The value is null for a flag that takes no value. */
 export type Flag = [string, string | number | null];
 
 /** The container of this member. */
@@ -101,11 +101,11 @@ function flags(cluster: GraveyarCluster, member: string): Flag[] {
     ['--name', member],
     ['--owner', ownerOf(cluster)],
     ['--data-directory', MOUNT.data],
-    ['--host', EVERYWHERE],
+    ['--host', ALL_INTERFACES],
     ['--port', PORTS.grpc],
-    ['--metrics-host', EVERYWHERE],
+    ['--metrics-host', ALL_INTERFACES],
     ['--metrics-port', PORTS.metrics],
-    ['--peer-host', EVERYWHERE],
+    ['--peer-host', ALL_INTERFACES],
     ['--peer-port', PORTS.peers],
     ['--advertise-peer', peerAddress(cluster, member)],
     ['--advertise-client', clientAddress(name, namespace, member)],

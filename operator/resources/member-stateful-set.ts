@@ -11,7 +11,7 @@
 import type { V1PersistentVolumeClaim, V1StatefulSet } from '@kubernetes/client-node';
 import { volumeSizeOf } from '../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
-import { inherit, joined } from './additions/inherited-metadata.ts';
+import { inherit, mergeMetadata } from './additions/inherited-metadata.ts';
 import { ownedMetadata } from './built-object.ts';
 import type { Built, Plain } from './built-object.ts';
 import { DATA_VOLUME, LABEL, memberSelector, peersServiceName, TEMPLATE_HASH_ANNOTATION } from './names.ts';
@@ -30,7 +30,7 @@ export type ClaimTemplate = Plain<V1PersistentVolumeClaim>;
 
 /** Facts about an existing member. */
 export interface KnownMember {
-  /** Its id, once known. */
+  /** The member's id, once it is known. */
   readonly memberId?: number;
   /**
    * The claim templates of the member's existing StatefulSet. They are immutable, and a policy may
@@ -82,7 +82,7 @@ function claimTemplate(
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
-    metadata: { name: DATA_VOLUME, ...joined(cluster.spec.inheritedMetadata, given, { labels, annotations }) },
+    metadata: { name: DATA_VOLUME, ...mergeMetadata(cluster.spec.inheritedMetadata, given, { labels, annotations }) },
     spec: {
       accessModes,
       resources: { requests: { storage: size } },

@@ -23,7 +23,7 @@ export const LABEL = {
   role: 'graveyar.dev/role',
   /** The role of a Service: `rw`, `r` or `peers`. */
   service: 'graveyar.dev/service',
-  /** On a sick pod that the disruption budget does not protect. */
+  /** On an unhealthy pod that the disruption budget does not protect. */
   evictable: 'graveyar.dev/evictable',
   /** On a pod whose member shall raise its priority for leadership. */
   preferredLeader: 'graveyar.dev/preferred-leader',
@@ -60,7 +60,7 @@ export const INIT_CONTAINER = { fork: 'fork', restore: 'restore' } as const;
 /** Name of the claim template and of the volume in the pod. */
 export const DATA_VOLUME = 'data';
 
-/** `foo-2`: a member and its StatefulSet. */
+/** Returns the name of a member and of its StatefulSet, such as `foo-2`. */
 export function memberName(cluster: string, number: number): string {
   return `${cluster}-${number}`;
 }
@@ -68,7 +68,7 @@ export function memberName(cluster: string, number: number): string {
 /** The number of a standby. No voter has it, so the names at both sites never collide. */
 export const STANDBY_NUMBER = 0;
 
-/** `foo-0`: the only member of a standby. */
+/** Returns the name of a standby's only member, such as `foo-0`. */
 export function standbyName(cluster: string): string {
   return memberName(cluster, STANDBY_NUMBER);
 }
@@ -78,18 +78,18 @@ export function memberNames(cluster: string): string[] {
   return Array.from({ length: MEMBER_NUMBER_MAX }, (_, index) => memberName(cluster, index + 1));
 }
 
-/** The number in a member's name; null: no member of this cluster has that name. */
+/** Returns the number in a member's name, or null if the name does not fit this cluster. */
 export function memberNumber(cluster: string, member: string): number | null {
   const digits = member.startsWith(`${cluster}-`) ? member.slice(cluster.length + 1) : '';
   return /^[1-9]$/.test(digits) && Number(digits) <= MEMBER_NUMBER_MAX ? Number(digits) : null;
 }
 
-/** `foo-2-0`: the pod of a member. */
+/** Returns the name of a member's pod, such as `foo-2-0`. */
 export function podName(member: string): string {
   return `${member}-0`;
 }
 
-/** `data-foo-2-0`: the volume claim of a member. */
+/** Returns the name of a member's volume claim, such as `data-foo-2-0`. */
 export function claimName(member: string): string {
   return `${DATA_VOLUME}-${podName(member)}`;
 }
@@ -154,7 +154,7 @@ export function clusterSelector(cluster: string): Record<string, string> {
   return { 'app.kubernetes.io/name': APPLICATION, [LABEL.cluster]: cluster };
 }
 
-/** The same selector as a string, for `status.selector` and lists. */
+/** Returns the selector of a cluster's pods as a string, for `status.selector` and lists. */
 export function clusterSelectorText(cluster: string): string {
   return selectorText(clusterSelector(cluster));
 }

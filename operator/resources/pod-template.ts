@@ -5,16 +5,16 @@
  */
 import type { V1Container, V1PodSpec, V1Volume } from '@kubernetes/client-node';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
-import { inherit, joined } from './additions/inherited-metadata.ts';
+import { inherit, mergeMetadata } from './additions/inherited-metadata.ts';
 import { securityContextOf, withAdditions } from './additions/pod-additions.ts';
 import { archiveAccess } from './archive-access.ts';
 import type { Plain } from './built-object.ts';
-import { forkContainers, forkVolumes, isForking, seenBy } from './fork-container.ts';
+import { forkContainers, forkVolumes, isForking, clusterForMember } from './fork-container.ts';
 import { memberContainer, VOLUME } from './member-container.ts';
 import { accountName, clusterLabels, clusterSelector, LABEL, TEMPLATE_HASH_ANNOTATION } from './names.ts';
 import { isSecured, SECRET_MODE, secretNames, tlsOf } from './security.ts';
 import { hashOf } from './template-hash.ts';
-import { trustBundles } from './tls/trust-bundles.ts';
+import { trustBundles } from './trust-bundles.ts';
 
 /** A pod template that contains its own hash. */
 export interface PodTemplate {
@@ -50,7 +50,7 @@ export function templateHash(cluster: GraveyarCluster): string {
 export function unhashedTemplate(cluster: GraveyarCluster, member: string): PodTemplate {
   return {
     metadata: podMetadata(cluster, { [LABEL.member]: member }),
-    spec: withAdditions(cluster, podSpec(seenBy(cluster, member), member)),
+    spec: withAdditions(cluster, podSpec(clusterForMember(cluster, member), member)),
   };
 }
 
@@ -63,7 +63,7 @@ export function podMetadata(cluster: GraveyarCluster, own: Record<string, string
     ...trustBundles(cluster).annotations,
     ...(repairs === 0 ? {} : { [REPAIRS_ANNOTATION]: String(repairs) }),
   };
-  return { annotations: {}, ...joined(spec.inheritedMetadata, spec.pod, { labels, annotations }) };
+  return { annotations: {}, ...mergeMetadata(spec.inheritedMetadata, spec.pod, { labels, annotations }) };
 }
 
 function podSpec(cluster: GraveyarCluster, member: string): Plain<V1PodSpec> {
@@ -94,7 +94,7 @@ export function serverPodSpec(cluster: GraveyarCluster, container: Plain<V1Conta
   };
 }
 
-/** Preferred, not required: three members on one node are better than none. */
+/** Spreading is only preferred, because three members on one node are better than no members. */
 function spread(cluster: GraveyarCluster): NonNullable<Plain<V1PodSpec>['topologySpreadConstraints']> {
   const labelSelector = { matchLabels: clusterSelector(cluster.metadata.name) };
   const given = cluster.spec.scheduling.topologySpreadConstraints;

@@ -29,14 +29,14 @@ const NOT_PRUNED = {
   'argocd.argoproj.io/compare-options': 'IgnoreExtraneous',
 } as const;
 
-/** Only the operator reads it. */
+/** Builds the Secret with the certificate authority, which only the operator reads. */
 export function authoritySecret(cluster: GraveyarCluster, { certificate, key }: KeyPair): Built<V1Secret> {
   return secret(cluster, 'authority', 'kubernetes.io/tls', { 'tls.crt': certificate, 'tls.key': key });
 }
 
 /**
- * Members mount it, and clients take `ca.crt` from it. `trusted`: the authorities that both trust,
- * in PEM.
+ * Builds the TLS Secret that members mount, and from which clients take `ca.crt`. `trusted` has the
+ * authorities that both trust, in PEM.
  */
 export function certificateSecret(
   cluster: GraveyarCluster,
@@ -55,12 +55,12 @@ export function adminSecret(cluster: GraveyarCluster, password: string): Built<V
   return secret(cluster, 'admin', 'kubernetes.io/basic-auth', { username: ADMINISTRATOR, password });
 }
 
-/** Members accept the token from the operator. */
+/** Builds the Secret with the token that authenticates the operator to members. */
 export function operatorSecret(cluster: GraveyarCluster, token: string): Built<V1Secret> {
   return secret(cluster, 'operator', 'Opaque', { token });
 }
 
-/** The cluster owns a Secret only if it goes with the volumes. */
+/** Builds a Secret's metadata. The cluster is an owner only if `whenDeleted` is Delete. */
 export function secretMetadata(cluster: GraveyarCluster, name: string): BuiltMetadata {
   const { metadata } = inherit(cluster, {
     metadata: ownedMetadata(cluster.metadata, name, { annotations: NOT_PRUNED }),

@@ -5,7 +5,7 @@
 import type { V1Service, V1ServicePort, V1ServiceSpec } from '@kubernetes/client-node';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { TYPES_WITH_FIELD } from '../api/object-templates.ts';
-import { joined } from './additions/inherited-metadata.ts';
+import { mergeMetadata } from './additions/inherited-metadata.ts';
 import { extraPortsOf } from './additions/pod-additions.ts';
 import { ownedMetadata } from './built-object.ts';
 import type { Built, Plain } from './built-object.ts';
@@ -73,7 +73,7 @@ function clientService(
   const { rw, r, ...both } = cluster.spec.service;
   const own = (service === 'rw' ? rw : r) ?? {};
   const { type, labels, annotations, nodePort, ...fields } = { ...both, ...own };
-  const metadata = joined(both, { labels: { ...labels, [LABEL.service]: service }, annotations });
+  const metadata = mergeMetadata(both, { labels: { ...labels, [LABEL.service]: service }, annotations });
   const grpc = grpcPort(cluster);
   const extra = extraPortsOf(cluster).map((one) => {
     const isPlainHttp = one.name === 'web' && tlsOf(cluster).client === undefined;

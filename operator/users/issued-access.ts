@@ -32,6 +32,7 @@ export async function readTokenIds(
       if (error instanceof SecretUnreadable) return null;
       throw error;
     });
+    // The first id is that of the current token. The others belong to its predecessors.
     ids.set(user, tokenIn(secret)?.ids[0] ?? null);
   }
   return ids;
@@ -41,11 +42,12 @@ export async function readTokenIds(
  * Returns the ids as a sync has left them. Reading them again could hide a deletion that came after
  * it.
  */
-export function afterSync(before: TokenIds, results: ReadonlyMap<UserObject, UserResult>): TokenIds {
+export function tokenIdsAfterSync(before: TokenIds, results: ReadonlyMap<UserObject, UserResult>): TokenIds {
   const ids = new Map(before);
-  for (const [user, { issued, tokenId }] of results) {
+  for (const [user, { statusFields, tokenId }] of results) {
+    // New status fields without a token mean that the user has lost its token.
     if (tokenId !== undefined) ids.set(user, tokenId);
-    else if (issued !== undefined) ids.delete(user);
+    else if (statusFields !== undefined) ids.delete(user);
   }
   return ids;
 }

@@ -63,7 +63,7 @@ async function reportHeld(parts: Parts, resource: UserObject, limits: CallLimits
   const { finalizers = [] } = resource.metadata ?? {};
   if (finalizers.length === 0) return;
   const message = `the resource counts as deleted, and waits for the finalizers ${finalizers.join(', ')}`;
-  await writeStatus(parts, resource, { reason: 'Released', message, issued: {} }, limits);
+  await writeStatus(parts, resource, { reason: 'Released', message, statusFields: {} }, limits);
 }
 
 async function withFinalizer(

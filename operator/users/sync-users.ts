@@ -20,7 +20,7 @@ import type { UserObject } from './user-caches.ts';
 import { isSecretOf, passwordIn, secretRef, tokenIn, writeUserSecret } from './user-secret.ts';
 import type { UserResult } from './user-status.ts';
 
-export interface Sync {
+export interface SyncContext {
   readonly api: KubernetesApi;
   readonly cluster: GraveyarCluster;
   /** What clients must trust, in PEM. Null means that members have no TLS. */
@@ -41,16 +41,16 @@ interface Admitted {
 
 /** Adds the result of each object to `results`. Rejects when the store fails. */
 export async function syncUsers(
-  sync: Sync,
+  sync: SyncContext,
   objects: readonly UserObject[],
   results: Map<UserObject, UserResult>,
 ): Promise<void> {
   const admitted = new Map<UserObject, Admitted>();
   const refused = new Map<UserObject, UserResult>();
   for (const object of objects) {
-    const verdict = admit(sync, object);
-    if ('reason' in verdict) refused.set(object, { ...verdict, issued: {} });
-    else admitted.set(object, verdict);
+    const admission = admit(sync, object);
+    if ('reason' in admission) refused.set(object, { ...admission, statusFields: {} });
+    else admitted.set(object, admission);
   }
   await sync.store?.keepOnly(new Set([...admitted.values()].map(({ user }) => userName(user))));
   for (const [object, result] of refused) results.set(object, result);
@@ -65,7 +65,7 @@ export function unreadable({ issues }: ZodError): UserResult {
   return { reason: 'Failed', message: `this version of the operator cannot read it: ${problems.join('; ')}` };
 }
 
-function admit({ cluster, store }: Sync, object: UserObject): Admitted | UserResult {
+function admit({ cluster, store }: SyncContext, object: UserObject): Admitted | UserResult {
   const { data: user, error } = graveyarUser.safeParse(object);
   if (user === undefined) return unreadable(error);
   const { namespace } = user.metadata;
@@ -79,7 +79,7 @@ function admit({ cluster, store }: Sync, object: UserObject): Admitted | UserRes
   return { reason: 'UserTaken', message };
 }
 
-async function syncUser(sync: Sync, { user, limit }: Admitted): Promise<UserResult> {
+async function syncUser(sync: SyncContext, { user, limit }: Admitted): Promise<UserResult> {
   const { api, cluster, authority, store, now, limits } = sync;
   const name = userName(user);
   const { allowed, refused } = splitGrants(user.spec.grants, limit);
@@ -97,7 +97,7 @@ async function syncUser(sync: Sync, { user, limit }: Admitted): Promise<UserResu
   await store?.revokeOthers(user, held);
   if (isForeign) {
     const message = `Secret ${ref.name} belongs to something else; delete it, or create the GraveyarUser with another secretName`;
-    return { reason: 'SecretTaken', message, issued: {} };
+    return { reason: 'SecretTaken', message, statusFields: {} };
   }
   const token = (await store?.tokenFor(user, held, password, now)) ?? null;
   const address = `${readWriteServiceName(cluster.metadata.name)}.${cluster.metadata.namespace}.svc:${PORTS.grpc}`;
@@ -108,13 +108,13 @@ async function syncUser(sync: Sync, { user, limit }: Admitted): Promise<UserResu
     return {
       reason: 'SecurityDisabled',
       message,
-      issued: { secretName: ref.name },
+      statusFields: { secretName: ref.name },
       account: { name: '', token, version: null },
     };
   }
-  const issued = { user: name, secretName: ref.name, tokenExpiresAt: time(token.expiresAt.getTime() * 1000) };
+  const statusFields = { user: name, secretName: ref.name, tokenExpiresAt: time(token.expiresAt.getTime() * 1000) };
   const account = { name, token: token.secret, version: [user.metadata.uid, allowed] };
-  const facts = { issued, account, tokenId: token.ids[0], dueAt: token.renewAt };
+  const facts = { statusFields, account, tokenId: token.ids[0], dueAt: token.renewAt };
   if (refusal instanceof Error) return { reason: 'Failed', message: refusal.message, ...facts };
   if (refused.length === 0) return { reason: 'Issued', message: `Secret ${ref.name} has a valid token`, ...facts };
   const message = `the user does not get ${printGrants(refused)}: ${policyOf(cluster)} ${explainRefusal(refused, limit)}`;
@@ -122,12 +122,12 @@ async function syncUser(sync: Sync, { user, limit }: Admitted): Promise<UserResu
 }
 
 /** Returns the result of an error that concerns one resource. Throws every other error. */
-function failed({ now }: Sync, error: unknown): UserResult {
+function failed({ now }: SyncContext, error: unknown): UserResult {
   const isRefusal = error instanceof GraveyarError && error.code === 'INVALID_ARGUMENT';
   const cause = error instanceof SecretUnreadable ? error.cause : error;
   if (!isRefusal && !(cause instanceof ApiError)) throw error;
-  const isPassing = isApiError(cause, 'UNAVAILABLE', 'DEADLINE', 'CONFLICT', 'ALREADY_EXISTS');
-  return { reason: 'Failed', message: errorMessage(error), ...(isPassing ? { dueAt: now } : {}) };
+  const isTransient = isApiError(cause, 'UNAVAILABLE', 'DEADLINE', 'CONFLICT', 'ALREADY_EXISTS');
+  return { reason: 'Failed', message: errorMessage(error), ...(isTransient ? { dueAt: now } : {}) };
 }
 
 /** Names `spec.access` of the cluster in a message. */

@@ -6,17 +6,17 @@
 import { UnauthenticatedError } from '../../src/client/errors.ts';
 import { InvariantViolation } from '../../src/lib/assert.ts';
 import { errorMessage } from '../../src/lib/error-message.ts';
-import { isPaused, isStandby, writeBarrier } from '../api/graveyar-cluster.ts';
+import { isPaused, isStandby, readOnlyReason } from '../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { USER_KIND } from '../api/users/graveyar-user.ts';
-import type { AppliedAccess, Outcome, ReconcilerOptions, ReconcileSignals } from '../controller/reconciler.ts';
+import type { AppliedAccess, ReconcileResult, ReconcilerOptions, ReconcileSignals } from '../controller/reconciler.ts';
 import type { CallLimits } from '../kubernetes/kubernetes-api.ts';
 import type { ObjectRef } from '../kubernetes/object.ts';
 import type { ClusterObjects } from '../observe/cluster-objects.ts';
 import { usesTls } from '../observe/members/query-members.ts';
 import { validCluster } from '../resources/additions/valid-spec.ts';
 import { isSecured } from '../resources/security.ts';
-import { accessHash, afterSync, readTokenIds } from './issued-access.ts';
+import { accessHash, tokenIdsAfterSync, readTokenIds } from './issued-access.ts';
 import { syncObjects } from './objects/sync-objects.ts';
 import { openStore, readyPods } from './open-store.ts';
 import type { OpenStore, StoreAccess } from './open-store.ts';
@@ -41,7 +41,7 @@ const SYNC_MILLIS = 60_000;
 const DONE = { kind: 'done', stepped: false, requeueAfterMillis: POLL_MILLIS } as const;
 
 /** How far the store of a cluster follows its GraveyarUsers. */
-interface Progress {
+interface SyncProgress {
   readonly clusterUid: string;
   /** The access hash of the last sync that has succeeded. */
   hash: string | null;
@@ -62,8 +62,8 @@ export class UserReconciler {
   readonly #users: UserCaches;
   /** The last sync, by cluster. `dueAt` is in milliseconds since the epoch. */
   readonly #synced = new Map<string, { readonly inputs: string; readonly dueAt: number }>();
-  /** By cluster. */
-  readonly #progress = new Map<string, Progress>();
+  /** The progress of each cluster, by its key. */
+  readonly #progress = new Map<string, SyncProgress>();
 
   constructor(options: UserReconcilerOptions, users: UserCaches) {
     this.#users = users;
@@ -78,14 +78,14 @@ export class UserReconciler {
   }
 
   /** A new operator continues from the status, because a deleted GraveyarUser leaves no trace. */
-  #progressOf(key: string, { metadata, status }: GraveyarCluster): Progress {
+  #progressOf(key: string, { metadata, status }: GraveyarCluster): SyncProgress {
     const known = this.#progress.get(key);
     if (known?.clusterUid === metadata.uid) return known;
     return { clusterUid: metadata.uid, hash: status?.accessHash ?? null, pendingSince: null, error: null };
   }
 
   /** Rejects if a status cannot be written, with LeaseLost, and with the signal's reason. */
-  async reconcile(key: string, ref: ObjectRef, { signal }: ReconcileSignals): Promise<Outcome> {
+  async reconcile(key: string, ref: ObjectRef, { signal }: ReconcileSignals): Promise<ReconcileResult> {
     const { caches, assertLeading, logger, observer } = this.#options;
     if (!this.#users.isSynced) return DONE;
     const limits = (): CallLimits => {
@@ -135,10 +135,10 @@ export class UserReconciler {
     // After a failure, the next reconciliation starts over.
     this.#synced.delete(key);
     const { cluster } = validCluster(object);
-    const barrier = writeBarrier(cluster);
-    if (barrier !== null) {
+    const readOnly = readOnlyReason(cluster);
+    if (readOnly !== null) {
       this.#progressOf(key, cluster).pendingSince = null;
-      for (const resource of own) results.set(resource, inactiveResult(cluster, resource, barrier));
+      for (const resource of own) results.set(resource, inactiveResult(cluster, resource, readOnly));
       return;
     }
     const tokenIds = await readTokenIds(api, own, limits);
@@ -148,7 +148,7 @@ export class UserReconciler {
     progress.pendingSince = pendingSince(progress, wanted, now);
     this.#progress.set(key, progress);
     if (isPaused(cluster)) throw new Error('it is paused');
-    if (own.length > 0) source.distrust(cluster);
+    if (own.length > 0) source.invalidate(cluster);
     const { tls, authority } = await this.#clientTls(cluster, pods, limits());
     const versions = [cluster, ...own].map(({ metadata }) => [metadata?.uid, metadata?.generation].join()).sort();
     const inputsWith = (hash: string | null): string =>
@@ -164,7 +164,7 @@ export class UserReconciler {
       const store = clients === null ? null : await StoreUsers.list(clients.admin.access, cluster, limits);
       const sync = { api, cluster, authority, store, now, limits };
       await syncUsers(sync, own.filter(isUser), results);
-      progress.hash = accessHash(cluster, afterSync(tokenIds, results));
+      progress.hash = accessHash(cluster, tokenIdsAfterSync(tokenIds, results));
       progress.pendingSince = null;
       progress.error = null;
       const declared = own.filter((one) => !isUser(one));
@@ -217,10 +217,10 @@ export class UserReconciler {
 }
 
 /** A standby may never be promoted, so no deletion waits for that. */
-function inactiveResult(cluster: GraveyarCluster, { metadata }: UserObject, barrier: string): UserResult {
+function inactiveResult(cluster: GraveyarCluster, { metadata }: UserObject, readOnly: string): UserResult {
   if (isStandby(cluster) && cluster.spec.standby?.promote === undefined && metadata?.deletionTimestamp !== undefined)
     return { reason: 'Released', message: 'the object was kept, because only the primary can delete it' };
-  return { reason: 'ClusterInactive', message: `nothing is saved, renewed or revoked while ${barrier}` };
+  return { reason: 'ClusterInactive', message: `nothing is saved, renewed or revoked while ${readOnly}` };
 }
 
 function isUser({ kind }: UserObject): boolean {
@@ -233,6 +233,6 @@ interface ClientTls {
 }
 
 /** Returns since when the store lacks the access whose hash is `wanted`, or null if it has it. */
-function pendingSince(progress: Progress, wanted: string | null, now: number): number | null {
+function pendingSince(progress: SyncProgress, wanted: string | null, now: number): number | null {
   return progress.hash === null || progress.hash === wanted ? null : (progress.pendingSince ?? now);
 }

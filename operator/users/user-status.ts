@@ -28,14 +28,14 @@ const READY = {
   ClusterInactive: 'Unknown',
 } as const;
 
-/** The limit of the API server. */
+/** The API server accepts no longer message in a condition. */
 const MESSAGE_LENGTH_MAX = 32_768;
 
 /** How to act as a GraveyarUser. In a store without users, it has an empty name and no token. */
 export interface Account {
   readonly name: string;
   readonly token: string | null;
-  /** It changes when the user is made anew, or gets other grants. */
+  /** A value that changes when the user is recreated, or gets other grants. */
   readonly version: unknown;
 }
 
@@ -43,8 +43,11 @@ export interface Account {
 export interface UserResult {
   readonly reason: keyof typeof READY;
   readonly message: string;
-  /** What the resource has now. If this is absent, only a user keeps what it had before. */
-  readonly issued?: Omit<UserStatus & ObjectStatus, 'observedGeneration' | 'conditions'>;
+  /**
+   * The new status fields. If this is absent, a GraveyarUser keeps its previous fields, and other
+   * resources lose theirs.
+   */
+  readonly statusFields?: Omit<UserStatus & ObjectStatus, 'observedGeneration' | 'conditions'>;
   readonly account?: Account;
   /** An Event, which is left out if the status had its message before. */
   readonly warning?: { readonly reason: string; readonly message: string };
@@ -56,7 +59,7 @@ export interface UserResult {
 
 /** Returns the complete status. `now` is an RFC 3339 time. */
 export function userStatusOf({ kind, metadata, status = {} }: UserObject, result: UserResult, now: string): UserStatus {
-  const { reason, message, issued = kind === USER_KIND ? status : {} } = result;
+  const { reason, message, statusFields = kind === USER_KIND ? status : {} } = result;
   const observedGeneration = metadata?.generation ?? 0;
   const before = status.conditions?.find(({ type }) => type === 'Ready');
   const ready = {
@@ -67,5 +70,5 @@ export function userStatusOf({ kind, metadata, status = {} }: UserObject, result
     lastTransitionTime: before?.status === READY[reason] ? before.lastTransitionTime : now,
     observedGeneration,
   };
-  return { ...issued, observedGeneration, conditions: [ready] };
+  return { ...statusFields, observedGeneration, conditions: [ready] };
 }

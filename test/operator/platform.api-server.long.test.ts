@@ -2,7 +2,7 @@
 // controllers of Kubernetes. The tests share a cluster of three members.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { API_GROUP_VERSION, KIND } from '../../operator/api/graveyar-cluster.ts';
-import { OWN_SETTINGS } from '../../operator/api/server-config.ts';
+import { RESERVED_SETTINGS } from '../../operator/api/server-config.ts';
 import { SETTING_KEYS } from '../../src/config/settings.ts';
 import { eventually } from '../support/eventually.ts';
 import { MINIMAL_CQL, MINIMAL_SPEC } from '../support/operator/cluster-specs.ts';
@@ -130,7 +130,7 @@ describe('the API server', () => {
     });
 
   it('accepts every setting that is not set by the operator, and the descriptive labels', async () => {
-    const own = Object.values(OWN_SETTINGS).flat();
+    const own = Object.values(RESERVED_SETTINGS).flat();
     const config = Object.fromEntries(SETTING_KEYS.filter((key) => !own.includes(key)).map((key) => [key, 1]));
     const pod = { labels: { 'app.kubernetes.io/part-of': 'shop', 'app.kubernetes.io/version': '1' } };
     await expect(create({ config, pod, service: { loadBalancerSourceRanges: [] } })).resolves.toMatchObject({

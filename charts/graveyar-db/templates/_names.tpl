@@ -50,7 +50,7 @@ graveyar.dev/cluster: {{ include "graveyar-db.cluster" . | quote }}
 {{- if eq "Required" (default "Disabled" (.Values.security).mode) }}yes{{ end -}}
 {{- end -}}
 
-{{/* The Secret with the authority of the server certificate (ca.crt); empty: clients use no TLS. */}}
+{{/* The Secret with the authority of the server certificate (ca.crt), or empty if clients use no TLS. */}}
 {{- define "graveyar-db.authority-secret" -}}
 {{- $client := (include "graveyar-db.tls" . | fromYaml).client -}}
 {{- if $client -}}

@@ -10,7 +10,7 @@ import { ApiError, isApiError } from '../../kubernetes/api-error.ts';
 import type { CallLimits, KubernetesApi } from '../../kubernetes/kubernetes-api.ts';
 import { keyOf } from '../../kubernetes/object.ts';
 import type { ObjectRef } from '../../kubernetes/object.ts';
-import type { FoundAuthorities } from '../../plan/security/certificate-move.ts';
+import type { FoundAuthorities } from '../../plan/certificate-move.ts';
 import { wantedSecrets } from '../../resources/security.ts';
 import { certificatesIn } from '../cluster-secrets.ts';
 import { readSecret, SecretUnreadable, textIn } from '../read-secret.ts';

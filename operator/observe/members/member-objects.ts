@@ -7,7 +7,7 @@ import { claimName, DATA_VOLUME, LABEL, podName } from '../../resources/names.ts
 import { controllerUid } from '../kinds.ts';
 import type { Claim, Pod, StatefulSet } from '../kinds.ts';
 
-/** The member's name; empty: none. */
+/** Returns the member name in the object's label, or an empty string without that label. */
 export function memberOf({ metadata }: KubernetesObject): string {
   return metadata?.labels?.[LABEL.member] ?? '';
 }
@@ -63,7 +63,7 @@ export function hasLabels({ metadata }: KubernetesObject, labels: Readonly<Recor
   return Object.entries(labels).every(([key, value]) => metadata?.labels?.[key] === value);
 }
 
-/** The label `graveyar.dev/member-id`; null: missing or not a number. */
+/** Returns the label `graveyar.dev/member-id`, or null if it is missing or not a number. */
 export function memberIdOf({ metadata }: KubernetesObject): number | null {
   const text = metadata?.labels?.[LABEL.memberId] ?? '';
   const id = Number(text);

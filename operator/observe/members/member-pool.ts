@@ -9,7 +9,7 @@ import type { MemberTls } from './member-tls.ts';
 export interface MemberTarget {
   /** Identifies the connection: a new pod can reuse an address. */
   readonly podUid: string;
-  /** `host:port`. */
+  /** The pod's address for clients, as `host:port`. */
   readonly address: string;
   /** The name to verify in its certificate. */
   readonly serverName: string;
@@ -21,16 +21,19 @@ interface Pooled {
   readonly client: GraveyarClient;
 }
 
-/** Short, as an unreachable member is a normal case. It limits retries, not a slow handshake. */
+/**
+ * How long to retry a connection. The time is short, because an unreachable member is a normal
+ * case. It does not limit a slow handshake.
+ */
 const CONNECT_MILLIS = 300;
 
 /** All connections of the operator. */
 export class MemberPool {
   readonly #deadlineMillis: number;
-  /** By cluster key, then by pod uid. */
+  /** The open connections, by cluster key and then by pod uid. */
   readonly #clusters = new Map<string, Map<string, Pooled>>();
 
-  /** `deadlineMillis`: the default for calls without a deadline. */
+  /** `deadlineMillis` applies to calls that set no deadline. */
   constructor(deadlineMillis: number) {
     this.#deadlineMillis = deadlineMillis;
   }

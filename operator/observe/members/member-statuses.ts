@@ -24,12 +24,14 @@ export interface MemberAccess {
   readonly statusMillis: number;
 }
 
-/** By member name, for every StatefulSet and pod. */
+/**
+ * The results of the queries. Both maps have an entry for each StatefulSet and pod, by member name.
+ */
 export interface MemberStatuses {
-  /** Null: it cannot be queried now. */
+  /** A member that cannot be queried now has null. */
   readonly targets: ReadonlyMap<string, MemberTarget | null>;
   readonly answers: ReadonlyMap<string, Answer>;
-  /** Why no member was queried; null: no problem. */
+  /** Why a Secret keeps the operator from querying the members, or null if no Secret does. */
   readonly secretError: string | null;
 }
 
@@ -64,7 +66,7 @@ export async function fetchMemberStatuses(
   const answers = await queryMembers(pool, clusterKey, targets, limits, (reason) => refusals.push(reason));
   const [refusal] = refusals;
   if (refusal === undefined) return { targets, answers, secretError: null };
-  tls.distrust(cluster);
+  tls.invalidate(cluster);
   const { name, namespace } = cluster.metadata;
   const secretError = `members refuse the token in Secret ${namespace}/${secretNames(name).operator}: ${refusal}. If it was just replaced, they accept it within two minutes`;
   return { targets, answers, secretError };

@@ -22,19 +22,19 @@ import { readSecret, SecretUnreadable } from '../read-secret.ts';
 /** TLS options, the token, and a string that changes with them. */
 export interface MemberTls {
   readonly tls: Omit<ClientTls, 'serverName'>;
-  /** The token of the operator; null: members have no users. */
+  /** The operator's token, or null if the members have no users. */
   readonly token: string | null;
   readonly version: string;
 }
 
 const REREAD_MILLIS = 60_000;
 /** The number of clusters whose certificates are kept. */
-const REMEMBERED_MAX = 1000;
+const CACHED_CLUSTERS_MAX = 1000;
 
 /** Names: server certificate, client certificate of the operator, token of the operator. */
 type SecretsToRead = readonly [string, string | null, string | null];
 
-interface Remembered {
+interface CacheEntry {
   readonly rotation: TlsRotation;
   readonly token: string | null;
   /** Names of the Secrets that they come from. */
@@ -53,7 +53,7 @@ interface Remembered {
 export class MemberTlsSource {
   readonly #api: KubernetesApi;
   readonly #clock: Clock;
-  readonly #remembered = new Map<string, Remembered>();
+  readonly #cache = new Map<string, CacheEntry>();
 
   constructor(api: KubernetesApi, clock: Clock) {
     this.#api = api;
@@ -61,8 +61,8 @@ export class MemberTlsSource {
   }
 
   /**
-   * Null: the cluster does not use TLS for clients. Rejects with {@link SecretUnreadable} or the
-   * signal's reason.
+   * Returns the credentials for calls to members, or null if the cluster does not use TLS for
+   * clients. Rejects with {@link SecretUnreadable} or the signal's reason.
    */
   async of(cluster: GraveyarCluster, limits: CallLimits): Promise<MemberTls | null> {
     const { client } = tlsOf(cluster);
@@ -70,7 +70,7 @@ export class MemberTlsSource {
     const { name, namespace, uid } = cluster.metadata;
     const token = isSecured(cluster) ? secretNames(name).operator : null;
     const names = [client.secretName, client.operatorSecretName ?? null, token] as const;
-    const known = this.#remembered.get(uid);
+    const known = this.#cache.get(uid);
     const bundle = bundlesOf(cluster).client;
     const isCurrent =
       known?.names.join() === names.join() && known.bundle === bundle && this.#now().millis < known.rereadAt;
@@ -87,23 +87,20 @@ export class MemberTlsSource {
     } catch (error) {
       limits.signal.throwIfAborted();
       const cause = error instanceof SecretUnreadable ? error.cause : null;
-      const isPassing = cause instanceof ApiError && cause.retryable;
-      if (known !== undefined && isPassing && !known.refused) return this.#materialOf(known);
+      const isTransient = cause instanceof ApiError && cause.retryable;
+      if (known !== undefined && isTransient && !known.refused) return this.#materialOf(known);
       if (known !== undefined) this.#remember(uid, { ...known, rereadAt: -Infinity, refused: true });
       throw error;
     }
   }
 
-  /**
-   * The Secrets are read again at the next call: members have refused what they contain, which may
-   * have been replaced.
-   */
-  distrust(cluster: GraveyarCluster): void {
-    const known = this.#remembered.get(cluster.metadata.uid);
+  /** Makes the next call read the cluster's Secrets again, because they may have been replaced. */
+  invalidate(cluster: GraveyarCluster): void {
+    const known = this.#cache.get(cluster.metadata.uid);
     if (known !== undefined) this.#remember(cluster.metadata.uid, { ...known, rereadAt: -Infinity });
   }
 
-  #materialOf({ rotation, token }: Pick<Remembered, 'rotation' | 'token'>): MemberTls {
+  #materialOf({ rotation, token }: Pick<CacheEntry, 'rotation' | 'token'>): MemberTls {
     const now = this.#now();
     rotation.advance(now);
     const ca = rotation.trusted('authority', now) ?? Buffer.alloc(0);
@@ -137,10 +134,10 @@ export class MemberTlsSource {
     return { contents, token: token?.['token']?.toString('utf8').trim() ?? null };
   }
 
-  #remember(uid: string, entry: Remembered): void {
-    this.#remembered.delete(uid);
-    this.#remembered.set(uid, entry);
-    dropOldest(this.#remembered, REMEMBERED_MAX);
+  #remember(uid: string, entry: CacheEntry): void {
+    this.#cache.delete(uid);
+    this.#cache.set(uid, entry);
+    dropOldest(this.#cache, CACHED_CLUSTERS_MAX);
   }
 
   async #read(

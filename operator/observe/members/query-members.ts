@@ -12,7 +12,7 @@ import type { MemberTls } from './member-tls.ts';
 import { errorMessage } from '../../../src/lib/error-message.ts';
 import { formatEventTime } from '../../../src/lib/text/event-time.ts';
 
-/** The address of a pod for clients, `host:port`; null: it has none yet. Replaced in tests. */
+/** Returns a pod's `host:port` for clients, or null if it has no address. Tests replace it. */
 export type PodAddress = (pod: Pod) => string | null;
 
 /**
@@ -30,7 +30,7 @@ export function usesTls({ spec }: Pod): boolean {
   return args === undefined || args.some((arg) => arg.startsWith('--tls-certificate='));
 }
 
-/** How to reach the member in a pod; null: it has no address yet. */
+/** Returns how to reach the member in a pod, or null if the pod has no address yet. */
 export function targetOf(
   cluster: GraveyarCluster,
   pod: Pod,
@@ -47,8 +47,9 @@ export function targetOf(
 }
 
 /**
- * By member. `targets`: null for members that cannot be queried. `refused` is called for each
- * member that does not accept the operator's credentials. Rejects only with the signal's reason.
+ * Returns the answers by member name. A member whose target is null counts as unreachable.
+ * `refused` is called for each member that does not accept the operator's credentials. Rejects only
+ * with the signal's reason.
  */
 export async function queryMembers(
   pool: MemberPool,

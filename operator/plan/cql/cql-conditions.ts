@@ -1,39 +1,43 @@
 /**
  * The conditions of a cluster over a CQL database. They mean the same as in `conditions.ts`.
  */
-import type { Problem, Upkeep, Verdict, Verdicts } from '../action.ts';
-import { archivingVerdicts } from '../archiving.ts';
+import type { Problem, Maintenance, ConditionState, ConditionEntries } from '../action.ts';
+import { archivingConditions } from '../archiving.ts';
 import { restartNotes } from '../conditions.ts';
 import { bestAnswer, isServing, leaderOf } from './cql-observed.ts';
 import type { ObservedCql, ObservedServer } from './cql-observed.ts';
-import { failedUpkeep, featureProblems, hungPods, invalidSpec, secretUnreadable } from '../problem.ts';
-import { readinessVerdicts, summaryOf } from '../report/readiness.ts';
+import { failedMaintenance, featureProblems, podsStuckTerminating, invalidSpec, secretUnreadable } from '../problem.ts';
+import { readinessConditions, summaryOf } from '../report/readiness.ts';
 import { whileResuming } from '../steps/hibernation.ts';
-import { awaitSecurity } from '../upkeep.ts';
+import { awaitSecurity } from '../maintenance.ts';
 
-const PAUSED: Verdict = { status: 'False', reason: 'Paused', message: 'paused by the annotation graveyar.dev/paused' };
+const PAUSED: ConditionState = {
+  status: 'False',
+  reason: 'Paused',
+  message: 'paused by the annotation graveyar.dev/paused',
+};
 
-/** `upkeep`: what is planned now. Only its failures are reported. */
-export function cqlVerdicts(observed: ObservedCql, upkeep: readonly Upkeep[]): Verdicts {
-  const work = progressing(observed);
-  const pending = work.status === 'True' ? work : null;
-  const problems = whileResuming(observed, problemsOf(observed, upkeep));
+/** Returns all conditions. A past failure is reported only if `maintenance` repeats the action. */
+export function cqlConditions(observed: ObservedCql, maintenance: readonly Maintenance[]): ConditionEntries {
+  const progress = progressing(observed);
+  const pending = progress.status === 'True' ? progress : null;
+  const problems = whileResuming(observed, problemsOf(observed, maintenance));
   const summary = summaryOf(problems);
   const healthy = pending === null ? `every server is healthy${restartNotes(observed.servers)}` : pending.message;
   return [
     ['Available', available(observed)],
-    ['Progressing', observed.resource.paused ? PAUSED : work],
+    ['Progressing', observed.resource.paused ? PAUSED : progress],
     [
       'Degraded',
       summary === null ? { status: 'False', reason: 'Healthy', message: healthy } : { status: 'True', ...summary },
     ],
-    ...readinessVerdicts(observed, { available: available(observed), pending, advances: false, problems }),
-    ...archivingVerdicts(observed, bestAnswer(observed.servers), available(observed)),
+    ...readinessConditions(observed, { available: available(observed), pending, advances: false, problems }),
+    ...archivingConditions(observed, bestAnswer(observed.servers), available(observed)),
   ];
 }
 
 /** A server is ready only while it knows a leader, which may run outside of this cluster. */
-function available({ servers, resource }: ObservedCql): Verdict {
+function available({ servers, resource }: ObservedCql): ConditionState {
   const { length } = servers.filter(isServing);
   if (length === 0) return { status: 'False', reason: 'NoServerReady', message: 'no server is ready' };
   const leader = leaderOf(servers);
@@ -41,10 +45,10 @@ function available({ servers, resource }: ObservedCql): Verdict {
   return { status: 'True', reason: 'LeaderServes', message };
 }
 
-function progressing(observed: ObservedCql): Verdict {
+function progressing(observed: ObservedCql): ConditionState {
   const { resource, servers, lacksSecrets, sharedObjectsCurrent, rolledOut } = observed;
   const { replicas } = resource;
-  const busy = (reason: string, message: string): Verdict => ({ status: 'True', reason, message });
+  const busy = (reason: string, message: string): ConditionState => ({ status: 'True', reason, message });
   if (lacksSecrets)
     return busy('WritingSecrets', 'creating the certificates, the password and the token of the cluster');
   if (!sharedObjectsCurrent) return busy('ApplyingObjects', 'applying the Deployment, Services and disruption budget');
@@ -55,11 +59,11 @@ function progressing(observed: ObservedCql): Verdict {
   if (ready < replicas) return busy('ScalingUp', message);
   if (servers.length > replicas) return busy('ScalingDown', message);
   const waiting = awaitSecurity(observed);
-  if (waiting !== null) return busy(waiting.work, waiting.message);
+  if (waiting !== null) return busy(waiting.progress, waiting.message);
   return { status: 'False', reason: 'Settled', message: `${message}, all up to date` };
 }
 
-function problemsOf(observed: ObservedCql, upkeep: readonly Upkeep[]): Problem[] {
+function problemsOf(observed: ObservedCql, maintenance: readonly Maintenance[]): Problem[] {
   const { resource, rolloutError } = observed;
   const { clusterId } = resource.status;
   const servers = observed.servers.filter(({ deleting }) => !deleting);
@@ -67,11 +71,11 @@ function problemsOf(observed: ObservedCql, upkeep: readonly Upkeep[]): Problem[]
   const isFailing = servers.some(({ current, state }) => current && state === 'failing');
   const among = (
     reason: string,
-    lasts: boolean,
+    persistent: boolean,
     describe: (server: ObservedServer) => string | null,
   ): Problem | null => {
     const found = servers.flatMap((server) => (describe(server) === null ? [] : `${server.name}: ${describe(server)}`));
-    return found.length === 0 ? null : { reason, lasts, message: found.join('; ') };
+    return found.length === 0 ? null : { reason, persistent, message: found.join('; ') };
   };
   const isLate = clusterId !== undefined || servers.some(({ overdue }) => overdue === true);
   const isDown = isLate && servers.length > 0 && !servers.some(isServing);
@@ -84,8 +88,8 @@ function problemsOf(observed: ObservedCql, upkeep: readonly Upkeep[]): Problem[]
         ? `its database has the store ${answer.clusterId}, not ${clusterId}: check spec.storage.cql.contactPoints`
         : null,
     ),
-    hungPods(observed.servers),
-    failedUpkeep({ observed }, upkeep),
+    podsStuckTerminating(observed.servers),
+    failedMaintenance({ observed }, maintenance),
     among('PodsNotRunning', isFailing, ({ error }) => error),
     isDown
       ? {

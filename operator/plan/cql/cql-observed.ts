@@ -6,10 +6,10 @@ import type { Answer, Observed, ObservedPod } from '../observed.ts';
 /** A pod of the Deployment. */
 export interface ObservedServer extends Pick<
   ObservedPod,
-  'deleting' | 'state' | 'error' | 'overdue' | 'hung' | 'lastEnd'
+  'deleting' | 'state' | 'error' | 'overdue' | 'stuckTerminating' | 'lastTermination'
 > {
   readonly name: string;
-  /** It was created from the template of the current spec. */
+  /** Whether the pod was created from the template of the current spec. */
   readonly current: boolean;
   readonly answer: Answer;
 }
@@ -28,15 +28,15 @@ export interface ObservedCql extends Pick<
   | 'secretError'
   | 'lastFailures'
 > {
-  /** By name. */
+  /** The pods of the Deployment, sorted by name. */
   readonly servers: readonly ObservedServer[];
   /** The Deployment has no pods of earlier templates, also after `kubectl rollout restart`. */
   readonly rolledOut: boolean;
-  /** Why the Deployment cannot create or update its pods; null: no problem. */
+  /** Why the Deployment cannot create or update its pods, or null if it can. */
   readonly rolloutError: string | null;
 }
 
-/** Whether the Services send clients to it. */
+/** Returns whether the Services send clients to this server. */
 export function isServing({ deleting, state }: ObservedServer): boolean {
   return !deleting && state === 'ready';
 }
@@ -49,7 +49,7 @@ export function bestAnswer(servers: readonly ObservedServer[]): Answer | undefin
   return (leaderOf(servers) ?? servers.find((one) => isServing(one) && one.answer.kind === 'member'))?.answer;
 }
 
-/** The server that leads in the newest epoch that any server reports; null: there is none. */
+/** Returns the server that leads in the newest reported epoch, or null if no server does. */
 export function leaderOf(servers: readonly ObservedServer[]): ObservedServer | null {
   const newest = Math.max(...servers.map(({ answer }) => (answer.kind === 'member' ? answer.term : 0)));
   return (

@@ -4,44 +4,51 @@
  */
 import type { ClusterStatus, MemberStatus } from '../../api/cluster-status.ts';
 import { clusterSelectorText } from '../../resources/names.ts';
-import type { Plan, Upkeep } from '../action.ts';
+import type { Plan, Maintenance } from '../action.ts';
 import { backupStatus } from '../archiving.ts';
-import { datedConditions, transitionEvents } from '../conditions.ts';
-import { cqlVerdicts } from './cql-conditions.ts';
+import { withTransitionTimes, transitionEvents } from '../conditions.ts';
+import { cqlConditions } from './cql-conditions.ts';
 import { bestAnswer, isServing, leaderOf } from './cql-observed.ts';
 import type { ObservedCql, ObservedServer } from './cql-observed.ts';
-import { BUSY_MILLIS, SETTLED_MILLIS } from '../action.ts';
-import { hold } from '../concern.ts';
-import { hungPods } from '../problem.ts';
-import { restingPlan } from '../report/resting-plan.ts';
+import { BUSY_REQUEUE_MILLIS, SETTLED_REQUEUE_MILLIS } from '../action.ts';
+import { block } from '../subreconciler.ts';
+import { podsStuckTerminating } from '../problem.ts';
+import { inactivePlan } from '../report/inactive-plan.ts';
 import { HIBERNATED } from '../steps/hibernation.ts';
 import { MEMBERS_MAX } from '../status.ts';
 
 /** What to do now. */
 export function planCql(observed: ObservedCql): Plan {
   const { status: before, deleting, paused } = observed.resource;
-  if (deleting) return { status: before, upkeep: [], step: null, events: [], requeueAfterMillis: SETTLED_MILLIS };
-  const upkeep = paused ? [] : upkeepOf(observed);
+  if (deleting)
+    return { status: before, maintenance: [], step: null, events: [], requeueAfterMillis: SETTLED_REQUEUE_MILLIS };
+  const maintenance = paused ? [] : maintenanceOf(observed);
   const status = { ...statusOf(observed), ...backupStatus(observed, bestAnswer(observed.servers)) };
   if (observed.resource.hibernate === true) {
     const isStopped = observed.sharedObjectsCurrent && observed.servers.length === 0;
-    const intent = isStopped ? null : hold('Hibernating', 'waiting until all servers have stopped');
-    return restingPlan(observed, { state: HIBERNATED, status, intent, upkeep, problems: [hungPods(observed.servers)] });
+    const decision = isStopped ? null : block('Hibernating', 'waiting until all servers have stopped');
+    return inactivePlan(observed, {
+      state: HIBERNATED,
+      status,
+      decision,
+      maintenance,
+      problems: [podsStuckTerminating(observed.servers)],
+    });
   }
-  const conditions = datedConditions(observed, cqlVerdicts(observed, upkeep));
+  const conditions = withTransitionTimes(observed, cqlConditions(observed, maintenance));
   const isBusy = conditions.some(({ type, status }) => ['Progressing', 'Degraded'].includes(type) && status === 'True');
   return {
     status: { ...status, conditions },
-    upkeep,
+    maintenance,
     step: null,
     events: paused ? [] : transitionEvents(before.conditions, conditions),
-    requeueAfterMillis: isBusy && !paused ? BUSY_MILLIS : SETTLED_MILLIS,
+    requeueAfterMillis: isBusy && !paused ? BUSY_REQUEUE_MILLIS : SETTLED_REQUEUE_MILLIS,
   };
 }
 
 /** The Deployment is one of the shared objects. Its pods could not start without the Secrets. */
-function upkeepOf({ resource, secretTasks, lacksSecrets, sharedObjectsCurrent }: ObservedCql): Upkeep[] {
-  const secrets: Upkeep[] = secretTasks.length === 0 ? [] : [{ kind: 'write-secrets' }];
+function maintenanceOf({ resource, secretTasks, lacksSecrets, sharedObjectsCurrent }: ObservedCql): Maintenance[] {
+  const secrets: Maintenance[] = secretTasks.length === 0 ? [] : [{ kind: 'write-secrets' }];
   return sharedObjectsCurrent || (lacksSecrets && resource.hibernate !== true)
     ? secrets
     : [...secrets, { kind: 'apply-shared-objects' }];

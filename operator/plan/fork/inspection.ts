@@ -25,10 +25,10 @@ export type VolumeContent =
   | { readonly kind: 'unsupported' }
   | { readonly kind: 'failed'; readonly error: string }
   /**
-   * `error` says why the inspector's pod does not run, if that is known. `unplaced` says that the
-   * pod could not be scheduled for a while.
+   * `error` says why the inspector's pod does not run, if that is known. `unschedulable` says that
+   * the pod could not be scheduled for a while.
    */
-  | { readonly kind: 'awaited'; readonly error: string | null; readonly unplaced: boolean };
+  | { readonly kind: 'awaited'; readonly error: string | null; readonly unschedulable: boolean };
 
 export interface ObservedInspection {
   /** Name of the StatefulSet. */
@@ -41,22 +41,20 @@ export interface ObservedInspection {
 }
 
 /** Why the operator cannot go on. Only a person ends a refusal. */
-export interface Obstacle {
+export interface Blocker {
   readonly message: string;
   readonly severity: 'waiting' | 'problem' | 'refusal';
 }
 
 /** The content of a volume that no pod has reported yet. */
-export const AWAITED: VolumeContent = { kind: 'awaited', error: null, unplaced: false };
+export const AWAITED: VolumeContent = { kind: 'awaited', error: null, unschedulable: false };
 
-/**
- * Returns the obstacle of a volume without a report. `remedy` says how to go on without the volume.
- */
+/** Returns the blocker for a volume without a report. `remedy` says how to do without it. */
 export function unreported(
   claim: string,
   content: Extract<VolumeContent, { kind: 'failed' | 'awaited' }>,
   remedy: string,
-): Obstacle {
+): Blocker {
   if (content.error === null) return { severity: 'waiting', message: `reading the volume of ${claim}` };
   const message = `cannot read the volume of ${claim}: ${content.error}. To go on without its events, ${remedy}`;
   return { severity: content.kind === 'failed' ? 'refusal' : 'problem', message };

@@ -8,30 +8,30 @@ import { SOURCE_VOLUMES_MAX } from '../../api/bootstrap.ts';
 import { claimName } from '../../resources/names.ts';
 import type { Problem } from '../action.ts';
 import { majority } from '../cluster-view.ts';
-import type { Situation } from '../concern.ts';
-import type { Slot } from '../slot.ts';
-import { answerIn, isFailing, isServerReady, isUnseen, unavailableReasons } from '../slot.ts';
+import type { ReconcileState } from '../subreconciler.ts';
+import type { Instance } from '../instance.ts';
+import { answerIn, isFailing, isServerReady, isRunningButUnreachable, unavailableReasons } from '../instance.ts';
 
-/** The way out if no volume is left. */
-export const RESTORE =
+/** The advice for a cluster that has no volume left. */
+export const RESTORE_ADVICE =
   'To restore, delete the GraveyarCluster, and create it again with spec.bootstrap.fromBackup, or with copies of its volumes in spec.bootstrap.fromVolumes';
 
 /** Quarantines whose data cannot be forked. */
 const UNUSABLE: ReadonlySet<string> = new Set(['damaged', 'unreadable', 'diverged-state']);
 
 /** Describes the state of every member, and how to recover if waiting may not help. */
-export function quorumLost(situation: Situation, clusterId: string): Problem {
+export function quorumLost(state: ReconcileState, clusterId: string): Problem {
   const reason = 'QuorumLost';
-  const all = [...situation.slots.values()];
+  const all = [...state.instances.values()];
   if (all.length === 0) return { reason, message: 'no leader, and Kubernetes has no object of any member' };
   const how = unavailableReasons(all);
-  const message = `no leader, so the cluster accepts no appends. ${how}${advice(situation, clusterId)}`;
-  return { reason, message, lasts: all.some(isFailing) || lacksVolumes(situation, clusterId) };
+  const message = `no leader, so the cluster accepts no appends. ${how}${advice(state, clusterId)}`;
+  return { reason, message, persistent: all.some(isFailing) || lacksVolumes(state, clusterId) };
 }
 
 /** Returns whether so many volumes are lost that no majority can return. */
-export function lacksVolumes(situation: Situation, clusterId: string): boolean {
-  const voters = votersOf(situation, clusterId);
+export function lacksVolumes(state: ReconcileState, clusterId: string): boolean {
+  const voters = votersOf(state, clusterId);
   return voters.length > 0 && voters.filter(({ lost }) => !lost).length < majority(voters.length);
 }
 
@@ -39,28 +39,36 @@ export function lacksVolumes(situation: Situation, clusterId: string): boolean {
  * Returns whether a cluster without a confirmed leader may have one that the operator cannot see:
  * there is a sign of a leader, and the voters that are not known to lack one are a majority.
  */
-export function mayHaveLeader(situation: Situation, clusterId: string): boolean {
+export function mayHaveLeader(state: ReconcileState, clusterId: string): boolean {
   // The operator does not query a pod that has lost its labels.
-  if (situation.observed.unlabelled.some(({ object }) => object === 'pod')) return true;
+  if (state.observed.unlabelled.some(({ object }) => object === 'pod')) return true;
   // A ready pod is proof enough, and the members that answer may have an outdated list of voters.
-  if ([...situation.slots.values()].some((slot) => isUnseen(slot) && slot.pod?.state === 'ready')) return true;
-  const voters = votersOf(situation, clusterId);
-  const unseen = voters.flatMap(({ slot }) => (slot !== undefined && isUnseen(slot) ? slot : []));
+  if (
+    [...state.instances.values()].some(
+      (instance) => isRunningButUnreachable(instance) && instance.pod?.state === 'ready',
+    )
+  )
+    return true;
+  const voters = votersOf(state, clusterId);
+  const unreachable = voters.flatMap(({ instance }) =>
+    instance !== undefined && isRunningButUnreachable(instance) ? instance : [],
+  );
   const answers = voters.flatMap(({ answer }) => answer ?? []);
   const led = answers.filter(({ leaderId, stuck }) => leaderId !== null && stuck !== 'leader');
-  if (unseen.length === 0 || unseen.length + led.length < majority(voters.length)) return false;
-  const isAnyReady = [...situation.slots.values()].some(isServerReady);
+  if (unreachable.length === 0 || unreachable.length + led.length < majority(voters.length)) return false;
+  const isAnyReady = [...state.instances.values()].some(isServerReady);
   // The last report of a silent node counts only while no member contradicts it.
   return isAnyReady && (answers.length === 0 || led.length > 0);
 }
 
-function advice(situation: Situation, clusterId: string): string {
-  const voters = votersOf(situation, clusterId);
+function advice(state: ReconcileState, clusterId: string): string {
+  const voters = votersOf(state, clusterId);
   const working = voters.filter(
-    ({ answer, slot, lost }) => answer?.quarantine === null || (!lost && slot !== undefined && isUnseen(slot)),
+    ({ answer, instance, lost }) =>
+      answer?.quarantine === null || (!lost && instance !== undefined && isRunningButUnreachable(instance)),
   );
   if (voters.length === 0 || working.length >= majority(voters.length)) return '';
-  const isFinal = lacksVolumes(situation, clusterId);
+  const isFinal = lacksVolumes(state, clusterId);
   const lost = voters.flatMap((voter) => (voter.lost ? [voter.name] : [])).join(', ');
   const survivors = voters
     .filter(({ lost: isLost, answer }) =>
@@ -68,22 +76,22 @@ function advice(situation: Situation, clusterId: string): string {
     )
     .sort((a, b) => (b.answer?.lastIndex ?? 0) - (a.answer?.lastIndex ?? 0))
     .slice(0, SOURCE_VOLUMES_MAX)
-    .flatMap(({ slot }) => slot ?? []);
+    .flatMap(({ instance }) => instance ?? []);
   // Every restart of a single member looks like this.
   if (!isFinal && survivors.length === 0) return '';
   const premise = isFinal
     ? `. No majority can return without the lost volumes of ${lost}`
     : '. Wait for the members, unless their data is lost for good';
-  return `${premise}. ${survivors.length === 0 ? RESTORE : recovery(survivors)}`;
+  return `${premise}. ${survivors.length === 0 ? RESTORE_ADVICE : recovery(survivors)}`;
 }
 
-function recovery(survivors: readonly Slot[]): string {
-  const claimsOf = (slots: readonly Slot[]): string => slots.map(({ name }) => claimName(name)).join(', ');
-  const doomed = survivors.filter(({ claim }) => claim?.deleting === true);
-  if (doomed.length > 0) {
-    return `Copy the data of ${claimsOf(doomed)} now: the claim is being deleted, and goes with its pod. ${RESTORE}`;
+function recovery(survivors: readonly Instance[]): string {
+  const claimsOf = (instances: readonly Instance[]): string => instances.map(({ name }) => claimName(name)).join(', ');
+  const terminating = survivors.filter(({ claim }) => claim?.deleting === true);
+  if (terminating.length > 0) {
+    return `Copy the data of ${claimsOf(terminating)} now: the claim is being deleted, and goes with its pod. ${RESTORE_ADVICE}`;
   }
-  if (survivors.some(({ claim }) => claim?.goesWithCluster === true || claim?.goesWithStatefulSet === true)) {
+  if (survivors.some(({ claim }) => claim?.ownedByCluster === true || claim?.ownedByStatefulSet === true)) {
     return `To recover with spec.bootstrap.fromVolumes, first set spec.storage.whenDeleted to Retain, and read this message again: deleting the GraveyarCluster now would delete ${claimsOf(survivors)}`;
   }
   const risk = `A recovery loses the acknowledged events that ${survivors.map(({ name }) => name).join(' and ')} had not received`;
@@ -91,18 +99,18 @@ function recovery(survivors: readonly Slot[]): string {
 }
 
 /** Returns the voters as the most advanced member knows them, or else as the status does. */
-function votersOf({ observed, slots }: Situation, clusterId: string) {
-  const answers = [...slots.values()].flatMap((slot) => answerIn(clusterId, slot) ?? []);
+function votersOf({ observed, instances }: ReconcileState, clusterId: string) {
+  const answers = [...instances.values()].flatMap((instance) => answerIn(clusterId, instance) ?? []);
   const [newest] = answers.filter(({ members }) => members.length > 0).sort((a, b) => b.appliedIndex - a.appliedIndex);
   const members = newest?.members ?? observed.resource.status.members ?? [];
   return members
     .filter(({ role }) => role === 'leader' || role === 'voter')
     .map(({ name }) => {
-      const slot = slots.get(name);
+      const instance = instances.get(name);
       const isHidden = observed.unlabelled.some(({ object, member }) => object === 'claim' && member === name);
-      const claim = slot?.claim ?? null;
-      const answer = slot === undefined ? null : answerIn(clusterId, slot);
+      const claim = instance?.claim ?? null;
+      const answer = instance === undefined ? null : answerIn(clusterId, instance);
       const isGone = claim === null ? !isHidden : claim.phase === 'Lost';
-      return { name, slot, answer, lost: answer === null && (isGone || slot?.answer.kind === 'waiting') };
+      return { name, instance, answer, lost: answer === null && (isGone || instance?.answer.kind === 'waiting') };
     });
 }

@@ -8,20 +8,20 @@
  *
  * Invariant: at most one of the three is true.
  */
-import type { Problem, Verdict, Verdicts } from '../action.ts';
+import type { Problem, ConditionState, ConditionEntries } from '../action.ts';
 import type { Observed } from '../observed.ts';
 
 /** The deadline of a problem that only a person is likely to solve. */
-export const LASTING_MILLIS = 30_000;
+export const PERSISTENT_PROBLEM_MILLIS = 30_000;
 /**
  * The deadline of all other problems, such as a pod that waits for a new node. It equals the
  * default progress deadline of a Deployment.
  */
-export const PASSING_MILLIS = 600_000;
+export const TRANSIENT_PROBLEM_MILLIS = 600_000;
 
 /** What the other conditions are made from. */
-export interface Findings {
-  readonly available: Verdict;
+export interface ReadinessInput {
+  readonly available: ConditionState;
   /**
    * What the operator does, waits for, or would do unless paused. It is null if there is nothing to
    * do.
@@ -32,7 +32,7 @@ export interface Findings {
   readonly problems: readonly Problem[];
 }
 
-type Looked = Pick<Observed, 'now' | 'resource'>;
+type Observation = Pick<Observed, 'now' | 'resource'>;
 
 /**
  * Returns all problems as one, with the reason of the most severe. Returns null if there is none.
@@ -40,33 +40,39 @@ type Looked = Pick<Observed, 'now' | 'resource'>;
 export function summaryOf(problems: readonly Problem[]): Problem | null {
   const [worst] = problems;
   if (worst === undefined) return null;
-  const told: string[] = [];
+  const reported: string[] = [];
   for (const { message } of problems) {
     // A problem of the whole cluster already lists the problems of its members.
-    const isTold = told.some((earlier) => message.split('; ').every((part) => earlier.includes(part)));
-    if (!isTold) told.push(message);
+    const isReported = reported.some((earlier) => message.split('; ').every((part) => earlier.includes(part)));
+    if (!isReported) reported.push(message);
   }
-  return { reason: worst.reason, message: told.join(' | ') };
+  return { reason: worst.reason, message: reported.join(' | ') };
 }
 
-/** Returns the verdicts for Ready, Reconciling and Stalled. */
-export function readinessVerdicts(looked: Looked, findings: Findings): Verdicts {
-  const { available, pending, problems } = findings;
-  const obstacle = summaryOf(problems) ?? pending ?? (available.status === 'True' ? null : available);
-  if (obstacle === null) return verdicts({ reason: 'Settled', message: available.message }, 'True', 'False', 'False');
-  if (looked.resource.paused) {
-    const message = `paused by the annotation graveyar.dev/paused: ${obstacle.message}`;
-    return verdicts({ reason: 'Paused', message }, 'False', 'False', 'False');
+/** Returns the conditions Ready, Reconciling and Stalled. */
+export function readinessConditions(observed: Observation, input: ReadinessInput): ConditionEntries {
+  const { available, pending, problems } = input;
+  const blocker = summaryOf(problems) ?? pending ?? (available.status === 'True' ? null : available);
+  if (blocker === null)
+    return summaryConditions({ reason: 'Settled', message: available.message }, 'True', 'False', 'False');
+  if (observed.resource.paused) {
+    const message = `paused by the annotation graveyar.dev/paused: ${blocker.message}`;
+    return summaryConditions({ reason: 'Paused', message }, 'False', 'False', 'False');
   }
-  const stalled = stalledStatus(looked, findings);
-  return verdicts(obstacle, 'False', stalled === 'True' ? 'False' : 'True', stalled);
+  const stalled = stalledStatus(observed, input);
+  return summaryConditions(blocker, 'False', stalled === 'True' ? 'False' : 'True', stalled);
 }
 
-type Status = Verdict['status'];
+type Status = ConditionState['status'];
 
 /** Only the condition that tools show repeats the message, which may be long. */
-function verdicts({ reason, message }: Problem, ready: Status, reconciling: Status, stalled: Status): Verdicts {
-  const abnormal = (status: Status): Verdict => ({ status, reason, message: status === 'True' ? message : '' });
+function summaryConditions(
+  { reason, message }: Problem,
+  ready: Status,
+  reconciling: Status,
+  stalled: Status,
+): ConditionEntries {
+  const abnormal = (status: Status): ConditionState => ({ status, reason, message: status === 'True' ? message : '' });
   return [
     ['Ready', { status: ready, reason, message }],
     ['Reconciling', abnormal(reconciling)],
@@ -74,13 +80,15 @@ function verdicts({ reason, message }: Problem, ready: Status, reconciling: Stat
   ];
 }
 
-function stalledStatus({ now, resource }: Looked, { advances, problems }: Findings): Status {
+function stalledStatus({ now, resource }: Observation, { advances, problems }: ReadinessInput): Status {
   if (advances || problems.length === 0) return 'False';
   const before = resource.status.conditions?.find(({ type }) => type === 'Stalled');
   if (before === undefined || before.status === 'False') return 'Unknown';
   // The new spec may be the remedy, so the deadline begins again.
   if (before.observedGeneration !== resource.generation) return 'False';
   if (before.status === 'True') return 'True';
-  const deadline = problems.some(({ lasts }) => lasts === true) ? LASTING_MILLIS : PASSING_MILLIS;
+  const deadline = problems.some(({ persistent }) => persistent === true)
+    ? PERSISTENT_PROBLEM_MILLIS
+    : TRANSIENT_PROBLEM_MILLIS;
   return Date.parse(now) - Date.parse(before.lastTransitionTime) >= deadline ? 'True' : 'Unknown';
 }

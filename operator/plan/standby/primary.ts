@@ -2,14 +2,15 @@
  * The primary's part: it adds the standby in `spec.standbyHost`, and drops every other learner that
  * is not a member of its own.
  *
- * Invariant: no other concern sees these learners, so a lost standby holds up no repair or update.
+ * Invariant: no other subreconciler sees these learners, so a lost standby holds up no repair or
+ * update.
  */
 import type { ClusterStatus } from '../../api/cluster-status.ts';
 import { memberNumber, podName, PORTS } from '../../resources/names.ts';
-import type { Verdict, Verdicts } from '../action.ts';
+import type { ConditionState, ConditionEntries } from '../action.ts';
 import type { ClusterView } from '../cluster-view.ts';
-import type { Concern } from '../concern.ts';
-import { doStep } from '../concern.ts';
+import type { Subreconciler } from '../subreconciler.ts';
+import { doStep } from '../subreconciler.ts';
 import type { ConfiguredMember, Observed } from '../observed.ts';
 
 /** Returns the view without the learners of other sites. */
@@ -18,7 +19,7 @@ export function localView({ resource }: Observed, view: ClusterView | null): Clu
 }
 
 function remoteLearners({ resource }: Observed, { leader }: ClusterView): ConfiguredMember[] {
-  const members = leader.slot?.answer.kind === 'member' ? leader.slot.answer.members : [];
+  const members = leader.instance?.answer.kind === 'member' ? leader.instance.answer.members : [];
   return members.filter(({ name, role }) => role === 'learner' && memberNumber(resource.name, name) === null);
 }
 
@@ -28,7 +29,7 @@ function isAt(host: string | undefined, { name }: ConfiguredMember): boolean {
 }
 
 /** Adds or drops the standby. */
-export const keepStandby: Concern = ({ observed, view }) => {
+export const reconcileStandby: Subreconciler = ({ observed, view }) => {
   const { standbyHost: host } = observed.resource;
   const leader = view.leader.name;
   const learners = remoteLearners(observed, view);
@@ -46,26 +47,29 @@ export const keepStandby: Concern = ({ observed, view }) => {
 };
 
 /** Returns the condition Replicating of a primary. It has no effect on Ready. */
-export function primaryVerdicts(observed: Observed, view: ClusterView | null): Verdicts {
+export function primaryConditions(observed: Observed, view: ClusterView | null): ConditionEntries {
   const { standbyHost: host } = observed.resource;
   if (host === undefined) return [];
-  const verdict = (status: Verdict['status'], reason: string, finding: string): Verdicts => [
+  const condition = (status: ConditionState['status'], reason: string, finding: string): ConditionEntries => [
     ['Replicating', { status, reason, message: `the standby at ${host} ${finding}` }],
   ];
-  if (view === null) return verdict('Unknown', 'NoLeader', 'is only known to a leader');
+  if (view === null) return condition('Unknown', 'NoLeader', 'is only known to a leader');
   const standby = remoteLearners(observed, view).find((learner) => isAt(host, learner));
-  if (standby === undefined) return verdict('False', 'StandbyMissing', 'has not been added');
+  if (standby === undefined) return condition('False', 'StandbyMissing', 'has not been added');
   if (standby.peerAddress !== `${host}:${PORTS.peers}`) {
     const advice = 'correct spec.standbyHost, or remove it to drop that learner';
-    return verdict('False', 'StandbyElsewhere', `is known as ${standby.peerAddress ?? ''}: ${advice}`);
+    return condition('False', 'StandbyElsewhere', `is known as ${standby.peerAddress ?? ''}: ${advice}`);
   }
-  if (standby.active !== true) return verdict('False', 'StandbyUnreachable', 'does not answer the leader');
+  if (standby.active !== true) return condition('False', 'StandbyUnreachable', 'does not answer the leader');
   return standby.healthy === true
-    ? verdict('True', 'StandbyCurrent', 'has caught up')
-    : verdict('False', 'StandbyBehind', 'has not caught up');
+    ? condition('True', 'StandbyCurrent', 'has caught up')
+    : condition('False', 'StandbyBehind', 'has not caught up');
 }
 
-/** An earlier domain stays in the certificates until no member is reached in it any more. */
+/**
+ * Returns `status.peerDomains`. An earlier domain stays in the list, and so in the certificates,
+ * until no member has an address in it.
+ */
 export function peerDomainsOf({ resource }: Observed, view: ClusterView | null): Pick<ClusterStatus, 'peerDomains'> {
   const { peerDomain = [], status } = resource;
   const isUsed = (domain: string): boolean =>

@@ -8,19 +8,19 @@
 import type { StandbyStatus } from '../../api/standby.ts';
 import { claimName, memberName, standbyName } from '../../resources/names.ts';
 import type { Problem } from '../action.ts';
-import type { Concern, Intent, Situation } from '../concern.ts';
-import { doStep, hold } from '../concern.ts';
+import type { Subreconciler, Decision, ReconcileState } from '../subreconciler.ts';
+import { doStep, block } from '../subreconciler.ts';
 import type { Observed } from '../observed.ts';
-import type { Slot } from '../slot.ts';
-import { standbySlot } from '../slot.ts';
-import type { BootstrapDecision } from '../steps/bootstrap.ts';
+import type { Instance } from '../instance.ts';
+import { standbyInstance } from '../instance.ts';
+import type { BootstrapResult } from '../steps/bootstrap.ts';
 import { stopMember } from '../steps/hibernation.ts';
 
 /** Returns null if the standby can be promoted. */
-export function promotionRefusal({ name, claim, answer }: Slot, record: StandbyStatus | undefined): Problem | null {
+export function promotionRefusal({ name, claim, answer }: Instance, record: StandbyStatus | undefined): Problem | null {
   const refuse = (cause: string): Problem => {
     const message = `the standby is not promoted, because ${cause}. Remove standby.promote to go on following. To start with whatever the volume holds, set storage.whenDeleted to Retain, and create the GraveyarCluster again with ${claimName(name)} in bootstrap.fromVolumes`;
-    return { reason: 'PromotionRefused', message, lasts: true };
+    return { reason: 'PromotionRefused', message, persistent: true };
   };
   if (record === undefined) return refuse('this object has had standby.promote from the beginning');
   if (record.completeUntil === undefined) return refuse('the operator has never seen its volume catch up');
@@ -29,27 +29,27 @@ export function promotionRefusal({ name, claim, answer }: Slot, record: StandbyS
   return quarantine === null ? null : refuse(`it is quarantined (${quarantine.text})`);
 }
 
-/** Returns the decision that cannot be taken back. */
-export function beginPromotion({ now, resource: { name } }: Observed, record: StandbyStatus = {}): BootstrapDecision {
+/** Begins the promotion. Once the status patch is written, the promotion cannot be undone. */
+export function beginPromotion({ now, resource: { name } }: Observed, record: StandbyStatus = {}): BootstrapResult {
   const message = `promoting the standby, which has all events until ${record.completeUntil ?? ''}`;
   const forkVolume = claimName(standbyName(name));
   return {
-    intent: { ...hold('Promoting', message), event: { type: 'Normal', reason: 'PromotingStandby', message } },
-    decided: { forkMember: memberName(name, 1), forkVolume, standby: { ...record, promotedAt: now } },
+    decision: { ...block('Promoting', message), event: { type: 'Normal', reason: 'PromotingStandby', message } },
+    statusPatch: { forkMember: memberName(name, 1), forkVolume, standby: { ...record, promotedAt: now } },
   };
 }
 
 /** Stops the standby, whose volume the fork must lock. Returns null once it has stopped. */
-export function stopStandby({ observed }: Situation): Intent | null {
-  return stopMember(observed, standbySlot(observed), 'Promoting');
+export function stopStandby({ observed }: ReconcileState): Decision | null {
+  return stopMember(observed, standbyInstance(observed), 'Promoting');
 }
 
 /** Deletes the volume that was forked, because erasures no longer reach it. */
-export const discardStandby: Concern = (situation) => {
-  const { observed, view } = situation;
+export const discardStandby: Subreconciler = (state) => {
+  const { observed, view } = state;
   const { status, replicas } = observed.resource;
-  const { name: member, claim } = standbySlot(observed);
-  const stopping = stopStandby(situation);
+  const { name: member, claim } = standbyInstance(observed);
+  const stopping = stopStandby(state);
   if (stopping !== null) return stopping;
   if (status.standby?.promotedAt === undefined || claim?.deleting !== false) return null;
   if (claim.uid !== status.standby.claimUid || view.voters.filter(({ healthy }) => healthy).length < replicas)

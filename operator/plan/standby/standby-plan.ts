@@ -7,102 +7,114 @@
  */
 import type { StandbyStatus } from '../../api/standby.ts';
 import { claimName, podName } from '../../resources/names.ts';
-import type { Plan, Problem, Verdict } from '../action.ts';
-import type { Intent, Situation } from '../concern.ts';
-import { doStep, hold } from '../concern.ts';
+import type { Plan, Problem, ConditionState } from '../action.ts';
+import type { Decision, ReconcileState } from '../subreconciler.ts';
+import { doStep, block } from '../subreconciler.ts';
 import type { Observed } from '../observed.ts';
-import { hungPods, secretUnreadable } from '../problem.ts';
-import { restingPlan } from '../report/resting-plan.ts';
+import { podsStuckTerminating, secretUnreadable } from '../problem.ts';
+import { inactivePlan } from '../report/inactive-plan.ts';
 import { hiddenClaims } from '../rules.ts';
-import type { Slot } from '../slot.ts';
-import { isFailing, needsRestart, standbySlot, unavailableReason } from '../slot.ts';
+import type { Instance } from '../instance.ts';
+import { isFailing, needsRestart, standbyInstance, unavailableReason } from '../instance.ts';
 import { statusOf } from '../status.ts';
 import { updateNext } from '../steps/rolling-update.ts';
 import { recreateWithClass, releaseClaim } from '../steps/storage-class.ts';
-import { awaitSecrets, awaitUpkeep, upkeepOf } from '../upkeep.ts';
+import { awaitSecrets, awaitMaintenance, maintenanceOf } from '../maintenance.ts';
 import { recreateOversized } from '../volume-size.ts';
 import { beginPromotion, promotionRefusal } from './promotion.ts';
 
-/** A standby is normally a second or two behind. */
+/** The lag above which a standby counts as behind. The normal lag is a second or two. */
 export const LAG_SECONDS_MAX = 60;
 const STANDBY = { reason: 'Standby', message: 'the cluster is a standby' } as const;
 
 /**
- * An object that is created with `promote` beside the volumes of members is no standby. It is a
- * promoted cluster that was installed again, and adopts these volumes.
+ * Returns whether the cluster is a standby whose promotion has not begun. A GraveyarCluster that is
+ * created with `promote` beside the volumes of members is not a standby. It is a promoted cluster
+ * that was reinstalled, and it adopts these volumes.
  */
-export function isFollowing({ observed, slots }: Situation): boolean {
+export function isFollowing({ observed, instances }: ReconcileState): boolean {
   const { standby, status } = observed.resource;
   if (standby === undefined || status.forkMember !== undefined || status.clusterId !== undefined) return false;
-  return standby.promote === undefined || status.standby !== undefined || slots.size === 0;
+  return standby.promote === undefined || status.standby !== undefined || instances.size === 0;
 }
 
 /** Returns the plan while {@link isFollowing}. */
-export function planStandby(whole: Situation): Plan {
+export function planStandby(whole: ReconcileState): Plan {
   const { observed } = whole;
   const { standby, paused, status: before } = observed.resource;
-  const slot = standbySlot(observed);
-  const situation = { ...whole, slots: new Map([[slot.name, slot]]) };
+  const instance = standbyInstance(observed);
+  const state = { ...whole, instances: new Map([[instance.name, instance]]) };
   const isAsked = standby?.promote !== undefined;
-  const record = isAsked && before.standby === undefined ? undefined : recordOf(observed, slot);
+  const record = isAsked && before.standby === undefined ? undefined : recordOf(observed, instance);
   const occupied = otherVolumes(whole);
-  const refusal = isAsked ? promotionRefusal(slot, record) : null;
+  const refusal = isAsked ? promotionRefusal(instance, record) : null;
   const begins = isAsked && !paused && occupied === null && refusal === null;
   const promotion = begins ? beginPromotion(observed, record) : null;
-  const replicating = replicatingOf(observed, slot);
-  const isBroken = replicating.status !== 'True' && !isSettingUp(slot, record);
-  const waiting = replicating.status === 'True' || isBroken ? null : hold('Starting', replicating.message);
-  return restingPlan(observed, {
+  const replicating = replicatingOf(observed, instance);
+  const isBroken = replicating.status !== 'True' && !isSettingUp(instance, record);
+  const waiting = replicating.status === 'True' || isBroken ? null : block('Starting', replicating.message);
+  return inactivePlan(observed, {
     state: STANDBY,
-    status: { ...statusOf(situation, null, null, [], null), ...(record && { standby: record }), ...promotion?.decided },
-    intent: promotion?.intent ?? occupied ?? keepRunning(situation, slot) ?? waiting,
-    upkeep: upkeepOf(situation, null, null),
+    status: { ...statusOf(state, null, null, [], null), ...(record && { standby: record }), ...promotion?.statusPatch },
+    decision: promotion?.decision ?? occupied ?? keepRunning(state, instance) ?? waiting,
+    maintenance: maintenanceOf(state, null, null),
     problems: [
       refusal,
-      hungPods(observed.pods),
-      secretUnreadable(situation),
-      isBroken ? { ...replicating, lasts: isFailing(slot) } : null,
+      podsStuckTerminating(observed.pods),
+      secretUnreadable(state),
+      isBroken ? { ...replicating, persistent: isFailing(instance) } : null,
     ],
-    verdicts: [['Replicating', replicating]],
+    extraConditions: [['Replicating', replicating]],
   });
 }
 
-/** It is no problem that a new standby starts, waits for its primary, or gets its first copy. */
-function isSettingUp(slot: Slot, record: StandbyStatus | undefined): boolean {
+/**
+ * Returns whether a new standby is starting, waiting for its primary, or getting its first copy.
+ * None of these states degrades the cluster.
+ */
+function isSettingUp(instance: Instance, record: StandbyStatus | undefined): boolean {
   if (record?.completeUntil !== undefined) return false;
-  const { pod, answer } = slot;
+  const { pod, answer } = instance;
   if (answer.kind === 'member') return answer.leaderId !== null && answer.quarantine === null;
-  return answer.kind === 'waiting' || !(isFailing(slot) || typeof pod?.error === 'string' || pod?.overdue === true);
+  return answer.kind === 'waiting' || !(isFailing(instance) || typeof pod?.error === 'string' || pod?.overdue === true);
 }
 
-function otherVolumes({ observed, slots }: Situation): Intent | null {
-  const claims = [...[...slots.keys()].map(claimName), ...hiddenClaims(observed)];
+function otherVolumes({ observed, instances }: ReconcileState): Decision | null {
+  const claims = [...[...instances.keys()].map(claimName), ...hiddenClaims(observed)];
   if (claims.length === 0) return null;
   const message = `a standby does not start beside volumes that may hold a cluster: ${claims.join(', ')}. To continue with their data, create the GraveyarCluster again without spec.standby. To give up their data, delete the claims`;
-  const problem: Problem = { reason: 'StandbyRefused', message, lasts: true };
-  return { ...hold('Starting', message), problem };
+  const problem: Problem = { reason: 'StandbyRefused', message, persistent: true };
+  return { ...block('Starting', message), problem };
 }
 
-function keepRunning(situation: Situation, slot: Slot): Intent | null {
-  const { name: member, statefulSet, claim, pod } = slot;
-  const secrets = awaitSecrets(situation);
+function keepRunning(state: ReconcileState, instance: Instance): Decision | null {
+  const { name: member, statefulSet, claim, pod } = instance;
+  const secrets = awaitSecrets(state);
   if (secrets !== null) return secrets;
   if (statefulSet === null) {
     return doStep('Starting', { kind: 'apply-stateful-set', member }, 'CreatingMember', `creating ${member}`);
   }
   if (claim?.deleting === true && pod?.deleting === false) {
     if (claim.phase === 'Pending') {
-      return doStep('Starting', releaseClaim(slot, pod), 'RestartingMember', `restarting ${member} for a new claim`);
+      return doStep(
+        'Starting',
+        releaseClaim(instance, pod),
+        'RestartingMember',
+        `restarting ${member} for a new claim`,
+      );
     }
     // The volume may be the last copy of the store, so only a person gives it up.
-    return hold('Starting', `the claim of ${member} is being deleted: to give up its volume, delete the pod`);
+    return block('Starting', `the claim of ${member} is being deleted: to give up its volume, delete the pod`);
   }
-  const update = needsRestart(slot, situation.observed.templateHash) ? updateNext(situation, slot) : null;
-  return update ?? recreateOversized(situation) ?? recreateWithClass(situation) ?? awaitUpkeep(situation);
+  const update = needsRestart(instance, state.observed.templateHash) ? updateNext(state, instance) : null;
+  return update ?? recreateOversized(state) ?? recreateWithClass(state) ?? awaitMaintenance(state);
 }
 
-/** What a volume has received stays known while the standby is silent, but goes with the volume. */
-function recordOf({ now, resource }: Observed, { claim, pod, answer }: Slot): StandbyStatus {
+/**
+ * Returns `status.standby`. The recorded progress stays while the standby is unreachable, and is
+ * cleared when its volume is replaced.
+ */
+function recordOf({ now, resource }: Observed, { claim, pod, answer }: Instance): StandbyStatus {
   if (answer.kind === 'waiting') return {};
   const { completeUntil, claimUid = '' } = resource.status.standby ?? {};
   const known =
@@ -117,10 +129,10 @@ function recordOf({ now, resource }: Observed, { claim, pod, answer }: Slot): St
   return { lagSeconds, completeUntil: isNewer ? until : known.completeUntil, claimUid: claim.uid };
 }
 
-function replicatingOf({ resource }: Observed, slot: Slot): Verdict {
-  const { name, answer, pod } = slot;
-  const no = (reason: string, message: string): Verdict => ({ status: 'False', reason, message });
-  const cause = `${name}: ${unavailableReason(slot)}`;
+function replicatingOf({ resource }: Observed, instance: Instance): ConditionState {
+  const { name, answer, pod } = instance;
+  const no = (reason: string, message: string): ConditionState => ({ status: 'False', reason, message });
+  const cause = `${name}: ${unavailableReason(instance)}`;
   if (answer.kind === 'unreachable') return { status: 'Unknown', reason: 'StandbyUnreachable', message: cause };
   const add = `set the primary's spec.standbyHost to ${resource.standby?.host ?? ''}; if it has that value from an earlier volume, remove it first`;
   if (answer.kind === 'waiting') return no('AwaitingPrimary', `${name} is empty: ${add}`);

@@ -13,105 +13,106 @@
  * a loss.
  *
  * Invariant: a volume with data, or one whose content is unknown, prevents a new cluster. So does a
- * claim without a slot that may belong to this cluster, and so does `status.formed`: a member has
- * reported data before.
+ * claim without an instance that may belong to this cluster, and so does `status.formed`: a member
+ * has reported data before.
  */
 import { isFormed } from '../../api/cluster-status.ts';
 import type { ClusterStatus } from '../../api/cluster-status.ts';
 import { memberName } from '../../resources/names.ts';
 import { majority } from '../cluster-view.ts';
 import type { ViewedMember } from '../cluster-view.ts';
-import type { Intent, Situation } from '../concern.ts';
-import { doStep, hold } from '../concern.ts';
+import type { Decision, ReconcileState } from '../subreconciler.ts';
+import { doStep, block } from '../subreconciler.ts';
 import { updateWithoutLeader } from './leaderless.ts';
 import { updateInOutage } from './rolling-update.ts';
 import { hiddenClaims } from '../rules.ts';
-import type { Slot } from '../slot.ts';
-import { unavailableReason, unavailableReasons } from '../slot.ts';
+import type { Instance } from '../instance.ts';
+import { unavailableReason, unavailableReasons } from '../instance.ts';
 
-export interface BootstrapDecision {
-  readonly intent: Intent;
-  /** To be written to the status. */
-  readonly decided: Decided | null;
+export interface BootstrapResult {
+  readonly decision: Decision;
+  /** The fields to write to the status, or null if there are none. */
+  readonly statusPatch: StatusPatch | null;
 }
 
 /** What the status records before a step relies on it. */
-export type Decided = Pick<
+export type StatusPatch = Pick<
   ClusterStatus,
   'clusterId' | 'bootstrapMember' | 'forkMember' | 'forkVolume' | 'bootstrap' | 'standby'
 >;
 
 /** The next action while the status has no cluster id. */
-export function bootstrap(situation: Situation): BootstrapDecision {
-  const { observed, slots } = situation;
-  const all = [...slots.values()];
+export function bootstrap(state: ReconcileState): BootstrapResult {
+  const { observed, instances } = state;
+  const all = [...instances.values()];
   const { name: cluster, status } = observed.resource;
   const unlabelled = observed.unlabelled.filter(({ object }) => object === 'claim').map(({ member }) => member);
   if (unlabelled.length > 0) {
     const message = `restoring the labels of the volume claims of ${unlabelled.join(', ')}, which may hold data`;
-    return undecided(hold('Adopting', message));
+    return withoutPatch(block('Adopting', message));
   }
   const unclaimed = all.find(({ statefulSet }) => statefulSet === null)?.name;
   const first = status.forkMember ?? (all.length === 0 ? memberName(cluster, 1) : null);
-  const member = unclaimed ?? (first === null || slots.has(first) ? null : first);
+  const member = unclaimed ?? (first === null || instances.has(first) ? null : first);
   if (member !== null) {
     const message = unclaimed === undefined ? `creating ${member}` : `creating ${member} for its kept volume`;
-    return undecided(doStep('Bootstrapping', { kind: 'apply-stateful-set', member }, 'CreatingMember', message));
+    return withoutPatch(doStep('Bootstrapping', { kind: 'apply-stateful-set', member }, 'CreatingMember', message));
   }
-  const mending = updateWithoutLeader(situation) ?? replaceEmptyVolumes(all);
-  if (mending !== null) return undecided(mending);
+  const repair = updateWithoutLeader(state) ?? replaceEmptyVolumes(all);
+  if (repair !== null) return withoutPatch(repair);
   const ids = clusterIdsOf(all);
   if (ids.length > 1)
-    return undecided(hold('Adopting', `kept volumes belong to different clusters: ${ids.join(', ')}`));
+    return withoutPatch(block('Adopting', `kept volumes belong to different clusters: ${ids.join(', ')}`));
   const clusterId = ids[0];
-  const decision = clusterId === undefined ? chooseBootstrapMember(situation, all) : adopt(situation, clusterId, all);
-  const isWaiting = decision.decided === null && decision.intent.step === null && decision.intent.problem === undefined;
-  const update = isWaiting ? updateInOutage(situation, clusterId ?? '') : null;
-  return update === null ? decision : undecided(update);
+  const result = clusterId === undefined ? chooseBootstrapMember(state, all) : adopt(state, clusterId, all);
+  const isWaiting =
+    result.statusPatch === null && result.decision.step === null && result.decision.problem === undefined;
+  const update = isWaiting ? updateInOutage(state, clusterId ?? '') : null;
+  return update === null ? result : withoutPatch(update);
 }
 
-/** Ids of the clusters whose data the slots hold, sorted. */
-export function clusterIdsOf(slots: readonly Slot[]): string[] {
-  const ids = slots.flatMap(({ answer }) => (answer.kind === 'member' ? [answer.clusterId] : []));
+/** Ids of the clusters whose data the instances hold, sorted. */
+export function clusterIdsOf(instances: readonly Instance[]): string[] {
+  const ids = instances.flatMap(({ answer }) => (answer.kind === 'member' ? [answer.clusterId] : []));
   return [...new Set(ids)].sort();
 }
 
-function chooseBootstrapMember({ observed }: Situation, all: readonly Slot[]): BootstrapDecision {
-  const silent = all.find(({ answer }) => answer.kind !== 'waiting');
-  if (silent !== undefined) {
-    return undecided(
-      hold(
+function chooseBootstrapMember({ observed }: ReconcileState, all: readonly Instance[]): BootstrapResult {
+  const unreported = all.find(({ answer }) => answer.kind !== 'waiting');
+  if (unreported !== undefined) {
+    return withoutPatch(
+      block(
         'Bootstrapping',
-        `waiting for ${silent.name} to report the content of its volume: ${unavailableReason(silent)}`,
+        `waiting for ${unreported.name} to report the content of its volume: ${unavailableReason(unreported)}`,
       ),
     );
   }
   if (isFormed(observed.resource.status)) {
-    return undecided(hold('Adopting', 'all volumes are empty, but a member has reported data before'));
+    return withoutPatch(block('Adopting', 'all volumes are empty, but a member has reported data before'));
   }
   const hidden = hiddenClaims(observed);
   if (hidden.length > 0) {
-    return undecided(hold('Bootstrapping', `volume claims without a member may hold data: ${hidden.join(', ')}`));
+    return withoutPatch(block('Bootstrapping', `volume claims without a member may hold data: ${hidden.join(', ')}`));
   }
   const source = (['bootstrap', 'standby'] as const).find((field) => observed.resource[field] !== undefined);
   if (source !== undefined) {
     // A cluster without events must never replace the one in the copies or the archive.
     const message = `the volumes are empty, although spec.${source} is set: delete the GraveyarCluster and create it again`;
-    return undecided({ ...hold('Bootstrapping', message), problem: { reason: 'BootstrapRefused', message } });
+    return withoutPatch({ ...block('Bootstrapping', message), problem: { reason: 'BootstrapRefused', message } });
   }
   const bootstrapMember = all[0];
   if (bootstrapMember?.answer.kind !== 'waiting')
-    return undecided(hold('Bootstrapping', 'waiting for the first member'));
+    return withoutPatch(block('Bootstrapping', 'waiting for the first member'));
   const id = String(bootstrapMember.answer.memberId);
   const clusterId = observed.freshClusterId;
   return {
-    intent: hold('Bootstrapping', `bootstrapping cluster ${clusterId} at ${bootstrapMember.name} (${id})`),
-    decided: { clusterId, bootstrapMember: { name: bootstrapMember.name, id } },
+    decision: block('Bootstrapping', `bootstrapping cluster ${clusterId} at ${bootstrapMember.name} (${id})`),
+    statusPatch: { clusterId, bootstrapMember: { name: bootstrapMember.name, id } },
   };
 }
 
 /** Replaces volumes that are lost or being deleted before they hold data. */
-function replaceEmptyVolumes(all: readonly Slot[]): Intent | null {
+function replaceEmptyVolumes(all: readonly Instance[]): Decision | null {
   for (const { name, claim, pod, answer } of all) {
     if (claim === null || answer.kind === 'member') continue;
     if (claim.phase === 'Lost' && !claim.kept && !claim.deleting) {
@@ -124,22 +125,26 @@ function replaceEmptyVolumes(all: readonly Slot[]): Intent | null {
       );
     }
     if (!claim.deleting || (claim.kept && answer.kind !== 'waiting')) continue;
-    if (pod === null || pod.deleting) return hold('Bootstrapping', `waiting until the volume of ${name} is deleted`);
+    if (pod === null || pod.deleting) return block('Bootstrapping', `waiting until the volume of ${name} is deleted`);
     const step = { kind: 'delete-pod', member: name, podUid: pod.uid } as const;
     return doStep('Bootstrapping', step, 'RestartingMember', `restarting ${name}, whose volume is being deleted`);
   }
   return null;
 }
 
-function adopt({ observed, slots, rules }: Situation, clusterId: string, all: readonly Slot[]): BootstrapDecision {
-  const view = rules.viewCluster(clusterId, slots);
+function adopt(
+  { observed, instances, rules }: ReconcileState,
+  clusterId: string,
+  all: readonly Instance[],
+): BootstrapResult {
+  const view = rules.viewCluster(clusterId, instances);
   // A lost volume has nothing left to report.
-  const silent = all.filter(({ answer, claim }) => answer.kind === 'unreachable' && claim?.phase !== 'Lost');
+  const unreported = all.filter(({ answer, claim }) => answer.kind === 'unreachable' && claim?.phase !== 'Lost');
   const members = new Set(view === null ? [] : [...view.voters, ...view.learners].map(({ name }) => name));
-  const unknown = silent.find(({ name }) => !members.has(name));
+  const unknown = unreported.find(({ name }) => !members.has(name));
   // Kubernetes may still be deleting the members and volumes of an earlier GraveyarCluster.
-  if (view !== null && view.voters.filter(lasts).length < majority(view.voters.length)) {
-    return undecided(hold('Adopting', `waiting until the volumes of cluster ${clusterId} are deleted`));
+  if (view !== null && view.voters.filter(keepsData).length < majority(view.voters.length)) {
+    return withoutPatch(block('Adopting', `waiting until the volumes of cluster ${clusterId} are deleted`));
   }
   if (view !== null && unknown === undefined) {
     const { forkMember } = observed.resource.status;
@@ -150,18 +155,18 @@ function adopt({ observed, slots, rules }: Situation, clusterId: string, all: re
     const origin = forkMember === undefined ? 'the kept volumes hold' : source;
     const message = `${origin} cluster ${clusterId}, which ${view.leader.name} leads`;
     const event = { type: 'Normal', reason: 'AdoptedCluster', message } as const;
-    return { intent: { ...hold('Adopting', message), event }, decided: { clusterId } };
+    return { decision: { ...block('Adopting', message), event }, statusPatch: { clusterId } };
   }
   const whom = unavailableReasons(unknown === undefined ? all : [unknown]);
   const lacks = view === null ? 'it has no majority yet' : 'the content of one volume is unknown';
-  return undecided(hold('Adopting', `kept volumes hold cluster ${clusterId}; ${lacks} (${whom})`));
+  return withoutPatch(block('Adopting', `kept volumes hold cluster ${clusterId}; ${lacks} (${whom})`));
 }
 
 /** A running pod keeps a volume that is being deleted, so that its data can still be copied. */
-function lasts({ volumeStays, works }: ViewedMember): boolean {
+function keepsData({ volumeStays, works }: ViewedMember): boolean {
   return volumeStays || works;
 }
 
-function undecided(intent: Intent): BootstrapDecision {
-  return { intent, decided: null };
+function withoutPatch(decision: Decision): BootstrapResult {
+  return { decision, statusPatch: null };
 }

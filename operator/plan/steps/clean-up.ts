@@ -1,42 +1,42 @@
 /**
- * Deletes slots that no member needs: first the claim (Kubernetes keeps it while its pod uses it),
- * then the StatefulSet with its pod. The volume of a removed member holds an old identity that no
- * later member can use.
+ * Deletes instances that no member needs: first the claim (Kubernetes keeps it while its pod uses
+ * it), then the StatefulSet with its pod. The volume of a removed member holds an old identity that
+ * no later member can use.
  *
- * Slots with the data of another cluster, kept volumes of unknown content, and quarantined members
- * that may have events of their own are left alone.
+ * Instances with the data of another cluster, kept volumes of unknown content, and quarantined
+ * members that may have events of their own are left alone.
  */
-import type { Concern, Intent, LedSituation } from '../concern.ts';
-import { doStep, wait } from '../concern.ts';
-import { mayBeUnique } from './lost-volume.ts';
-import type { Slot } from '../slot.ts';
-import { isForeign } from '../slot.ts';
-import { pendingSlots } from './pending-members.ts';
+import type { Subreconciler, Decision, StateWithLeader } from '../subreconciler.ts';
+import { doStep, wait } from '../subreconciler.ts';
+import { mayHaveUniqueEvents } from './lost-volume.ts';
+import type { Instance } from '../instance.ts';
+import { isForeign } from '../instance.ts';
+import { pendingInstances } from './pending-members.ts';
 import { isDown } from './rolling-update.ts';
 
-export const cleanUp: Concern = (situation) => {
-  const { slots, view } = situation;
-  const needed = new Set([...view.voters, ...view.learners, ...pendingSlots(situation)].map(({ name }) => name));
-  let waiting: Intent | null = null;
-  for (const slot of [...slots.values()].reverse()) {
-    if (needed.has(slot.name) || isForeign(view.clusterId, slot)) continue;
-    const intent = discard(situation, slot);
-    if (intent?.step) return intent;
-    waiting ??= intent;
+export const cleanUp: Subreconciler = (state) => {
+  const { instances, view } = state;
+  const needed = new Set([...view.voters, ...view.learners, ...pendingInstances(state)].map(({ name }) => name));
+  let waiting: Decision | null = null;
+  for (const instance of [...instances.values()].reverse()) {
+    if (needed.has(instance.name) || isForeign(view.clusterId, instance)) continue;
+    const decision = discard(state, instance);
+    if (decision?.step) return decision;
+    waiting ??= decision;
   }
   return waiting;
 };
 
-function discard({ view, rules }: LedSituation, slot: Slot): Intent | null {
-  const { name, claim, statefulSet, pod } = slot;
+function discard({ view, rules }: StateWithLeader, instance: Instance): Decision | null {
+  const { name, claim, statefulSet, pod } = instance;
   if (claim !== null && !claim.deleting) {
-    if (mayBeUnique(slot)) {
+    if (mayHaveUniqueEvents(instance)) {
       const advice = 'export them, then delete its volume claim';
       return wait('CleaningUp', `${name} is not needed, but may have events that the others lack: ${advice}`);
     }
-    if (!rules.mayDeleteVolume(view, slot)) {
+    if (!rules.mayDeleteVolume(view, instance)) {
       if (statefulSet === null && pod === null) return null;
-      if (statefulSet === null && isDown(slot)) {
+      if (statefulSet === null && isDown(instance)) {
         // An orphaned pod keeps its template, and may never run with it.
         const step = { kind: 'apply-stateful-set', member: name } as const;
         const message = `recreating the StatefulSet of ${name}, to find out what its volume holds`;

@@ -1,16 +1,20 @@
 /**
- * Reverts edits of the operator's fields in the objects of members. (`operator/observe` checks
- * shared objects as a whole.)
+ * Reverts manual edits of the members' StatefulSets, pods and claims. If somebody has scaled a
+ * StatefulSet up, it also deletes the claims of the additional replicas, which never hold events.
+ * `operator/observe` detects edits of shared objects.
  *
- * Invariant: a StatefulSet gets a new template only when the rolling update reaches it, so that no
- * pod starts with an unproven template.
+ * Invariant: only a StatefulSet that already has the current template is applied again. Otherwise a
+ * new and possibly broken template would reach a member ahead of the rolling update.
  */
-import type { Upkeep } from '../action.ts';
-import type { Situation } from '../concern.ts';
+import type { Maintenance } from '../action.ts';
+import type { ReconcileState } from '../subreconciler.ts';
 
-/** The edits to revert. */
-export function driftUpkeep({ observed, slots }: Situation): Upkeep[] {
-  const sets = [...slots.values()].flatMap(({ name, statefulSet }): Upkeep[] => {
+/**
+ * Returns the actions that revert edits. An additional claim is deleted only once its StatefulSet
+ * is back at one replica, because the StatefulSet would create the claim again.
+ */
+export function driftMaintenance({ observed, instances }: ReconcileState): Maintenance[] {
+  const sets = [...instances.values()].flatMap(({ name, statefulSet }): Maintenance[] => {
     if (statefulSet === null || statefulSet.deleting) return [];
     const { uid: statefulSetUid, replicas, drifted, templateHash } = statefulSet;
     if (drifted && templateHash === observed.templateHash) {
@@ -18,9 +22,9 @@ export function driftUpkeep({ observed, slots }: Situation): Upkeep[] {
     }
     return replicas === 1 ? [] : [{ kind: 'restore-replicas', member: name, statefulSetUid }];
   });
-  const labels = observed.unlabelled.map((one): Upkeep => ({ kind: 'restore-labels', ...one }));
+  const labels = observed.unlabelled.map((one): Maintenance => ({ kind: 'restore-labels', ...one }));
   const extra = observed.extraClaims
-    .filter(({ member }) => slots.get(member)?.statefulSet?.replicas === 1)
-    .map((one): Upkeep => ({ kind: 'delete-extra-claim', ...one }));
+    .filter(({ member }) => instances.get(member)?.statefulSet?.replicas === 1)
+    .map((one): Maintenance => ({ kind: 'delete-extra-claim', ...one }));
   return [...sets, ...labels, ...extra];
 }

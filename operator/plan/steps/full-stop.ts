@@ -7,42 +7,42 @@
  */
 import { FULL_STOP_ANNOTATION } from '../../api/graveyar-cluster.ts';
 import type { Problem } from '../action.ts';
-import type { Intent, Situation } from '../concern.ts';
-import { hold } from '../concern.ts';
+import type { Decision, ReconcileState } from '../subreconciler.ts';
+import { block } from '../subreconciler.ts';
 import { updateNext } from './rolling-update.ts';
-import type { Slot } from '../slot.ts';
-import { losesVolumeWithPod } from '../slot.ts';
+import type { Instance } from '../instance.ts';
+import { losesVolumeWithPod } from '../instance.ts';
 
 /** Returns null if no member runs the first release. */
-export function fullStop(situation: Situation): Intent | null {
-  const old = oldSlots(situation);
+export function fullStop(state: ReconcileState): Decision | null {
+  const old = oldInstances(state);
   if (old.length === 0) return null;
-  if (fullStopRefusal(situation) !== null) return hold('FullStop', 'waiting for the steps in the condition Degraded');
+  if (fullStopRefusal(state) !== null) return block('FullStop', 'waiting for the steps in the condition Degraded');
   // All templates are updated first, because a pod that Kubernetes creates during the stop must be
   // a new one.
-  const { templateHash } = situation.observed;
+  const { templateHash } = state.observed;
   const unprepared = old.filter(({ statefulSet }) => statefulSet !== null && statefulSet.templateHash !== templateHash);
-  const steps = (unprepared.length > 0 ? unprepared : old).map((slot) => updateNext(situation, slot, 'FullStop'));
-  // Without a step, StatefulSets are missing or being deleted, which other concerns repair.
-  return steps.find((intent) => intent !== null) ?? null;
+  const steps = (unprepared.length > 0 ? unprepared : old).map((instance) => updateNext(state, instance, 'FullStop'));
+  // Without a step, StatefulSets are missing or being deleted, which other subreconcilers repair.
+  return steps.find((decision) => decision !== null) ?? null;
 }
 
 /**
  * Returns what the user must do before the full stop. Returns null if the user need do nothing, or
  * if no full stop is needed.
  */
-export function fullStopRefusal(situation: Situation): Problem | null {
-  const { observed, slots } = situation;
-  const old = oldSlots(situation);
+export function fullStopRefusal(state: ReconcileState): Problem | null {
+  const { observed, instances } = state;
+  const old = oldInstances(state);
   if (observed.firstRelease === undefined || old.length === 0) return null;
   const { hasNewImage, isStopAllowed } = observed.firstRelease;
-  const isAlone = [...slots.values()].filter(({ statefulSet }) => statefulSet !== null).length === 1;
-  const doomed = old.filter(losesVolumeWithPod).map(({ name }) => name);
+  const isAlone = [...instances.values()].filter(({ statefulSet }) => statefulSet !== null).length === 1;
+  const terminating = old.filter(losesVolumeWithPod).map(({ name }) => name);
   const annotate = `kubectl annotate graveyarcluster ${observed.resource.name} ${FULL_STOP_ANNOTATION}=true`;
   const steps = [
-    ...(doomed.length === 0
+    ...(terminating.length === 0
       ? []
-      : [`copy the data of ${doomed.join(', ')}, whose volume goes with its pod, and delete that pod`]),
+      : [`copy the data of ${terminating.join(', ')}, whose volume goes with its pod, and delete that pod`]),
     ...(hasNewImage ? [] : ['set spec.image.reference to an image of version 0.2.0 or later, under a new tag']),
     ...(isStopAllowed || isAlone ? [] : [`run "${annotate}" when clients can wait until all members have restarted`]),
   ];
@@ -51,14 +51,14 @@ export function fullStopRefusal(situation: Situation): Problem | null {
   const cause = `members of the first release, 5c81a1b (${names}), cannot talk to later ones, so the operator changes no member`;
   return {
     reason: 'FullStopRequired',
-    lasts: true,
+    persistent: true,
     message: `${cause}. To upgrade and keep all data: ${steps.join('; then ')}`,
   };
 }
 
 /** Members that report their disk run a later release, whatever made their template. */
-function oldSlots({ observed, slots }: Situation): Slot[] {
-  return [...slots.values()].filter(({ name, answer }) => {
+function oldInstances({ observed, instances }: ReconcileState): Instance[] {
+  return [...instances.values()].filter(({ name, answer }) => {
     const isLater = answer.kind === 'member' && answer.members.some(({ disk }) => disk !== null);
     return observed.firstRelease?.members.includes(name) === true && !isLater;
   });

@@ -5,18 +5,18 @@
  */
 import { isFormed } from '../../api/cluster-status.ts';
 import { memberNumber } from '../../resources/names.ts';
-import type { Intent, Situation } from '../concern.ts';
-import { doStep, wait } from '../concern.ts';
+import type { Decision, ReconcileState } from '../subreconciler.ts';
+import { doStep, wait } from '../subreconciler.ts';
 import type { MemberAnswer } from '../observed.ts';
-import { answerIn, losesVolumeWithPod, needsRestart, unavailableReasons } from '../slot.ts';
+import { answerIn, losesVolumeWithPod, needsRestart, unavailableReasons } from '../instance.ts';
 import { isDown, updateInOutage, updateNext } from './rolling-update.ts';
 import { recreateWithClass } from './storage-class.ts';
 import { recreateOversized } from '../volume-size.ts';
 
 /** The next action while the cluster has no confirmed leader. */
-export function withoutLeader(situation: Situation, clusterId: string): Intent {
-  const { observed, slots, rules } = situation;
-  const bootstrapMember = rules.mayBootstrap(observed, slots);
+export function withoutLeader(state: ReconcileState, clusterId: string): Decision {
+  const { observed, instances, rules } = state;
+  const bootstrapMember = rules.mayBootstrap(observed, instances);
   if (bootstrapMember?.answer.kind === 'waiting') {
     const { memberId } = bootstrapMember.answer;
     const step = { kind: 'bootstrap', member: bootstrapMember.name, clusterId, memberId } as const;
@@ -27,17 +27,17 @@ export function withoutLeader(situation: Situation, clusterId: string): Intent {
       `bootstrapping cluster ${clusterId} at ${bootstrapMember.name} (${memberId})`,
     );
   }
-  const volumes = [...slots.values()].filter(({ claim }) => claim !== null).map(({ name }) => name);
-  const names = [...memberNames(situation, clusterId), ...volumes];
-  const missing = names.find((name) => (slots.get(name)?.statefulSet ?? null) === null);
+  const volumes = [...instances.values()].filter(({ claim }) => claim !== null).map(({ name }) => name);
+  const names = [...memberNames(state, clusterId), ...volumes];
+  const missing = names.find((name) => (instances.get(name)?.statefulSet ?? null) === null);
   if (missing !== undefined) {
     const step = { kind: 'apply-stateful-set', member: missing } as const;
     return doStep('Starting', step, 'CreatingMember', `recreating the StatefulSet of ${missing}`);
   }
-  const how = slots.size === 0 ? 'there are no members' : unavailableReasons(slots.values());
+  const how = instances.size === 0 ? 'there are no members' : unavailableReasons(instances.values());
   return (
-    updateWithoutLeader(situation) ??
-    updateInOutage(situation, clusterId) ??
+    updateWithoutLeader(state) ??
+    updateInOutage(state, clusterId) ??
     wait('Starting', `waiting for a confirmed leader. ${how}`)
   );
 }
@@ -46,9 +46,9 @@ export function withoutLeader(situation: Situation, clusterId: string): Intent {
  * The last known members: those of the member with the most applied entries, else those of the
  * status, else the bootstrap member.
  */
-function memberNames({ observed, slots }: Situation, clusterId: string): string[] {
+function memberNames({ observed, instances }: ReconcileState, clusterId: string): string[] {
   const { name: cluster, status } = observed.resource;
-  const answers = [...slots.values()].flatMap((slot) => answerIn(clusterId, slot) ?? []);
+  const answers = [...instances.values()].flatMap((instance) => answerIn(clusterId, instance) ?? []);
   const newest = answers.reduce<MemberAnswer | null>(
     (best, one) => (best === null || one.appliedIndex > best.appliedIndex ? one : best),
     null,
@@ -67,17 +67,21 @@ function memberNames({ observed, slots }: Situation, clusterId: string): string[
  * Exception: the only member, or a member before the cluster exists, is restarted if it is neither
  * ready nor reachable, unless the operator itself could not query it.
  */
-export function updateWithoutLeader(situation: Situation): Intent | null {
-  const { templateHash, resource, secretError } = situation.observed;
-  const kept = [...situation.slots.values()].some(({ claim }) => claim?.kept === true);
-  const alone = situation.slots.size === 1 || (!kept && !isFormed(resource.status));
-  for (const slot of situation.slots.values()) {
-    if (!needsRestart(slot, templateHash) || (resource.status.clusterId !== undefined && losesVolumeWithPod(slot)))
+export function updateWithoutLeader(state: ReconcileState): Decision | null {
+  const { templateHash, resource, secretError } = state.observed;
+  const kept = [...state.instances.values()].some(({ claim }) => claim?.kept === true);
+  const alone = state.instances.size === 1 || (!kept && !isFormed(resource.status));
+  for (const instance of state.instances.values()) {
+    if (
+      !needsRestart(instance, templateHash) ||
+      (resource.status.clusterId !== undefined && losesVolumeWithPod(instance))
+    )
       continue;
-    const mute = secretError === null && slot.answer.kind === 'unreachable' && slot.pod?.state === 'running';
-    if (!isDown(slot) && !(alone && mute)) continue;
-    const intent = updateNext(situation, slot);
-    if (intent !== null) return intent;
+    const unreachable =
+      secretError === null && instance.answer.kind === 'unreachable' && instance.pod?.state === 'running';
+    if (!isDown(instance) && !(alone && unreachable)) continue;
+    const decision = updateNext(state, instance);
+    if (decision !== null) return decision;
   }
-  return recreateOversized(situation) ?? recreateWithClass(situation);
+  return recreateOversized(state) ?? recreateWithClass(state);
 }

@@ -2,9 +2,9 @@
  * Transfers leadership away from a member before it is stopped or removed.
  */
 import type { ClusterView, ViewedMember } from '../cluster-view.ts';
-import type { Intent, Work } from '../concern.ts';
-import { doStep, hold } from '../concern.ts';
-import { hasFlag } from '../slot.ts';
+import type { Decision, ProgressReason } from '../subreconciler.ts';
+import { doStep, block } from '../subreconciler.ts';
+import { hasFlag } from '../instance.ts';
 
 /**
  * Transfers leadership to a healthy voter: the first healthy one in `preferred`, otherwise one in
@@ -12,18 +12,18 @@ import { hasFlag } from '../slot.ts';
  */
 export function transferAway(
   view: ClusterView,
-  work: Work,
+  progress: ProgressReason,
   why: string,
   preferred: readonly ViewedMember[] = [],
-): Intent {
+): Decision {
   const { leader } = view;
-  const inZone = view.voters.filter(({ slot }) => hasFlag(slot, 'preferredLeader'));
+  const inZone = view.voters.filter(({ instance }) => hasFlag(instance, 'preferredLeader'));
   const successor = [...preferred, ...inZone, ...view.voters].find(({ healthy, id }) => healthy && id !== leader.id);
-  if (successor === undefined) return hold(work, `${why}: no healthy voter can take over from ${leader.name}`);
+  if (successor === undefined) return block(progress, `${why}: no healthy voter can take over from ${leader.name}`);
   const { name: member, id: memberId } = successor;
   const step = { kind: 'transfer-leadership', leader: leader.name, member, memberId } as const;
   return doStep(
-    work,
+    progress,
     step,
     'TransferringLeadership',
     `transferring leadership from ${leader.name} to ${member}: ${why}`,

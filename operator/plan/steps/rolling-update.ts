@@ -8,55 +8,55 @@
  */
 import { unhealthyReason } from '../cluster-view.ts';
 import type { ClusterView, ViewedMember } from '../cluster-view.ts';
-import type { Concern, Intent, LedSituation, Situation, Work } from '../concern.ts';
-import { doStep, hold, wait } from '../concern.ts';
+import type { Subreconciler, Decision, StateWithLeader, ReconcileState, ProgressReason } from '../subreconciler.ts';
+import { doStep, block, wait } from '../subreconciler.ts';
 import { mayHaveLeader } from '../report/quorum-lost.ts';
 import { transferAway } from './leadership-transfer.ts';
-import type { Slot } from '../slot.ts';
+import type { Instance } from '../instance.ts';
 import {
   isFailing,
   isForeign,
   isOutdated,
   isServerReady,
-  isUnseen,
+  isRunningButUnreachable,
   losesVolumeWithPod,
   needsRestart,
   unavailableReason,
-} from '../slot.ts';
+} from '../instance.ts';
 
 /** Running members get this long to end an outage by themselves. */
 const OUTAGE_MILLIS = 30_000;
 
-/** The next step for one slot; null: its pod is already being replaced. */
+/** Returns the next step of a member's update, or null while its pod is being replaced. */
 export function updateNext(
-  { observed: { templateHash } }: Situation,
-  slot: Slot,
-  work: Work = 'RollingUpdate',
-): Intent | null {
-  const { name, statefulSet, pod } = slot;
+  { observed: { templateHash } }: ReconcileState,
+  instance: Instance,
+  progress: ProgressReason = 'RollingUpdate',
+): Decision | null {
+  const { name, statefulSet, pod } = instance;
   if (statefulSet === null || statefulSet.deleting) return null;
   if (statefulSet.templateHash !== templateHash) {
     const step = { kind: 'apply-stateful-set', member: name } as const;
-    return doStep(work, step, 'UpdatingMember', `updating ${name} to template ${templateHash}`);
+    return doStep(progress, step, 'UpdatingMember', `updating ${name} to template ${templateHash}`);
   }
   if (pod === null || pod.deleting) return null;
   const step = { kind: 'delete-pod', member: name, podUid: pod.uid } as const;
-  return doStep(work, step, 'RestartingMember', `restarting ${name} with template ${templateHash}`);
+  return doStep(progress, step, 'RestartingMember', `restarting ${name} with template ${templateHash}`);
 }
 
-/** No process of it runs, so stopping it costs nothing. */
-export function isDown({ pod, answer }: Slot): boolean {
+/** Returns whether the member has no running process, so that stopping it costs nothing. */
+export function isDown({ pod, answer }: Instance): boolean {
   if (answer.kind !== 'unreachable') return false;
   return pod === null || pod.state === 'unscheduled' || pod.state === 'starting' || pod.state === 'failing';
 }
 
 /**
- * A member with the current template that does not work (yet). Others wait for it. The template is
- * not the cause of a quarantine.
+ * Returns a member that has the current template but does not work yet, which pauses the rollout.
+ * Quarantined members do not count, because a template causes no quarantine.
  */
-function suspectOf({ observed, slots, view }: LedSituation): Slot | undefined {
-  return [...slots.values()].find((slot) => {
-    const { pod, name, answer } = slot;
+function unprovenMember({ observed, instances, view }: StateWithLeader): Instance | undefined {
+  return [...instances.values()].find((instance) => {
+    const { pod, name, answer } = instance;
     if (pod === null || pod.deleting || pod.state === 'unscheduled') return false;
     if (pod.templateHash !== observed.templateHash || pod.oldRevision || answer.kind === 'waiting') return false;
     const voter = view.voters.find((one) => one.name === name);
@@ -65,19 +65,19 @@ function suspectOf({ observed, slots, view }: LedSituation): Slot | undefined {
 }
 
 /** Updates members that are unhealthy or have no vote. */
-export const updateUnhealthy: Concern = (situation) => {
-  const { observed, slots, view } = situation;
-  const suspect = suspectOf(situation);
-  let waiting: Intent | null = null;
-  for (const slot of slots.values()) {
-    if (!needsRestart(slot, observed.templateHash) || isForeign(view.clusterId, slot)) continue;
-    const voter = view.voters.find(({ name }) => name === slot.name);
+export const updateUnhealthy: Subreconciler = (state) => {
+  const { observed, instances, view } = state;
+  const unproven = unprovenMember(state);
+  let waiting: Decision | null = null;
+  for (const instance of instances.values()) {
+    if (!needsRestart(instance, observed.templateHash) || isForeign(view.clusterId, instance)) continue;
+    const voter = view.voters.find(({ name }) => name === instance.name);
     if (voter?.healthy === true) continue;
-    const intent = updateSlot(situation, slot, voter, suspect);
-    if (intent?.step) return intent;
-    waiting ??= intent;
+    const decision = updateInstance(state, instance, voter, unproven);
+    if (decision?.step) return decision;
+    waiting ??= decision;
   }
-  return waiting === null ? null : (updateInOutage(situation, view.clusterId) ?? waiting);
+  return waiting === null ? null : (updateInOutage(state, view.clusterId) ?? waiting);
 };
 
 /**
@@ -85,21 +85,24 @@ export const updateUnhealthy: Concern = (situation) => {
  * restart loses nothing: every acknowledged event is on the volumes. Returns null if no update is
  * due, or if the cluster may be serving. `clusterId` is empty while no member has reported one.
  */
-export function updateInOutage(situation: Situation, clusterId: string): Intent | null {
-  const { templateHash, resource, now, secretError } = situation.observed;
-  const all = [...situation.slots.values()].filter((slot) => !isForeign(clusterId, slot));
+export function updateInOutage(state: ReconcileState, clusterId: string): Decision | null {
+  const { templateHash, resource, now, secretError } = state.observed;
+  const all = [...state.instances.values()].filter((instance) => !isForeign(clusterId, instance));
   const next = all.find(
-    (slot) => needsRestart(slot, templateHash) && slot.pod?.deleting === false && !losesVolumeWithPod(slot),
+    (instance) =>
+      needsRestart(instance, templateHash) && instance.pod?.deleting === false && !losesVolumeWithPod(instance),
   );
   // The last report of a node that has failed must not block the update of the other members.
-  const serves = all.some((slot) => slot.pod?.state === 'ready' || (isServerReady(slot) && !isUnseen(slot)));
-  if (next === undefined || serves || secretError !== null || mayHaveLeader(situation, clusterId)) return null;
+  const serves = all.some(
+    (instance) => instance.pod?.state === 'ready' || (isServerReady(instance) && !isRunningButUnreachable(instance)),
+  );
+  if (next === undefined || serves || secretError !== null || mayHaveLeader(state, clusterId)) return null;
   const available = resource.status.conditions?.find(({ type }) => type === 'Available');
   if (available?.status !== 'False' || Date.parse(now) - Date.parse(available.lastTransitionTime) < OUTAGE_MILLIS) {
     return wait('RollingUpdate', `updating ${next.name} once no member has served for ${OUTAGE_MILLIS / 1000} seconds`);
   }
   const awaited = awaitedInOutage(all, templateHash);
-  if (awaited === undefined) return updateNext(situation, next);
+  if (awaited === undefined) return updateNext(state, next);
   const remedy = hasError(awaited) ? '. If the spec is not the cause, delete the other pods to update them' : '';
   return wait(
     'RollingUpdate',
@@ -108,87 +111,95 @@ export function updateInOutage(situation: Situation, clusterId: string): Intent 
 }
 
 /** Returns a member that is restarting, or that fails with a template that runs nowhere yet. */
-function awaitedInOutage(all: readonly Slot[], templateHash: string): Slot | undefined {
-  const leaving = all.find(({ pod }) => pod?.deleting === true && pod.hung === undefined);
+function awaitedInOutage(all: readonly Instance[], templateHash: string): Instance | undefined {
+  const leaving = all.find(({ pod }) => pod?.deleting === true && pod.stuckTerminating === undefined);
   // A member without a usable volume says nothing about the template.
   const updated = all
     .filter(({ claim }) => claim?.phase === 'Bound' && !claim.deleting)
-    .filter((slot) => slot.statefulSet !== null && slot.pod?.deleting !== true && !needsRestart(slot, templateHash));
+    .filter(
+      (instance) =>
+        instance.statefulSet !== null && instance.pod?.deleting !== true && !needsRestart(instance, templateHash),
+    );
   const down = updated.filter(({ answer, pod }) => answer.kind === 'unreachable' && pod?.overdue !== true);
   const isProven = down.length < updated.length;
-  return leaving ?? down.find((slot) => !isProven || !hasError(slot));
+  return leaving ?? down.find((instance) => !isProven || !hasError(instance));
 }
 
-function hasError(slot: Slot): boolean {
-  return isFailing(slot) || (slot.pod?.error ?? null) !== null;
+function hasError(instance: Instance): boolean {
+  return isFailing(instance) || (instance.pod?.error ?? null) !== null;
 }
 
-function updateSlot(
-  situation: LedSituation,
-  slot: Slot,
+function updateInstance(
+  state: StateWithLeader,
+  instance: Instance,
   voter: ViewedMember | undefined,
-  suspect: Slot | undefined,
-): Intent | null {
-  if (suspect !== undefined && suspect !== slot && isOutdated(slot, situation.observed.templateHash)) {
-    return wait('RollingUpdate', `updating ${slot.name} once ${suspect.name} works: ${unavailableReason(suspect)}`);
+  unproven: Instance | undefined,
+): Decision | null {
+  if (unproven !== undefined && unproven !== instance && isOutdated(instance, state.observed.templateHash)) {
+    return wait(
+      'RollingUpdate',
+      `updating ${instance.name} once ${unproven.name} works: ${unavailableReason(unproven)}`,
+    );
   }
-  return voter === undefined ? updateNext(situation, slot) : updateVoter(situation, voter, slot);
+  return voter === undefined ? updateNext(state, instance) : updateVoter(state, voter, instance);
 }
 
-function updateVoter(situation: LedSituation, voter: ViewedMember, slot: Slot): Intent | null {
-  const { rules, view } = situation;
-  if (view.voters.length === 1 && losesVolumeWithPod(slot)) return keepVolume(slot);
+function updateVoter(state: StateWithLeader, voter: ViewedMember, instance: Instance): Decision | null {
+  const { rules, view } = state;
+  if (view.voters.length === 1 && losesVolumeWithPod(instance)) return keepVolume(instance);
   if (voter.id === view.leader.id) {
-    if (view.voters.length === 1) return updateNext(situation, slot);
+    if (view.voters.length === 1) return updateNext(state, instance);
     if (!rules.mayStop(view, voter))
       return wait('RollingUpdate', `waiting to restart leader ${voter.name}: too few other voters are healthy`);
     return transferAway(view, 'RollingUpdate', 'it needs a restart');
   }
-  const costsNothing = isDown(slot) && voter.active !== true;
-  if (costsNothing || rules.mayStop(view, voter)) return updateNext(situation, slot);
+  const costsNothing = isDown(instance) && voter.active !== true;
+  if (costsNothing || rules.mayStop(view, voter)) return updateNext(state, instance);
   return wait('RollingUpdate', `waiting to restart ${voter.name}: too few other voters are healthy`);
 }
 
-function keepVolume({ name }: Slot): Intent {
+function keepVolume({ name }: Instance): Decision {
   const why = 'it holds the only volume, which is being deleted and would go with its pod';
   return wait('RollingUpdate', `not restarting ${name}: ${why}; another member replaces it first`);
 }
 
 /** Updates healthy voters. */
-export const updateHealthy: Concern = (situation) => {
-  const { observed, view, rules } = situation;
-  const due = view.voters.filter(({ slot }) => slot !== undefined && needsRestart(slot, observed.templateHash));
+export const updateHealthy: Subreconciler = (state) => {
+  const { observed, view, rules } = state;
+  const due = view.voters.filter(
+    ({ instance }) => instance !== undefined && needsRestart(instance, observed.templateHash),
+  );
   const { length } = view.voters;
   if (due.length === 0) return null;
   const left = `${length - due.length} of ${length} members updated`;
-  const obstacle = obstacleOf(situation);
-  if (obstacle !== null) return wait('RollingUpdate', `${left}; ${obstacle}`);
+  const blocker = restartBlocker(state);
+  if (blocker !== null) return wait('RollingUpdate', `${left}; ${blocker}`);
   const followers = due.filter(({ id }) => id !== view.leader.id);
   const next = followers.at(-1) ?? due[0];
-  if (next?.slot === undefined) return null;
-  if (length === 1 && losesVolumeWithPod(next.slot)) return keepVolume(next.slot);
+  if (next?.instance === undefined) return null;
+  if (length === 1 && losesVolumeWithPod(next.instance)) return keepVolume(next.instance);
   if (length > 1 && !rules.mayStop(view, next)) {
     return wait('RollingUpdate', `${left}; waiting to restart ${next.name}: too few other voters are healthy`);
   }
-  const { statefulSet, pod } = next.slot;
+  const { statefulSet, pod } = next.instance;
   const prepared = statefulSet?.templateHash === observed.templateHash;
   if (prepared && pod !== null && next.id === view.leader.id && length > 1) {
     return transferAway(view, 'RollingUpdate', 'it needs a restart');
   }
-  return updateNext(situation, next.slot) ?? hold('RollingUpdate', `${left}; ${next.name} is restarting`);
+  return updateNext(state, next.instance) ?? block('RollingUpdate', `${left}; ${next.name} is restarting`);
 };
 
 /** Why no healthy voter can be restarted now. */
-function obstacleOf(situation: LedSituation): string | null {
-  const { observed, view } = situation;
+function restartBlocker(state: StateWithLeader): string | null {
+  const { observed, view } = state;
   const { length } = view.voters;
   if (length === 1 && observed.resource.replicas > 1) return 'the only member is updated once there are others';
   if (length % 2 === 0) return 'scaling to an odd number of voters comes first';
   const unhealthy = view.voters.find(({ healthy }) => !healthy);
   if (unhealthy !== undefined) return `waiting for ${unhealthy.name}: ${unhealthyReason(unhealthy)}`;
   if (isCatchingUp(view)) return 'waiting for a learner to catch up';
-  const suspect = suspectOf(situation);
-  return suspect === undefined ? null : `waiting for ${suspect.name}: ${unavailableReason(suspect)}`;
+  const unproven = unprovenMember(state);
+  return unproven === undefined ? null : `waiting for ${unproven.name}: ${unavailableReason(unproven)}`;
 }
 
 function isCatchingUp({ learners }: ClusterView): boolean {

@@ -5,20 +5,22 @@
  */
 import { memberNumber } from '../../resources/names.ts';
 import type { ViewedMember } from '../cluster-view.ts';
-import type { Concern } from '../concern.ts';
-import { doStep, hold } from '../concern.ts';
+import type { Subreconciler } from '../subreconciler.ts';
+import { doStep, block } from '../subreconciler.ts';
 import { transferAway } from './leadership-transfer.ts';
 
-export const scaleDown: Concern = ({ observed, view, rules }) => {
+export const scaleDown: Subreconciler = ({ observed, view, rules }) => {
   const { replicas, name } = observed.resource;
   if (view.voters.length <= replicas) return null;
   const number = (member: ViewedMember): number => memberNumber(name, member.name) ?? Number.MAX_SAFE_INTEGER;
-  const order = [...view.voters].sort((a, b) => worth(a) - worth(b) || number(b) - number(a) || b.id - a.id);
+  const order = [...view.voters].sort(
+    (a, b) => keepPriority(a) - keepPriority(b) || number(b) - number(a) || b.id - a.id,
+  );
   const victim = order[0];
   if (victim === undefined) return null;
   const goal = `scaling from ${view.voters.length} voters to ${replicas}`;
   if (!rules.mayRemove(view, victim)) {
-    return hold('ScalingDown', `${goal}: too few voters are healthy to remove ${victim.name}`);
+    return block('ScalingDown', `${goal}: too few voters are healthy to remove ${victim.name}`);
   }
   if (victim.id === view.leader.id) {
     const why = goal;
@@ -30,7 +32,7 @@ export const scaleDown: Concern = ({ observed, view, rules }) => {
 };
 
 /** Members with the lowest value are removed first. */
-function worth({ healthy, volumeStays }: ViewedMember): number {
+function keepPriority({ healthy, volumeStays }: ViewedMember): number {
   if (!volumeStays) return 0;
   return healthy ? 2 : 1;
 }

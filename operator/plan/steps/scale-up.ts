@@ -1,27 +1,27 @@
 /**
  * Adds voters. All StatefulSets are created at once, as a waiting member costs nothing. Members are
- * added one by one, as learners, in the lowest free slots.
+ * added one by one, as learners, with the lowest free numbers.
  */
 import { MEMBER_NUMBER_MAX, memberName } from '../../resources/names.ts';
-import type { Concern, Intent, LedSituation } from '../concern.ts';
-import { doStep, wait } from '../concern.ts';
-import type { Slot } from '../slot.ts';
-import { unavailableReason } from '../slot.ts';
-import { pendingSlots, votersWanted } from './pending-members.ts';
+import type { Subreconciler, Decision, StateWithLeader } from '../subreconciler.ts';
+import { doStep, wait } from '../subreconciler.ts';
+import type { Instance } from '../instance.ts';
+import { unavailableReason } from '../instance.ts';
+import { pendingInstances, votersWanted } from './pending-members.ts';
 
-export const scaleUp: Concern = (situation) => {
-  const { observed, slots, view, rules } = situation;
+export const scaleUp: Subreconciler = (state) => {
+  const { observed, instances, view, rules } = state;
   const { name } = observed.resource;
-  const wanted = votersWanted(situation);
+  const wanted = votersWanted(state);
   const missing = wanted - view.voters.length;
   if (missing <= 0) return null;
   const goal = `scaling from ${view.voters.length} voters to ${wanted}`;
-  const reserve = pendingSlots(situation);
+  const reserve = pendingInstances(state);
   const learners = view.learners.filter((one) => !view.voters.some((voter) => voter.name === one.name)).length;
   if (reserve.length + learners < missing) {
     const free = freeName(
       name,
-      new Set([...slots.keys(), ...observed.resource.copies, ...view.voters.map((one) => one.name)]),
+      new Set([...instances.keys(), ...observed.resource.copies, ...view.voters.map((one) => one.name)]),
     );
     if (free === null) return wait('ScalingUp', `${goal}: all member numbers up to ${MEMBER_NUMBER_MAX} are in use`);
     return doStep(
@@ -32,10 +32,10 @@ export const scaleUp: Concern = (situation) => {
     );
   }
   if (!rules.mayAddLearner(view)) return null;
-  return add(situation, reserve, goal);
+  return add(state, reserve, goal);
 };
 
-function add({ view }: LedSituation, reserve: readonly Slot[], goal: string): Intent | null {
+function add({ view }: StateWithLeader, reserve: readonly Instance[], goal: string): Decision | null {
   for (const { name: member, answer, claim } of reserve) {
     if (answer.kind !== 'waiting' || claim === null || claim.deleting || claim.phase === 'Lost') continue;
     const { memberId } = answer;
@@ -47,7 +47,7 @@ function add({ view }: LedSituation, reserve: readonly Slot[], goal: string): In
   return wait('ScalingUp', `${goal}: waiting for ${first.name}: ${unavailableReason(first)}`);
 }
 
-/** The lowest free member name; null: there is none. */
+/** Returns the free member name with the lowest number, or null if all names are taken. */
 export function freeName(cluster: string, taken: ReadonlySet<string>): string | null {
   for (let number = 1; number <= MEMBER_NUMBER_MAX; number++) {
     const name = memberName(cluster, number);

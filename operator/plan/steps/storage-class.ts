@@ -5,14 +5,14 @@
  * Invariant: only members without a volume are touched, and those whose volume is being deleted.
  */
 import type { Step } from '../action.ts';
-import type { Intent, Situation } from '../concern.ts';
-import { doStep } from '../concern.ts';
+import type { Decision, ReconcileState } from '../subreconciler.ts';
+import { doStep } from '../subreconciler.ts';
 import type { ObservedPod } from '../observed.ts';
-import type { Slot } from '../slot.ts';
+import type { Instance } from '../instance.ts';
 
 /** Recreates what waits for a volume of an earlier class. */
-export function recreateWithClass({ slots, observed }: Situation): Intent | null {
-  for (const { name: member, claim, statefulSet, pod } of slots.values()) {
+export function recreateWithClass({ instances, observed }: ReconcileState): Decision | null {
+  for (const { name: member, claim, statefulSet, pod } of instances.values()) {
     if (statefulSet === null || statefulSet.deleting) continue;
     const isGone = claim === null && !observed.unlabelled.some((one) => one.member === member);
     if (isGone && pod?.state === 'unscheduled' && !pod.deleting) {
@@ -22,7 +22,7 @@ export function recreateWithClass({ slots, observed }: Situation): Intent | null
     }
     if (claim?.phase !== 'Pending' || claim.deleting) continue;
     // The StatefulSet comes first, or it would create the same claim again.
-    if (statefulSet.otherClass === true && !claim.goesWithStatefulSet) {
+    if (statefulSet.otherClass === true && !claim.ownedByStatefulSet) {
       const step = { kind: 'delete-stateful-set', member, statefulSetUid: statefulSet.uid } as const;
       return doStep('Starting', step, 'DeletingMember', `recreating ${member} with the new storage class`);
     }
@@ -39,7 +39,7 @@ export function recreateWithClass({ slots, observed }: Situation): Intent | null
 }
 
 /** Stops the pod of a claim that is being deleted, so that the next claim has the current class. */
-export function releaseClaim({ name: member, statefulSet }: Slot, pod: ObservedPod): Step {
+export function releaseClaim({ name: member, statefulSet }: Instance, pod: ObservedPod): Step {
   if (statefulSet?.otherClass !== true || statefulSet.deleting) return { kind: 'delete-pod', member, podUid: pod.uid };
   return { kind: 'delete-stateful-set', member, statefulSetUid: statefulSet.uid };
 }

@@ -1,6 +1,7 @@
 /**
- * Checks what the API server cannot: whether the server would start with `spec.config`, and whether
- * variables and mounts collide with the operator's. No member restarts for a spec that fails here.
+ * Validates what users add to the pods: `spec.config`, `spec.env` and `spec.volumeMounts`. The API
+ * server cannot tell whether the server would start with these settings, or whether variables and
+ * mounts collide with the operator's. No member restarts for a spec that fails here.
  */
 import type { V1Container } from '@kubernetes/client-node';
 import { loadSettings } from '../../../src/config/load-settings.ts';
@@ -9,7 +10,7 @@ import { SettingsError } from '../../../src/config/settings-error.ts';
 import { SETTING_KEYS } from '../../../src/config/settings.ts';
 import { InvalidCluster } from '../../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
-import { OWN_SETTINGS } from '../../api/server-config.ts';
+import { RESERVED_SETTINGS } from '../../api/server-config.ts';
 import type { Plain } from '../built-object.ts';
 import { cqlDeployment } from '../cql-deployment.ts';
 import { memberName, PORTS } from '../names.ts';
@@ -38,8 +39,8 @@ export function checkAdditions(cluster: GraveyarCluster): void {
 
 function configProblems(cluster: GraveyarCluster, args: readonly string[]): string[] {
   const { config = {}, backup } = cluster.spec;
-  const own = { ...OWN_SETTINGS, 'use spec.backup': backup === undefined ? [] : BACKUP_SETTINGS };
-  const refused = Object.entries(own).flatMap(([advice, keys]) =>
+  const reserved = { ...RESERVED_SETTINGS, 'use spec.backup': backup === undefined ? [] : BACKUP_SETTINGS };
+  const refused = Object.entries(reserved).flatMap(([advice, keys]) =>
     keys.filter((key) => key in config).map((key) => `spec.config.${key} is set by the operator: ${advice}`),
   );
   if (refused.length > 0) return refused;

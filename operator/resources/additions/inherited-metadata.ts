@@ -23,12 +23,12 @@ export function inherit<T extends { readonly metadata: Metadata }>({ spec }: Gra
   };
   return {
     ...object,
-    metadata: { ...object.metadata, ...joined({ labels }, spec.inheritedMetadata, object.metadata) },
+    metadata: { ...object.metadata, ...mergeMetadata({ labels }, spec.inheritedMetadata, object.metadata) },
   };
 }
 
 /** Merges metadata. Later arguments take precedence. Without annotations, the field is left out. */
-export function joined(...all: readonly (Metadata | undefined)[]): {
+export function mergeMetadata(...all: readonly (Metadata | undefined)[]): {
   labels: Record<string, string>;
   annotations?: Record<string, string>;
 } {

@@ -5,7 +5,7 @@
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
 import { claimName, OBJECT_HASH_ANNOTATION } from '../names.ts';
 import { hashOf } from '../template-hash.ts';
-import { joined } from './inherited-metadata.ts';
+import { mergeMetadata } from './inherited-metadata.ts';
 import type { Metadata } from './inherited-metadata.ts';
 
 /** The mutable fields of a claim, for server-side apply. */
@@ -20,7 +20,7 @@ export interface ClaimFields {
 export function memberClaim(cluster: GraveyarCluster, member: string): ClaimFields {
   const { claimTemplate = {} } = cluster.spec.storage;
   const { volumeAttributesClassName } = claimTemplate;
-  const { labels, annotations } = joined(cluster.spec.inheritedMetadata, claimTemplate);
+  const { labels, annotations } = mergeMetadata(cluster.spec.inheritedMetadata, claimTemplate);
   const hash = hashOf({ labels, annotations, volumeAttributesClassName });
   return {
     metadata: {

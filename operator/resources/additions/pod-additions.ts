@@ -8,7 +8,7 @@ import { flagOf } from '../../../src/config/setting.ts';
 import { SETTING_KEYS, settingOf } from '../../../src/config/settings.ts';
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
 import type { Plain } from '../built-object.ts';
-import { withOptionalSecrets, withoutWithheld } from './secret-uses.ts';
+import { withOptionalSecrets, withoutUnusableVariables } from './secret-uses.ts';
 
 type Container = Plain<V1Container>;
 
@@ -21,18 +21,19 @@ const VOLUME_PREFIX = 'extra-';
 /** Returns the pod with the additions. Init containers get them too: a restore may need a proxy. */
 export function withAdditions(cluster: GraveyarCluster, pod: Plain<V1PodSpec>): Plain<V1PodSpec> {
   const volumes = (cluster.spec.volumes ?? []).map(withOptionalSecrets);
-  const complete = (container: Container): Container => withConfig(cluster, withEnvironment(cluster, container));
+  const extendContainer = (container: Container): Container => withConfig(cluster, withEnvironment(cluster, container));
   const all = [...(pod.volumes ?? []), ...volumes.map((volume) => ({ ...volume, name: VOLUME_PREFIX + volume.name }))];
   return {
     ...pod,
-    containers: pod.containers.map(complete),
-    ...(pod.initContainers === undefined ? {} : { initContainers: pod.initContainers.map(complete) }),
+    containers: pod.containers.map(extendContainer),
+    ...(pod.initContainers === undefined ? {} : { initContainers: pod.initContainers.map(extendContainer) }),
     volumes: securityContextOf(cluster).fsGroup === undefined ? all.map(readableByAnyUser) : all,
   };
 }
 
 /**
- * The security context meets the restricted Pod Security Standard, unless the spec overrides that.
+ * Returns the pod's security context, which meets the restricted Pod Security Standard unless the
+ * spec overrides it. With `platformIds`, a platform such as OpenShift assigns user and group ids.
  */
 export function securityContextOf({ spec: { pod } }: GraveyarCluster): Plain<V1PodSecurityContext> {
   const { platformIds = false, securityContext = {} } = pod;
@@ -68,7 +69,7 @@ function withEnvironment(cluster: GraveyarCluster, container: Container): Contai
   const given = withOptionalSecrets({ env, envFrom });
   const mounts = volumeMounts.map((mount) => ({ ...mount, name: VOLUME_PREFIX + mount.name }));
   return {
-    ...withoutWithheld(cluster, { ...container, ...given, env: [...(container.env ?? []), ...given.env] }),
+    ...withoutUnusableVariables(cluster, { ...container, ...given, env: [...(container.env ?? []), ...given.env] }),
     ...(mounts.length === 0 ? {} : { volumeMounts: [...(container.volumeMounts ?? []), ...mounts] }),
   };
 }
@@ -83,13 +84,15 @@ function withConfig(cluster: GraveyarCluster, container: Container): Container {
   const given = Object.entries(cluster.spec.config ?? {}).sort(([a], [b]) => (a < b ? -1 : 1));
   const kept = args.filter((arg) => !given.some(([key]) => arg.split('=', 1)[0] === flagOf(key)));
   // Kubernetes expands `$(NAME)` in arguments, and turns `$$` into `$`.
-  const flags = given.map(([key, value]) => `${flagOf(key)}=${textOf(key, String(value)).replaceAll('$', () => '$$')}`);
+  const flags = given.map(
+    ([key, value]) => `${flagOf(key)}=${normalizedValue(key, String(value)).replaceAll('$', () => '$$')}`,
+  );
   const extra = extraPortsOf(cluster).map(({ name, port }) => ({ name, containerPort: port, protocol: 'TCP' }));
   return { ...container, args: [...kept, ...flags], ports: [...ports, ...extra] };
 }
 
-/** Replaces a synonym by its word, because the image may be too old to read `true` as `on`. */
-function textOf(key: string, text: string): string {
+/** Normalizes the value of an enum setting, because an older image may not read `true` as `on`. */
+function normalizedValue(key: string, text: string): string {
   const [setting] = SETTING_KEYS.filter((known) => known === key).map(settingOf);
   const word = setting?.placeholder === '<word>' ? setting.schema.safeParse(text).data : undefined;
   return typeof word === 'string' ? word : text;

@@ -75,8 +75,14 @@ export function withOptionalSecrets<T extends Plain<V1Volume> | Pick<Plain<V1Con
   return JSON.parse(JSON.stringify(part), complete) as T;
 }
 
-/** Returns the container without the variables of `status.optionalSecrets.withheld`. */
-export function withoutWithheld({ status }: GraveyarCluster, container: Plain<V1Container>): Plain<V1Container> {
+/**
+ * Removes the variables that come from the Secrets in `status.optionalSecrets.withheld`. Their
+ * values are not valid in an environment variable, so the container would not start with them.
+ */
+export function withoutUnusableVariables(
+  { status }: GraveyarCluster,
+  container: Plain<V1Container>,
+): Plain<V1Container> {
   const { withheld = [] } = status?.optionalSecrets ?? {};
   const stays = ({ name = '', optional = false }: Partial<Reference> = {}): boolean =>
     !optional || !withheld.includes(name);

@@ -41,7 +41,10 @@ export function validCluster(object: unknown): ValidCluster {
   }
 }
 
-/** Nothing is recorded until the cluster exists: it must not begin with an outdated spec. */
+/**
+ * Adds `lastValidSpec` to the status. Nothing is recorded until the cluster exists, because a new
+ * cluster must not start with an outdated spec.
+ */
 export function withLastValidSpec(status: ClusterStatus, { spec }: GraveyarCluster): ClusterStatus {
   if (status.clusterId === undefined) return status;
   return { ...status, lastValidSpec: canonicalJson({ ...spec, replicas: undefined, access: undefined }) };

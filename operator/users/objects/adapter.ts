@@ -19,12 +19,12 @@ export interface Target {
 }
 
 /** An object as the store has it. */
-export interface Found<Spec = ObjectSpec> {
+export interface StoredObject<Spec = ObjectSpec> {
   /** The part of the definition on which the progress depends, such as the source or the script. */
   readonly basis: unknown;
   /** The user with whose rights the object runs, or null if it needs no rights. */
   readonly owner: string | null;
-  /** It changes with the settings that the store does not show. */
+  /** A value that changes with the settings that the store does not show. */
   readonly version?: string | undefined;
   readonly progress: Pick<ObjectStatus, 'state' | 'lag' | 'parked'>;
   /** Why the object does not work, or null if it works. */
@@ -51,7 +51,7 @@ export interface Adapter<Spec extends ObjectSpec = ObjectSpec> {
   /** Says what a change of the basis loses, or returns null if it needs no reset. */
   lossOf(spec: Spec): string | null;
   secretName?(spec: Spec): string | undefined;
-  find(target: Target): Promise<Found<Spec> | null>;
+  find(target: Target): Promise<StoredObject<Spec> | null>;
   /** A reset to a definition that the store refuses must leave the object as it is. */
   save(target: Target, spec: Spec, change: Change, secret: Secret | null): Promise<void>;
   remove(target: Target): Promise<unknown>;

@@ -13,7 +13,7 @@ import { GROUP_RESOURCE } from '../../api/users/object-definitions.ts';
 import type { Secret } from '../../observe/kinds.ts';
 import { textIn } from '../../observe/read-secret.ts';
 import { missingGrant } from '../allowed-grants.ts';
-import type { Adapter, Found } from './adapter.ts';
+import type { Adapter, StoredObject } from './adapter.ts';
 
 type Spec = z.output<typeof GROUP_RESOURCE.spec>;
 
@@ -25,7 +25,7 @@ export const groupAdapter: Adapter<Spec> = {
   lossOf: () => 'another source, or adding or removing a delay, discards its progress and its parked events',
   secretName: ({ webhook }) => webhook?.secretName,
   find: ({ client, name, call }) =>
-    client.groups.get(name, call()).then(foundOf, (error: unknown) => {
+    client.groups.get(name, call()).then(storedObjectOf, (error: unknown) => {
       if (error instanceof GroupNotFoundError) return null;
       throw error;
     }),
@@ -47,7 +47,7 @@ export const groupAdapter: Adapter<Spec> = {
   remove: ({ client, name, call }) => client.groups.delete(name, call()),
 };
 
-function foundOf(group: ConsumerGroup): Found<Spec> {
+function storedObjectOf(group: ConsumerGroup): StoredObject<Spec> {
   const { source, settings, webhook, stall, consumers } = group;
   const activity = webhook === undefined && consumers.length === 0 ? 'no consumers' : 'running';
   return {

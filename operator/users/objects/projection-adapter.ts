@@ -6,7 +6,7 @@ import { GraveyarError } from '../../../src/client/errors.ts';
 import type { ServerProjection } from '../../../src/domain/server-projection.ts';
 import { PROJECTION_RESOURCE } from '../../api/users/object-definitions.ts';
 import { missingGrant } from '../allowed-grants.ts';
-import type { Adapter, Found } from './adapter.ts';
+import type { Adapter, StoredObject } from './adapter.ts';
 
 type Spec = z.output<typeof PROJECTION_RESOURCE.spec>;
 
@@ -17,7 +17,7 @@ export const projectionAdapter: Adapter<Spec> = {
   lossOf: ({ keepStates }) =>
     keepStates ? null : 'without spec.keepStates, another script erases its states and its emitted events',
   find: ({ client, name, call }) =>
-    client.serverProjections.get(name, call()).then(foundOf, (error: unknown) => {
+    client.serverProjections.get(name, call()).then(storedObjectOf, (error: unknown) => {
       if (error instanceof GraveyarError && error.code === 'PROJECTION_NOT_FOUND') return null;
       throw error;
     }),
@@ -34,7 +34,7 @@ export const projectionAdapter: Adapter<Spec> = {
   remove: ({ client, name, call }) => client.serverProjections.delete(name, call()),
 };
 
-function foundOf(projection: ServerProjection): Found<Spec> {
+function storedObjectOf(projection: ServerProjection): StoredObject<Spec> {
   const { script, kurrentRules, emit, owner, status, lagPositions } = projection;
   return {
     basis: [script, kurrentRules],
@@ -47,7 +47,7 @@ function foundOf(projection: ServerProjection): Found<Spec> {
   };
 }
 
-function problemOf({ name, status, error, fault }: ServerProjection): Found['problem'] {
+function problemOf({ name, status, error, fault }: ServerProjection): StoredObject['problem'] {
   if (status === 'running' || status === 'stopped') return null;
   if (error === null) return { reason: 'InProgress', message: `the projection is ${status}` };
   if (fault === null) return { reason: 'NotRunning', message: error };

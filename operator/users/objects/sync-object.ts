@@ -11,31 +11,31 @@ import { rulesOf } from '../allowed-grants.ts';
 import type { OpenStore } from '../open-store.ts';
 import { namespaceOfUser } from '../store-users.ts';
 import { policyOf } from '../sync-users.ts';
-import type { Sync } from '../sync-users.ts';
+import type { SyncContext } from '../sync-users.ts';
 import type { Account, UserResult } from '../user-status.ts';
-import type { Adapter, Change, Found, Target } from './adapter.ts';
-import { claimRole } from './claims.ts';
-import type { Claim, Claims } from './claims.ts';
+import type { Adapter, Change, StoredObject, Target } from './adapter.ts';
+import { ownershipRole } from './ownership.ts';
+import type { Ownership, OwnershipRecords } from './ownership.ts';
 
 /** A valid resource. */
 export interface Declared {
   readonly adapter: Adapter;
   readonly spec: ObjectSpec;
-  readonly key: Pick<Claim, 'kind' | 'name' | 'namespace' | 'resource'>;
+  readonly key: Pick<Ownership, 'kind' | 'name' | 'namespace' | 'resource'>;
   /** Whether the last attempt was refused, so that it has certainly created nothing. */
   readonly wasRefused: boolean;
 }
 
 /** What all objects of a reconciliation share. */
-export interface ObjectSync extends Sync, OpenStore {
-  readonly claims: Claims;
-  /** Returns whether the resource that has made the claim still asks for the object. */
-  readonly isDeclared: (claim: Claim) => boolean;
+export interface ObjectSyncContext extends SyncContext, OpenStore {
+  readonly ownerships: OwnershipRecords;
+  /** Returns whether the resource that has made the ownership record still asks for the object. */
+  readonly isDeclared: (ownership: Ownership) => boolean;
 }
 
 /** `account` is undefined if the resource's GraveyarUser is missing, or has no access. */
 export async function syncObject(
-  sync: ObjectSync,
+  sync: ObjectSyncContext,
   declared: Declared,
   account: Account | undefined,
 ): Promise<UserResult> {
@@ -50,23 +50,26 @@ export async function syncObject(
   }
   const found = await adapter.find(targetOf(sync, key));
   if (found === null) return create(sync, declared, account);
-  if (declared.wasRefused && ownClaim(sync, declared)?.saved === null) await sync.claims.remove(key);
+  if (declared.wasRefused && ownRecord(sync, declared)?.saved === null) await sync.ownerships.remove(key);
   const conflict = conflictOf(sync, declared, found);
   if (conflict !== null) return { reason: 'NameTaken', message: `${titleOf(declared)} ${conflict}` };
   const loss = found.hasBasisOf(spec) ? null : adapter.lossOf(spec);
-  const used = ownClaim(sync, declared)?.allowReset ?? 0;
+  const used = ownRecord(sync, declared)?.allowReset ?? 0;
   if (loss !== null && spec.allowReset <= used) {
     const message = `${titleOf(declared)} stays as it is, because ${loss}; to consent, set spec.allowReset to ${used + 1}`;
-    return { reason: 'ResetRequired', message, issued: found.progress };
+    return { reason: 'ResetRequired', message, statusFields: found.progress };
   }
   return save(sync, declared, account, found, loss === null ? 'update' : 'reset');
 }
 
-/** Acts as the administrator, because a chart removes its GraveyarUser at the same time. */
-export async function deleteObject(sync: ObjectSync, declared: Declared): Promise<UserResult> {
+/**
+ * Deletes the object if this resource has saved it. It acts as the administrator, because a chart
+ * removes its GraveyarUser at the same time.
+ */
+export async function deleteObject(sync: ObjectSyncContext, declared: Declared): Promise<UserResult> {
   const { adapter, key } = declared;
   const released = (what: string): UserResult => ({ reason: 'Released', message: `${titleOf(declared)} ${what}` });
-  const saved = ownClaim(sync, declared)?.saved ?? null;
+  const saved = ownRecord(sync, declared)?.saved ?? null;
   if (saved === null) return released('was left alone, because this resource has not saved it');
   const refusal = refusalOf(sync, declared);
   if (refusal !== null) return released(`was kept, because ${refusal}`);
@@ -76,18 +79,20 @@ export async function deleteObject(sync: ObjectSync, declared: Declared): Promis
     if (isReplaced) return released('was kept, because somebody else has changed it');
     await adapter.remove(targetOf(sync, key));
   }
-  await sync.claims.remove(key);
+  await sync.ownerships.remove(key);
   return released('was deleted');
 }
 
 /** Returns the object as the administrator reaches it. */
-export function targetOf({ admin, limits }: ObjectSync, { name }: Pick<Claim, 'name'>): Target {
+export function targetOf({ admin, limits }: ObjectSyncContext, { name }: Pick<Ownership, 'name'>): Target {
   return { client: admin, name, call: limits };
 }
 
-/** An object that comes back is ready at once, so only an Event can tell what was lost. */
-async function create(sync: ObjectSync, declared: Declared, account: Account): Promise<UserResult> {
-  const saved = ownClaim(sync, declared)?.saved ?? null;
+/**
+ * Creates the object. A recreated object is ready at once, so an Event reports its lost progress.
+ */
+async function create(sync: ObjectSyncContext, declared: Declared, account: Account): Promise<UserResult> {
+  const saved = ownRecord(sync, declared)?.saved ?? null;
   const result = await save(sync, declared, account, null, 'create');
   if (saved === null) return result;
   const message = `${titleOf(declared)} was deleted in the store, and has been created again without its progress`;
@@ -96,22 +101,23 @@ async function create(sync: ObjectSync, declared: Declared, account: Account): P
 
 /** Changes nothing in the store if the object is current. */
 async function save(
-  sync: ObjectSync,
+  sync: ObjectSyncContext,
   declared: Declared,
   account: Account,
-  found: Found | null,
+  found: StoredObject | null,
   change: Change,
 ): Promise<UserResult> {
   const { adapter, spec, key } = declared;
   const name = adapter.secretName?.(spec);
   const secret =
     name === undefined ? null : await readSecret(sync.api, { namespace: key.namespace, name }, sync.limits());
-  const inputsOf = ({ version }: Found): string => hashOf([spec, secret?.data, account.version, version]);
-  const claim = ownClaim(sync, declared);
-  if (found !== null && claim?.saved?.inputs === inputsOf(found) && isCurrent(found, spec, account))
+  const inputsOf = ({ version }: StoredObject): string => hashOf([spec, secret?.data, account.version, version]);
+  const ownership = ownRecord(sync, declared);
+  if (found !== null && ownership?.saved?.inputs === inputsOf(found) && isCurrent(found, spec, account))
     return resultOf(declared, found);
-  // With this claim, the next operator recognizes the object if this one ends right after the save.
-  if (found === null) await sync.claims.set({ ...key, allowReset: spec.allowReset, saved: null });
+  // With this ownership record, the next operator recognizes the object if this one ends right
+  // after the save.
+  if (found === null) await sync.ownerships.set({ ...key, allowReset: spec.allowReset, saved: null });
   const target = targetOf(sync, key);
   const client = sync.connect(account.token);
   try {
@@ -122,51 +128,51 @@ async function save(
   const after = await adapter.find(target);
   if (after?.hasBasisOf(spec) !== true)
     return { reason: 'InProgress', message: 'the store does not show the change yet' };
-  const allowReset = Math.max(spec.allowReset, claim?.allowReset ?? 0);
-  await sync.claims.set({ ...key, allowReset, saved: { basis: hashOf(after.basis), inputs: inputsOf(after) } });
+  const allowReset = Math.max(spec.allowReset, ownership?.allowReset ?? 0);
+  await sync.ownerships.set({ ...key, allowReset, saved: { basis: hashOf(after.basis), inputs: inputsOf(after) } });
   // A script or a receiver that fails shows only after a moment.
-  const isNew = found === null || claim?.saved?.inputs !== inputsOf(found);
+  const isNew = found === null || ownership?.saved?.inputs !== inputsOf(found);
   return { ...resultOf(declared, after), ...(isNew && { dueAt: sync.now + 1000 }) };
 }
 
-function isCurrent(found: Found, spec: ObjectSpec, { name }: Account): boolean {
+function isCurrent(found: StoredObject, spec: ObjectSpec, { name }: Account): boolean {
   return found.hasBasisOf(spec) && found.hasSettingsOf(spec) && (found.owner ?? name) === name;
 }
 
-function refusalOf({ cluster }: ObjectSync, { adapter, spec, key }: Declared): string | null {
+function refusalOf({ cluster }: ObjectSyncContext, { adapter, spec, key }: Declared): string | null {
   const missing = adapter.missingRight(spec, key.name, rulesOf(cluster.spec.access ?? [], key.namespace));
   return missing === null ? null : `${policyOf(cluster)} lacks ${missing} for the namespace ${key.namespace}`;
 }
 
 /** Says why the resource may not have an existing object, or returns null if it may. */
-function conflictOf(sync: ObjectSync, declared: Declared, found: Found): string | null {
+function conflictOf(sync: ObjectSyncContext, declared: Declared, found: StoredObject): string | null {
   const { spec, key } = declared;
   if (runsForOthers(declared, found)) return 'runs as a user of another namespace; choose another name';
-  const own = ownClaim(sync, declared);
+  const own = ownRecord(sync, declared);
   if (own !== null && (found.hasBasisOf(spec) || own.saved?.basis === hashOf(found.basis))) return null;
-  const other = own === null ? sync.claims.of(key) : null;
+  const other = own === null ? sync.ownerships.of(key) : null;
   if (other !== null && other.namespace !== key.namespace) {
-    return `belongs to another namespace; choose another name, or have the role ${claimRole(key)} removed`;
+    return `belongs to another namespace; choose another name, or have the role ${ownershipRole(key)} removed`;
   }
   if (other !== null && sync.isDeclared(other)) return `belongs to ${key.kind} ${other.resource}`;
   const origin = other === null ? 'made or changed by somebody else' : `left by ${key.kind} ${other.resource}`;
   return spec.adopt ? null : `was ${origin}; set spec.adopt to take it over`;
 }
 
-function runsForOthers({ key }: Declared, { owner }: Found): boolean {
+function runsForOthers({ key }: Declared, { owner }: StoredObject): boolean {
   return (namespaceOfUser(owner ?? '') ?? key.namespace) !== key.namespace;
 }
 
-function ownClaim({ claims }: ObjectSync, { key }: Declared): Claim | null {
-  const claim = claims.of(key);
-  return claim?.namespace === key.namespace && claim.resource === key.resource ? claim : null;
+function ownRecord({ ownerships }: ObjectSyncContext, { key }: Declared): Ownership | null {
+  const ownership = ownerships.of(key);
+  return ownership?.namespace === key.namespace && ownership.resource === key.resource ? ownership : null;
 }
 
-function resultOf(declared: Declared, { problem, progress, warnings = [] }: Found): UserResult {
-  if (problem !== null) return { ...problem, issued: progress };
+function resultOf(declared: Declared, { problem, progress, warnings = [] }: StoredObject): UserResult {
+  if (problem !== null) return { ...problem, statusFields: progress };
   const message = [`${titleOf(declared)} is as declared`, ...warnings].join('. Warning: ');
   const warning = { reason: 'StoreWarns', message };
-  return { reason: 'Saved', message, issued: progress, ...(warnings.length > 0 && { warning }) };
+  return { reason: 'Saved', message, statusFields: progress, ...(warnings.length > 0 && { warning }) };
 }
 
 function titleOf({ adapter, key }: Declared): string {

@@ -11,33 +11,33 @@ import { unreadable } from '../sync-users.ts';
 import type { UserObject } from '../user-caches.ts';
 import type { UserResult } from '../user-status.ts';
 import type { Adapter } from './adapter.ts';
-import { Claims } from './claims.ts';
-import type { Claim } from './claims.ts';
+import { OwnershipRecords } from './ownership.ts';
+import type { Ownership } from './ownership.ts';
 import { groupAdapter } from './group-adapter.ts';
 import { indexAdapter } from './index-adapter.ts';
 import { projectionAdapter } from './projection-adapter.ts';
 import { deleteObject, syncObject, targetOf } from './sync-object.ts';
-import type { Declared, ObjectSync } from './sync-object.ts';
+import type { Declared, ObjectSyncContext } from './sync-object.ts';
 
 const ADAPTERS: readonly Adapter[] = [groupAdapter, projectionAdapter, indexAdapter];
 /** After this time, the other objects wait for the next sync, so that they delay no revocation. */
-const TURN_MILLIS = 15_000;
+const TIME_BUDGET_MILLIS = 15_000;
 
 /**
  * Adds to `results`, which has the results of the users. Begins with the object at the index
  * `first`. Resolves to the index at which to go on, or to null if every object had its turn.
  */
 export async function syncObjects(
-  given: Omit<ObjectSync, 'claims' | 'isDeclared'> & { readonly clock: Clock },
+  given: Omit<ObjectSyncContext, 'ownerships' | 'isDeclared'> & { readonly clock: Clock },
   objects: readonly UserObject[],
   first: number,
   results: Map<UserObject, UserResult>,
 ): Promise<number | null> {
   const { admin, store, limits, clock, now } = given;
-  const claims = new Claims(admin.access, store?.roles ?? (await admin.access.roles(limits())), limits);
+  const ownerships = new OwnershipRecords(admin.access, store?.roles ?? (await admin.access.roles(limits())), limits);
   const keys = new Set(objects.map((object) => textOf(keyOf(object))));
-  const sync = { ...given, claims, isDeclared: (claim: Claim) => keys.has(textOf(claim)) };
-  const deadline = clock.monotonicMillis() + TURN_MILLIS;
+  const sync = { ...given, ownerships, isDeclared: (ownership: Ownership) => keys.has(textOf(ownership)) };
+  const deadline = clock.monotonicMillis() + TIME_BUDGET_MILLIS;
   for (const object of [...objects.slice(first), ...objects.slice(0, first)]) {
     if (clock.monotonicMillis() > deadline) return objects.indexOf(object);
     const result = await syncOne(sync, object, results).catch(failed);
@@ -46,16 +46,16 @@ export async function syncObjects(
     const since = ready === undefined || ready.status === 'True' ? now : Date.parse(ready.lastTransitionTime);
     results.set(object, result.reason === 'Saved' ? result : { dueAt: now + 1000 + (now - since) / 4, ...result });
   }
-  // A retained object keeps its claim until somebody deletes the object.
-  for (const claim of claims.all().filter((one) => !sync.isDeclared(one))) {
+  // A retained object keeps its ownership record until somebody deletes the object.
+  for (const ownership of ownerships.all().filter((one) => !sync.isDeclared(one))) {
     if (clock.monotonicMillis() > deadline) break;
-    if ((await adapterOf(claim)?.find(targetOf(sync, claim))) === null) await claims.remove(claim);
+    if ((await adapterOf(ownership)?.find(targetOf(sync, ownership))) === null) await ownerships.remove(ownership);
   }
   return null;
 }
 
 async function syncOne(
-  sync: ObjectSync,
+  sync: ObjectSyncContext,
   object: UserObject,
   results: ReadonlyMap<UserObject, UserResult>,
 ): Promise<UserResult> {
@@ -72,8 +72,8 @@ async function syncOne(
 
 function failed(error: unknown): UserResult {
   if (!(error instanceof GraveyarError || error instanceof SecretUnreadable)) throw error;
-  const isPassing = error instanceof GraveyarError && (error.retryable || error instanceof DeadlineExceededError);
-  return { reason: isPassing ? 'ClusterUnavailable' : 'Failed', message: error.message };
+  const isTransient = error instanceof GraveyarError && (error.retryable || error instanceof DeadlineExceededError);
+  return { reason: isTransient ? 'ClusterUnavailable' : 'Failed', message: error.message };
 }
 
 function adapterOf({ kind }: Declared['key']): Adapter | undefined {

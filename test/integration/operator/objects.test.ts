@@ -1,7 +1,7 @@
 // What the operator does for declared consumer groups, projections and indexes in a real store.
 import { describe, expect, it } from 'vitest';
 import type { AccessRule } from '../../../operator/api/users/grants.ts';
-import { claimRole, CLAIMS_MAX } from '../../../operator/users/objects/claims.ts';
+import { ownershipRole, OWNERSHIP_RECORDS_MAX } from '../../../operator/users/objects/ownership.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import { SECRET } from '../../support/webhooks/verify.ts';
 import { startReceiver } from '../../support/webhooks/webhook-scene.ts';
@@ -335,9 +335,9 @@ it('a standby lets a resource go, and leaves its object to the primary', async (
 
 it('objects leave half of the roles to users', async () => {
   const { admin, apply } = await start(GROUP);
-  for (let n = 1; n < CLAIMS_MAX; n++) {
+  for (let n = 1; n < OWNERSHIP_RECORDS_MAX; n++) {
     const claim = { kind: 'Later', name: String(n), namespace: 'a', resource: 'a', allowReset: 0, saved: null };
-    await admin.access.setRole(claimRole(claim), [{ actions: [], streams: JSON.stringify(claim) }]);
+    await admin.access.setRole(ownershipRole(claim), [{ actions: [], streams: JSON.stringify(claim) }]);
   }
   expect(await apply({ source: { all: true } })).toMatchObject({ reason: 'Saved' });
   expect(await apply({ source: { all: true } }, { name: 'more' })).toMatchObject({

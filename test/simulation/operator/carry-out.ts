@@ -2,7 +2,7 @@
 // one: with the same preconditions, and with rejections.
 import type { ClusterStatus } from '../../../operator/api/cluster-status.ts';
 import type { Observed } from '../../../operator/plan/observed.ts';
-import type { Step, Upkeep } from '../../../operator/plan/action.ts';
+import type { Step, Maintenance } from '../../../operator/plan/action.ts';
 import { STANDBY } from './objects.ts';
 import type { World, WorldPod } from './objects.ts';
 import { Refused, Store } from './store.ts';
@@ -26,7 +26,7 @@ export function writeStatus(world: World, observedVersion: number, status: Clust
 }
 
 /** Throws {@link Refused} when the action is rejected. Then nothing has changed. */
-export function carryOutUpkeep(world: World, action: Upkeep): void {
+export function carryOutMaintenance(world: World, action: Maintenance): void {
   const { kind } = action;
   if (kind === 'apply-shared-objects' || kind === 'write-secrets' || kind === 'delete-extra-claim') return;
   if (kind === 'inspect-volume' || kind === 'end-inspection') return;
@@ -63,14 +63,17 @@ export function carryOutUpkeep(world: World, action: Upkeep): void {
   if (pod !== undefined) pod.memberId = action.memberId;
 }
 
-function labelPod(pod: WorldPod | undefined, action: Extract<Upkeep, { podUid: string }>): void {
+function labelPod(pod: WorldPod | undefined, action: Extract<Maintenance, { podUid: string }>): void {
   if (pod?.uid !== action.podUid) return;
   if (action.kind === 'label-role') pod.leaderLabel = action.leader;
   else pod.flags = action.isSet ? [...pod.flags, action.flag] : pod.flags.filter((flag) => flag !== action.flag);
 }
 
 /** The data of other clusters must stay when the GraveyarCluster is deleted. */
-function setClaimOwner(world: World, { member, claimUid, owned }: Extract<Upkeep, { kind: 'set-claim-owner' }>): void {
+function setClaimOwner(
+  world: World,
+  { member, claimUid, owned }: Extract<Maintenance, { kind: 'set-claim-owner' }>,
+): void {
   const claim = world.api.claims.get(member);
   if (claim?.uid !== claimUid) return;
   const { clusterId } = claim.volume;
@@ -78,14 +81,14 @@ function setClaimOwner(world: World, { member, claimUid, owned }: Extract<Upkeep
   if (owned && !isOwnCopy && clusterId !== null && clusterId !== world.api.resource.status.clusterId) {
     world.violate(`deletes the volume of ${member}, which holds another cluster, with this one`);
   }
-  claim.goesWithCluster = owned;
+  claim.ownedByCluster = owned;
 }
 
 /**
  * Follows the API server's rules: a request may grow, or shrink to a size above the volume's
  * capacity.
  */
-function resize(world: World, { member, claimUid, bytes }: Extract<Upkeep, { kind: 'resize-claim' }>): void {
+function resize(world: World, { member, claimUid, bytes }: Extract<Maintenance, { kind: 'resize-claim' }>): void {
   const claim = world.api.claims.get(member);
   if (claim?.uid !== claimUid) return;
   if (world.isPending(claim)) throw new Refused('the claim is not bound');
@@ -126,7 +129,7 @@ export function carryOut(world: World, step: Step, { templateHash, resource }: O
       gone(statefulSets.get(step.member)?.uid, step.statefulSetUid);
       statefulSets.delete(step.member);
       const claim = claims.get(step.member);
-      if (claim !== undefined) claim.goesWithStatefulSet = false;
+      if (claim !== undefined) claim.ownedByStatefulSet = false;
       const pod = pods.get(step.member);
       if (pod !== undefined) pod.leavingIn ??= 1 + world.random.below(3);
       return;

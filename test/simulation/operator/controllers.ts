@@ -135,6 +135,6 @@ function tieVolumes(world: World): void {
   for (const { member, deletesVolume: goes } of statefulSets.values()) {
     const claim = claims.get(member);
     if (claim === undefined || pods.get(member)?.leavingIn !== null) continue;
-    if (claim.goesWithStatefulSet !== goes && world.random.below(3) > 0) claim.goesWithStatefulSet = goes;
+    if (claim.ownedByStatefulSet !== goes && world.random.below(3) > 0) claim.ownedByStatefulSet = goes;
   }
 }

@@ -162,7 +162,7 @@ function disturbObjects(world: World, what: Disturbance, pod: WorldPod): void {
     statefulSets.delete(member);
     // The volume stays. `delete-claim-by-hand` is the disturbance that deletes volumes.
     const tied = claims.get(member);
-    if (tied !== undefined) tied.goesWithStatefulSet = false;
+    if (tied !== undefined) tied.ownedByStatefulSet = false;
     if (what === 'delete-stateful-set-by-hand') pod.leavingIn ??= 2;
     return;
   }

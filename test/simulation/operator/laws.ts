@@ -61,7 +61,7 @@ export function checkStep(world: World, step: Step, observed: Observed, truth: T
 }
 
 /** Checks what a plan reports, and which pods it lets a drain evict. */
-export function checkPlan(world: World, { status, upkeep }: Plan, observed: Observed, truth: Truth): void {
+export function checkPlan(world: World, { status, maintenance }: Plan, observed: Observed, truth: Truth): void {
   const { voters, healthy, ids, leader } = truth;
   const told = JSON.stringify(status.conditions);
   const ready = observed.pods.filter(({ member, state }) => state === 'ready' && healthy.has(ids.get(member) ?? 0));
@@ -71,8 +71,9 @@ export function checkPlan(world: World, { status, upkeep }: Plan, observed: Obse
   if (leader !== null && isKnown && ready.length >= most(voters.length) && /QuorumLost|DataLost/.test(told)) {
     world.violate(`reports a serving cluster as lost: ${told}`);
   }
-  if (observed.pods.some(({ hung }) => hung !== undefined && !told.includes(hung))) world.violate('hides a hung pod');
-  for (const action of upkeep) {
+  if (observed.pods.some(({ stuckTerminating }) => stuckTerminating !== undefined && !told.includes(stuckTerminating)))
+    world.violate('hides a hung pod');
+  for (const action of maintenance) {
     if (action.kind !== 'flag-pod' || action.flag !== 'evictable' || !action.isSet) continue;
     const isNeeded = healthy.has(ids.get(action.member) ?? 0) && healthy.size === most(voters.length);
     if (isNeeded) world.violate(`lets a drain evict ${action.member}: the others are no majority`);
@@ -105,7 +106,7 @@ function checkHibernation(world: World, step: Step, observed: Observed): void {
 function checkTied(world: World, step: Step, { claims }: Observed): void {
   if (step.kind !== 'delete-stateful-set') return;
   const claim = claims.find(({ member }) => member === step.member);
-  if (claim?.goesWithStatefulSet === true) checkVolume(world, step.member, claim.uid);
+  if (claim?.ownedByStatefulSet === true) checkVolume(world, step.member, claim.uid);
 }
 
 /**

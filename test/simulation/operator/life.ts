@@ -1,12 +1,12 @@
 // The life of a simulated cluster under its operator. In each round something happens, and the
 // operator observes, plans and takes one step, or fails before or after it. Then all failures end,
 // and the operator must bring the cluster to the state in the spec.
-import type { Plan, Upkeep } from '../../../operator/plan/action.ts';
+import type { Plan, Maintenance } from '../../../operator/plan/action.ts';
 import type { Observed, ObservedFailure } from '../../../operator/plan/observed.ts';
 import { plan } from '../../../operator/plan/plan.ts';
 import type { Rules } from '../../../operator/plan/rules.ts';
 import { RULES } from '../../../operator/plan/rules.ts';
-import { carryOut, carryOutUpkeep, writeStatus } from './carry-out.ts';
+import { carryOut, carryOutMaintenance, writeStatus } from './carry-out.ts';
 import { tick } from './controllers.ts';
 import type { Disturbance } from './disturbance.ts';
 import { disturb, endDisturbances } from './disturbance.ts';
@@ -18,11 +18,11 @@ import { copyObjects, observe } from './observation.ts';
 import { Refused } from './store.ts';
 
 /**
- * How the operator crashes in a round: before it writes the status, before its upkeep, before its
- * step, or after its step. Then it restarts, and does not remember which actions failed. `late`: a
- * replaced operator carries out its plan one round later.
+ * How the operator crashes in a round: before it writes the status, before its maintenance, before
+ * its step, or after its step. Then it restarts, and does not remember which actions failed.
+ * `late`: a replaced operator carries out its plan one round later.
  */
-export const MISHAPS = ['none', 'before-status', 'before-upkeep', 'before-step', 'after-step', 'late'] as const;
+export const MISHAPS = ['none', 'before-status', 'before-maintenance', 'before-step', 'after-step', 'late'] as const;
 
 export interface Round {
   readonly what: Disturbance;
@@ -101,7 +101,7 @@ export class Life {
       const look = this.#look([0, 0, 0, 0], 0);
       this.#act(look, 'none');
       convergedRounds =
-        look.planned.step === null && look.planned.upkeep.length === 0 && deviations(world).length === 0
+        look.planned.step === null && look.planned.maintenance.length === 0 && deviations(world).length === 0
           ? convergedRounds + 1
           : 0;
       if (convergedRounds >= 5) return round;
@@ -123,9 +123,9 @@ export class Life {
   }
 
   /** A rejected action does not prevent the others. */
-  #keepUp(action: Upkeep): void {
+  #keepUp(action: Maintenance): void {
     try {
-      carryOutUpkeep(this.world, action);
+      carryOutMaintenance(this.world, action);
     } catch (error) {
       if (!(error instanceof Refused)) throw error;
       this.world.history.push(`refused ${action.kind}: ${error.message}`);
@@ -139,8 +139,8 @@ export class Life {
     try {
       const { resourceVersion } = observed.resource as unknown as { resourceVersion: number };
       writeStatus(world, resourceVersion, planned.status);
-      if (mishap === 'before-upkeep') return;
-      for (const action of planned.upkeep) this.#keepUp(action);
+      if (mishap === 'before-maintenance') return;
+      for (const action of planned.maintenance) this.#keepUp(action);
       if (mishap === 'before-step' || planned.step === null) return;
       const why = planned.status.conditions?.find(({ type }) => type === 'Progressing')?.message ?? '';
       world.history.push(
@@ -203,14 +203,14 @@ export function deviations(world: World): string[] {
     expect(templateHash === resource.templateHash, `StatefulSet ${member} is outdated`);
   }
   for (const claim of claims.values()) {
-    const { member, capacityBytes, deleting, lost, goesWithStatefulSet, goesWithCluster } = claim;
+    const { member, capacityBytes, deleting, lost, ownedByStatefulSet, ownedByCluster } = claim;
     if (isLeftAlone(claim)) continue;
     expect(
       !deleting && !lost && capacityBytes >= resource.storageBytes,
       `claim ${member} is being deleted, lost or too small`,
     );
     expect(
-      !goesWithStatefulSet && goesWithCluster === (resource.whenDeleted === 'Delete'),
+      !ownedByStatefulSet && ownedByCluster === (resource.whenDeleted === 'Delete'),
       `claim ${member} has the wrong retention policy`,
     );
   }

@@ -102,8 +102,8 @@ export interface WorldClaim {
   requestedBytes: number;
   capacityBytes: number;
   resizeNeedsRestart: boolean;
-  goesWithStatefulSet: boolean;
-  goesWithCluster: boolean;
+  ownedByStatefulSet: boolean;
+  ownedByCluster: boolean;
   unlabelled: boolean;
   /** The capacity at which the volume was full; null: it never was. */
   fullAt: number | null;
@@ -230,8 +230,8 @@ export class World {
       requestedBytes: storageBytes,
       capacityBytes: storageBytes > this.largestBytes ? 0 : storageBytes,
       resizeNeedsRestart: false,
-      goesWithStatefulSet: false,
-      goesWithCluster: false,
+      ownedByStatefulSet: false,
+      ownedByCluster: false,
       unlabelled: false,
       fullAt: null,
       volume: { id: 0, clusterId: null, match: 0, removed: false, quarantined: false },

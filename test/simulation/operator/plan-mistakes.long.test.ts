@@ -4,7 +4,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { viewCluster } from '../../../operator/plan/cluster-view.ts';
-import type { Slot, Slots } from '../../../operator/plan/slot.ts';
+import type { Instance, Instances } from '../../../operator/plan/instance.ts';
 import type { Rules } from '../../../operator/plan/rules.ts';
 import { RULES } from '../../../operator/plan/rules.ts';
 import { live, stories } from './story.ts';
@@ -21,11 +21,11 @@ function firstFailure(rules: Partial<Rules>): string | null {
 }
 
 /** Trusts any member that calls itself leader, even if no other follows it. */
-function trustAnyLeader(clusterId: string, slots: Slots): ReturnType<typeof viewCluster> {
-  for (const slot of slots.values()) {
-    const { answer } = slot;
+function trustAnyLeader(clusterId: string, instances: Instances): ReturnType<typeof viewCluster> {
+  for (const instance of instances.values()) {
+    const { answer } = instance;
     if (answer.kind !== 'member' || answer.role !== 'leader') continue;
-    const follow = ([name, other]: [string, Slot]): [string, Slot] => {
+    const follow = ([name, other]: [string, Instance]): [string, Instance] => {
       const { answer: said } = other;
       if (said.kind !== 'member') return [name, other];
       return [
@@ -41,7 +41,7 @@ function trustAnyLeader(clusterId: string, slots: Slots): ReturnType<typeof view
         },
       ];
     };
-    return viewCluster(clusterId, new Map([...slots].map(follow)));
+    return viewCluster(clusterId, new Map([...instances].map(follow)));
   }
   return null;
 }
@@ -73,7 +73,9 @@ describe('the laws of the simulated world catch a plan that', () => {
     ],
     [
       'bootstraps with any waiting member',
-      { mayBootstrap: (_, slots) => [...slots.values()].find(({ answer }) => answer.kind === 'waiting') ?? null },
+      {
+        mayBootstrap: (_, instances) => [...instances.values()].find(({ answer }) => answer.kind === 'waiting') ?? null,
+      },
       /bootstraps|does not converge/,
     ],
   ];

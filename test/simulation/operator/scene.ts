@@ -19,9 +19,9 @@ export const TEMPLATE = 'current';
 const TERM = 7;
 const LAST_INDEX = 10_000;
 
-/** A slot and its member. */
+/** An instance and its member. */
 export interface SceneMember {
-  /** Number of the slot: member `foo-<number>`. */
+  /** Number of the instance: member `foo-<number>`. */
   readonly number: number;
   /** Its id; by default 100 times its number. */
   readonly id?: number;
@@ -62,7 +62,7 @@ const idOf = ({ id, number }: SceneMember): number => id ?? 100 * number;
 export function observedScene(scene: Scene): Observed {
   const { members } = scene;
   const voters = members.filter(({ role }) => (role ?? 'voter') === 'voter');
-  const slots = [...new Map(members.map((member) => [member.number, member])).values()];
+  const instances = [...new Map(members.map((member) => [member.number, member])).values()];
   return {
     now: '2026-05-04T03:02:01Z',
     freshClusterId: 'fresh-id',
@@ -88,13 +88,13 @@ export function observedScene(scene: Scene): Observed {
     },
     templateHash: TEMPLATE,
     sharedObjectsCurrent: true,
-    statefulSets: slots.flatMap((one) => statefulSet(one)),
-    pods: slots.flatMap((one) => pod(one, scene)),
-    claims: slots.flatMap((one) => claim(one)),
+    statefulSets: instances.flatMap((one) => statefulSet(one)),
+    pods: instances.flatMap((one) => pod(one, scene)),
+    claims: instances.flatMap((one) => claim(one)),
     unlabelled: [],
     strayClaims: [],
     extraClaims: [],
-    answers: new Map(slots.map((one) => [nameOf(one.number), answer(one, scene)])),
+    answers: new Map(instances.map((one) => [nameOf(one.number), answer(one, scene)])),
     secretTasks: [],
     lacksSecrets: false,
     secretProblem: null,
@@ -141,7 +141,7 @@ function claim(member: SceneMember): ObservedClaim[] {
   const name = nameOf(member.number);
   const base = { member: name, uid: `claim-${name}`, deleting: false, phase: 'Bound', kept: false } as const;
   const size = { requestedBytes: 1000, capacityBytes: 1000, resizeNeedsRestart: false, resizeError: null };
-  return [{ ...base, ...size, goesWithStatefulSet: false, goesWithCluster: false, ...member.claim }];
+  return [{ ...base, ...size, ownedByStatefulSet: false, ownedByCluster: false, ...member.claim }];
 }
 
 function answer(member: SceneMember, scene: Scene): Answer {

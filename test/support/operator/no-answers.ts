@@ -1,9 +1,9 @@
 /**
  * The operator's observations before it has queried any member or tried any action.
  */
-import type { Circumstances } from '../../../operator/observe/observe-cluster.ts';
+import type { ObservationContext } from '../../../operator/observe/observe-cluster.ts';
 
-export const NO_ANSWERS: Circumstances = {
+export const NO_ANSWERS: ObservationContext = {
   now: '2026-05-04T03:02:01Z',
   freshClusterId: 'x',
   answers: new Map(),

@@ -8,7 +8,7 @@ import { spawn } from 'node:child_process';
 import { existsSync, mkdirSync, openSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { bytesOf } from '../../../operator/observe/quantity.ts';
-import { INSPECTOR_LABEL } from '../../../operator/resources/fork/inspector.ts';
+import { INSPECTOR_LABEL } from '../../../operator/resources/inspector.ts';
 import type { KubernetesApi } from '../../tooling/kubernetes/kubernetes-api.ts';
 import { cleanEnvironment, MAIN } from '../processes/server-process.ts';
 import { ROOT } from '../../tooling/source-tree.ts';

@@ -9,7 +9,7 @@ import type { KubernetesObject, ObjectRef } from '../../../../operator/kubernete
 import { observeSecrets, readSecrets } from '../../../../operator/observe/cluster-secrets.ts';
 import { secretKind } from '../../../../operator/observe/kinds.ts';
 import type { Pod } from '../../../../operator/observe/kinds.ts';
-import { observeSecurity } from '../../../../operator/observe/members/observe-security.ts';
+import { observeSecurity } from '../../../../operator/observe/observe-security.ts';
 import { textIn } from '../../../../operator/observe/read-secret.ts';
 import { secretTasks } from '../../../../operator/plan/secrets.ts';
 import { memberHost } from '../../../../operator/resources/names.ts';

@@ -4,7 +4,7 @@ import type { ClusterSpecInput } from '../../../../operator/api/cluster-spec.ts'
 import type { ClusterStatus } from '../../../../operator/api/cluster-status.ts';
 import { API_GROUP_VERSION, KIND } from '../../../../operator/api/graveyar-cluster.ts';
 import { Reconciler } from '../../../../operator/controller/reconciler.ts';
-import type { AppliedAccess, Outcome } from '../../../../operator/controller/reconciler.ts';
+import type { AppliedAccess, ReconcileResult } from '../../../../operator/controller/reconciler.ts';
 import { EventRecorder } from '../../../../operator/kubernetes/event-recorder.ts';
 import type { Kind } from '../../../../operator/kubernetes/kind.ts';
 import type { KubernetesObject, ObjectRef } from '../../../../operator/kubernetes/object.ts';
@@ -43,7 +43,7 @@ class Api extends ScriptedApi {
 let api: Api;
 let access: AppliedAccess;
 let change: (spec: Partial<ClusterSpecInput>, status?: ClusterStatus) => Promise<void>;
-let reconcile: () => Promise<Outcome>;
+let reconcile: () => Promise<ReconcileResult>;
 
 const statusNow = (): ClusterStatus => api.objects.get('shop/orders')?.status ?? {};
 

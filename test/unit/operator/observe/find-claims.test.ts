@@ -1,7 +1,7 @@
 // Which volume claims of a namespace may hold the data of a cluster that is not formed yet.
 import { describe, expect, it } from 'vitest';
 import type { ObjectMeta } from '../../../../operator/kubernetes/object.ts';
-import { findClaims, sortClaims } from '../../../../operator/observe/find-claims.ts';
+import { findClaims, classifyClaims } from '../../../../operator/observe/find-claims.ts';
 import type { FoundClaims } from '../../../../operator/observe/find-claims.ts';
 import type { Claim, StatefulSet } from '../../../../operator/observe/kinds.ts';
 import { memberStatefulSet } from '../../../../operator/resources/member-stateful-set.ts';
@@ -15,7 +15,8 @@ const labels = memberSelector('orders', 'orders-2');
 const owner = (kind: string, name: string, controller = true) => ({
   ownerReferences: [{ apiVersion: 'v1', kind, name, uid: 'u', controller }],
 });
-const found = (one: Claim, of = cluster, sets: readonly StatefulSet[] = []): FoundClaims => sortClaims(of, sets, [one]);
+const found = (one: Claim, of = cluster, sets: readonly StatefulSet[] = []): FoundClaims =>
+  classifyClaims(of, sets, [one]);
 /** `other`: the claim is a member's, or does not belong to the cluster. */
 const kindOf = (...args: Parameters<typeof found>): string => {
   const { unlabelled, stray } = found(...args);

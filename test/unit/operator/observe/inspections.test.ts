@@ -1,9 +1,9 @@
 // What the pod of an inspector says about its volume.
 import { expect, it } from 'vitest';
-import { observeInspections, UNPLACED_MILLIS } from '../../../../operator/observe/fork/inspections.ts';
+import { observeInspections, UNSCHEDULABLE_MILLIS } from '../../../../operator/observe/inspections.ts';
 import type { ContainerStatus, Pod } from '../../../../operator/observe/kinds.ts';
 import { CLUSTER_NAME_MAX } from '../../../../operator/api/custom-resource-definition.ts';
-import { inspector } from '../../../../operator/resources/fork/inspector.ts';
+import { inspector } from '../../../../operator/resources/inspector.ts';
 import { clusterWith } from '../../../support/operator/cluster-specs.ts';
 
 const cluster = clusterWith({ security: { mode: 'Required' } });
@@ -36,8 +36,11 @@ it.each([
 
 it('a pod without a node gets its time', () => {
   const pod = { status: { conditions: [{ type: 'PodScheduled', reason: 'Unschedulable' }] } };
-  expect(observe(pod, UNPLACED_MILLIS - 1)?.content).toMatchObject({ error: 'Unschedulable', unplaced: false });
-  expect(observe(pod, UNPLACED_MILLIS)?.content).toMatchObject({ unplaced: true });
+  expect(observe(pod, UNSCHEDULABLE_MILLIS - 1)?.content).toMatchObject({
+    error: 'Unschedulable',
+    unschedulable: false,
+  });
+  expect(observe(pod, UNSCHEDULABLE_MILLIS)?.content).toMatchObject({ unschedulable: true });
 });
 
 it('an inspector is outdated by another image', () => {

@@ -58,7 +58,9 @@ describe('a pod', () => {
 
   it('remembers why its last server ended', () => {
     const lastState = { terminated: { exitCode: 137, reason: 'OOMKilled', message: 'a log line' } };
-    expect(podStateOf(podWith({ state: { running: {} }, lastState })).lastEnd).toMatch(/^OOMKilled.*spec\.resources$/);
+    expect(podStateOf(podWith({ state: { running: {} }, lastState })).lastTermination).toMatch(
+      /^OOMKilled.*spec\.resources$/,
+    );
     expect(podStateOf(podWith({ state: lastState })).refusesVolume).toBeUndefined();
     expect(podStateOf(podWith({ state: { terminated: { exitCode: 11 } } })).refusesVolume).toBe(true);
   });
@@ -74,7 +76,7 @@ describe('a pod', () => {
     const hungAt = (second: number, finalizers: string[] = []): string | undefined => {
       const metadata = { name: 'foo-1-0', namespace: 'shop', deletionTimestamp: '2026-05-04T03:02:00Z', finalizers };
       return podStateOf({ ...podWith(null), metadata }, { now: `2026-05-04T03:02:${second}Z`, podErrors: new Map() })
-        .hung;
+        .stuckTerminating;
     };
     expect(hungAt(29)).toBeUndefined();
     expect(hungAt(30)).toContain('kubectl delete pod foo-1-0 --namespace shop --force');

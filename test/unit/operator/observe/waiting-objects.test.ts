@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { EventObject } from '../../../../operator/kubernetes/event-recorder.ts';
 import type { Claim, Pod } from '../../../../operator/observe/kinds.ts';
-import { PROVISION_MILLIS, waiting } from '../../../../operator/observe/members/waiting-objects.ts';
+import { PROVISION_MILLIS, waiting } from '../../../../operator/observe/waiting-objects.ts';
 import { observeCluster } from '../../../../operator/observe/observe-cluster.ts';
 import { START_MILLIS } from '../../../../operator/observe/pod-state.ts';
 import { plan } from '../../../../operator/plan/plan.ts';

@@ -4,7 +4,7 @@ import type { ClusterStatus } from '../../../../operator/api/cluster-status.ts';
 import { BEHIND_MILLIS } from '../../../../operator/plan/archiving.ts';
 import { planCql } from '../../../../operator/plan/cql/cql-plan.ts';
 import type { Observed, ObservedArchive } from '../../../../operator/plan/observed.ts';
-import { SETTLED_MILLIS } from '../../../../operator/plan/action.ts';
+import { SETTLED_REQUEUE_MILLIS } from '../../../../operator/plan/action.ts';
 import { plan } from '../../../../operator/plan/plan.ts';
 import { defined } from '../../../../src/lib/assert.ts';
 import { member, planned, silent, stepOf } from '../../../simulation/operator/plan-rows.ts';
@@ -132,6 +132,6 @@ describe('the status of a cluster that archives', () => {
     const servers = [{ name: 'foo-a', deleting: false, state: 'ready', error: null, current: true, answer } as const];
     const { status, requeueAfterMillis } = planCql({ ...observed, servers, rolledOut: true, rolloutError: null });
     expect([status.backup, conditionOf(status, 'Archiving')?.status]).toEqual([window, 'True']);
-    expect(requeueAfterMillis).toBe(SETTLED_MILLIS);
+    expect(requeueAfterMillis).toBe(SETTLED_REQUEUE_MILLIS);
   });
 });

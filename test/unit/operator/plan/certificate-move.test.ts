@@ -6,8 +6,8 @@ import type { GraveyarCluster } from '../../../../operator/api/graveyar-cluster.
 import { BUNDLE_BYTES_MAX } from '../../../../operator/api/security.ts';
 import type { TlsSecrets, TlsStatus } from '../../../../operator/api/security.ts';
 import { plan } from '../../../../operator/plan/plan.ts';
-import { CLIENTS_MILLIS, nextTls } from '../../../../operator/plan/security/certificate-move.ts';
-import type { FoundAuthorities, MoveFacts } from '../../../../operator/plan/security/certificate-move.ts';
+import { CLIENTS_MILLIS, nextTls } from '../../../../operator/plan/certificate-move.ts';
+import type { FoundAuthorities, MoveFacts } from '../../../../operator/plan/certificate-move.ts';
 import { bundlesOf, tlsOf, wantedSecrets } from '../../../../operator/resources/security.ts';
 import { observedScene } from '../../../simulation/operator/scene.ts';
 import { clusterWith } from '../../../support/operator/cluster-specs.ts';

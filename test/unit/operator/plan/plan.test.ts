@@ -1,4 +1,4 @@
-// The plan, concern by concern: the next step for each observed state of a cluster.
+// The plan, by subreconciler: the next step for each observed state of a cluster.
 import { describe, expect, it } from 'vitest';
 import type { ClusterStatus } from '../../../../operator/api/cluster-status.ts';
 import { plan } from '../../../../operator/plan/plan.ts';
@@ -239,10 +239,10 @@ describe('the member that the operator trusts', () => {
   });
 });
 
-describe('upkeep', () => {
+describe('maintenance', () => {
   it('moves the leader label to the pod of the leader, by the observed pod uid', () => {
     const members = [member(1, { pod: { leaderLabel: false } }), member(2, { pod: { leaderLabel: true } }), member(3)];
-    expect(planned({ members }).upkeep).toEqual([
+    expect(planned({ members }).maintenance).toEqual([
       { kind: 'label-role', member: 'foo-1', podUid: 'pod-foo-1', leader: true },
       { kind: 'label-role', member: 'foo-2', podUid: 'pod-foo-2', leader: false },
     ]);
@@ -250,20 +250,20 @@ describe('upkeep', () => {
 
   it('changes no role label without a leader', () => {
     const members = three.map((one): SceneMember => ({ ...one, pod: { leaderLabel: true } }));
-    expect(planned({ members, leader: null }).upkeep).toEqual([]);
+    expect(planned({ members, leader: null }).maintenance).toEqual([]);
   });
 
   it('labels members by id, but not those of another cluster', () => {
     const unlabelled = { pod: { memberId: null } };
     const members = [member(1, unlabelled), member(2, { ...unlabelled, role: 'none', answers: 'foreign' })];
-    expect(planned({ members }).upkeep).toEqual([{ kind: 'label-member', member: 'foo-1', memberId: 100 }]);
+    expect(planned({ members }).maintenance).toEqual([{ kind: 'label-member', member: 'foo-1', memberId: 100 }]);
   });
 
   it('restores shared objects, but not while the cluster is paused', () => {
     const observed = { sharedObjectsCurrent: false };
-    expect(planned({ members: three, observed }).upkeep).toEqual([{ kind: 'apply-shared-objects' }]);
+    expect(planned({ members: three, observed }).maintenance).toEqual([{ kind: 'apply-shared-objects' }]);
     expect(condition({ members: three, observed }, 'Progressing')).toBe('True ApplyingObjects');
-    expect(planned({ members: three, observed, resource: { paused: true } }).upkeep).toEqual([]);
+    expect(planned({ members: three, observed, resource: { paused: true } }).maintenance).toEqual([]);
   });
 });
 

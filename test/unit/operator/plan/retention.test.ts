@@ -16,14 +16,14 @@ import { member, planned, silent, three } from '../../../simulation/operator/pla
 import type { Scene, SceneMember } from '../../../simulation/operator/scene.ts';
 
 const toDelete = { resource: { whenDeleted: 'Delete' } } as const;
-const goes = { claim: { goesWithCluster: true } } as const;
+const goes = { claim: { ownedByCluster: true } } as const;
 const kept = { claim: { kept: true } } as const;
 /** As earlier versions left it with `Delete`. */
-const tied = { statefulSet: { deletesVolume: true }, claim: { goesWithStatefulSet: true } } as const;
+const tied = { statefulSet: { deletesVolume: true }, claim: { ownedByStatefulSet: true } } as const;
 
-/** The planned upkeep, as short texts. */
-const upkeepOf = (scene: Scene): string[] =>
-  planned(scene).upkeep.map((one) =>
+/** The planned maintenance, as short texts. */
+const maintenanceOf = (scene: Scene): string[] =>
+  planned(scene).maintenance.map((one) =>
     one.kind === 'set-claim-owner' ? `${one.owned ? 'own' : 'release'} ${one.claimUid}` : one.kind,
   );
 const progressOf = (scene: Scene): string => {
@@ -65,7 +65,7 @@ describe('the GraveyarCluster', () => {
       ['untie-volume', 'own claim-foo-1'],
     ],
   ])('%s', (_, scene, expected) => {
-    expect(upkeepOf(scene).filter((one) => !/^(label|flag)-/.test(one))).toEqual(expected);
+    expect(maintenanceOf(scene).filter((one) => !/^(label|flag)-/.test(one))).toEqual(expected);
   });
 
   it('is Progressing until all claims have the right owners', () => {
@@ -124,9 +124,9 @@ describe('an observed', () => {
     ['of its StatefulSet', [owner('StatefulSet', 'orders-1')], true, false],
     ['of both', [owner('StatefulSet', 'orders-1'), own], true, true],
     ['of something else', [owner('Backup', 'daily')], false, false],
-  ] as const)('claim depends on its owners: %s', (_, owners, goesWithStatefulSet, goesWithCluster) => {
+  ] as const)('claim depends on its owners: %s', (_, owners, ownedByStatefulSet, ownedByCluster) => {
     const [claim] = observeCluster(cluster, objectsOf(owners), NO_ANSWERS).claims;
-    expect(claim).toMatchObject({ goesWithStatefulSet, goesWithCluster });
+    expect(claim).toMatchObject({ ownedByStatefulSet, ownedByCluster });
   });
 });
 

@@ -5,7 +5,7 @@ import {
   CERTIFICATE_MILLIS,
   lacksSecrets,
   secretTasks,
-  trustedBeside,
+  trustedAuthorityIds,
 } from '../../../../operator/plan/secrets.ts';
 import type { ObservedAuthority, ObservedSecrets } from '../../../../operator/plan/secrets.ts';
 import type { Observed } from '../../../../operator/plan/observed.ts';
@@ -26,7 +26,7 @@ const complete: ObservedSecrets = {
   passwordError: null,
   hasToken: true,
   foreign: [],
-  followPolicy: true,
+  haveCurrentOwners: true,
   haveMetadata: true,
 };
 
@@ -75,9 +75,9 @@ describe('the tasks', () => {
 });
 
 it('an old authority is trusted for a day, unless it has expired', () => {
-  expect(trustedBeside(authority, [old, authority], DAY - 1)).toEqual(['now', 'old']);
-  expect(trustedBeside(authority, [{ ...old, until: DAY - 1 }], DAY - 1)).toEqual(['now']);
-  expect(trustedBeside(authority, [old], DAY)).toEqual(['now']);
+  expect(trustedAuthorityIds(authority, [old, authority], DAY - 1)).toEqual(['now', 'old']);
+  expect(trustedAuthorityIds(authority, [{ ...old, until: DAY - 1 }], DAY - 1)).toEqual(['now']);
+  expect(trustedAuthorityIds(authority, [old], DAY)).toEqual(['now']);
 });
 
 describe('while a Secret is missing that pods mount', () => {
@@ -96,7 +96,7 @@ describe('while a Secret is missing that pods mount', () => {
     const members = [1, 2, 3].map((number) => ({ number, ...outdated }));
     const scene = (lacks: boolean) =>
       plan(observedScene({ members, observed: { lacksSecrets: lacks, secretTasks: ['create-token'] } }));
-    expect(scene(true)).toMatchObject({ step: null, upkeep: [{ kind: 'write-secrets' }] });
+    expect(scene(true)).toMatchObject({ step: null, maintenance: [{ kind: 'write-secrets' }] });
     expect(scene(false).step).not.toBeNull();
   });
 });

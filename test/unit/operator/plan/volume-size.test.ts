@@ -19,7 +19,9 @@ const stuck = { resizeError: 'ControllerResizeInfeasible: the pool is full' };
 
 /** `<member> <bytes>` of each claim to resize. */
 function resized(scene: Scene): string[] {
-  return planned(scene).upkeep.flatMap((one) => (one.kind === 'resize-claim' ? [`${one.member} ${one.bytes}`] : []));
+  return planned(scene).maintenance.flatMap((one) =>
+    one.kind === 'resize-claim' ? [`${one.member} ${one.bytes}`] : [],
+  );
 }
 
 const condition = (scene: Scene, type: string): string => {

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest';
 import type { ClusterSpecInput } from '../../../../operator/api/cluster-spec.ts';
 import type { GraveyarCluster } from '../../../../operator/api/graveyar-cluster.ts';
-import { OWN_SETTINGS } from '../../../../operator/api/server-config.ts';
+import { RESERVED_SETTINGS } from '../../../../operator/api/server-config.ts';
 import { checkAdditions } from '../../../../operator/resources/additions/check-additions.ts';
 import { cqlDeployment } from '../../../../operator/resources/cql-deployment.ts';
 import { memberStatefulSet } from '../../../../operator/resources/member-stateful-set.ts';
@@ -48,7 +48,7 @@ describe.each<[string, Spec]>([
   it('has no flag of the operator that config could override by mistake', () => {
     const tls = { client: { secretName: 'a', clientAuthoritySecretName: 'b', operatorSecretName: 'c' } };
     const modes = (['Preferred', 'Required'] as const).map((mode) => podWith({ tls, security: { mode } }));
-    const own = Object.values(OWN_SETTINGS).flat().map(flagOf);
+    const own = Object.values(RESERVED_SETTINGS).flat().map(flagOf);
     const flags = modes.flatMap(({ container }) => there(container.args).slice(1));
     const free = flags.filter((flag) => !own.includes(flag.replace(/=.*/, '')));
     expect(free.filter((flag) => !/^--(election-timeout|heartbeat-interval|log-\w+|segment-size)=/.test(flag))).toEqual(

@@ -40,9 +40,12 @@ it.each<[Partial<SceneMember>, string]>([
   [{ claim: { deleting: true } }, 'foo-2: its volume claim is being deleted'],
   [{ behind: 5_000 }, 'foo-2: it follows foo-1, and has not caught up'],
   [{ answers: 'alone' }, 'foo-2: it knows no leader'],
-  [{ pod: { state: 'running', lastEnd: 'OOMKilled' } }, 'it restarted after OOMKilled'],
-  [{ pod: { lastEnd: 'OOMKilled' } }, 'False Healthy: every member is healthy; foo-2 restarted after OOMKilled'],
-  [{ pod: { deleting: true, hung: 'the remedy' } }, 'True PodStuckTerminating: the remedy'],
+  [{ pod: { state: 'running', lastTermination: 'OOMKilled' } }, 'it restarted after OOMKilled'],
+  [
+    { pod: { lastTermination: 'OOMKilled' } },
+    'False Healthy: every member is healthy; foo-2 restarted after OOMKilled',
+  ],
+  [{ pod: { deleting: true, stuckTerminating: 'the remedy' } }, 'True PodStuckTerminating: the remedy'],
 ])('describes a member with %j', (fault, text) => {
   expect(told({ members: [member(1), member(2, fault), member(3)] }, 'Degraded')).toContain(text);
 });

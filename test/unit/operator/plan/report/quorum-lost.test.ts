@@ -31,7 +31,7 @@ it('gives no advice during an election, or while the only member restarts', () =
 });
 
 it.each<[string, Partial<SceneMember>, RegExp]>([
-  ['goes with the cluster', { claim: { goesWithCluster: true } }, /first set spec\.storage\.whenDeleted to Retain/],
+  ['goes with the cluster', { claim: { ownedByCluster: true } }, /first set spec\.storage\.whenDeleted to Retain/],
   ['is being deleted', { claim: { deleting: true } }, /Copy the data of data-foo-1-0 now/],
   ['is damaged', { quarantine: { kind: 'damaged', text: 'damaged' } }, /spec\.bootstrap\.fromBackup/],
 ])('does not offer a survivor that %s', (_, survivor, advice) => {

@@ -1,6 +1,6 @@
 // Ready, Reconciling and Stalled over time.
 import { expect, it } from 'vitest';
-import { LASTING_MILLIS, PASSING_MILLIS } from '../../../../../operator/plan/report/readiness.ts';
+import { PERSISTENT_PROBLEM_MILLIS, TRANSIENT_PROBLEM_MILLIS } from '../../../../../operator/plan/report/readiness.ts';
 import { member, planned, silent, three } from '../../../../simulation/operator/plan-rows.ts';
 import type { Scene } from '../../../../simulation/operator/scene.ts';
 
@@ -38,18 +38,18 @@ it.each<[string, Scene, string]>([
   ['a paused cluster with nothing to do', { members: three, resource: { paused: true } }, 'Ready Settled'],
   ['a paused cluster with a problem', { ...brokenUpdate, resource: { paused: true } }, ''],
 ])('%s never stalls', (_, scene, summary) => {
-  expect(summaries([0, scene], [PASSING_MILLIS, scene])).toEqual([summary, summary]);
+  expect(summaries([0, scene], [TRANSIENT_PROBLEM_MILLIS, scene])).toEqual([summary, summary]);
 });
 
 it.each<[string, Scene, string, number]>([
-  ['a missing image', noImage, 'PodsNotRunning', LASTING_MILLIS],
-  ['an update that breaks a member', brokenUpdate, 'MemberUnhealthy', LASTING_MILLIS],
-  ['an update that breaks the only member', { members: [member(1, silent)] }, 'QuorumLost', LASTING_MILLIS],
+  ['a missing image', noImage, 'PodsNotRunning', PERSISTENT_PROBLEM_MILLIS],
+  ['an update that breaks a member', brokenUpdate, 'MemberUnhealthy', PERSISTENT_PROBLEM_MILLIS],
+  ['an update that breaks the only member', { members: [member(1, silent)] }, 'QuorumLost', PERSISTENT_PROBLEM_MILLIS],
   [
     'a pod that waits for a node',
     first({ state: 'unscheduled', error: 'Unschedulable' }),
     'PodsNotRunning',
-    PASSING_MILLIS,
+    TRANSIENT_PROBLEM_MILLIS,
   ],
 ])('%s stalls at its deadline', (_, scene, reason, deadline) => {
   expect(summaries([0, scene], [deadline - 1, scene], [deadline, scene], [deadline + 1, scene])).toEqual([
@@ -64,7 +64,7 @@ it.each<[string, Scene, Scene]>([
   ['a new spec', { ...noImage, resource: { generation: 4 } }, { ...noImage, resource: { generation: 4 } }],
   ['a step', first({ ...silent.pod, templateHash: 'old' }), noImage],
 ])('%s gets the whole deadline again', (_, change, after) => {
-  const at = LASTING_MILLIS;
+  const at = PERSISTENT_PROBLEM_MILLIS;
   const seen = summaries([0, noImage], [at, noImage], [at, change], [at, after], [2 * at - 1, after], [2 * at, after]);
   expect(seen.map((one) => one.split(' ')[0]).join()).toBe(
     'Reconciling,Stalled,Reconciling,Reconciling,Reconciling,Stalled',
@@ -73,5 +73,8 @@ it.each<[string, Scene, Scene]>([
 
 it('a step that keeps failing is no progress', () => {
   const scene = { ...outdated, observed: { lastFailures: [{ action: 'delete-pod', member: 'foo-3', message: 'no' }] } };
-  expect(summaries([0, scene], [PASSING_MILLIS, scene])).toEqual(['Reconciling StepFailed', 'Stalled StepFailed']);
+  expect(summaries([0, scene], [TRANSIENT_PROBLEM_MILLIS, scene])).toEqual([
+    'Reconciling StepFailed',
+    'Stalled StepFailed',
+  ]);
 });

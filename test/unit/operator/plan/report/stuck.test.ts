@@ -21,7 +21,7 @@ describe.each([...Object.entries(STUCK_CAUSES), ['later', 'it is stuck: later']]
     ['all members', { members: all }, 'MemberUnhealthy'],
     ['all members without a leader', { members: all, leader: null }, 'QuorumLost'],
   ])('of %s is reported, and changes nothing', (_, scene, reason) => {
-    expect(planned(scene)).toMatchObject({ step: null, upkeep: [] });
+    expect(planned(scene)).toMatchObject({ step: null, maintenance: [] });
     expect(conditionOf(scene, 'Degraded')).toMatchObject({ status: 'True', reason, message });
   });
 

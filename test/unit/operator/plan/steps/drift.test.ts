@@ -4,7 +4,7 @@ import { hold, member, planned, silent, three } from '../../../../simulation/ope
 import type { Scene } from '../../../../simulation/operator/scene.ts';
 
 const restored = (scene: Scene): string[] =>
-  planned(scene).upkeep.flatMap((one) =>
+  planned(scene).maintenance.flatMap((one) =>
     one.kind.startsWith('restore-') && 'member' in one ? [`${one.kind} ${one.member}`] : [],
   );
 

@@ -32,7 +32,7 @@ describe('a new template, while no member serves,', () => {
     ['waits for a pod that ends', after(30, [{ pod: { ...old.pod, deleting: true } }, old, old]), 'nothing'],
     [
       'passes a hung pod',
-      after(30, [{ pod: { ...old.pod, deleting: true, hung: 'x' } }, old, old]),
+      after(30, [{ pod: { ...old.pod, deleting: true, stuckTerminating: 'x' } }, old, old]),
       'delete-pod foo-2',
     ],
     ['goes on once it runs', after(30, [unready, old, old]), 'delete-pod foo-2'],
@@ -55,6 +55,6 @@ it.each<[string, Scene, string[]]>([
   ['no unready member that the majority needs', sceneOf([{}, unready, silent], 1), ['foo-3']],
   ['no pod that holds a deleted claim', sceneOf([unready, { ...silent, ...doomed }, unready]), []],
 ])('beyond the budget, a drain may evict %s', (_, scene, names) => {
-  const flagged = planned(scene).upkeep.filter(({ kind }) => kind === 'flag-pod');
+  const flagged = planned(scene).maintenance.filter(({ kind }) => kind === 'flag-pod');
   expect(flagged).toMatchObject(names.map((name) => ({ member: name, flag: 'evictable', isSet: true })));
 });

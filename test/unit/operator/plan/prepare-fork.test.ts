@@ -1,13 +1,13 @@
 // `spec.bootstrap` is carried out or refused, whichever volumes exist.
 import { describe, expect, it } from 'vitest';
-import type { BootstrapSource } from '../../../../../operator/api/bootstrap.ts';
-import { AWAITED } from '../../../../../operator/plan/fork/inspection.ts';
-import type { VolumeContent, VolumeData } from '../../../../../operator/plan/fork/inspection.ts';
-import { member, planned, stepOf } from '../../../../simulation/operator/plan-rows.ts';
-import type { Scene, SceneMember } from '../../../../simulation/operator/scene.ts';
+import type { BootstrapSource } from '../../../../operator/api/bootstrap.ts';
+import { AWAITED } from '../../../../operator/plan/fork/inspection.ts';
+import type { VolumeContent, VolumeData } from '../../../../operator/plan/fork/inspection.ts';
+import { member, planned, stepOf } from '../../../simulation/operator/plan-rows.ts';
+import type { Scene, SceneMember } from '../../../simulation/operator/scene.ts';
 
 const EMPTY: VolumeContent = { kind: 'empty' };
-const ELSEWHERE: VolumeContent = { kind: 'awaited', error: 'no node matches', unplaced: true };
+const ELSEWHERE: VolumeContent = { kind: 'awaited', error: 'no node matches', unschedulable: true };
 const BACKUP: BootstrapSource = { fromBackup: { target: 's3://b' } };
 
 function data(memberId: number, more: Partial<VolumeData> = {}): VolumeContent {
@@ -96,8 +96,8 @@ describe.each<[string, BootstrapSource]>([
   ['from volumes', { fromVolumes: ['a'] }],
   ['from a backup', BACKUP],
 ])('a cluster %s', (_, source) => {
-  const beside = (content: VolumeContent, slot = kept(1)): Scene =>
-    scene(source, { a: data(1), 'data-foo-1-0': content }, [slot]);
+  const beside = (content: VolumeContent, instance = kept(1)): Scene =>
+    scene(source, { a: data(1), 'data-foo-1-0': content }, [instance]);
 
   it.each<[string, Scene, RegExp]>([
     ['an empty volume', beside(EMPTY), /^foo-2 from/],
@@ -117,7 +117,7 @@ describe.each<[string, BootstrapSource]>([
     ],
   ])('beside %s', (_what, of, expected) => {
     expect(outcome(of)).toMatch(expected);
-    expect(planned(of).upkeep.filter(({ kind }) => !kind.includes('inspect'))).toEqual([]);
+    expect(planned(of).maintenance.filter(({ kind }) => !kind.includes('inspect'))).toEqual([]);
     expect(planned(of).status.bootstrap).toEqual(outcome(of).startsWith('foo-2') ? source : undefined);
   });
 });
@@ -126,15 +126,15 @@ describe('a recovery from the last of three volumes', () => {
   const source = { fromVolumes: ['data-foo-1-0'] };
   const volumes = [kept(1), kept(2), kept(3)];
   const contents = { 'data-foo-1-0': data(1), 'data-foo-2-0': EMPTY, 'data-foo-3-0': EMPTY };
-  const upkeepOf = (of: Scene): string[] => planned(of).upkeep.map(({ kind }) => kind);
+  const maintenanceOf = (of: Scene): string[] => planned(of).maintenance.map(({ kind }) => kind);
 
   it('reads all three, but not while the survivor still runs', () => {
-    expect(planned(scene(source, {}, volumes)).upkeep).toEqual(
+    expect(planned(scene(source, {}, volumes)).maintenance).toEqual(
       Object.keys(contents).map((claim) => ({ kind: 'inspect-volume', claim })),
     );
     const running = scene(source, contents, [kept(1, { pod: { deleting: true } }), kept(2), kept(3)]);
     expect(outcome(running)).toMatch(/^BootstrapWaits/);
-    expect(upkeepOf(running)).not.toContain('inspect-volume');
+    expect(maintenanceOf(running)).not.toContain('inspect-volume');
   });
 
   it('creates a new member, and deletes the inspectors', () => {
@@ -143,6 +143,6 @@ describe('a recovery from the last of three volumes', () => {
     const started = [kept(1), member(2, { role: 'none' }), member(3, { role: 'none' })];
     const begun = { ...read, members: started, status: planned(read).status };
     expect(stepOf(begun)).toBe('apply-stateful-set foo-4');
-    expect(upkeepOf(begun).filter((kind) => kind === 'end-inspection')).toHaveLength(3);
+    expect(maintenanceOf(begun).filter((kind) => kind === 'end-inspection')).toHaveLength(3);
   });
 });

@@ -1,16 +1,16 @@
 // The plan and the status of a cluster over a CQL database, from its Kubernetes objects.
 import { expect, it } from 'vitest';
-import type { ClusterStatus } from '../../../../../operator/api/cluster-status.ts';
-import type { Pod } from '../../../../../operator/observe/kinds.ts';
-import { observeCluster } from '../../../../../operator/observe/observe-cluster.ts';
-import { observeCql } from '../../../../../operator/observe/observe-cql.ts';
-import type { ObservedCql } from '../../../../../operator/plan/cql/cql-observed.ts';
-import { planCql } from '../../../../../operator/plan/cql/cql-plan.ts';
-import type { Answer } from '../../../../../operator/plan/observed.ts';
-import { cqlTemplateHash } from '../../../../../operator/resources/cql-deployment.ts';
-import { CONTAINER, TEMPLATE_HASH_ANNOTATION } from '../../../../../operator/resources/names.ts';
-import { sharedObjects } from '../../../../../operator/resources/shared-objects.ts';
-import { clusterWith, MINIMAL_CQL } from '../../../../support/operator/cluster-specs.ts';
+import type { ClusterStatus } from '../../../../operator/api/cluster-status.ts';
+import type { Pod } from '../../../../operator/observe/kinds.ts';
+import { observeCluster } from '../../../../operator/observe/observe-cluster.ts';
+import { observeCql } from '../../../../operator/observe/observe-cql.ts';
+import type { ObservedCql } from '../../../../operator/plan/cql/cql-observed.ts';
+import { planCql } from '../../../../operator/plan/cql/cql-plan.ts';
+import type { Answer } from '../../../../operator/plan/observed.ts';
+import { cqlTemplateHash } from '../../../../operator/resources/cql-deployment.ts';
+import { CONTAINER, TEMPLATE_HASH_ANNOTATION } from '../../../../operator/resources/names.ts';
+import { sharedObjects } from '../../../../operator/resources/shared-objects.ts';
+import { clusterWith, MINIMAL_CQL } from '../../../support/operator/cluster-specs.ts';
 
 const cql = { ...MINIMAL_CQL, consistency: 'Quorum' } as const;
 const cluster = clusterWith({ replicas: 2, storage: { cql }, security: { mode: 'Preferred' } });
@@ -76,14 +76,14 @@ it.each<[string, ObservedCql, string]>([
   ['a lost database', observe([UNREADY, UNREADY], { clusterId: 'c' }), 'NoServerReady Starting NoServerReady'],
   ['another database', observe([{}, {}], { clusterId: 'd' }), 'LeaderServes Settled ConflictingData'],
 ])('reports %s', (_, observed, reasons) => {
-  const { status, upkeep } = planCql(observed);
+  const { status, maintenance } = planCql(observed);
   expect(
     status.conditions
       ?.slice(0, 3)
       .map(({ reason }) => reason)
       .join(' '),
   ).toBe(reasons);
-  expect(upkeep).toEqual([]);
+  expect(maintenance).toEqual([]);
   const ready = status.conditions?.find(({ type }) => type === 'Ready');
   expect(ready?.status).toBe(reasons === 'LeaderServes Settled Healthy' ? 'True' : 'False');
 });
@@ -120,12 +120,12 @@ it('lists no more servers than the status may have', () => {
 
 it('applies the Deployment after its Secrets, and nothing while paused or deleted', () => {
   const fresh = { ...observe([]), sharedObjectsCurrent: false };
-  expect(planCql(fresh).upkeep).toEqual([{ kind: 'apply-shared-objects' }]);
-  expect(planCql({ ...fresh, lacksSecrets: true, secretTasks: ['create-token'] }).upkeep).toEqual([
+  expect(planCql(fresh).maintenance).toEqual([{ kind: 'apply-shared-objects' }]);
+  expect(planCql({ ...fresh, lacksSecrets: true, secretTasks: ['create-token'] }).maintenance).toEqual([
     { kind: 'write-secrets' },
   ]);
   for (const held of [{ paused: true }, { deleting: true }]) {
-    expect(planCql({ ...fresh, resource: { ...fresh.resource, ...held } }).upkeep).toEqual([]);
+    expect(planCql({ ...fresh, resource: { ...fresh.resource, ...held } }).maintenance).toEqual([]);
   }
 });
 

@@ -1,14 +1,14 @@
 /**
  * The objects of a cluster that wait for Kubernetes, and which of their Events says why. Pure.
  */
-import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
-import type { EventObject } from '../../kubernetes/event-recorder.ts';
-import type { KubernetesObject } from '../../kubernetes/object.ts';
-import { podName } from '../../resources/names.ts';
-import type { ClusterObjects } from '../cluster-objects.ts';
-import { ownInspectors } from '../fork/inspections.ts';
-import { podStateOf } from '../pod-state.ts';
-import { memberClaims, memberOf, ownStatefulSets } from './member-objects.ts';
+import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
+import type { EventObject } from '../kubernetes/event-recorder.ts';
+import type { KubernetesObject } from '../kubernetes/object.ts';
+import { podName } from '../resources/names.ts';
+import type { ClusterObjects } from './cluster-objects.ts';
+import { ownInspectors } from './inspections.ts';
+import { podStateOf } from './pod-state.ts';
+import { memberClaims, memberOf, ownStatefulSets } from './members/member-objects.ts';
 
 export interface Waiting {
   readonly object: KubernetesObject;

@@ -2,30 +2,24 @@
  * Translates a cluster's Secrets for the plan: what to write, which must not be used, and which
  * certificates members get next. Pure.
  */
-import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
-import type { Problem } from '../../plan/action.ts';
-import type { Observed } from '../../plan/observed.ts';
-import { lacksSecrets, secretTasks } from '../../plan/secrets.ts';
-import type { ObservedSecrets } from '../../plan/secrets.ts';
-import { describeMove, nextTls } from '../../plan/security/certificate-move.ts';
-import type { FoundAuthorities } from '../../plan/security/certificate-move.ts';
-import { cqlTemplateHash } from '../../resources/cql-deployment.ts';
-import { LABEL, TEMPLATE_HASH_ANNOTATION } from '../../resources/names.ts';
-import { templateHash } from '../../resources/pod-template.ts';
-import {
-  certificateHosts,
-  isSecured,
-  issuesCertificates,
-  secretNames,
-  wantedSecrets,
-} from '../../resources/security.ts';
-import type { ClusterObjects } from '../cluster-objects.ts';
-import { serverPods } from '../observe-cql.ts';
-import { memberPods, ownStatefulSets } from './member-objects.ts';
+import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
+import type { Problem } from '../plan/action.ts';
+import type { Observed } from '../plan/observed.ts';
+import { lacksSecrets, secretTasks } from '../plan/secrets.ts';
+import type { ObservedSecrets } from '../plan/secrets.ts';
+import { describeMove, nextTls } from '../plan/certificate-move.ts';
+import type { FoundAuthorities } from '../plan/certificate-move.ts';
+import { cqlTemplateHash } from '../resources/cql-deployment.ts';
+import { LABEL, TEMPLATE_HASH_ANNOTATION } from '../resources/names.ts';
+import { templateHash } from '../resources/pod-template.ts';
+import { certificateHosts, isSecured, issuesCertificates, secretNames, wantedSecrets } from '../resources/security.ts';
+import type { ClusterObjects } from './cluster-objects.ts';
+import { serverPods } from './observe-cql.ts';
+import { memberPods, ownStatefulSets } from './members/member-objects.ts';
 
 /** What was read of the Secrets. */
 export interface ReadSecrets {
-  /** The Secrets that the operator makes. Null: there are none, or they cannot be read. */
+  /** The Secrets that the operator makes, or null if they are not needed or cannot be read. */
   readonly secrets: ObservedSecrets | null;
   /** See `readAuthorities`. It is absent if no authorities were needed. */
   readonly authorities?: ReadonlyMap<string, FoundAuthorities>;
@@ -75,11 +69,11 @@ function refusalOf(cluster: GraveyarCluster, objects: ClusterObjects, secrets: O
           : `run "kubectl label secret ${names[which]} ${LABEL.cluster}=${name}"`;
       return `Secret ${names[which]} was neither made by the operator nor given to it: to use it, ${give}; otherwise delete it, or choose another name for the cluster`;
     });
-  if (conflicts.length > 0) return { reason: 'SecretConflict', message: conflicts.join('. '), lasts: true };
+  if (conflicts.length > 0) return { reason: 'SecretConflict', message: conflicts.join('. '), persistent: true };
   if (secrets.passwordError === null) return null;
   return {
     reason: 'SecretUnusable',
-    lasts: true,
+    persistent: true,
     message: `the password in Secret ${names.admin} ${secrets.passwordError}`,
   };
 }

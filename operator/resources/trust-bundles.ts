@@ -4,10 +4,10 @@
  * the operator needs no further Secret.
  */
 import type { V1Volume, V1VolumeMount } from '@kubernetes/client-node';
-import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
-import type { TrustedPart } from '../../api/security.ts';
-import type { Plain } from '../built-object.ts';
-import { bundlesOf } from '../security.ts';
+import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
+import type { TrustedPart } from '../api/security.ts';
+import type { Plain } from './built-object.ts';
+import { bundlesOf } from './security.ts';
 
 const VOLUME = 'authorities';
 const MOUNT = '/etc/graveyar/authorities';

@@ -6,15 +6,15 @@
  * is that Kubernetes repeats the container.
  */
 import type { V1StatefulSet } from '@kubernetes/client-node';
-import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
-import { inherit } from '../additions/inherited-metadata.ts';
-import { withAdditions } from '../additions/pod-additions.ts';
-import { ownedMetadata } from '../built-object.ts';
-import type { Built } from '../built-object.ts';
-import { MOUNT, RESTRICTED, textResources, VOLUME } from '../member-container.ts';
-import { CONTAINER, peersServiceName, TEMPLATE_HASH_ANNOTATION } from '../names.ts';
-import { podMetadata, serverPodSpec } from '../pod-template.ts';
-import { hashOf } from '../template-hash.ts';
+import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
+import { inherit } from './additions/inherited-metadata.ts';
+import { withAdditions } from './additions/pod-additions.ts';
+import { ownedMetadata } from './built-object.ts';
+import type { Built } from './built-object.ts';
+import { MOUNT, RESTRICTED, textResources, VOLUME } from './member-container.ts';
+import { CONTAINER, peersServiceName, TEMPLATE_HASH_ANNOTATION } from './names.ts';
+import { podMetadata, serverPodSpec } from './pod-template.ts';
+import { hashOf } from './template-hash.ts';
 
 /** The label with the name of the inspector, on it and its pod. */
 export const INSPECTOR_LABEL = 'graveyar.dev/inspector';

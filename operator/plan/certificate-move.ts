@@ -7,10 +7,10 @@
  * is a Secret that the operator cannot read, or whose certificate has expired: members that depend
  * on it may be unable to restart.
  */
-import { BUNDLE_BYTES_MAX, TRUSTED_PARTS } from '../../api/security.ts';
-import type { TlsMove, TlsSecrets, TlsStatus } from '../../api/security.ts';
-import { hasSamePorts } from '../../resources/security.ts';
-import { canonicalJson } from '../../resources/template-hash.ts';
+import { BUNDLE_BYTES_MAX, TRUSTED_PARTS } from '../api/security.ts';
+import type { TlsMove, TlsSecrets, TlsStatus } from '../api/security.ts';
+import { hasSamePorts } from '../resources/security.ts';
+import { canonicalJson } from '../resources/template-hash.ts';
 
 /** What a Secret offers. */
 export type FoundAuthorities =
@@ -42,7 +42,10 @@ export interface NextTls {
   readonly error: string | null;
 }
 
-/** How long applications get to read a new authority. A kubelet takes up to 90 seconds of it. */
+/**
+ * How long applications get to read a new authority. A kubelet alone may need 90 seconds to update
+ * a mounted Secret.
+ */
 export const CLIENTS_MILLIS = 120_000;
 
 /** Returns the next state of the move. */

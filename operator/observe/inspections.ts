@@ -2,18 +2,18 @@
  * Translates the inspectors of volumes and their pods for the plan. Pure.
  */
 import { z } from 'zod';
-import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
-import type { ObservedInspection, VolumeContent } from '../../plan/fork/inspection.ts';
-import { CLAIM_ANNOTATION, inspector, INSPECTOR_LABEL } from '../../resources/fork/inspector.ts';
-import { CONTAINER, TEMPLATE_HASH_ANNOTATION } from '../../resources/names.ts';
-import type { ClusterObjects } from '../cluster-objects.ts';
-import { controllerUid } from '../kinds.ts';
-import type { Pod, StatefulSet } from '../kinds.ts';
-import { podStateOf } from '../pod-state.ts';
-import type { PodContext } from '../pod-state.ts';
+import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
+import type { ObservedInspection, VolumeContent } from '../plan/fork/inspection.ts';
+import { CLAIM_ANNOTATION, inspector, INSPECTOR_LABEL } from '../resources/inspector.ts';
+import { CONTAINER, TEMPLATE_HASH_ANNOTATION } from '../resources/names.ts';
+import type { ClusterObjects } from './cluster-objects.ts';
+import { controllerUid } from './kinds.ts';
+import type { Pod, StatefulSet } from './kinds.ts';
+import { podStateOf } from './pod-state.ts';
+import type { PodContext } from './pod-state.ts';
 
-/** How long the pod of an inspector waits for a node before its volume may be passed over. */
-export const UNPLACED_MILLIS = 10_000;
+/** How long the pod of an inspector waits for a node before its volume may be skipped. */
+export const UNSCHEDULABLE_MILLIS = 10_000;
 /** The exit code of an image that does not know `--report`. */
 const USAGE = 2;
 
@@ -51,7 +51,7 @@ export function observeInspections(
     const pod = pods.find((one) => controllerUid(one) === uid);
     const content: VolumeContent =
       pod === undefined
-        ? { kind: 'awaited', error: context.podErrors.get(name) ?? null, unplaced: false }
+        ? { kind: 'awaited', error: context.podErrors.get(name) ?? null, unschedulable: false }
         : contentOf(pod, context);
     return { name, uid, claim, current: annotations[TEMPLATE_HASH_ANNOTATION] === hash, content };
   });
@@ -70,7 +70,11 @@ function contentOf(pod: Pod, context: PodContext): VolumeContent {
   const { state, error } = podStateOf(shown, context);
   if (state === 'failing') return { kind: 'failed', error: error ?? 'its pod fails' };
   const age = Date.parse(context.now) - Date.parse(pod.metadata?.creationTimestamp ?? '');
-  return { kind: 'awaited', error, unplaced: state === 'unscheduled' && error !== null && age >= UNPLACED_MILLIS };
+  return {
+    kind: 'awaited',
+    error,
+    unschedulable: state === 'unscheduled' && error !== null && age >= UNSCHEDULABLE_MILLIS,
+  };
 }
 
 function reported(message: string): VolumeContent {

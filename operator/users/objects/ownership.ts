@@ -1,0 +1,85 @@
+/**
+ * Records in the store which resource an object belongs to. An ownership record outlasts its
+ * resource, and is backed up and restored together with its object.
+ *
+ * Each ownership record is a role that allows nothing, with JSON in place of a stream id. Roles are
+ * used because no GraveyarUser can change them, and because servers of every release keep them.
+ */
+import { hash } from 'node:crypto';
+import { isDeepStrictEqual } from 'node:util';
+import { z } from 'zod';
+import type { AccessClient, Role } from '../../../src/client/access-client.ts';
+import { invalid } from '../../../src/client/arguments.ts';
+import type { CallOptions } from '../../../src/client/client-options.ts';
+import { limits } from '../../../src/domain/limits.ts';
+
+const PREFIX = 'k8s-claim.';
+/** Ownership records may use half of the store's roles. The other half is left for users. */
+export const OWNERSHIP_RECORDS_MAX = limits.roles / 2;
+
+const ownership = z.object({
+  kind: z.string(),
+  /** The name of the object in the store. */
+  name: z.string(),
+  namespace: z.string(),
+  resource: z.string(),
+  /** The highest `spec.allowReset` that is used up. */
+  allowReset: z.number(),
+  /** Hashes of the object's basis and of all that was saved. It is null until the first save. */
+  saved: z.object({ basis: z.string(), inputs: z.string() }).nullable(),
+});
+
+export type Ownership = z.output<typeof ownership>;
+type ObjectKey = Pick<Ownership, 'kind' | 'name'>;
+
+/** Returns the name of the role with an object's ownership record. */
+export function ownershipRole({ kind, name }: ObjectKey): string {
+  return PREFIX + hash('sha256', `${kind} ${name}`).slice(0, 32);
+}
+
+/** The ownership records of one store, during one reconciliation. */
+export class OwnershipRecords {
+  readonly #access: AccessClient;
+  readonly #call: () => CallOptions;
+  readonly #byRole = new Map<string, Ownership>();
+
+  constructor(access: AccessClient, roles: readonly Role[], call: () => CallOptions) {
+    this.#access = access;
+    this.#call = call;
+    for (const { name, grants } of roles.filter((role) => role.name.startsWith(PREFIX))) {
+      try {
+        this.#byRole.set(name, ownership.parse(JSON.parse(grants[0]?.streams ?? '')));
+      } catch (cause) {
+        throw new Error(`the operator cannot read its role ${name}; remove that role`, { cause });
+      }
+    }
+  }
+
+  all(): readonly Ownership[] {
+    return [...this.#byRole.values()];
+  }
+
+  of(key: ObjectKey): Ownership | null {
+    return this.#byRole.get(ownershipRole(key)) ?? null;
+  }
+
+  /** Writes nothing if the store has this ownership record already. */
+  async set(wanted: Ownership): Promise<void> {
+    const before = this.of(wanted);
+    if (isDeepStrictEqual(before, wanted)) return;
+    if (before === null && this.#byRole.size >= OWNERSHIP_RECORDS_MAX) {
+      throw invalid(
+        'spec.cluster',
+        'has too many declared objects',
+        `at most ${OWNERSHIP_RECORDS_MAX}, with the retained objects`,
+      );
+    }
+    await this.#access.setRole(ownershipRole(wanted), [{ actions: [], streams: JSON.stringify(wanted) }], this.#call());
+    this.#byRole.set(ownershipRole(wanted), wanted);
+  }
+
+  async remove(key: ObjectKey): Promise<void> {
+    await this.#access.removeRole(ownershipRole(key), this.#call());
+    this.#byRole.delete(ownershipRole(key));
+  }
+}

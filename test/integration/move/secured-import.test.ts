@@ -53,3 +53,11 @@ it('says that the states of the source may bring erased content back', async () 
   await client.eraseEvents('s', 'all', { reason: 'request' });
   expect(await move('admin', '--take-over')).toContain('events were erased in this store');
 });
+
+it('says so if a take-over finds nothing to take over', async () => {
+  const { source, move } = await begin();
+  source.append('s');
+  expect(await move('admin', '--take-over')).toContain('--take-over found no user');
+  source.append('$user-ann', { data: JSON.stringify(kurrentPassword('pw')) });
+  expect(await move('admin', '--take-over')).not.toContain('--take-over found no user');
+});

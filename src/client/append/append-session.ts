@@ -39,6 +39,8 @@ export interface SessionOptions {
    * OverloadedError. Default 10,000.
    */
   readonly queue?: number;
+  /** The default for the option `store` of each append. */
+  readonly store?: AppendOptions['store'];
 }
 
 /** Options of one append in a session. */
@@ -73,6 +75,7 @@ export class AppendSession {
   readonly #queue: RequestWindow<PendingAppend>;
   readonly #capacity: number;
   readonly #backoff: Backoff;
+  readonly #store: SessionOptions['store'];
   #call: DuplexCall | null = null;
   #waiting = false;
   /** Whether the server of this call accepts lists. Its first answer tells. */
@@ -97,6 +100,7 @@ export class AppendSession {
     this.#caller = caller;
     this.#backoff = new Backoff(caller.settings.backoff);
     checkOptions(options, 'options');
+    this.#store = options.store;
     const window = options.window ?? 256;
     const queue = options.queue ?? 10_000;
     const requests = window === Infinity ? window : checkWhole(window, 'window', 1);
@@ -123,7 +127,7 @@ export class AppendSession {
       if (createdAt !== undefined) checkWhole(createdAt, 'createdAt');
       const message = appendMessage(streamId, events, expectedVersion);
       span?.stamp([message], [{ events }]);
-      const request = encodeAppend({ ...message, createdAt, store: checkStore(options.store) });
+      const request = encodeAppend({ ...message, createdAt, store: checkStore(options.store ?? this.#store) });
       const expiresAt = this.#now() + this.#caller.settings.deadlineMillis;
       this.#queue.add({ correlationId: this.#queue.nextId, request, expiresAt, resolve, reject, expired: false });
       this.#cancelSweep ??= this.#sweepLater();

@@ -116,9 +116,11 @@ it('refuses every kind of append that relies on a lost event, and keeps the orde
   const after = (afterPosition: number): Promise<unknown> =>
     client.transaction([{ streamId: 't', events }], { condition: { query, afterPosition }, store });
   await using session = client.session();
+  await using sessionOfStore = client.session({ store });
   for (const append of [
     () => client.append('s', events, { expectedVersion: 1, store }),
     () => session.append('s', events, { expectedVersion: 1, store }),
+    () => sessionOfStore.append('s', events, { expectedVersion: 1 }),
     () => client.transaction([{ ...lost, events }], { store }),
     () => client.transaction([], { deletions: [lost], store }),
     () => client.append('kept', events, { store: { ...parent.store.identity, lineage: 'unrelated' } }),

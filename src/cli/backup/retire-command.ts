@@ -13,7 +13,8 @@ import type { ArchiveFlags } from './archive-flags.ts';
 const HELP = `
 After a restore or a fork, the archives of the old and the new lineage share events. Erasures in the new store reach the
 old archive only after this command, which also applies the past erasures. You can still restore from the old archive.
-If the old archive gets new events, later erasures no longer reach it.`;
+If the old archive gets new events, later erasures no longer reach it. A running server stops advising this command
+within five minutes.`;
 
 interface RetireFlags extends ArchiveFlags {
   readonly lineage: string;
@@ -42,9 +43,6 @@ async function retire(flags: RetireFlags, terminal: Terminal): Promise<void> {
     return retireLineage(archive, lineage);
   });
   warn(terminal, report.warnings);
-  terminal.stderr.write(
-    `note: erasures do not reach the events that only lineage ${lineage} has; remove its folder to get rid of them\n`,
-  );
   const rewritten = `rewrote ${counted(report.rewritten, 'file')} without erased content`;
   if (flags.json === true) await writeJson(terminal.stdout, report);
   else await write(terminal.stdout, `retired lineage ${lineage}; ${rewritten}\n`);

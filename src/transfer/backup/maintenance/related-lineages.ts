@@ -68,22 +68,24 @@ async function openRelative({ target, manifest, key }: Archive, folder: string):
 async function follow(archive: Archive, relative: Archive): Promise<ErasureReport> {
   const { end, manifest } = archive;
   const shared = sharedEvents(manifest, relative.manifest);
+  const { lineage } = relative.manifest;
   const own = folderOf(manifest.lineage);
   const mark = relative.mark('retired');
   const isOurs = mark !== undefined && (await relative.io.lines(mark)).has(own);
   if (!isOurs || relative.reach > mark.position) {
-    const { lineage } = relative.manifest;
     const state = isOurs ? ', has grown since it was retired,' : '';
     const keeps = `lineage ${lineage} shares ${counted(shared, 'event')} with this one${state} and keeps their content`;
-    const command = `graveyar backup retire --lineage ${lineage} --successor ${manifest.lineage}`;
+    const command = `graveyar backup retire --from TARGET --lineage ${lineage} --successor ${manifest.lineage}`;
     return { rewritten: 0, warnings: [`${keeps}: if its store is gone for good, run "${command}"`] };
   }
+  const leftOut = `the ${counted(relative.end - shared, 'event')} that only lineage ${lineage} has`;
+  const warnings = relative.end > shared ? [`no erasure reaches ${leftOut}, until you remove its folder`] : [];
   const erased = await erasedFrom(archive, mark.erased);
-  if (erased.additions === 0) return { rewritten: 0, warnings: [] };
+  if (erased.additions === 0) return { rewritten: 0, warnings };
   erased.addAll(await originalsOf(erased, archive, { archive: relative, shared }));
   const { rewritten } = await eraseIn(relative, erased, shared, null);
   await relative.setMark({ ...mark, erased: end }, [own]);
-  return { rewritten, warnings: [] };
+  return { rewritten, warnings };
 }
 
 async function oldVersions({ target }: Archive): Promise<readonly string[]> {

@@ -191,7 +191,9 @@ describe('an erasure in one of several lineages', () => {
     const { warnings } = await carryOutErasures(trial);
     for (const other of others) expect(await left(other)).toEqual(WHOLE);
     expect(warnings).toEqual([
-      expect.stringMatching(/lineage first shares 2 events.*backup retire --lineage first --successor trial/),
+      expect.stringMatching(
+        /lineage first shares 2 events.*backup retire --from TARGET --lineage first --successor trial/,
+      ),
       expect.stringMatching(/lineage sibling shares 1 event/),
       expect.stringMatching(/may remain in lineage locked.*another key/),
       expect.stringMatching(/lineage newer.*format 2/),
@@ -203,11 +205,15 @@ describe('an erasure in one of several lineages', () => {
     const parent = await archived(files, thrice());
     const successor = await archived(files, history, fork('second', 2), KEY);
     await carryOutErasures(successor);
-    expect(await retireLineage(successor, 'first')).toEqual({ rewritten: 1, warnings: [] });
+    const leftOut: unknown = expect.stringContaining('no erasure reaches the 1 event that only lineage first has');
+    expect(await retireLineage(successor, 'first')).toEqual({ rewritten: 1, warnings: [leftOut] });
     await carryOutErasures(await archived(files, thrice().erase('b'), fork('trial', 3)));
     expect(await left(parent)).toEqual(['b:1', 'a:2']);
     await appendRecords(successor, history.erase('b').source());
-    expect((await carryOutErasures(successor)).warnings).toEqual([expect.stringContaining('lineage trial shares')]);
+    expect((await carryOutErasures(successor)).warnings).toEqual([
+      leftOut,
+      expect.stringContaining('lineage trial shares'),
+    ]);
     expect(await left(parent)).toEqual(['a:2']);
     expect(await verifyArchive(parent)).toMatchObject({ problems: [], notes: [] });
   });

@@ -144,7 +144,7 @@ export const settings = {
     0,
   ),
   maxClockStep: durationSetting(
-    'largest forward jump of the clock that event times follow at once; after a larger jump, event times follow the clock once it has not jumped for 15 minutes',
+    'largest forward jump of the clock that event times follow at once; after a larger jump, event times follow the clock 15 minutes after the next append, unless it jumps that far again',
     { min: SECOND, max: 366 * 24 * 3600 * SECOND },
     '720h',
   ),

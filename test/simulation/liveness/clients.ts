@@ -76,6 +76,11 @@ export class LivenessClients {
     for (const machine of all) void this.#subscribe(`the subscriber from ${machine.name}`, callerFrom(machine));
   }
 
+  /** Makes the current waits count from now. */
+  restartPauses(): void {
+    for (const client of this.#watched) client.since = this.#world.scheduler.now;
+  }
+
   /** No new call begins. */
   stop(): void {
     this.#isStopped = true;

@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { runSeedOf } from './campaign/campaign.ts';
 import type { Nodes } from './campaign/campaign.ts';
 
-const SEEDS = 90;
+const SEEDS = 250;
 
 const SITUATIONS: Readonly<Record<Exclude<Nodes, 'liveness'>, Readonly<Record<string, RegExp>>>> = {
   core: {
@@ -63,7 +63,7 @@ const SITUATIONS: Readonly<Record<Exclude<Nodes, 'liveness'>, Readonly<Record<st
 };
 
 describe('simulated runs', () => {
-  it.each(['core', 'whole'] as const)('of %s nodes reach every situation', { timeout: 180_000 }, async (nodes) => {
+  it.each(['core', 'whole'] as const)('of %s nodes reach every situation', { timeout: 600_000 }, async (nodes) => {
     const missing = new Map(Object.entries(SITUATIONS[nodes]));
     for (let seed = 1; seed <= SEEDS && missing.size > 0; seed++) {
       const { lines, violation } = await runSeedOf(nodes, { seed, keepLines: Infinity });

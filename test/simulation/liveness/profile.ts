@@ -53,6 +53,9 @@ export function livenessProfileOf(seed: number): LivenessProfile {
   // A client may meet two sick members in a row, or lose a leader again that was elected again.
   // Each new connection costs four round trips.
   const mayFailTwice = secondFault !== null || (strikesLeader && trial === 'flappingLinks');
+  const usualPauseMax = mayFailTwice && Math.max(...roundTripsMillis) >= 200 ? 15 : 10;
+  // A member that has lost the leader counts only the time in which it runs until it is stuck.
+  const mayNoticeLate = strikesLeader && trial === 'partialLinks' && secondFault === 'flappingProcess';
   return {
     ...wholeProfileOf(seed),
     voters,
@@ -64,7 +67,7 @@ export function livenessProfileOf(seed: number): LivenessProfile {
     trial,
     secondFault,
     strikesLeader,
-    pauseSecondsMax: mayFailTwice && Math.max(...roundTripsMillis) >= 200 ? 15 : 10,
+    pauseSecondsMax: mayNoticeLate ? 25 : usualPauseMax,
     hasLearner: random.chance(0.2),
     hasTlsDelay: random.chance(0.5),
     // With this limit, a few appends wait for the leader's disk as those of a heavy load do.

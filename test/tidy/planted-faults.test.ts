@@ -7,7 +7,10 @@ describe('planted faults', () => {
   const places = readSources();
 
   it.each(FAULTS)('$name finds its code in src, and changes it', ({ find, replace }) => {
-    expect(findPlace(find, places).path).toMatch(/^src\//);
+    const { path, text } = findPlace(find, places);
+    expect(path).toMatch(/^src\//);
+    // A private name that the class has lost would be a syntax error.
+    expect((replace.match(/(?<=\.)#\w+/g) ?? []).filter((name) => !text.includes(name))).toEqual([]);
     expect(replace).not.toBe(find);
   });
 });

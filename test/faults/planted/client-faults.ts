@@ -34,7 +34,7 @@ export const CLIENT_FAULTS: readonly PlantedFault[] = [
     name: 'sockets-share-a-signal',
     mistake: 'all sockets of a connection get the same signal, whose listeners keep them in memory',
     find: 'signal: socket.signal',
-    replace: 'signal: this.#closing.signal',
+    replace: 'signal: (this.shared ??= new AbortController()).signal',
     caughtBy: { scenario: 'failed connections are freed' },
   },
   {

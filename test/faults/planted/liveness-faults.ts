@@ -25,7 +25,7 @@ export const LIVENESS_FAULTS: readonly PlantedFault[] = [
     mistake: 'appends keep waiting for the disk of a member that no longer leads',
     find: 'this.#epochEnd.abort(notLeader(leadership.hint));',
     replace: '',
-    caughtBy: liveness(200),
+    caughtBy: { file: 'integration/cluster/grants.test.ts', test: 'as soon as the leadership ends' },
   },
   {
     name: 'only-whole-chunks-are-progress',

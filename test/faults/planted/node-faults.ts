@@ -38,10 +38,10 @@ export const NODE_FAULTS: readonly PlantedFault[] = [
   },
   {
     name: 'epoch-of-the-past-accepted',
-    mistake: 'a leader commits decisions from an earlier term, made with the in-flight state of that term',
+    mistake: 'a leader accepts decisions from an earlier term, made with the in-flight state of that term',
     find: 'return this.#driver.term === epoch && this.#driver.deciding;',
     replace: 'return epoch > 0 && this.#driver.deciding;',
-    caughtBy: whole(600),
+    caughtBy: { file: 'integration/cluster/grants.test.ts', test: 'only for the current term' },
   },
   {
     name: 'tail-kept-across-terms',

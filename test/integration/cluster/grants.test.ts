@@ -11,7 +11,7 @@ afterEach(() => cluster.stop());
 it('is refused as soon as the leadership ends, although entries of this leader are in doubt', async () => {
   cluster = await MemoryCluster.start(['a', 'b', 'c']);
   const { name, node } = await cluster.leader();
-  const { epoch } = await node.store.grant(AbortSignal.timeout(10_000));
+  const { epoch, ended } = await node.store.grant(AbortSignal.timeout(10_000));
   cluster.network.isolate(name);
   // This adds an entry that is never committed.
   const invited = Promise.allSettled([node.admin.invite(60_000, AbortSignal.timeout(10_000))]);
@@ -20,4 +20,13 @@ it('is refused as soon as the leadership ends, although entries of this leader a
   expect(await node.store.commit(lost, epoch - 1)).toBe('lost-race');
   await expect(node.store.grant(AbortSignal.timeout(10_000))).rejects.toMatchObject({ code: 'NOT_LEADER' });
   await invited;
+  expect(ended?.aborted).toBe(true);
+});
+
+it('is confirmed only for the current term', async () => {
+  cluster = await MemoryCluster.start(['a']);
+  const { store } = (await cluster.leader()).node;
+  const { epoch } = await store.grant(AbortSignal.timeout(10_000));
+  expect(await store.confirm(epoch - 1)).toBe('lost-race');
+  expect(await store.confirm(epoch)).toBe('committed');
 });

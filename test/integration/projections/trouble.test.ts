@@ -1,7 +1,7 @@
 // Server projections when something around them goes wrong. The rules that planted faults must
 // break are in test/support/projections/scenarios.ts.
 import { expect, it, vi } from 'vitest';
-import { appendEvents } from '../../../src/domain/append-size.ts';
+import { countEvents } from '../../../src/domain/append-size.ts';
 import { diskFull, notServing } from '../../../src/domain/errors.ts';
 import { LEVEL_0_3, memberOutdated } from '../../../src/domain/feature-level.ts';
 import { limits } from '../../../src/domain/limits.ts';
@@ -28,7 +28,7 @@ it('stays within a transaction and a small cache, and keeps only the newest stat
   const { client } = leader;
   let largest = 0;
   leader.intercept = (store, append) => {
-    largest = Math.max(largest, appendEvents(append));
+    largest = Math.max(largest, countEvents(append));
     return store();
   };
   await add(client, 'in', ...Array.from({ length: 3000 }, (_, n) => n));

@@ -52,7 +52,7 @@ export function livenessProfileOf(seed: number): LivenessProfile {
   const strikesLeader = !isBulk && random.chance(0.65);
   // A client may meet two sick members in a row, or lose a leader again that was elected again.
   // Each new connection costs four round trips.
-  const mayFailTwice = secondFault !== null || (strikesLeader && trial === 'flappingLinks');
+  const mayFailTwice = secondFault !== null || (strikesLeader && ['flappingLinks', 'flappingProcess'].includes(trial));
   const usualPauseMax = mayFailTwice && Math.max(...roundTripsMillis) >= 200 ? 15 : 10;
   // A member that has lost the leader counts only the time in which it runs until it is stuck.
   const mayNoticeLate = strikesLeader && trial === 'partialLinks' && secondFault === 'flappingProcess';

@@ -181,9 +181,12 @@ function fillUp(path: string): void {
   }
 }
 
-/** Concurrent runs on one machine need different ports. */
+/**
+ * Concurrent runs on one machine need different ports. They lie below those of `freePorts`, and
+ * below those that outgoing connections take.
+ */
 function portOffset(): number {
-  return 1000 + (process.pid % 1000) * 40;
+  return 1000 + (process.pid % 150) * 40;
 }
 
 /** A short run may not have appended to a stream at all. */

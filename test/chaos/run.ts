@@ -80,6 +80,8 @@ export interface RunReport {
 
 const START_MILLIS = 60_000;
 const RECOVERY_MILLIS = 120_000;
+/** Side work may wait for the store's background work before it ends. */
+const SIDE_WORK_MILLIS = 660_000;
 const MiB = 1024 * 1024;
 const BUSY_STREAMS = 16;
 const GROUP = 'chaos';
@@ -223,7 +225,8 @@ async function underLoad(
     await Promise.race([lone.progress(RECOVERY_MILLIS), clients]);
     pauses.setHealthy(false);
     ended.abort();
-    await within(RECOVERY_MILLIS, 'the clients to stop', Promise.all([clients, consuming]));
+    const stopMillis = options.sideWork === undefined ? RECOVERY_MILLIS : SIDE_WORK_MILLIS;
+    await within(stopMillis, 'the clients to stop', Promise.all([clients, consuming]));
     await untilProjected(addresses);
     await catchUp(store, subscribers);
     return faults;

@@ -15,7 +15,7 @@ import type { SideWork } from '../run.ts';
 const CALL = { deadlineMillis: 5_000 };
 const REST_MILLIS = 500;
 /** The last removals wait for the current pass, a rest as long as that, and the next pass. */
-const RECLAIM_MILLIS = 300_000;
+const RECLAIM_MILLIS = 600_000;
 const REJECTIONS = ['WRONG_EXPECTED_VERSION', 'STREAM_NOT_FOUND', 'STREAM_TOMBSTONED'];
 
 /** Lets streams live and die until the signal is aborted, and then waits for reclaiming. */

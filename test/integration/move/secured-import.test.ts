@@ -58,6 +58,7 @@ it('says so if a take-over finds nothing to take over', async () => {
   const { source, move } = await begin();
   source.append('s');
   expect(await move('admin', '--take-over')).toContain('--take-over found no user');
+  expect(await move('admin', '--take-over', '--json')).toContain('--take-over found no user');
   source.append('$user-ann', { data: JSON.stringify(kurrentPassword('pw')) });
   expect(await move('admin', '--take-over')).not.toContain('--take-over found no user');
 });

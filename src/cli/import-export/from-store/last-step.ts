@@ -87,6 +87,11 @@ export async function lastStep(
   const subscriptions = await takeOverSubscriptions(context);
   const projections = await takeOverProjections(context);
   if (takeOver && projections.length > 0) await checkErasures(context);
+  if (takeOver && users + subscriptions + projections.length === 0) {
+    const found = '--take-over found no user, persistent subscription or projection in the source';
+    const limit = 'it cannot read those of a graveyar_db, so restore a backup of such a source';
+    findings.report('take-over', `${found}; ${limit}`, true);
+  }
   await checkCategories(context);
   const lastStepSeconds = ((clock.monotonicMillis() - startedAt) / 1000) * (dryRun ? REAL_TO_DRY : 1);
   return { ...settled, users, subscriptions, projections, lastStepSeconds, findings };

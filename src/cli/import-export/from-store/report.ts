@@ -12,18 +12,10 @@ const LINES_PER_KIND_MAX = 500;
 const NAMES_MAX = 10;
 
 /** Returns the lines that come before the count of events. */
-export function linesForPerson(
-  result: StoreImportResult,
-  { takeOver = false, dryRun = false }: StoreImportFlags,
-): string[] {
+export function linesForPerson(result: StoreImportResult, { takeOver = false }: StoreImportFlags): string[] {
   const { findings, leftOut, users, subscriptions, projections } = result;
   const lines = linesOf(findings.filter(({ needsPerson }) => needsPerson));
-  const hasObjects = users + subscriptions + projections.length > 0;
-  if (takeOver && !hasObjects && (result.isComplete || dryRun)) {
-    const limit = 'it cannot read those of a graveyar_db, so restore a backup of such a source';
-    lines.push(`--take-over found no user, persistent subscription or projection in the source; ${limit}`);
-  }
-  if (!takeOver && !result.isPlainCopy && hasObjects) {
+  if (!takeOver && !result.isPlainCopy && users + subscriptions + projections.length > 0) {
     const objects = `${counted(users, 'user')}, ${counted(subscriptions, 'persistent subscription')}`;
     const states = `the states of ${counted(projections.length, 'projection')}`;
     lines.push(`${objects}, ${states} and the default ACL stay behind; --take-over brings them`);

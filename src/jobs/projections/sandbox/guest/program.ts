@@ -27,9 +27,7 @@ export function guestProgram(code: string, kurrentRules: boolean): string {
   const isEager = /\bdelete/.test(code) && /\bfor\s*\([^;)]{1,200}\bin\b/.test(code);
   const eventOf = `(${String(kurrentEvents)})(parts, (${String(plainFields)})(), ${String(isEager)})`;
   const kurrentGuest = `(${String(kurrentHandling)})(parts, ${eventOf}, (${String(kurrentTasks)})(parts))`;
-  // QuickJS looks up a global name at each use, even `undefined`, so the frequent ones are local.
-  return `'use strict'; (host, undefined) => {
-    const { Object, Proxy } = globalThis;
+  return `'use strict'; (host) => {
     const values = (${String(exactValues)})(${scriptLimits.emittedBytes}, ${String(kurrentRules)}, host.warn);
     const write = (${String(effects)})(host, values);
     (${String(readOffsets)})();

@@ -159,7 +159,8 @@ export class Connection {
     } catch (error) {
       // The slow attempt has won.
       if (signal.aborted && this.#client !== null) return this.#client;
-      if (error instanceof NotConnected && error.message === SILENCE) this.#openSlowly(keepaliveMultiplier);
+      // The host may be gone, and must then return to the usual keepalive timeout.
+      if (error instanceof NotConnected && error.message === SILENCE) this.#openSlowly(1);
       throw error;
     }
   }
@@ -182,6 +183,7 @@ export class Connection {
     const client = this.#createClient(address, this.#pingMillis(keepaliveMultiplier), socket);
     const connect = (): Promise<void> => settled(client, socket.signal);
     const silence = (): Error => new NotConnected(SILENCE);
+    const reachedAt = clock.monotonicMillis();
     try {
       await withDeadline(clock, factor * HANDSHAKE_MILLIS, signal, silence, () =>
         proxy === null ? connect() : withTunnels(this.address, socket.signal, connect),
@@ -196,12 +198,14 @@ export class Connection {
     this.#attempts.abort(new NotConnected('connection reset'));
     this.#attempts = new AbortController();
     this.#sockets.add(socket);
-    this.#use(client, keepaliveMultiplier, factor > 1);
+    // A slow attempt also wins when a partition ends, but its handshake is then quick.
+    const isDistant = factor > 1 && clock.monotonicMillis() - reachedAt > ATTEMPT_MILLIS;
+    this.#use(client, keepaliveMultiplier, isDistant);
     return client;
   }
 
   /** Makes the client the current one, and watches for its break. */
-  #use(client: Client, keepaliveMultiplier: number, wasSlow: boolean): void {
+  #use(client: Client, keepaliveMultiplier: number, isDistant: boolean): void {
     this.#client = client;
     this.#keepaliveMultiplier = keepaliveMultiplier;
     const pingMillis = this.#pingMillis(keepaliveMultiplier);
@@ -223,7 +227,7 @@ export class Connection {
       // next call makes its own attempt, and reports why that fails.
       const longer = Math.min(KEEPALIVE_MULTIPLIER_STEP * keepaliveMultiplier, KEEPALIVE_MULTIPLIER_MAX);
       this.open(longer).catch(() => undefined);
-      if (wasSlow) this.#openSlowly(longer);
+      if (isDistant) this.#openSlowly(longer);
     });
   }
 

@@ -207,7 +207,7 @@ describe('after a handshake has timed out', () => {
     }).listen(0, '127.0.0.1');
     onTestFinished(() => void link.close());
     await once(link, 'listening');
-    const { connection, clock } = pingedConnection((link.address() as AddressInfo).port);
+    const { connection, clock, timeouts } = pingedConnection((link.address() as AddressInfo).port);
     const handshake = async (at: number): Promise<Socket> => {
       await eventually(`handshake ${at}`, () => held.length > at);
       return nth(held, at);
@@ -223,7 +223,7 @@ describe('after a handshake has timed out', () => {
       await expect(opened).rejects.toThrow('timed out');
     };
     await timeOut(0);
-    return { connection, clock, pass, timeOut, second: await handshake(1) };
+    return { connection, clock, timeouts, handshake, pass, timeOut, second: await handshake(1) };
   }
 
   it('a slow handshake succeeds, while calls wait no longer than before', async () => {
@@ -242,6 +242,26 @@ describe('after a handshake has timed out', () => {
     const client = await opened;
     await eventually('the slow attempt to end', () => second.resume().destroyed);
     expect(connection.ready).toBe(client);
+  });
+
+  it.each([
+    // A host that is back after a partition also answers the slow attempt, but quickly.
+    { took: 1_000, lastHandshake: 2, expected: 1_500 },
+    { took: 1_001, lastHandshake: 3, expected: 6_000 },
+  ])('the next slow attempt waits $expected ms for pings if this one took $took ms', async (row) => {
+    const { connection, clock, timeouts, handshake, pass, second } = await slowLink();
+    clock.advance(row.took);
+    await pass(1);
+    await eventually('the connection', () => connection.ready !== null);
+    // The connection ends when its first ping would fail.
+    clock.advance(2_500);
+    second.destroy();
+    await handshake(row.lastHandshake);
+    const opened = connection.open();
+    clock.advance(2_500);
+    await expect(opened).rejects.toThrow('timed out');
+    await handshake(3);
+    expect(timeouts).toEqual([1_500, 1_500, 6_000, row.expected]);
   });
 
   it.each(['after 10 s', 'when the connection is closed'])('the slow attempt ends %s', async (when) => {

@@ -159,7 +159,7 @@ export class Connection {
     } catch (error) {
       // The slow attempt has won.
       if (signal.aborted && this.#client !== null) return this.#client;
-      // The host may be gone, and must then return to the usual keepalive timeout.
+      // The silence may be a partition, so this slow attempt gets the usual keepalive timeout.
       if (error instanceof NotConnected && error.message === SILENCE) this.#openSlowly(1);
       throw error;
     }

@@ -15,6 +15,7 @@ import type { Expectation } from '../support/store/life-model.ts';
 import { appendOfStep, applyStep } from '../support/store/life-steps.ts';
 import type { LifeStep } from '../support/store/life-steps.ts';
 import type { ManualClock } from '../support/manual-clock.ts';
+import { runs } from '../support/runs.ts';
 
 /** The part of the pipeline that the suite uses. */
 export type LifeClient = Pick<EventPipeline, 'append' | 'readStream' | 'readAll' | 'listStreams' | 'metadata'>;
@@ -77,8 +78,8 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 3, arbitrary: fc.record({ kind: fc.constant('wait' as const), seconds: fc.integer({ min: 1, max: 10 }) }) },
 );
 
-/** Defines the suite. It runs `runs` programs, each on its own store. */
-export function streamLifeContract(title: string, open: () => Promise<LifeSubject>, runs: number): void {
+/** Defines the suite. It runs up to `programs` random programs, each on its own store. */
+export function streamLifeContract(title: string, open: () => Promise<LifeSubject>, programs: number): void {
   describe(`stream metadata, retention, deletion and erasure on ${title}`, () => {
     it('match the model after every step of a random program', async () => {
       await fc.assert(
@@ -90,7 +91,7 @@ export function streamLifeContract(title: string, open: () => Promise<LifeSubjec
             await subject.close();
           }
         }),
-        { numRuns: runs },
+        { numRuns: runs(programs) },
       );
     });
   });

@@ -7,6 +7,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { defined } from '../../../src/lib/assert.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions } from '../../../src/storage/key-value/key-value.ts';
 import type { KeyRange } from '../../../src/storage/state/keys.ts';
+import { runs } from '../../support/runs.ts';
 
 export interface OpenedKeyValue {
   readonly keyValue: KeyValue;
@@ -134,7 +135,7 @@ export function keyValueContract(name: string, open: () => Promise<OpenedKeyValu
             expect(await get(keyValue, ...keys)).toEqual(keys.map((one) => model.entries.get(one) ?? null));
           },
         ),
-        { numRuns: 40 },
+        { numRuns: runs(40) },
       );
     });
 

@@ -11,6 +11,7 @@ import type { PersistBatch } from '../../../src/storage/log/raft-log/types.ts';
 import { MemoryFileSystem } from '../../support/disk/memory-file-system.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import { CONF, entry, openRaftLog as openLog, plain } from '../../support/disk/raft-logs.ts';
+import { runs } from '../../support/runs.ts';
 
 /** The expected content of a log. */
 interface Model {
@@ -141,7 +142,7 @@ describe('Raft log after a crash', () => {
           expect(states.some((state) => shows(log, state))).toBe(true);
         },
       ),
-      { numRuns: 300 },
+      { numRuns: runs(300) },
     );
   });
 });

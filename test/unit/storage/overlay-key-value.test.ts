@@ -5,6 +5,7 @@ import type { KeyValue, ScanOptions } from '../../../src/storage/key-value/key-v
 import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.ts';
 import { OverlayKeyValue } from '../../../src/storage/key-value/overlay-key-value.ts';
 import type { KeyRange } from '../../../src/storage/state/keys.ts';
+import { runs } from '../../support/runs.ts';
 
 type Change = readonly [key: Uint8Array, value: Uint8Array | null];
 
@@ -48,5 +49,5 @@ it('shows its changes in place of the entries of the engine', async () => {
     }
     expect(await scanned(engine)).toEqual(before);
   });
-  await fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: runs(500) });
 });

@@ -28,6 +28,7 @@ import { recordsIn, RemovedRange, stubOf } from '../../../src/record/removed-rec
 import type { PageItem } from '../../../src/record/removed-records.ts';
 import { EventState } from '../../../src/storage/state/event-state.ts';
 import { History } from '../../support/backup/histories.ts';
+import { runs as cases } from '../../support/runs.ts';
 
 type Fill = (batch: WriteBatch) => void;
 
@@ -115,7 +116,7 @@ describe('a store with the stream index in runs', () => {
         }
       }
     });
-    await fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: cases(300) });
   });
 
   it('shows each surviving entry once to a read that runs concurrently with merges and deletions', async () => {
@@ -144,7 +145,7 @@ describe('a store with the stream index in runs', () => {
       expect(values).not.toContain(null);
       expect(await scheduler.waitFor(runs.getMany(deleted))).toEqual([null, null]);
     });
-    await fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: cases(300) });
   });
 
   it('shows nothing of a write before the engine has it', async () => {
@@ -189,7 +190,7 @@ describe('a store with the stream index in runs', () => {
       expect(await engine.scan(kindRange('streamJournal'), ALL)).toEqual([]);
       expect(await contentOf(await StreamRuns.open(engine, 'here'))).toBe(await contentOf(model));
     });
-    await fc.assert(property, { numRuns: 50 });
+    await fc.assert(property, { numRuns: cases(50) });
   });
 
   it.each<[string, Fill, string]>([

@@ -8,6 +8,7 @@ import type { StoredAppend } from '../../../../../src/record/stored-append.ts';
 import { proposed } from '../../../../support/events.ts';
 import { CountingKeyValue } from '../../../../support/store/counting-key-value.ts';
 import { Decider } from '../../../../support/store/decided.ts';
+import { runs } from '../../../../support/runs.ts';
 
 const PAGES = 2000;
 const keyValue = new CountingKeyValue();
@@ -56,7 +57,7 @@ it('finds each append of the streams once, in both directions, from any position
         expect(found).toEqual(expected);
       },
     ),
-    { numRuns: 60 },
+    { numRuns: runs(60) },
   );
 });
 

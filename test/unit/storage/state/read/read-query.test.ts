@@ -9,6 +9,7 @@ import { encodeGroup } from '../../../../../src/record/group.ts';
 import { proposed } from '../../../../support/events.ts';
 import { CountingKeyValue } from '../../../../support/store/counting-key-value.ts';
 import { Decider } from '../../../../support/store/decided.ts';
+import { runs } from '../../../../support/runs.ts';
 
 const PAGES = 6000;
 
@@ -59,7 +60,7 @@ describe('queries over many pages', () => {
           expect(await found({ items }, from, direction)).toEqual(expected);
         },
       ),
-      { numRuns: 150 },
+      { numRuns: runs(150) },
     );
   });
 

@@ -172,7 +172,7 @@ describe('a message of a session that a worker has checked', () => {
         });
         expect(read(wire)).toEqual(expected);
       }),
-      { numRuns: 500 },
+      { numRuns: runs(500) },
     );
     expect(checked).toBeGreaterThan(30);
   });

@@ -20,7 +20,7 @@ const FOLDERS: Readonly<Partial<Record<Tier, readonly string[]>>> = {
 
 /** Quick tests share their processes, except these, which change or measure the whole process. */
 const ISOLATED = [
-  'test/contract/{applications/traces,grpc/forwarding,grpc/long-deadlines}.*',
+  'test/contract/grpc/{forwarding,long-deadlines}.*',
   'test/integration/grpc/{missing-hooks,worker-validation}.*',
   'test/integration/{net/*,wire/*,security/admin-reset,web/page-*}.*',
   'test/simulation/**',

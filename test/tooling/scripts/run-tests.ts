@@ -36,7 +36,8 @@ async function runSystem(filter: readonly string[]): Promise<Step[]> {
   if (filter.length > 0) return [await test(['*'], filter)];
   return [
     await check('programs of Kubernetes', 'node', ['test/tooling/kubernetes/prepare.ts']),
-    await test(['slow', 'workers', 'system']),
+    // With two workers, the cores idle for a fifth of the time while tests wait for their servers.
+    await test(['slow', 'workers', 'system'], ['--maxWorkers=3']),
     await test(['e2e']),
   ];
 }

@@ -172,7 +172,7 @@ describe('a message of a session that a worker has checked', () => {
         });
         expect(read(wire)).toEqual(expected);
       }),
-      { numRuns: runs(500) },
+      { numRuns: 500 },
     );
     expect(checked).toBeGreaterThan(30);
   });

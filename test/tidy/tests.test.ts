@@ -2,6 +2,7 @@
 // that skips it.
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
+import { NEEDS_OUTSIDE_DATA } from '../tooling/scripts/steps.ts';
 import { findAll, sources } from './sources.ts';
 
 const byPath = new Map(sources.map((source) => [source.path, source]));
@@ -29,6 +30,11 @@ describe('tests', () => {
         : null,
     );
     expect(marked).toEqual([]);
+  });
+
+  it('that need outside data may be skipped in CI, and no others', () => {
+    const needing = tests.filter(({ tree }) => /\.(skipIf|runIf)\(!?HAS_/.test(tree.text));
+    expect(needing.map(({ path }) => path).sort()).toEqual(NEEDS_OUTSIDE_DATA.toSorted());
   });
 
   it('of units open no socket and no file', () => {

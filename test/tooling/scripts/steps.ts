@@ -13,7 +13,11 @@ const BINARIES = join(ROOT, 'node_modules', '.bin');
 const STEP_MILLIS = 90 * 60_000;
 const SLOWEST_FILES = 20;
 /** The data of these tests is no part of the repository, so CI may skip them. */
-const NEEDS_OUTSIDE_DATA = 'test/raft/conformance.system.test.ts';
+export const NEEDS_OUTSIDE_DATA: readonly string[] = [
+  'test/kurrent/access-decisions.test.ts',
+  'test/kurrent/recorded-programs.system.test.ts',
+  'test/raft/conformance.system.test.ts',
+];
 
 interface Timed {
   readonly name: string;
@@ -91,7 +95,7 @@ export async function test(projects: readonly string[], args: readonly string[] 
       failed: Math.max(report.numFailedTests + unloaded.length, run.failed),
       skipped: report.numPendingTests + report.numTodoTests,
       skipsOwnTests: report.testResults
-        .filter(({ name }) => !name.endsWith(NEEDS_OUTSIDE_DATA))
+        .filter(({ name }) => !NEEDS_OUTSIDE_DATA.includes(relative(ROOT, name)))
         .some((file) => file.assertionResults.some(({ status }) => status !== 'passed' && status !== 'failed')),
     };
   } catch (error) {

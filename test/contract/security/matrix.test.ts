@@ -367,7 +367,7 @@ describe('the matrix of methods and roles', () => {
   });
 
   it('has every method of every service of our own API', () => {
-    // The compatible API has rules and a test of its own: test/contract/kurrent/rights.test.ts.
+    // The compatible API has its own rules and test: test/contract/kurrent/rights.slow.test.ts.
     const paths = globSync('proto/**/*.proto', { cwd: ROOT, exclude: ['proto/kurrent/**'] });
     const files = paths.map((path) => readFileSync(join(ROOT, path), 'utf8'));
     const names = files.flatMap((text) => [...text.matchAll(/^service (\w+) \{$/gm)].map(([, name]) => name));

@@ -8,6 +8,7 @@ import { codeBlocks, commandsOf } from '../docs/markdown.ts';
 import { serviceOfTest } from '../support/grpc/service-of-test.ts';
 import { startPostgres } from '../support/processes/postgres.ts';
 import { checkOutRelease } from '../support/releases/checkout.ts';
+import { IS_LONG_TIER } from '../support/runs.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { CLIENT_PACKAGE, ENTRY_POINTS, OPTIONAL_PEERS } from '../../src/build/client-package/entry-points.ts';
 import { ROOT } from '../tooling/source-tree.ts';
@@ -211,12 +212,15 @@ describe('with the tools of a developer', () => {
   });
 });
 
-it.each([
+const MANUALS = [
   ['today', ROOT],
   ['0.2.0', checkOutRelease('8288002e').root],
   ['0.3.0', checkOutRelease('057f8db3').root],
   ['0.4.0', checkOutRelease('d5dd0d9f').root],
-])('the example application of %s compiles, passes its tests and runs', async (manual, root) => {
+] as const;
+const manuals = IS_LONG_TIER ? MANUALS : MANUALS.slice(0, 2);
+
+it.each(manuals)('the example application of %s compiles, passes its tests and runs', async (manual, root) => {
   const folder = join(scratch.path, `accounts-${manual}`);
   await install(folder, { type: 'module' });
   mkdirSync(join(folder, 'node_modules/.bin'), { recursive: true });

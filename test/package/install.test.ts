@@ -140,7 +140,7 @@ const OTHER_INSTALLS = [
   ['tarball', 'global', NEWEST],
 ] as const;
 
-it.each(IS_LONG_TIER ? OTHER_INSTALLS : OTHER_INSTALLS.slice(0, 1))(
+it.each(IS_LONG_TIER ? OTHER_INSTALLS : [])(
   'installed from %s (%s), the command works on Node %s',
   async (source, place, version) => {
     const env = shellWith(version);

@@ -73,7 +73,7 @@ describe('one server without login', () => {
     await visitor.page.getByRole('heading', { name: 'Append an event' }).waitFor();
   });
 
-  doesAllTasks(false);
+  if (IS_LONG_TIER) doesAllTasks(false);
 
   it('works with the keyboard alone', async () => {
     const { page } = visitor;

@@ -46,7 +46,7 @@ export function phases(form: 'short' | 'full'): readonly Phase[] {
     { name: 'turn on TLS and users', run: turnOnSecurity, short: true },
     { name: 'kubectl and graveyar report the same status', run: sameStatus, short: true },
     // Applications cannot pause, as the phase above needs.
-    { name: 'example chart: install, remove, install again', run: reinstallExample, short: true },
+    { name: 'example chart: install, remove, install again', run: reinstallExample },
     { name: 'application: get access, delete the authority', run: application.start },
     { name: 'helm test', run: helmTest, short: true },
     { name: 'application: trust the new authority', run: application.trustNewAuthority },

@@ -32,6 +32,15 @@ function tests(filter: string): Run {
 /** With TEST_CQL, the tests use that database and start none. */
 const FOR_DATABASE = (process.env['TEST_CQL'] ?? '') === '' ? FOR_CASSANDRA : [];
 
+/** CI runs only some cases of these files. */
+const WITH_MORE_CASES = [
+  'test/page/page',
+  'test/package/install',
+  'test/package/client',
+  'test/chaos/chaos',
+  'killed-read-models',
+];
+
 const PARTS: Readonly<Record<string, Part>> = {
   faults: { needs: [], steps: [script('test:faults')] },
   simulations: {
@@ -58,10 +67,7 @@ const PARTS: Readonly<Record<string, Part>> = {
   kurrent: { needs: ['root', 'python', 'go', 'rust', 'java', 'maven'], steps: [tests('test/kurrent/')] },
   system: {
     needs: FOR_SYSTEM,
-    steps: [
-      () => test(['long']),
-      () => test(['system'], ['test/page/page', 'test/package/install', 'killed-read-models']),
-    ],
+    steps: [() => test(['long']), () => test(['system'], WITH_MORE_CASES)],
   },
   pods: { needs: FOR_PODS, steps: [script('e2e:kubernetes')] },
 };

@@ -20,5 +20,5 @@ export function givenSeed(): number | null {
 /** Selects the sample of planted faults, and is the first seed of the simulations. */
 export const SAMPLE_SEED = givenSeed() ?? 1;
 
-/** Whether `npm run test:long` runs this test. It takes every combination, and CI the extremes. */
+/** Whether `npm run test:long` runs this test. It adds the cases that do not fit into CI. */
 export const IS_LONG_TIER = process.env['LONG_TIER'] === '1';

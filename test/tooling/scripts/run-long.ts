@@ -38,6 +38,7 @@ const WITH_MORE_CASES = [
   'test/package/install',
   'test/package/client',
   'test/chaos/chaos',
+  'test/integration/sandbox/runaway',
   'killed-read-models',
 ];
 
@@ -67,7 +68,7 @@ const PARTS: Readonly<Record<string, Part>> = {
   kurrent: { needs: ['root', 'python', 'go', 'rust', 'java', 'maven'], steps: [tests('test/kurrent/')] },
   system: {
     needs: FOR_SYSTEM,
-    steps: [() => test(['long']), () => test(['system'], WITH_MORE_CASES)],
+    steps: [() => test(['long']), () => test(['slow', 'system'], WITH_MORE_CASES)],
   },
   pods: { needs: FOR_PODS, steps: [script('e2e:kubernetes')] },
 };

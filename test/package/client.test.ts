@@ -217,6 +217,7 @@ const MANUALS = [
   ['0.2.0', checkOutRelease('8288002e').root],
   ['0.3.0', checkOutRelease('057f8db3').root],
   ['0.4.0', checkOutRelease('d5dd0d9f').root],
+  ['0.5.0', checkOutRelease('5e7bbda1').root],
 ] as const;
 const manuals = IS_LONG_TIER ? MANUALS : MANUALS.slice(0, 2);
 

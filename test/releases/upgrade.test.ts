@@ -51,6 +51,7 @@ it.each([
   ['8288002e', '0.2.0'],
   ['057f8db3', '0.3.0'],
   ['d5dd0d9f', '0.4.0'],
+  ['5e7bbda1', '0.5.0'],
 ] as const)('upgrades the members of %s one by one, and no append fails', async (release, shown) => {
   const cluster = await clusterOf(release);
   const client = cluster.client();
@@ -96,7 +97,7 @@ it('goes back to 0.4.0, 0.3.0 and 0.2.0 as the manual says, and keeps every even
   const cluster = await clusterOf(null);
   const client = cluster.client();
   const acknowledged: number[] = [];
-  for (const release of ['d5dd0d9f', '057f8db3', '8288002e'] as const) {
+  for (const release of ['5e7bbda1', 'd5dd0d9f', '057f8db3', '8288002e'] as const) {
     const leader = await cluster.leader();
     for (const node of [...cluster.nodes.filter((other) => other !== leader), leader]) {
       await client.append('numbers', [{ type: 'Counted', data: acknowledged.length }]);

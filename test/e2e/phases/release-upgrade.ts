@@ -14,7 +14,7 @@ import { imageValues, OPERATOR, OPERATOR_NAMESPACE, STORE } from '../test-cluste
 import type { Image } from '../test-cluster.ts';
 import { clientOptions, secretOf } from './secured-store.ts';
 
-export const RELEASE = 'd5dd0d9f';
+export const RELEASE = '5e7bbda1';
 /** The namespace of the store. */
 export const RELEASED = 'released';
 

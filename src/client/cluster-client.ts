@@ -22,7 +22,10 @@ export interface ErasureProgress {
   readonly done: boolean;
   /** Says what keeps the content although the erasure is done. Only the CQL engine sets it. */
   readonly caveat?: string;
-  /** The server projections that may hold derived data until they are reset in this order. */
+  /**
+   * The server projections that may hold data of this or an earlier erasure, until they are reset
+   * in this order. In all lists, `*hidden*` stands for the projections that the user may not read.
+   */
   readonly projectionsToReset?: readonly string[];
   /**
    * The projections in `projectionsToReset` that need no further reset, because the server is
@@ -43,6 +46,7 @@ export interface ErasureProgress {
   }[];
   /** The progress in the continuous archive. It is absent if the store has no archive. */
   readonly archive?: {
+    /** It is `*hidden*` for a user without the action `cluster-read`. */
     readonly target: string;
     readonly done: boolean;
     /** Why the erasure does not reach the archive at the moment. */

@@ -1,6 +1,7 @@
 /**
  * Erasing events: the requests, and waiting until all members have carried out an erasure.
  */
+import { HIDDEN_NAME } from '../domain/removal/erasure.ts';
 import type { Clock } from '../lib/clock.ts';
 import type { EraseEventsRequest, EraseStreamRequest } from '../wire/gen/graveyar/v1/event_store.ts';
 import type { ChangeOptions } from './append/append-options.ts';
@@ -99,8 +100,10 @@ export function leftBy({
   archive,
   caveat,
 }: ErasureProgress): string[] {
-  const until = (name: string): string =>
-    sweepingProjections.includes(name) ? 'its old states are swept' : 'you reset it';
+  const until = (name: string): string => {
+    if (sweepingProjections.includes(name)) return 'its old states are swept';
+    return name === HIDDEN_NAME ? 'an administrator resets it' : 'you reset it';
+  };
   return [
     ...projectionsToReset.map((name) => `server projection "${name}" may hold derived data until ${until(name)}`),
     ...deletedProjections.map((name) => `the output of deleted server projection "${name}" may hold derived data`),

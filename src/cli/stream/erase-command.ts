@@ -8,7 +8,7 @@ import { InvalidArgumentError } from 'commander';
 import { untilErased } from '../../client/erasure.ts';
 import type { ErasureProgress, GraveyarClient } from '../../client/index.ts';
 import { StreamTombstonedError } from '../../client/index.ts';
-import { mergeRanges } from '../../domain/removal/erasure.ts';
+import { HIDDEN_NAME, mergeRanges } from '../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
 import { progressBar } from '../progress.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
@@ -112,7 +112,7 @@ async function show(
   await withClient(flags, terminal, async (client) => {
     if (flags.wait === true) return wait(client, position, terminal);
     const progress = await client.cluster.erasure(position, { signal: terminal.interrupted });
-    return write(terminal.stdout, `${describeProgress(progress)}${describeDerived(progress)}\n`);
+    return write(terminal.stdout, `${describeProgress(progress)}${describeDerived(progress, position)}\n`);
   });
 }
 
@@ -129,7 +129,7 @@ async function wait(client: GraveyarClient, position: number, terminal: Terminal
       last = `the content is gone from ${place}${archive === undefined ? '' : describeEnd(archive)}`;
       note = archive === undefined ? '' : OTHER_STREAMS;
       if (caveat !== undefined) last += `\n${printable(caveat)}`;
-      last += describeDerived(progress);
+      last += describeDerived(progress, position);
       const fraction = members.filter(({ done }) => done).length / Math.max(1, members.length);
       line = `${progressBar(fraction)} ${describeProgress(progress)}`;
     };
@@ -143,16 +143,18 @@ async function wait(client: GraveyarClient, position: number, terminal: Terminal
 }
 
 /** Returns a further line for each server projection that the erasure does not reach. */
-function describeDerived(progress: ErasureProgress): string {
+function describeDerived(progress: ErasureProgress, position: number): string {
   const { projectionsToReset = [], sweepingProjections = [], deletedProjections = [] } = progress;
+  const advice = (name: string, command: string): string =>
+    name === HIDDEN_NAME ? `ask an administrator to run "graveyar stream erasure ${position}"` : command;
   const lines = projectionsToReset.map((name) =>
     sweepingProjections.includes(name)
       ? `\nserver projection "${name}" may hold derived data until the server has swept its old states`
-      : `\nserver projection "${name}" may hold derived data: graveyar projections reset '${name}'`,
+      : `\nserver projection "${name}" may hold derived data: ${advice(name, `graveyar projections reset '${name}'`)}`,
   );
   for (const name of deletedProjections) {
     const command = `graveyar read --all --tag '$projection:${name}'`;
-    lines.push(`\nthe output of deleted server projection "${name}" may hold derived data: ${command}`);
+    lines.push(`\nthe output of deleted server projection "${name}" may hold derived data: ${advice(name, command)}`);
   }
   return lines.join('');
 }

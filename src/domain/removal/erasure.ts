@@ -12,6 +12,12 @@ import type { ProposedEvent } from '../event.ts';
 export const ERASURES_STREAM = '$erasures';
 export const ERASURE_EVENT_TYPE = '$erasure';
 
+/**
+ * In the status of an erasure, this stands for the server projections and the archive that the
+ * caller may not see. No projection can have this name.
+ */
+export const HIDDEN_NAME = '*hidden*';
+
 /** Revisions of one stream, both inclusive. */
 export type RevisionRange = readonly [from: number, to: number];
 

@@ -8,6 +8,7 @@ import type { ClusterAdmin, ClusterStatus, InvitationToken, MemberStatus } from 
 import { invalidArgument, validateText } from '../../domain/validate/validate-text.ts';
 import { parseHostPort } from '../../net/host-port.ts';
 import { discoveryMessage, memberMessage, stateMessage } from './cluster-state.ts';
+import { getErasure } from './erasure-status.ts';
 import { readRecords } from './read-records.ts';
 import { leaderCalls } from '../calls/forwarded-method.ts';
 import type { Forwarder } from '../calls/forwarder.ts';
@@ -18,8 +19,6 @@ import {
   ClusterService,
   ClusterStatusResponse,
   DiscardRequest,
-  GetErasureRequest,
-  GetErasureResponse,
   HealRequest,
   InviteRequest,
   InviteResponse,
@@ -121,38 +120,6 @@ export function clusterMethods(
         encode: (state) => WatchResponse.encode({ state: stateOf(state) }).finish(),
         endless: true,
       }),
-  };
-}
-
-function getErasure(
-  admin: ClusterAdmin,
-  backups: Backups | undefined,
-  projections: Projections | null,
-): UnaryMethod<number, GetErasureResponse> {
-  return {
-    read: (message) => decodeRequest(GetErasureRequest, message).position,
-    run: async (asked, signal, { admitted }) => {
-      const reach = await projections?.reachOf(asked, signal);
-      const { position = asked, holding = [], sweeping = [], pending = [], abandoned = [] } = reach ?? {};
-      const shown = (names: readonly string[]): string[] =>
-        names.filter(
-          (name) => admitted === null || admitted.may('erase') || admitted.projections.may('projection-read', name),
-        );
-      const { done, members, caveat = '' } = await admin.erasure(position, signal);
-      const found = (await backups?.erasure(position)) ?? null;
-      const archive = found === null ? undefined : { ...found, error: found.error ?? '', caveat: found.caveat ?? '' };
-      return {
-        done: done && (found?.done ?? true) && pending.length === 0,
-        members: [...members],
-        archive,
-        caveat,
-        projectionsToReset: shown(holding),
-        sweepingProjections: shown(sweeping),
-        pendingProjections: shown(pending),
-        deletedProjections: shown(abandoned),
-      };
-    },
-    encode: (response) => GetErasureResponse.encode(response).finish(),
   };
 }
 

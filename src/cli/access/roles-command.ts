@@ -10,6 +10,7 @@ import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { runsAccess, tableOf } from './access-command.ts';
 import type { AccessCommandResult } from './access-command.ts';
+import { describeDefaultAcl, missingLists } from './default-acl-text.ts';
 
 const HELP = `
 A grant is a list of actions. For actions on streams, add "on" and a stream id, or a prefix of ids that ends with "*".
@@ -35,6 +36,7 @@ $userStreamAcl covers the streams that do not begin with $. A list that it lacks
 $systemStreamAcl covers $all and the streams that begin with $, but never the system streams of the store.
 Once there are such settings, every user may read the views $ce- and $et-, until --view gives one an ACL.
 A view shows only the events that the user may also read in their own streams.
+The readers that --view names may also consume from the consumer groups of that view.
 
 Examples:
   graveyar roles set-default-acl '{"$userStreamAcl":{"$r":"$all","$w":"sales","$d":[],"$mr":[],"$mw":[]}}'
@@ -81,7 +83,9 @@ function addDefaultAclCommands(roles: Command, terminal: Terminal): void {
     .addHelpText('after', DEFAULT_ACL_HELP);
   runsAccess(set, terminal, async (client, document, { view: stream = SETTINGS }) => {
     await client.access.setDefaultAcl(stream, document);
-    return { value: { stream }, text: 'the default ACL was set; "graveyar roles list" shows it' };
+    if (stream === SETTINGS) for (const warning of missingLists(document)) warningsTo(terminal)(warning);
+    const defaultAcl = await client.access.defaultAcl();
+    return { value: { stream, defaultAcl }, text: `the default ACL was set\n${describeDefaultAcl(defaultAcl)}` };
   });
   const remove = roles
     .command('remove-default-acl')

@@ -58,8 +58,18 @@ it('audit lines are logged at every log level', { timeout: 200_000 }, async () =
 
 describe('a server that requires authentication', () => {
   it('has a default ACL from when it is set until it is removed', async () => {
-    await graveyar('roles', 'set-default-acl', '{"$userStreamAcl":{"$w":["sales","ann"]}}');
-    await graveyar('roles', 'set-default-acl', '--view', '$all', '{"$acl":{"$r":"projector"}}');
+    const set = await graveyar(
+      'roles',
+      'set-default-acl',
+      '{"$userStreamAcl":{"$r":"$all","$w":["sales","ann"],"$d":[]}}',
+    );
+    expect(set.stdout).toContain('every user may read the streams that do not begin with $');
+    expect(set.stdout).toContain('sales, ann may append to the streams that do not');
+    expect(set.stdout).toContain('only administrators may delete the streams that do not');
+    expect(set.stderr.match(/\$\w+(?=, so every user may)/g)).toEqual(['$mr', '$mw']);
+    const ofView = await graveyar('roles', 'set-default-acl', '--view', '$all', '{"$acl":{"$r":"projector"}}');
+    expect(ofView.stdout).toContain('projector may read the view $all');
+    expect(ofView.stderr).toBe('');
     const { stdout } = await graveyar('roles', 'list');
     expect(stdout).toMatch(/\$userStreamAcl +write +sales, ann/);
     expect(stdout).toMatch(/\$all +read +projector/);

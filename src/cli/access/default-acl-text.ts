@@ -1,0 +1,53 @@
+/**
+ * Says in words what a default ACL allows. Pure.
+ */
+import type { DefaultAclList } from '../../client/index.ts';
+import { ACL_LISTS, ACL_MEMBERS } from '../../domain/removal/metadata-document.ts';
+import { parseObject } from '../../lib/text/raw-members.ts';
+import { DOLLAR_STREAMS, EVERYBODY, isView, USER_STREAMS } from '../../security/default-acl.ts';
+
+const VERBS: Readonly<Record<string, string>> = {
+  read: 'read',
+  write: 'append to',
+  delete: 'delete',
+  metadataRead: 'read the metadata of',
+  metadataWrite: 'change the metadata and the ACLs of',
+};
+
+const STREAMS: Readonly<Record<string, string>> = {
+  [USER_STREAMS]: 'the streams that do not begin with $',
+  [DOLLAR_STREAMS]: 'the streams that begin with $, except system streams',
+};
+
+const OF_SETTINGS = [
+  'whoever may read all streams of a consumer group may consume from it, unless its view is closed to them',
+  'every user may read the views $ce- and $et- that have no ACL, but sees only streams that the user may read',
+];
+const OF_VIEWS = "whoever a view's own ACL names may consume from all consumer groups of that view";
+
+/** Returns a line for each list, which says who may do what. */
+export function describeDefaultAcl(lists: readonly DefaultAclList[]): string {
+  const lines = lists.map(({ streams, access, names }) => `${whoIs(names)} may ${right(access, streams)}`);
+  if (lists.some(({ streams }) => streams === USER_STREAMS)) lines.push(...OF_SETTINGS);
+  if (lists.some(({ streams }) => isView(streams))) lines.push(OF_VIEWS);
+  return ["beside the grants, and unless a stream's own ACL decides:", ...lines].join('\n  ');
+}
+
+/** Returns a warning for each list that valid settings lack, and that so admits every user. */
+export function missingLists(settings: string): string[] {
+  const given = parseObject(settings.trim())?.[USER_STREAMS] ?? {};
+  return ACL_LISTS.filter((list) => !Object.hasOwn(given, ACL_MEMBERS[list])).map(
+    (list) =>
+      `${USER_STREAMS} has no ${ACL_MEMBERS[list]}, so every user may ${right(list, USER_STREAMS)}; ` +
+      `"${ACL_MEMBERS[list]}":[] admits only administrators`,
+  );
+}
+
+function whoIs(names: readonly string[]): string {
+  if (names.includes(EVERYBODY)) return 'every user';
+  return names.filter((name) => name !== '$admins').join(', ') || 'only administrators';
+}
+
+function right(access: string, streams: string): string {
+  return `${VERBS[access] ?? access} ${STREAMS[streams] ?? `the view ${streams}`}`;
+}

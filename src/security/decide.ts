@@ -148,26 +148,39 @@ export function mayTouchSource(rights: Rights, action: GroupAction | 'read', sou
   return isGranted(rights, action, source);
 }
 
-function isGranted({ grants }: Rights, action: GroupAction | 'read', source: GroupSource): boolean {
+/** Whether one of the user's grants has the action for all streams of the source. */
+export function isGranted({ grants }: Rights, action: GroupAction | 'read', source: GroupSource): boolean {
   const isSystem = source.kind === 'stream' ? isSystemStream(source.streamId) : source.includeSystem;
   if (isSystem) return false;
   return grants.some(({ actions, streams }) => {
     if (!includes(actions, action)) return false;
     if (source.kind === 'stream') return matches(streams, source.streamId);
-    return matchesAll(streams, source.filter?.kind === 'stream-prefix' ? source.filter.prefix : '');
+    return matchesAll(streams, prefixOf(source.filter));
   });
+}
+
+/** Returns a prefix of all streams that the filter can select. */
+function prefixOf(filter: Filter | null): string {
+  return filter?.kind === 'stream-prefix' ? filter.prefix : '';
 }
 
 /**
  * Whether the default ACL lets the user consume from a consumer group: as in KurrentDB, the right
- * to read its source is enough. `acl` is the ACL of the source, if that is one stream.
+ * to read its whole source is enough, and so is a view's own ACL. `acl` is the ACL of the source,
+ * if that is one stream.
  */
 export function mayConsumeByDefault(rights: Rights, source: GroupSource, acl: StreamAcl | null): boolean {
   const hasSettings = rights.defaults?.has(USER_STREAMS) === true;
   if (source.kind === 'stream') return hasSettings && mayTouch(rights, NEEDS.read, source.streamId, acl);
+  if (hasSettings && isGranted(rights, 'read', source)) return true;
+  const { defaults } = rights;
+  if (defaults === undefined) return false;
   // Among the groups that KurrentDB's clients create, only those of `$all` have system events.
-  if (mayReadView(rights, source.includeSystem ? null : source.filter)) return true;
-  return hasSettings && isGranted(rights, 'read', source);
+  const filter = source.includeSystem ? null : source.filter;
+  if (isListed(rights, defaults.get(viewOf(filter))?.read ?? [])) return true;
+  // A view that is open by default hides the events of forbidden streams, but a group cannot.
+  const readsStreams = isListed(rights, defaultNames(defaults, prefixOf(source.filter), 'read'));
+  return readsStreams && mayReadView(rights, filter);
 }
 
 /**

@@ -133,6 +133,16 @@ describe('users', () => {
     expect(context.warnings).toEqual([expect.stringContaining('--authentication')]);
   });
 
+  it('get no entry for a view that the source has opened since the last run', async () => {
+    const client = (await startSecured()).as();
+    const entriesWith = async ($r: string): Promise<string[]> => {
+      await takeOverUsers(await contextOf(client, { '$user-ann': user([]), '$$$ce-s': [[{ $acl: { $r } }]] }));
+      return (await client.access.defaultAcl()).map(({ streams }) => streams);
+    };
+    expect(await entriesWith('ann')).toContain('$ce-s');
+    expect(await entriesWith('$all')).not.toContain('$ce-s');
+  });
+
   const policy = (streamAccessPolicyType: string): Streams => ({
     '$authorization-policy-settings': [[{ streamAccessPolicyType }]],
     $policies: [[{}]],

@@ -80,7 +80,7 @@ async function readSettings({ source, streams, report }: TakeOverContext, names:
   if (entries[USER_STREAMS]?.read?.includes(EVERYBODY) !== true) {
     report(
       KIND,
-      'Unlike in the source, $all, $ce- and $et- give a user only the events of streams that the user may read.',
+      'Unlike in the source, $all, $ce- and $et- give a user only the events of streams that the user may read. Their persistent subscriptions need the right to read all their streams, or an ACL of the view: see graveyar roles set-default-acl --view.',
       false,
     );
   }
@@ -102,7 +102,11 @@ async function storeView(context: TakeOverContext, view: string, names: Names, e
     );
   }
   // The source gives this ACL to each category and type, and they have it here without an entry.
-  if (view !== '$all' && acl?.read?.includes(EVERYBODY) === true && !existing.has(view)) return;
+  // An entry would also open their consumer groups to every user.
+  if (view !== '$all' && acl?.read?.includes(EVERYBODY) === true) {
+    if (existing.delete(view) && !context.dryRun) await context.client.access.removeDefaultAcl({ view });
+    return;
+  }
   const text = JSON.stringify({ $acl: { $r: acl?.read?.flatMap(names) } });
   readDefaultAcl(view, Buffer.from(text));
   const others = [...existing].filter((other) => isView(other) && other !== view);

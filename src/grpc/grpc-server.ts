@@ -16,6 +16,7 @@ import type { CallObserver } from '../telemetry/call-observer.ts';
 import { noCallObserver } from '../telemetry/call-observer.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { RepeatedWarnings } from '../telemetry/repeated-warnings.ts';
+import { groupsForCalls } from './access/groups-for-calls.ts';
 import { CallGate } from './access/call-gate.ts';
 import { Rehashes } from './access/rehashes.ts';
 import { CallContext } from './calls/call-context.ts';
@@ -150,7 +151,8 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
   });
   const context = callContext(options, memory, keep, cluster?.forwarder ?? null);
   const warnings = new RepeatedWarnings(options.logger, options.clock);
-  const parts = { pipeline, groups, projections, indexes, cluster, access, health, warnings };
+  const groupsOf = groups === null ? null : groupsForCalls(groups, context);
+  const parts = { pipeline, groupsOf, projections, indexes, cluster, access, health, warnings };
   const methods = directMethods(parts, context, more);
   // If callers must authenticate, unauthenticated connections count as idle and can be evicted.
   const front = openFront(options, memory, { methods, context, ...(context.gate === null ? { called: keep } : {}) });

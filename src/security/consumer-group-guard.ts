@@ -1,5 +1,5 @@
 /**
- * Consumer groups as one caller may use them: only those whose source its rights cover. A consumer
+ * Decides which consumer groups a caller may use: those whose source its rights cover. A consumer
  * group delivers the events that its creator may read. An ACL may still hide some of them from a
  * consumer, so each delivery is checked too.
  */
@@ -10,6 +10,7 @@ import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
 import {
   aclNamesOf,
   isAdministrator,
+  isGranted,
   mayConsumeByDefault,
   mayReadSource,
   mayTouch,
@@ -55,6 +56,12 @@ export class ConsumerGroupGuard {
   async check(action: GroupAction | 'read', name: string, source: GroupSource): Promise<void> {
     const missing = await this.#missing(action, source);
     if (missing !== null) throw this.#refusal(missing, name);
+  }
+
+  /** Whether the caller has at least one of the two grants that a consumer of this source needs. */
+  hasGrantFor(source: GroupSource): boolean {
+    const rights = this.#caller.rights();
+    return isGranted(rights, 'group-consume', source) || isGranted(rights, 'read', source);
   }
 
   /**

@@ -16,8 +16,8 @@ export interface MethodRule {
    * - `nothing`: no authentication is needed;
    * - `user`: every user may call it;
    * - `streams`: the guarded pipeline decides, for each stream;
-   * - otherwise the action that the caller's roles must grant. For consumer groups, the method then
-   *   asks `ConsumerGroupGuard` about the one in the request.
+   * - otherwise the action that the caller's roles must grant. For consumer groups,
+   *   `GuardedGroups` then checks the one in the request.
    */
   readonly needs: 'nothing' | 'user' | 'streams' | MethodAction;
   /** Whether every call is in the audit log. Refused calls always are. */

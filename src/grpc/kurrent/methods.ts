@@ -43,7 +43,7 @@ export function kurrentMethods(
   context: CallContext,
   { omitsCaughtUp }: Pick<StoreParts, 'omitsCaughtUp'> = { omitsCaughtUp: false },
 ): DirectMethod[] {
-  const { pipeline, groups, projections, indexes, cluster, access, warnings } = served;
+  const { pipeline, groupsOf, projections, indexes, cluster, access, warnings } = served;
   const { clock } = context;
   const admin = cluster?.admin ?? null;
   const warn: StoreParts['warn'] = (message, fields) => warnings.warn(message, message, fields);
@@ -52,7 +52,7 @@ export function kurrentMethods(
   const parts: StoreParts = { pipeline, pipelineOf, indexes, accounts, cluster: admin, clock, omitsCaughtUp, warn };
   const forwarder = cluster?.forwarder ?? null;
   const streams = {
-    read: readMethod(parts, groups),
+    read: readMethod(parts, groupsOf),
     append: leaderWrites(appendMethod(parts), StreamsService.append, forwarder),
     batchAppend: leaderWrites(batchAppendMethod(parts), StreamsService.batchAppend, forwarder),
     delete: leaderWrites(deletionMethod(parts, false), StreamsService.delete, forwarder),
@@ -65,11 +65,11 @@ export function kurrentMethods(
     encode: identity,
   });
   const ofGroups =
-    groups === null
+    groupsOf === null
       ? []
       : bindMethods(
           PersistentSubscriptionsService,
-          groupMethods(parts, groups, forwarder),
+          groupMethods(parts, groupsOf, forwarder),
           RULES.groups,
           context,
           errorStatus,
@@ -93,7 +93,7 @@ export function kurrentMethods(
     ...(access === null ? [] : bindMethods(UsersService, userMethods(access), RULES.users, context, errorStatus)),
     ...bindMethods(
       OperationsService,
-      operationMethods(admin, forwarder, groups),
+      operationMethods(admin, forwarder, groupsOf),
       RULES.operations,
       context,
       errorStatus,

@@ -3,7 +3,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { isStoreError } from '../../domain/errors.ts';
-import type { ConsumerGroups } from '../../jobs/consumer-groups/consumer-groups.ts';
+import type { GroupsOf } from '../access/groups-for-calls.ts';
 import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
 import { OperationsService, SetNodePriorityReq, StartedScavenge } from '../../wire/gen/bigint/kurrent/v1/operations.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
@@ -18,7 +18,7 @@ const withoutFields = { read: () => null, encode: () => new Uint8Array(0) };
 export function operationMethods(
   cluster: ClusterAdmin | null,
   forwarder: Forwarder | null,
-  groups: ConsumerGroups | null,
+  groupsOf: GroupsOf | null,
 ): Record<keyof typeof OperationsService, CallFactory> {
   return {
     startScavenge: scavengeMethod(cluster, forwarder),
@@ -40,7 +40,7 @@ export function operationMethods(
       },
     }),
     restartPersistentSubscriptions: restartMethod(
-      groups,
+      groupsOf,
       OperationsService.restartPersistentSubscriptions.path,
       forwarder,
     ),

@@ -8,10 +8,9 @@ import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { limits } from '../../domain/limits.ts';
 import type { CallerPipeline, EventPipeline } from '../../pipeline/event-pipeline.ts';
 import { countEvents, listEventTypes } from '../../pipeline/search/summaries.ts';
-import { appendErasure } from '../../pipeline/system/append-erasure.ts';
-import { closeSnapshots } from '../../pipeline/system/close-snapshots.ts';
-import { eraseSnapshots } from '../../pipeline/system/erase-snapshots.ts';
 import type { IndexCatalog } from '../../pipeline/system/index-catalog.ts';
+import { eraseEvents, eraseStream, setMetadata } from '../../pipeline/system/stream-changes.ts';
+import type { StreamChange } from '../../pipeline/system/stream-changes.ts';
 import type { AccessControl } from '../../security/access-control.ts';
 import type { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
 import { accessMethods } from './access-methods.ts';
@@ -32,7 +31,7 @@ import { EventStoreService } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { ConsumerGroupsService } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { HealthService } from '../../wire/gen/grpc/health/v1/health.ts';
 import { ServerReflectionService } from '../../wire/gen/grpc/reflection/v1/reflection.ts';
-import type { ConsumerGroups } from '../../jobs/consumer-groups/consumer-groups.ts';
+import type { GroupsOf } from '../access/groups-for-calls.ts';
 import type { Projections } from '../../jobs/projections/projections.ts';
 import { ProjectionsService } from '../../wire/gen/graveyar/v1/projections.ts';
 import { IndexesService } from '../../wire/gen/graveyar/v1/indexes.ts';
@@ -147,22 +146,14 @@ type MetadataCalls = Pick<
 function metadataMethods(pipeline: EventPipeline, pipelineOf: PipelineOf, forwarder: Forwarder | null): MetadataCalls {
   const run = (append: Append, signal: AbortSignal, call: ServedCall): Promise<readonly AppendResult[]> =>
     pipelineOf(call).append(append, signal);
-  const erase: typeof run = (append, signal, call) => appendErasure(append, pipelineOf(call), pipeline, signal);
-  const withSnapshots =
-    (first: typeof run): typeof run =>
-    async (append, signal, call) => {
-      const erased = defined((await first(append, signal, call)).at(-1), 'the result of an erasure');
-      return [await eraseSnapshots(subjectOfPart(defined(append.streams[0], 'a part')), erased, pipeline, signal)];
-    };
-  const set: typeof run = async (append, signal, call) => {
-    const results = await run(append, signal, call);
-    await closeSnapshots(defined(append.streams[0], 'a part'), pipeline, signal);
-    return results;
-  };
+  const making =
+    (make: StreamChange): typeof run =>
+    (append, signal, call) =>
+      make(append, { caller: pipelineOf(call), system: pipeline }, signal);
   const target = ({ streams }: Append): string => streams.map(subjectOfPart).join(' ');
   const change = (definition: UnaryMethod<Append, readonly AppendResult[]>, path: string): CallFactory =>
     leaderCalls(definition, path, forwarder, true);
-  const { setStreamMetadata, deleteStream, eraseEvents, eraseStream } = EventStoreService;
+  const { setStreamMetadata, deleteStream } = EventStoreService;
   return {
     getStreamMetadata: unary({
       read: readGetMetadata,
@@ -170,17 +161,17 @@ function metadataMethods(pipeline: EventPipeline, pipelineOf: PipelineOf, forwar
       encode: encodeGetMetadata,
     }),
     setStreamMetadata: change(
-      { read: readSetMetadata, run: set, encode: encodeSetMetadata, target },
+      { read: readSetMetadata, run: making(setMetadata), encode: encodeSetMetadata, target },
       setStreamMetadata.path,
     ),
     deleteStream: change({ read: readDeleteStream, run, encode: encodeDeleteStream, target }, deleteStream.path),
     eraseEvents: change(
-      { read: readEraseEvents, run: withSnapshots(erase), encode: encodeErased, target },
-      eraseEvents.path,
+      { read: readEraseEvents, run: making(eraseEvents), encode: encodeErased, target },
+      EventStoreService.eraseEvents.path,
     ),
     eraseStream: change(
-      { read: readEraseStream, run: withSnapshots(run), encode: encodeErased, target },
-      eraseStream.path,
+      { read: readEraseStream, run: making(eraseStream), encode: encodeErased, target },
+      EventStoreService.eraseStream.path,
     ),
   };
 }
@@ -255,7 +246,7 @@ function healthChecks(health: Health): Record<keyof typeof HealthService, CallFa
 export interface ServedParts {
   readonly pipeline: EventPipeline;
   /** Null: there is no ConsumerGroups service. */
-  readonly groups: ConsumerGroups | null;
+  readonly groupsOf: GroupsOf | null;
   /** Null: there is no Projections service. */
   readonly projections: Projections | null;
   /** If this is null, the server has no Indexes service. */
@@ -273,15 +264,15 @@ export type MoreMethods = (parts: ServedParts, context: CallContext) => readonly
 
 /** All methods of the server, with those of `more` services. */
 export function directMethods(parts: ServedParts, context: CallContext, more: MoreMethods): DirectMethod[] {
-  const { pipeline, groups, projections, indexes, cluster, access, health } = parts;
+  const { pipeline, groupsOf, projections, indexes, cluster, access, health } = parts;
   const forwarder = cluster?.forwarder ?? null;
   const pipelineOf = pipelineForCalls(pipeline, context);
   const { eventStore: storeRules, cluster: clusterRules, access: accessRules, health: healthRules } = METHOD_RULES;
   const methods = [
     ...bind(EventStoreService, eventStore(pipeline, pipelineOf, forwarder, context), storeRules, context),
-    ...(groups === null
+    ...(groupsOf === null
       ? []
-      : bind(ConsumerGroupsService, groupMethods(groups, forwarder), METHOD_RULES.groups, context)),
+      : bind(ConsumerGroupsService, groupMethods(groupsOf, forwarder), METHOD_RULES.groups, context)),
     ...(projections === null
       ? []
       : bind(ProjectionsService, projectionMethods(projections, forwarder), METHOD_RULES.projections, context)),

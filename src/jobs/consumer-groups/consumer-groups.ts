@@ -1,10 +1,10 @@
 /**
- * The consumer groups of the store, as the API layer uses them. The leader runs them all; other
- * members reject with NOT_LEADER, and the API layer forwards the call.
+ * The consumer groups of the store, which the API layer uses through `guarded-groups.ts`. The
+ * leader runs them all. Other members reject with NOT_LEADER, and the API layer forwards the call.
  */
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { GroupSettings, GroupSource } from '../../domain/consumer-group.ts';
-import { isStoreError, notServing } from '../../domain/errors.ts';
+import { groupNotFound, isStoreError, notServing } from '../../domain/errors.ts';
 import type { ErrorCode } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
@@ -26,7 +26,7 @@ import type { Fate } from './event-fate.ts';
 import type { SourcePipeline } from './feed/event-source.ts';
 import type { GroupConsumer } from './group-consumer.ts';
 import { GroupDirectory, GROUPS_MAX } from './group-directory.ts';
-import type { DirectoryParts, Redefinition } from './group-directory.ts';
+import type { DirectoryParts, GroupCheck, Redefinition } from './group-directory.ts';
 import { groupStatuses } from './group-status.ts';
 import type { GroupStatus } from './group-status.ts';
 import type { GroupImport } from './imported-parkings.ts';
@@ -36,6 +36,7 @@ import type { ParkedPage, ParkedRecord } from './parked-page.ts';
 import type { StoredParkedEvent, Unparking } from './state/parked-events.ts';
 import { ParkedList } from './state/parked-list.ts';
 import type { GroupDefinition } from './state/records.ts';
+import { StoredGroup } from './state/stored-group.ts';
 import { SourceRemovals } from './feed/removals.ts';
 import type { StoredWebhook, WebhookChange } from './state/webhook-record.ts';
 import { WEBHOOKS_OFF } from './served-group.ts';
@@ -172,9 +173,9 @@ export class ConsumerGroups {
   }
 
   /** Changes the definition. Rejects with GROUP_NOT_FOUND, or with what `redefine` throws. */
-  async redefine(name: string, redefine: Redefinition): Promise<void> {
+  async redefine(name: string, redefine: Redefinition, check?: GroupCheck): Promise<void> {
     const directory = await this.#job.current();
-    await this.#changing(directory, directory.update(name, redefine));
+    await this.#changing(directory, directory.update(name, redefine, check));
   }
 
   /** Returns the webhook that a consumer group has after a change. Throws INVALID_ARGUMENT. */
@@ -194,26 +195,26 @@ export class ConsumerGroups {
   }
 
   /** Succeeds when there is no such consumer group, so that a request can be repeated. */
-  async delete(name: string): Promise<void> {
+  async delete(name: string, check?: GroupCheck): Promise<void> {
     const directory = await this.#job.current();
-    await this.#changing(directory, directory.delete(name));
+    await this.#changing(directory, directory.delete(name, check));
   }
 
   /** Rejects with GROUP_NOT_FOUND. */
-  async status(name: string, signal: AbortSignal): Promise<GroupStatus> {
-    const directory = await this.#job.current();
-    const [status] = await groupStatuses(this.#parts, [directory.get(name)], signal);
+  async status(name: string, signal: AbortSignal, check?: GroupCheck): Promise<GroupStatus> {
+    const group = await (await this.#job.current()).find(name, check);
+    const [status] = await groupStatuses(this.#parts, [group], signal);
     return defined(status, 'a status for the consumer group');
   }
 
   /** Which events a consumer group delivers. It never changes. Rejects with GROUP_NOT_FOUND. */
   async source(name: string): Promise<GroupSource> {
-    return (await this.definition(name)).source;
+    return (await this.#job.current()).get(name).definition.source;
   }
 
-  /** Rejects with GROUP_NOT_FOUND. */
-  async definition(name: string): Promise<GroupDefinition> {
-    return (await this.#job.current()).get(name).definition;
+  /** Returns what reads the definition on any member. */
+  stored(name: string): StoredGroup {
+    return new StoredGroup(this.#parts.pipeline, name);
   }
 
   /** Records that a consumer was refused, or has left, with this error. Never rejects. */
@@ -297,9 +298,9 @@ export class ConsumerGroups {
   }
 
   /** Rejects with GROUP_NOT_FOUND, and with OVERLOADED when it has too many consumers. */
-  async join(name: string, consumer: string): Promise<GroupConsumer> {
+  async join(name: string, consumer: string, check?: GroupCheck): Promise<GroupConsumer> {
     const directory = await this.#job.current();
-    return directory.get(name).join(consumer);
+    return (await directory.find(name, check)).join(consumer);
   }
 
   /**
@@ -317,11 +318,20 @@ export class ConsumerGroups {
   /**
    * Parked events after an id, with the events that they refer to. Rejects with GROUP_NOT_FOUND.
    */
-  async parked(name: string, after: number | null, limit: number, signal: AbortSignal): Promise<ParkedPage> {
-    const group = (await this.#job.current()).get(name);
+  async parked(
+    name: string,
+    after: number | null,
+    limit: number,
+    signal: AbortSignal,
+    check?: GroupCheck,
+  ): Promise<ParkedPage> {
+    const group = await (await this.#job.current()).find(name, check);
     // The status counts an event as parked before that is durable.
     await group.runner?.flushParked();
-    return parkedPage(this.#parts, group.definition, after, limit, signal);
+    const page = await parkedPage(this.#parts, group.definition, after, limit, signal);
+    // The page could be that of a new consumer group with the same name.
+    if (group.isDeleted) throw groupNotFound(name);
+    return page;
   }
 
   /** Waits until the events that the status counts as parked are stored. Followers do not wait. */
@@ -369,9 +379,10 @@ export class ConsumerGroups {
     name: string,
     isSelected: (event: StoredParkedEvent) => boolean,
     reason: Unparking['reason'],
+    check?: GroupCheck,
   ): Promise<number> {
     const directory = await this.#job.current();
-    return directory.get(name).unpark(isSelected, reason);
+    return (await directory.find(name, check)).unpark(isSelected, reason);
   }
 
   /**

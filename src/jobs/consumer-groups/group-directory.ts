@@ -57,6 +57,9 @@ export interface GroupUpdate extends Pick<GroupDefinition, 'webhook'> {
  */
 export type Redefinition = (definition: GroupDefinition, hasBegun: boolean) => GroupUpdate;
 
+/** Rejects if an operation must not use the consumer group that it has found. */
+export type GroupCheck = (definition: GroupDefinition) => Promise<void>;
+
 /** `webhooks` is null if they are off. */
 export type DirectoryParts = GroupParts & { readonly webhooks: GroupWebhooks | null };
 
@@ -110,6 +113,13 @@ export class GroupDirectory implements JobInstance {
     return group;
   }
 
+  /** Like {@link get}, but also rejects if `check` does. */
+  async find(name: string, check?: GroupCheck): Promise<ServedGroup> {
+    const group = this.get(name);
+    await check?.(group.definition);
+    return group;
+  }
+
   /**
    * Creates a consumer group that begins after a place. Does nothing when the same request created
    * it before. Rejects with GROUP_EXISTS.
@@ -150,9 +160,9 @@ export class GroupDirectory implements JobInstance {
    * settled, unless nothing changes or the update is refused. Rejects with INVALID_ARGUMENT if the
    * order of the events cannot change now.
    */
-  update(name: string, redefine: Redefinition): Promise<void> {
+  update(name: string, redefine: Redefinition, check?: GroupCheck): Promise<void> {
     return this.#exclusively(async () => {
-      const group = this.get(name);
+      const group = await this.find(name, check);
       const first = await this.#planUpdate(group, redefine);
       if (first === null) return;
       if (first.keepsConsumers === true) return this.#append({ kind: 'updated', ...first.update }, []);
@@ -168,8 +178,11 @@ export class GroupDirectory implements JobInstance {
   /**
    * Deletes a consumer group with its checkpoint and its parked events. Does nothing without one.
    */
-  delete(name: string): Promise<void> {
-    return this.#exclusively(() => this.#delete(name));
+  delete(name: string, check?: GroupCheck): Promise<void> {
+    return this.#exclusively(async () => {
+      if (this.#groups.has(name)) await this.find(name, check);
+      await this.#delete(name);
+    });
   }
 
   /** Ends all consumer groups after a last checkpoint of each. */

@@ -2,35 +2,42 @@
  * Gives the snapshots of a stream the stream's new ACL. A command handler copies the ACL only with
  * its next snapshot, so until then, former readers of the stream could read its state.
  */
+import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { StreamAppend } from '../../domain/append.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { readDocument, withAcl } from '../../domain/removal/metadata-document.ts';
-import { metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
+import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
+import { systemEvent } from '../../domain/system-events.ts';
 import type { CallerPipeline } from '../event-pipeline.ts';
 import { eventsOfHandlers, namedLikeSnapshots } from './find-snapshots.ts';
 
-/** `change` has set the metadata of the stream. Idempotent, because the copies have its id. */
+/** `change` has set the metadata of the stream. Idempotent. */
 export async function closeSnapshots(change: StreamAppend, system: CallerPipeline, signal: AbortSignal): Promise<void> {
   const [event] = change.events;
   if (event === undefined || readDocument(event.data).acl?.read == null) return;
   const subject = subjectOfPart(change);
-  const documentOf = async (streamId: string): Promise<Uint8Array> =>
-    (await system.metadata(streamId, { kind: 'linearizable' }, signal))?.data ?? new Uint8Array(0);
   for await (const { streamId } of namedLikeSnapshots(subject, system, signal)) {
     const { revisions, isAll } = await eventsOfHandlers(streamId, system, signal);
-    if (revisions.length === 0 || !isAll) continue;
-    // The change may be a late repetition, so its own ACL may be outdated.
-    const { acl } = readDocument(await documentOf(subject));
-    const document = await documentOf(streamId);
-    if (isDeepStrictEqual(readDocument(document).acl, acl)) continue;
-    const events = [{ ...event, data: withAcl(document, acl) }];
-    const part = {
-      streamId: metadataStreamOf(streamId),
-      events,
-      expectedVersion: { kind: 'any' },
-      change: 'set',
-    } as const;
-    await system.append({ streams: [part], condition: null }, signal);
+    if (revisions.length > 0 && isAll) await copyAcl(subject, streamId, system, signal);
+  }
+}
+
+/** Copies the current ACL, because the change may be a late repetition with an outdated one. */
+async function copyAcl(from: string, to: string, system: CallerPipeline, signal: AbortSignal): Promise<void> {
+  const documentOf = async (streamId: string): Promise<Uint8Array> =>
+    (await system.metadata(streamId, { kind: 'linearizable' }, signal))?.data ?? new Uint8Array(0);
+  let { acl } = readDocument(await documentOf(from));
+  for (;;) {
+    const document = await documentOf(to);
+    if (!isDeepStrictEqual(readDocument(document).acl, acl)) {
+      const events = [systemEvent(randomUUID(), METADATA_EVENT_TYPE, withAcl(document, acl))];
+      const part = { streamId: metadataStreamOf(to), events, expectedVersion: { kind: 'any' }, change: 'set' } as const;
+      await system.append({ streams: [part], condition: null }, signal);
+    }
+    // The changes of a batch run concurrently, so this copy may have replaced that of a newer ACL.
+    const copied = acl;
+    ({ acl } = readDocument(await documentOf(from)));
+    if (isDeepStrictEqual(acl, copied)) return;
   }
 }

@@ -4,19 +4,22 @@ import { PermissionDeniedError } from '../../../src/client/index.ts';
 import type { Grant, GraveyarClient, NewGroup } from '../../../src/client/index.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
+import type { SecuredService } from '../../support/security/secured-service.ts';
 
 const EVENT = { type: 't' };
 
-interface Scene {
+interface Scene extends Pick<SecuredService, 'groups' | 'pipeline'> {
   readonly admin: GraveyarClient;
   /** A client of a new user with these grants. */
   readonly user: (name: string, ...grants: readonly Grant[]) => Promise<GraveyarClient>;
 }
 
 async function scene(): Promise<Scene> {
-  const { as } = await startSecured();
+  const { as, groups, pipeline } = await startSecured();
   const admin = as();
   return {
+    groups,
+    pipeline,
     admin,
     user: async (name, ...grants) => {
       await admin.access.setRole(name, grants);
@@ -88,6 +91,38 @@ describe('a consumer group', () => {
     expect((await admin.groups.get('g')).stall?.message).toContain('user "consumer"');
     consume(admin, 'g');
     await eventually('its end', async () => (await admin.groups.get('g')).stall === null);
+  });
+
+  it('shows the refusal of a user with half of the grants, but not that of a stranger', async () => {
+    const { admin, user } = await scene();
+    await admin.groups.create('g', { stream: 's' });
+    await expect(consume(await user('stranger', OWN), 'g').ended).rejects.toThrow(PermissionDeniedError);
+    expect((await admin.groups.get('g')).stall).toBeNull();
+    const blind = await user('blind', { actions: ['group-consume'], streams: 's' });
+    await expect(consume(blind, 'g').ended).rejects.toThrow(PermissionDeniedError);
+    expect((await admin.groups.get('g')).stall?.reason).toBe('rights');
+  });
+
+  it('cannot be deleted by a stranger while it is being created', async () => {
+    const { admin, user, groups, pipeline } = await scene();
+    const stranger = await user('stranger', OWN);
+    const [isCreating, isDeleting] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const append = pipeline.append.bind(pipeline);
+    pipeline.append = async (request, signal) => {
+      isCreating.resolve();
+      await isDeleting.promise;
+      return append(request, signal);
+    };
+    const created = admin.groups.create('g', { stream: 's' });
+    await isCreating.promise;
+    const remove = groups.delete.bind(groups);
+    groups.delete = (...given) => {
+      isDeleting.resolve();
+      return remove(...given);
+    };
+    await expect(stranger.groups.delete('g')).rejects.toThrow(PermissionDeniedError);
+    await created;
+    expect((await admin.groups.get('g')).name).toBe('g');
   });
 
   it('says when no grant would help', async () => {

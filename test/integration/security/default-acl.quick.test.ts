@@ -11,6 +11,7 @@ import { eventually } from '../../support/eventually.ts';
 import { append, login, proposed, read, streamsClient } from '../../support/kurrent/raw-streams.ts';
 import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
 import type { SecuredService } from '../../support/security/secured-service.ts';
+import { snapshotOf } from '../../support/security/snapshot-event.ts';
 
 const EVENT = { type: 'Placed' };
 const DENIED = { code: 'PERMISSION_DENIED' };
@@ -193,6 +194,36 @@ describe('the metadata of another stream that begins with $', () => {
   });
 });
 
+describe("an ACL from KurrentDB's API", () => {
+  const SNAPSHOTS = 'snapshot:totals:orders-1';
+
+  it('closes the snapshots of its stream at once', async () => {
+    const { admin, write, shown } = await scene();
+    await admin.append(SNAPSHOTS, [snapshotOf(1)]);
+    await write('$settings', {});
+    expect(await shown(SNAPSHOTS, 'bob')).toHaveLength(1);
+    await write('$$orders-1', { $acl: { $r: 'sales' } });
+    expect(await shown(SNAPSHOTS, 'bob')).toBe(Code.PERMISSION_DENIED);
+    expect(await shown(SNAPSHOTS, 'ann')).toHaveLength(1);
+  });
+
+  it('holds for the snapshots when the copy of an earlier ACL is late', async () => {
+    const { admin, pipeline, write, shown } = await scene();
+    await admin.append(SNAPSHOTS, [snapshotOf(1)]);
+    const plain = pipeline.append.bind(pipeline);
+    pipeline.append = async (request, signal) => {
+      if (request.streams[0]?.streamId === `$$${SNAPSHOTS}`) {
+        pipeline.append = plain;
+        await write('$$orders-1', { $acl: { $r: 'ann' } });
+      }
+      return plain(request, signal);
+    };
+    await write('$$orders-1', { $acl: { $r: 'bob' } });
+    expect(await shown(SNAPSHOTS, 'bob')).toBe(Code.PERMISSION_DENIED);
+    expect(await shown(SNAPSHOTS, 'ann')).toHaveLength(1);
+  });
+});
+
 describe('a view', () => {
   it('shows only the events and link targets that the user may read', async () => {
     const { admin, write, shown } = await scene();
@@ -250,6 +281,21 @@ describe('a consumer group', () => {
     const { streams, ended } = consume(ann, 'one');
     await eventually('the event', () => streams.length === 1);
     await Promise.all([expect(ended).rejects.toMatchObject(DENIED), admin.access.removeDefaultAcl()]);
+  });
+
+  it.each<[string, Readonly<Record<string, object>>, boolean]>([
+    ['orders-', { $settings: { $userStreamAcl: CLOSED } }, false],
+    ['orders-', { $settings: { $userStreamAcl: { $r: 'bob' } } }, true],
+    ['orders-', { $settings: { $userStreamAcl: CLOSED }, '$ce-orders': { $acl: { $r: 'bob' } } }, true],
+    ['$bc-', { $settings: { $userStreamAcl: { $r: 'bob' } } }, false],
+    ['orders', { $settings: { $userStreamAcl: CLOSED, $systemStreamAcl: { $r: 'bob' } } }, false],
+    ['orders', { $settings: { $systemStreamAcl: { $r: 'bob' } } }, true],
+    ['orders', { $all: { $acl: { $r: 'bob' } } }, true],
+  ])('of the prefix %s under %j is open to bob: %s', async (prefix, documents, isOpen) => {
+    const { admin, bob } = await scene();
+    await admin.groups.create('g', { filter: { kind: 'stream-prefix', prefix } });
+    for (const [name, acl] of Object.entries(documents)) await admin.access.setDefaultAcl(name, JSON.stringify(acl));
+    expect(await Array.fromAsync(bob.groups.list())).toHaveLength(isOpen ? 1 : 0);
   });
 
   it('of a view refuses a consumer at an event that it may not read', async () => {

@@ -29,6 +29,7 @@ export const ADMIN = { username: 'admin', password: 'correct horse' } as const;
 export interface SecuredService extends GrpcService {
   readonly pipeline: ComposedPipeline;
   readonly access: AccessControl;
+  readonly groups: ConsumerGroups;
   /** A client of the administrator, or of others. */
   readonly as: (credentials?: Credentials) => GraveyarClient;
   /** The lines of the audit log. */
@@ -74,5 +75,5 @@ export async function startSecured(
   const { signal } = new AbortController();
   const hasAdmin = async (): Promise<boolean> => (await access.accounts.current(signal)).users.length === 1;
   await eventually('the first administrator', hasAdmin);
-  return { ...service, pipeline, access, as, audit };
+  return { ...service, pipeline, access, groups, as, audit };
 }

@@ -10,6 +10,7 @@ import { validateStreamId } from '../../../domain/validate/validate-text.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import { defined } from '../../../lib/assert.ts';
 import type { CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
+import { setMetadata } from '../../../pipeline/system/stream-changes.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { warnOfIgnoredWrites } from '../compatibility-warnings.ts';
@@ -40,16 +41,13 @@ export async function runAppend(
   signal: AbortSignal,
   call: ServedCall,
 ): Promise<AppendOutcome> {
-  const pipeline = parts.pipelineOf(call);
   // Reading needs a permission that appending does not. What the caller learns here, it would also
   // learn from a wrong expected version.
   const last = (): Promise<number | null> => headRevision(parts.pipeline, streamId, signal);
-  if (events.length === 0) return checkOnly(parts, pipeline, { streamId, expectedVersion }, signal);
+  if (events.length === 0) return checkOnly(parts, parts.pipelineOf(call), { streamId, expectedVersion }, signal);
   try {
     const part = streamPart(streamId, expectedVersion, events);
-    const results = await (setsDefaultAcl(streamId)
-      ? appendDefaultAcl(parts, part, signal, call)
-      : pipeline.append({ streams: [part], condition: null }, signal));
+    const results = await appendPart(parts, part, signal, call);
     const result = defined(results[0], 'a result for the one stream of an append');
     if (result.duplicate && (await isRepeatedElsewhere(parts.pipeline, part, result, signal)))
       return { kind: 'conflict', revision: await last() };
@@ -69,6 +67,19 @@ export async function runAppend(
     parts.warn('metadata was not stored, because its stream is tombstoned', error.details);
     return { kind: 'appended', revision: null, position: null };
   }
+}
+
+function appendPart(
+  parts: StoreParts,
+  part: StreamAppend,
+  signal: AbortSignal,
+  call: ServedCall,
+): Promise<readonly AppendResult[]> {
+  if (setsDefaultAcl(part.streamId)) return appendDefaultAcl(parts, part, signal, call);
+  const append = { streams: [part], condition: null };
+  const caller = parts.pipelineOf(call);
+  if (part.change === 'set') return setMetadata(append, { caller, system: parts.pipeline }, signal);
+  return caller.append(append, signal);
 }
 
 /** An append without events only checks the expected version. */

@@ -7,13 +7,12 @@
  */
 import { isStoreError } from '../../../domain/errors.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
-import type { ConsumerGroups } from '../../../jobs/consumer-groups/consumer-groups.ts';
+import type { GroupsOf } from '../../access/groups-for-calls.ts';
 import type { DeliveryRefusal } from '../../../jobs/consumer-groups/dispatch/delivery.ts';
 import { messageEvent } from '../../../jobs/consumer-groups/feed/wire-events.ts';
-import type { GroupConsumer } from '../../../jobs/consumer-groups/group-consumer.ts';
+import type { GuardedConsumer } from '../../../jobs/consumer-groups/guarded-groups.ts';
 import { CONSUMERS_QUEUE } from '../../../jobs/consumer-groups/group-runner.ts';
 import type { CallContext } from '../../calls/call-context.ts';
-import { checkDeliveries } from '../../native/consumer-groups/check-deliveries.ts';
 import { ConsumingCall } from '../../native/consumer-groups/consuming-call.ts';
 import type { CallFactory } from '../../calls/unary-call.ts';
 import {
@@ -52,13 +51,13 @@ const SWEEP_MILLIS = 1_000;
 const MEASURED_MAX = 1_000;
 
 /** Creates the calls of Read. */
-export function consumerMethod(parts: StoreParts, groups: ConsumerGroups): CallFactory {
-  return (base, context, name) => new ConsumerCall(base, context, name, parts, groups);
+export function consumerMethod(parts: StoreParts, groupsOf: GroupsOf): CallFactory {
+  return (base, context, name) => new ConsumerCall(base, context, name, parts, groupsOf);
 }
 
 /** The state of the call once it has joined. */
 interface Joined {
-  readonly consumer: GroupConsumer;
+  readonly consumer: GuardedConsumer;
   readonly target: GroupTarget;
   readonly form: EventForm;
 }
@@ -70,8 +69,8 @@ class ConsumerCall extends ConsumingCall {
   #sweeping = false;
   #isMeasured = false;
 
-  constructor(base: Call, context: CallContext, method: string, parts: StoreParts, groups: ConsumerGroups) {
-    super(base, context, method, groups);
+  constructor(base: Call, context: CallContext, method: string, parts: StoreParts, groupsOf: GroupsOf) {
+    super(base, context, method, groupsOf);
     this.#parts = parts;
   }
 
@@ -106,12 +105,11 @@ class ConsumerCall extends ConsumingCall {
   async #join(options: Options): Promise<void> {
     try {
       const target = readTarget(options.streamOption, options.groupName);
-      const name = await groupName(this.groups, target);
-      await this.authorize(name);
-      warnOfUnsupportedStream(this.#parts, target.stream);
-      warnOfViewAsSource(this.#parts, target.stream);
+      const name = await groupName(this.groupsOf(this), target);
       const positions = await positionsOf(this.#parts, this.signal);
       const consumer = await this.#joinGroup(name, target);
+      warnOfUnsupportedStream(this.#parts, target.stream);
+      warnOfViewAsSource(this.#parts, target.stream);
       consumer.isSubscriber = true;
       const { definition } = consumer;
       const structured = options.uuidOption?.content?.$case === 'structured';
@@ -128,9 +126,9 @@ class ConsumerCall extends ConsumingCall {
     }
   }
 
-  async #joinGroup(name: string, target: GroupTarget): Promise<GroupConsumer> {
+  async #joinGroup(name: string, target: GroupTarget): Promise<GuardedConsumer> {
     try {
-      return await this.groups.join(name, (this.header(CONNECTION_NAME) ?? '').slice(0, NAME_LENGTH_MAX));
+      return await this.join(name, (this.header(CONNECTION_NAME) ?? '').slice(0, NAME_LENGTH_MAX));
     } catch (error) {
       const isFull = isStoreError(error) && error.is('OVERLOADED') && error.details.queue === CONSUMERS_QUEUE;
       throw isFull ? tooManySubscribers(target) : error;
@@ -154,8 +152,7 @@ class ConsumerCall extends ConsumingCall {
   /** A separate function, so that sent events are not retained while waiting for the next ones. */
   async #deliverNext({ consumer, target, form }: Joined): Promise<void> {
     const out = new EventMessages({ pipeline: this.#parts.pipelineOf(this), form, signal: this.signal });
-    const deliveries = await consumer.next();
-    await checkDeliveries(this, nameOf(target), consumer, deliveries);
+    const deliveries = await this.groupsOf(this).next(consumer);
     // Otherwise the acknowledgement of a retry would settle the overdue delivery instead.
     this.#expire(consumer);
     for (const dispatched of deliveries) {
@@ -179,7 +176,7 @@ class ConsumerCall extends ConsumingCall {
   }
 
   /** Ids of events that the client does not hold are ignored: they are late. */
-  #take({ settleMillis, acknowledgeMillis }: GroupConsumer, ids: readonly UUID[]): readonly number[] {
+  #take({ settleMillis, acknowledgeMillis }: GuardedConsumer, ids: readonly UUID[]): readonly number[] {
     const taken = ids.flatMap((id) => this.#held.take(readUuid(id, 'ids').toLowerCase()) ?? []);
     if (this.#isMeasured) {
       const now = this.context.clock.monotonicMillis();
@@ -189,7 +186,7 @@ class ConsumerCall extends ConsumingCall {
     return taken.map(({ delivery }) => delivery);
   }
 
-  #acknowledge(consumer: GroupConsumer, ids: readonly UUID[]): void {
+  #acknowledge(consumer: GuardedConsumer, ids: readonly UUID[]): void {
     const deliveries = this.#take(consumer, ids);
     consumer.acknowledge(deliveries);
     if (deliveries.length > 0) consumer.request(deliveries.length);
@@ -209,7 +206,7 @@ class ConsumerCall extends ConsumingCall {
   }
 
   /** The client need not settle events that it has held for too long, and gets others instead. */
-  #sweepLater(consumer: GroupConsumer): void {
+  #sweepLater(consumer: GuardedConsumer): void {
     if (this.#sweeping || this.#held.size === 0) return;
     this.#sweeping = true;
     this.context.clock.setTimer(SWEEP_MILLIS, () => {
@@ -221,7 +218,7 @@ class ConsumerCall extends ConsumingCall {
   }
 
   /** Gives overdue events back before it asks for more, so that they come first. */
-  #expire(consumer: GroupConsumer): void {
+  #expire(consumer: GuardedConsumer): void {
     const expired = this.#held.expire(this.context.clock.monotonicMillis());
     for (const delivery of expired)
       consumer.refuse(delivery, refusalOf(Action.Retry), 'the consumer did not settle it in time');

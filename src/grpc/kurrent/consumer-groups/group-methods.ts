@@ -4,8 +4,9 @@
  */
 import { isStoreError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
-import type { ConsumerGroups, GroupCreation } from '../../../jobs/consumer-groups/consumer-groups.ts';
+import type { GroupsOf } from '../../access/groups-for-calls.ts';
 import type { GroupStatus } from '../../../jobs/consumer-groups/group-status.ts';
+import type { GuardedGroups } from '../../../jobs/consumer-groups/guarded-groups.ts';
 import type { StoredParkedEvent } from '../../../jobs/consumer-groups/state/parked-events.ts';
 import { leaderCalls } from '../../calls/forwarded-method.ts';
 import type { Forwarder } from '../../calls/forwarder.ts';
@@ -28,7 +29,7 @@ import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { readStreamName } from '../values/stream-name.ts';
 import { consumerMethod } from './consumer-call.ts';
-import { findGroup } from './find-group.ts';
+import { groupName } from './find-group.ts';
 import { groupNotFound } from './group-failures.ts';
 import { subscriptionInfo } from './group-info.ts';
 import { readCreate, readUpdate, redefinition, startAt } from './group-requests.ts';
@@ -40,7 +41,7 @@ const noFields = (): Uint8Array => NO_FIELDS;
 /** Creates the calls of each method. */
 export function groupMethods(
   parts: StoreParts,
-  groups: ConsumerGroups,
+  groupsOf: GroupsOf,
   forwarder: Forwarder | null,
 ): Record<keyof typeof PersistentSubscriptionsService, CallFactory> {
   return {
@@ -48,9 +49,10 @@ export function groupMethods(
       read: readCreate,
       target: ({ name }) => name,
       run: async ({ first, ...group }, signal, call) => {
-        const allowed = await permitted(group, call);
+        // Callers who may not read system streams get `$all` without them, as in their reads.
+        const source = await groupsOf(call).permittedSource(group.name, group.source);
         const start = await startAt(first, await positionsOf(parts, signal));
-        return groups.create({ ...allowed, start }, signal);
+        return groupsOf(call).create({ ...group, source, start }, signal);
       },
       encode: noFields,
     }),
@@ -58,9 +60,9 @@ export function groupMethods(
       read: readUpdate,
       target: ({ target }) => nameOf(target),
       run: async (asked, signal, call) => {
-        const name = await findGroup(groups, asked.target, 'group-admin', call);
+        const name = await groupName(groupsOf(call), asked.target);
         const positions = await positionsOf(parts, signal);
-        await groups.redefine(name, await redefinition(asked, call.header('user-agent'), positions));
+        await groupsOf(call).redefine(name, await redefinition(asked, call.header('user-agent'), positions));
       },
       encode: noFields,
     }),
@@ -70,7 +72,7 @@ export function groupMethods(
         return readTarget(options?.streamOption, options?.groupName ?? '');
       },
       target: nameOf,
-      run: async (target, _, call) => groups.delete(await findGroup(groups, target, 'group-admin', call)),
+      run: async (target, _, call) => groupsOf(call).delete(await groupName(groupsOf(call), target)),
       encode: noFields,
     }),
     getInfo: unary({
@@ -79,15 +81,15 @@ export function groupMethods(
         return readTarget(options?.streamOption, options?.groupName ?? '');
       },
       run: async (target, signal, call) => {
-        const name = await findGroup(groups, target, 'group-consume', call);
-        return infoOf(parts, await groups.status(name, signal), signal);
+        const name = await groupName(groupsOf(call), target);
+        return infoOf(parts, await groupsOf(call).status(name, signal), signal);
       },
       encode: (subscription) => GetInfoResp.encode({ subscriptionInfo: subscription }).finish(),
     }),
     list: unary({
       read: readListedStream,
       run: (stream, signal, call) =>
-        listed(parts, groups, stream, signal, call).catch((error: unknown) => {
+        listed(parts, groupsOf(call), stream, signal).catch((error: unknown) => {
           throw isStoreError(error) && error.is('NOT_LEADER') ? listNotLeader(error) : error;
         }),
       encode: (subscriptions) => ListResp.encode({ subscriptions }).finish(),
@@ -101,11 +103,11 @@ export function groupMethods(
       },
       target: ({ target }) => nameOf(target),
       run: async ({ target, most }, _, call) =>
-        groups.unpark(await findGroup(groups, target, 'group-admin', call), oldest(most), 'replayed'),
+        groupsOf(call).unpark(await groupName(groupsOf(call), target), oldest(most), 'replayed'),
       encode: noFields,
     }),
-    restartSubsystem: restartMethod(groups, PersistentSubscriptionsService.restartSubsystem.path, forwarder),
-    read: consumerMethod(parts, groups),
+    restartSubsystem: restartMethod(groupsOf, PersistentSubscriptionsService.restartSubsystem.path, forwarder),
+    read: consumerMethod(parts, groupsOf),
   };
 }
 
@@ -113,22 +115,11 @@ export function groupMethods(
  * Creates the calls of the method at `path`, which restarts the persistent subscriptions that its
  * caller may administer. A follower forwards it, because clients call it on any member.
  */
-export function restartMethod(groups: ConsumerGroups | null, path: string, forwarder: Forwarder | null): CallFactory {
-  const run = async (_: null, __: AbortSignal, { admitted }: ServedCall): Promise<void> => {
-    await groups?.dropSubscribers(async (source) => admitted?.groups.may('group-admin', source) ?? true);
+export function restartMethod(groupsOf: GroupsOf | null, path: string, forwarder: Forwarder | null): CallFactory {
+  const run = async (_: null, __: AbortSignal, call: ServedCall): Promise<void> => {
+    await groupsOf?.(call).dropSubscribers();
   };
   return leaderCalls({ read: () => null, run, encode: noFields }, path, forwarder, true);
-}
-
-/** Callers who may not read system streams get `$all` without them, as in their reads. */
-async function permitted(
-  group: Omit<GroupCreation, 'start'>,
-  { admitted }: ServedCall,
-): Promise<Omit<GroupCreation, 'start'>> {
-  if (admitted === null) return group;
-  const { source } = group;
-  const isNarrowed = source.kind === 'all' && !(await admitted.groups.may('group-admin', source));
-  return admitted.groups.toCreate(isNarrowed ? { ...group, source: { ...source, includeSystem: false } } : group);
 }
 
 /** Selects the oldest parked events, at most this many. May be asked again about the same event. */
@@ -152,10 +143,9 @@ type Info = Awaited<ReturnType<typeof subscriptionInfo>>;
 
 async function listed(
   parts: StoreParts,
-  groups: ConsumerGroups,
+  groups: GuardedGroups,
   stream: string | null,
   signal: AbortSignal,
-  { admitted }: ServedCall,
 ): Promise<Info[]> {
   const found: Info[] = [];
   let after: string | null = null;
@@ -164,9 +154,7 @@ async function listed(
       after,
       limits.pageSize,
       signal,
-      async (source, name) =>
-        (stream === null || targetOf(name, source).stream === stream) &&
-        (admitted === null || admitted.groups.may('group-consume', source)),
+      (source, name) => stream === null || targetOf(name, source).stream === stream,
     );
     for (const status of page.groups) {
       found.push(await infoOf(parts, status, signal));

@@ -9,12 +9,10 @@
 import { groupStreams } from '../../../domain/consumer-group.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
-import type { ConsumerGroups } from '../../../jobs/consumer-groups/consumer-groups.ts';
+import type { DefinitionReader, GuardedGroups } from '../../../jobs/consumer-groups/guarded-groups.ts';
 import { settledUntil } from '../../../jobs/consumer-groups/dispatch/checkpoint.ts';
 import { messageEvent } from '../../../jobs/consumer-groups/feed/wire-events.ts';
 import { isStartEvent, readCheckpoint } from '../../../jobs/consumer-groups/state/checkpoint-event.ts';
-import type { GroupDefinition } from '../../../jobs/consumer-groups/state/records.ts';
-import { StoredGroup } from '../../../jobs/consumer-groups/state/stored-group.ts';
 import type { StoredDefinition } from '../../../jobs/consumer-groups/state/stored-group.ts';
 import { lastEvent } from '../../../jobs/consumer-groups/state/stream-reads.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
@@ -34,7 +32,7 @@ const CHECKPOINT_TYPE = '$SubscriptionCheckpoint';
 
 /** What a view works with. */
 export interface ViewParts extends StoreParts {
-  readonly groups: ConsumerGroups;
+  readonly groups: GuardedGroups;
   readonly call: ServedCall;
   /** Ends the call with an error. */
   readonly fail: (error: unknown) => void;
@@ -56,12 +54,12 @@ export async function openView(parts: ViewParts, streamId: string): Promise<Grou
   const name: ViewName = { streamId, stream, group, kind: kind === 'parked' ? kind : 'checkpoint' };
   // Another client may have created the consumer group under a name without the stream.
   for (const candidate of [nameOf(name), group]) {
-    const view = new GroupView(parts, name, new StoredGroup(pipeline, candidate));
+    const view = new GroupView(parts, name, candidate);
     if (await view.refresh()) return view;
   }
   // A subscription waits for the consumer group, with the rights to any other system stream.
-  await parts.call.admitted?.groups.checkStream(streamId);
-  return new GroupView(parts, name, new StoredGroup(pipeline, nameOf(name)));
+  await parts.groups.checkStream(streamId);
+  return new GroupView(parts, name, nameOf(name));
 }
 
 export class GroupView {
@@ -69,17 +67,21 @@ export class GroupView {
   /** Our own stream, whose entries the view shows. */
   readonly entries: string;
   readonly #parts: ViewParts;
-  readonly #group: StoredGroup;
+  readonly #readDefinition: DefinitionReader;
   /** The definition whose events the caller may see, or null if there is no consumer group. */
   #definition: StoredDefinition | null = null;
   /** The last checkpoint that was shown. We also write one when only a retry count has changed. */
   #shownPlace: number | null = null;
 
-  constructor(parts: ViewParts, name: ViewName, group: StoredGroup) {
+  constructor(parts: ViewParts, name: ViewName, group: string) {
     this.#parts = parts;
     this.name = name;
-    this.#group = group;
-    this.entries = groupStreams(group.name)[name.kind];
+    this.#readDefinition = parts.groups.definitionReader(
+      group,
+      (source) => targetOf(group, source).stream === name.stream,
+      parts.fail,
+    );
+    this.entries = groupStreams(group)[name.kind];
   }
 
   /**
@@ -87,16 +89,10 @@ export class GroupView {
    * and ends the call when it no longer may.
    */
   async refresh(): Promise<boolean> {
-    const { call, fail, groups, signal } = this.#parts;
-    const found = await this.#group.read(signal);
-    const isNamed = found !== null && targetOf(found.name, found.source).stream === this.name.stream;
-    if (isNamed && found.position !== this.#definition?.position) {
-      await call.admitted?.usesGroup('read', found, fail);
-      await groups.flushParked(found.name);
-      this.#shownPlace = null;
-    }
-    this.#definition = isNamed ? found : null;
-    return isNamed;
+    const found = await this.#readDefinition(this.#parts.signal);
+    if (found?.position !== this.#definition?.position) this.#shownPlace = null;
+    this.#definition = found;
+    return found !== null;
   }
 
   /** Whether the view exists when this is the last entry. A replay leaves an empty stream. */
@@ -113,14 +109,13 @@ export class GroupView {
     yield* this.name.kind === 'parked' ? this.#links(definition, own) : this.#checkpoints(own);
   }
 
-  async *#links(definition: GroupDefinition, entries: readonly RecordedEvent[]): AsyncGenerator<ListedEvent> {
-    const { groups, call, signal } = this.#parts;
+  async *#links(definition: StoredDefinition, entries: readonly RecordedEvent[]): AsyncGenerator<ListedEvent> {
+    const { groups, signal } = this.#parts;
     const { stream, streamId } = this.name;
     const { resolveLinks } = givenSettings(definition);
     const positions = await positionsOf(this.#parts, signal);
     for await (const { record, parked, content, reason } of groups.stillParked(definition, entries, signal)) {
       const event = content === null ? null : messageEvent(content);
-      if (event !== null) await call.admitted?.groups.checkEvents(definition.name, () => [event.streamId]);
       const number = definition.source.kind === 'stream' ? parked.place : ownNumber(stream, parked.place, positions);
       // Of a removed event, only its place in the source is known.
       const address = event === null ? `${number}@${stream}` : `${event.revision}@${event.streamId}`;

@@ -3,7 +3,7 @@
  * next batch is read while the client receives them. So a slow client uses bounded memory.
  */
 import { notServing } from '../../../domain/errors.ts';
-import type { ConsumerGroups } from '../../../jobs/consumer-groups/consumer-groups.ts';
+import type { GroupsOf } from '../../access/groups-for-calls.ts';
 import type { CallContext } from '../../calls/call-context.ts';
 import { ServerCall } from '../../calls/server-call.ts';
 import type { CallFactory } from '../../calls/unary-call.ts';
@@ -21,15 +21,15 @@ import { subscriptionAnswers } from './subscription.ts';
 import type { Call } from '../../calls/call.ts';
 
 /** Creates the calls of Read. */
-export function readMethod(parts: StoreParts, groups: ConsumerGroups | null): CallFactory {
+export function readMethod(parts: StoreParts, groupsOf: GroupsOf | null): CallFactory {
   const lost = new LostCheckpoints();
-  return (base, context, name) => new ReadCall(base, context, name, parts, lost, groups);
+  return (base, context, name) => new ReadCall(base, context, name, parts, lost, groupsOf);
 }
 
 class ReadCall extends ServerCall {
   readonly #parts: StoreParts;
   readonly #lost: LostCheckpoints;
-  readonly #groups: ConsumerGroups | null;
+  readonly #groupsOf: GroupsOf | null;
   #isSubscription = false;
 
   constructor(
@@ -38,12 +38,12 @@ class ReadCall extends ServerCall {
     method: string,
     parts: StoreParts,
     lost: LostCheckpoints,
-    groups: ConsumerGroups | null,
+    groupsOf: GroupsOf | null,
   ) {
     super(base, context, method, context.clock.monotonicMillis());
     this.#parts = parts;
     this.#lost = lost;
-    this.#groups = groups;
+    this.#groupsOf = groupsOf;
     context.add(this);
   }
 
@@ -62,9 +62,12 @@ class ReadCall extends ServerCall {
   }
 
   async #viewAnswers(request: ReadRequest): Promise<Answers | null> {
-    if (this.#groups === null) return null;
+    if (this.#groupsOf === null) return null;
     const fail = (error: unknown): void => this.fail(error);
-    return viewAnswers({ ...this.#parts, groups: this.#groups, call: this, fail, signal: this.signal }, request);
+    return viewAnswers(
+      { ...this.#parts, groups: this.#groupsOf(this), call: this, fail, signal: this.signal },
+      request,
+    );
   }
 
   /** Never rejects. */

@@ -3,16 +3,15 @@
  * and ask for more. The call is the consumer: when it ends, others get its events.
  */
 import { notServing } from '../../../domain/errors.ts';
-import type { ConsumerGroups } from '../../../jobs/consumer-groups/consumer-groups.ts';
-import type { GroupConsumer } from '../../../jobs/consumer-groups/group-consumer.ts';
+import type { GroupsOf } from '../../access/groups-for-calls.ts';
+import type { GuardedConsumer } from '../../../jobs/consumer-groups/guarded-groups.ts';
 import { ConsumeResponse } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
-import { checkDeliveries } from './check-deliveries.ts';
 import { encodeDeliveries, readConsume } from './consume-messages.ts';
 import type { ConsumerRequest } from './consume-messages.ts';
 import { ConsumingCall } from './consuming-call.ts';
 
 /** The open calls of each server that have a consumer id, by user, consumer group and id. */
-const identified = new WeakMap<ConsumerGroups, Map<string, ConsumeCall>>();
+const identified = new WeakMap<GroupsOf, Map<string, ConsumeCall>>();
 
 export class ConsumeCall extends ConsumingCall {
   onReceiveMessage(message: Uint8Array): void {
@@ -32,11 +31,10 @@ export class ConsumeCall extends ConsumingCall {
   async #join(request: ConsumerRequest): Promise<void> {
     this.hasRequest = true;
     try {
-      await this.authorize(request.group);
       this.#replaceEarlier(request);
-      const consumer = await this.groups.join(request.group, request.consumer);
+      const consumer = await this.join(request.group, request.consumer);
       consumer.acceptsNotices = request.acceptsNotices === true;
-      if (this.attach(consumer, () => this.#deliver(request.group, consumer))) this.#settle(consumer, request);
+      if (this.attach(consumer, () => this.#deliver(consumer))) this.#settle(consumer, request);
     } catch (error) {
       this.fail(error);
     }
@@ -45,15 +43,15 @@ export class ConsumeCall extends ConsumingCall {
   /** A call whose connection has broken unnoticed would hold its events until they are overdue. */
   #replaceEarlier({ group, consumerId = '' }: ConsumerRequest): void {
     if (consumerId === '' || this.ended) return;
-    const calls = identified.get(this.groups) ?? new Map<string, ConsumeCall>();
-    identified.set(this.groups, calls);
+    const calls = identified.get(this.groupsOf) ?? new Map<string, ConsumeCall>();
+    identified.set(this.groupsOf, calls);
     const key = JSON.stringify([this.admitted?.caller?.user, group, consumerId]);
     calls.get(key)?.fail(notServing('a later call has joined with the same consumer_id'));
     calls.set(key, this);
     this.signal.addEventListener('abort', () => calls.get(key) === this && calls.delete(key), { once: true });
   }
 
-  #settle(consumer: GroupConsumer, request: ConsumerRequest): void {
+  #settle(consumer: GuardedConsumer, request: ConsumerRequest): void {
     const { credits, acknowledged, refused, extended, returned, stuck } = request;
     if (acknowledged.length > 0) consumer.acknowledge(acknowledged);
     for (const { delivery, refusal, reason } of refused) consumer.refuse(delivery, refusal, reason);
@@ -65,11 +63,11 @@ export class ConsumeCall extends ConsumingCall {
   }
 
   /** Sends what the consumer gets. Never rejects. */
-  async #deliver(group: string, consumer: GroupConsumer): Promise<void> {
+  async #deliver(consumer: GuardedConsumer): Promise<void> {
     try {
       const joined = { acknowledgeMillis: consumer.acknowledgeMillis };
       await this.sendFlushed(ConsumeResponse.encode({ kind: { $case: 'joined', joined } }).finish());
-      while (!this.ended) await this.#deliverNext(group, consumer);
+      while (!this.ended) await this.#deliverNext(consumer);
     } catch (error) {
       // A consumer that has left gets nothing more.
       if (!this.ended) this.fail(error);
@@ -77,10 +75,9 @@ export class ConsumeCall extends ConsumingCall {
   }
 
   /** A separate function, so that sent events are not retained while waiting for the next ones. */
-  async #deliverNext(group: string, consumer: GroupConsumer): Promise<void> {
-    const dispatched = await consumer.next();
+  async #deliverNext(consumer: GuardedConsumer): Promise<void> {
+    const dispatched = await this.groupsOf(this).next(consumer);
     if (dispatched.length > 0) {
-      await checkDeliveries(this, group, consumer, dispatched);
       await this.sendFlushed(encodeDeliveries(dispatched, this.context.clock.monotonicMillis()));
     }
     // The notice comes last, because it may be about these deliveries.

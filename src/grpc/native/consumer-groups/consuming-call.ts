@@ -5,23 +5,23 @@
  * Invariant: the consumer's rights are checked when it joins, and for as long as its call lasts.
  */
 import { notServing } from '../../../domain/errors.ts';
-import type { ConsumerGroups } from '../../../jobs/consumer-groups/consumer-groups.ts';
-import type { GroupConsumer } from '../../../jobs/consumer-groups/group-consumer.ts';
+import type { GroupsOf } from '../../access/groups-for-calls.ts';
+import type { GuardedConsumer } from '../../../jobs/consumer-groups/guarded-groups.ts';
 import type { CallContext } from '../../calls/call-context.ts';
 import type { Call } from '../../calls/call.ts';
 import { RequestStreamCall } from '../../calls/request-stream-call.ts';
 
 export abstract class ConsumingCall extends RequestStreamCall {
-  protected readonly groups: ConsumerGroups;
+  protected readonly groupsOf: GroupsOf;
   /** The consumer is null until the call has joined. */
-  protected consumer: GroupConsumer | null = null;
+  protected consumer: GuardedConsumer | null = null;
   /** Whether the request that joins has arrived. */
   protected hasRequest = false;
   #halfClosed = false;
 
-  constructor(base: Call, context: CallContext, method: string, groups: ConsumerGroups) {
+  constructor(base: Call, context: CallContext, method: string, groupsOf: GroupsOf) {
     super(base, context, method, context.clock.monotonicMillis());
-    this.groups = groups;
+    this.groupsOf = groupsOf;
     context.add(this);
   }
 
@@ -39,29 +39,16 @@ export abstract class ConsumingCall extends RequestStreamCall {
     this.fail(notServing('the server is stopping'));
   }
 
-  /**
-   * Rejects unless the caller may consume, and ends the call when it no longer may. A consumer
-   * group that is left without consumers for lack of rights says so in its status.
-   */
-  protected async authorize(group: string): Promise<void> {
-    const { admitted, groups } = this;
-    if (admitted === null) return;
-    try {
-      await admitted.usesGroup('group-consume', { name: group, source: await groups.source(group) }, (error) => {
-        this.fail(error);
-        void groups.refused(group, error);
-      });
-    } catch (error) {
-      await groups.refused(group, error);
-      throw error;
-    }
+  /** Rejects unless the caller may consume, and ends the call when it no longer may. */
+  protected join(group: string, consumer: string): Promise<GuardedConsumer> {
+    return this.groupsOf(this).join(group, consumer, (error) => this.fail(error));
   }
 
   /**
    * Makes the call this consumer, and calls `deliver`. Returns false if the consumer has left
    * again, because the call has ended or was half-closed while it joined.
    */
-  protected attach(consumer: GroupConsumer, deliver: () => Promise<void>): boolean {
+  protected attach(consumer: GuardedConsumer, deliver: () => Promise<void>): boolean {
     if (this.ended) {
       consumer.leave(true);
       return false;
@@ -77,7 +64,7 @@ export abstract class ConsumingCall extends RequestStreamCall {
     return !this.#halfClosed;
   }
 
-  #leave(consumer: GroupConsumer): void {
+  #leave(consumer: GuardedConsumer): void {
     consumer.leave(true);
     this.succeed();
     // Success does not abort the signal, whose listeners forget this call.

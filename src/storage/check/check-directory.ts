@@ -44,7 +44,7 @@ export interface CheckReport {
   readonly problemCount: number;
 }
 
-/** Receives the number of events checked so far, and their total. */
+/** Receives the finished share of the check, scaled to the number of events, and that number. */
 export type CheckProgress = (checked: number, total: number) => void;
 
 /**

@@ -108,9 +108,13 @@ export class EventIdCheck {
     }
   }
 
-  /** Compares the index with the records added so far. */
-  async finish(): Promise<void> {
-    for (let prefix = 0; prefix < 2 ** this.#shape.bucketBits; prefix += 1) await this.#prefix(prefix);
+  /** Compares the index with the records added so far. Reports the finished fraction. */
+  async finish(onProgress: (fraction: number) => void): Promise<void> {
+    const prefixes = 2 ** this.#shape.bucketBits;
+    for (let prefix = 0; prefix < prefixes; prefix += 1) {
+      await this.#prefix(prefix);
+      onProgress((prefix + 1) / prefixes);
+    }
     for (const { first, end, records, entries } of this.#spans) {
       if (records.a !== entries.a || records.b !== entries.b) {
         this.#problems.add('index', `the event id index does not match the events at positions ${first} to ${end - 1}`);

@@ -21,6 +21,7 @@ import { leavesOf, RunWriter } from '../indexes/run-blocks.ts';
 import { isOfContent } from '../indexes/value-hashes.ts';
 import { ValueIndex } from '../indexes/value-index.ts';
 import type { StateView } from '../state/state-view.ts';
+import type { PassProgress } from './pass-progress.ts';
 import type { ProblemList } from './problem-list.ts';
 
 /** Adds the damage of runs to the list. Throws STORAGE_CORRUPT at a damaged manifest or page. */
@@ -29,6 +30,7 @@ export async function checkIndexes(
   reader: IndexReader,
   problems: ProblemList,
   isErasing: boolean,
+  progress: PassProgress,
 ): Promise<void> {
   const checks = ((await readManifest(reader))?.indexes ?? []).map(({ definition, runs }) => {
     return { index: new ValueIndex(definition), runs, sums: new Int32Array(runs.length + 1) };
@@ -51,12 +53,16 @@ export async function checkIndexes(
         }
       }
     }
+    progress('indexedEvents', first.index.end / view.end);
   }
+  const entries = checks.flatMap(({ runs }) => runs).reduce((sum, run) => sum + run.entries, 0);
+  let checked = 0;
+  const onLeaf = ({ length }: Entries): void => progress('indexRuns', (checked += length) / entries);
   for (const { index, runs, sums } of checks) {
     const excused = isOfContent(index.definition) ? withoutContent : reclaimed;
     for (const [i, run] of runs.entries()) {
       const isInPlace = run.first === (runs[i - 1]?.end ?? 0) && run.end <= view.end;
-      if (isInPlace && (await problems.guard(() => sumOfRun(reader, run, excused))) === sums[i]) continue;
+      if (isInPlace && (await problems.guard(() => sumOfRun(reader, run, excused, onLeaf))) === sums[i]) continue;
       const finding = `the index ${index.definition.name} does not match the events from ${run.first} to ${run.end - 1}`;
       problems.add('index', `${finding}: to build it again, remove it and add it again`);
     }
@@ -64,7 +70,12 @@ export async function checkIndexes(
 }
 
 /** It also checks the order of the entries, and that they give the stored upper blocks. */
-async function sumOfRun(reader: IndexReader, run: Run, excused: Positions): Promise<number> {
+async function sumOfRun(
+  reader: IndexReader,
+  run: Run,
+  excused: Positions,
+  onLeaf: (leaf: Entries) => void,
+): Promise<number> {
   const fail = (reason: string): never => {
     throw corruption(`index run ${run.id}`, reason);
   };
@@ -84,6 +95,7 @@ async function sumOfRun(reader: IndexReader, run: Run, excused: Positions): Prom
       if (!excused.has(leaf.positions[at] ?? 0)) sum = (sum + digestOf(leaf, at)) | 0;
     }
     if (writer.isFull) await writer.store();
+    onLeaf(leaf);
   }
   return (await writer.finish()).hasAnyValue === run.hasAnyValue ? sum : fail('it does not match the manifest');
 }

@@ -4,6 +4,7 @@
  */
 import { readIdsKeptFrom } from '../state/forgotten-records.ts';
 import { readHeads } from '../state/state-view.ts';
+import { readManifest } from '../indexes/index-store.ts';
 import type { IndexReader } from '../indexes/index-store.ts';
 import { localIndexStore } from '../indexes/local-index-store.ts';
 import { readMeta } from '../state/state-meta.ts';
@@ -16,6 +17,7 @@ import type { EntriesCheck } from './check-entries.ts';
 import { EventIdCheck } from './check-event-ids.ts';
 import { checkIndexes } from './check-indexes.ts';
 import { RecordCheck } from './check-records.ts';
+import { countingEntries, passProgress } from './pass-progress.ts';
 import { ProblemList } from './problem-list.ts';
 import type { StateProblem } from './problem-list.ts';
 import { decodePosition } from '../state/values.ts';
@@ -35,7 +37,7 @@ export interface StateReport {
 }
 
 export interface CheckStateOptions {
-  /** Called from time to time with the number of events checked and the total. */
+  /** Called from time to time with the finished share of all passes, scaled to the events. */
   readonly onProgress?: (checked: number, total: number) => void;
   /** How many problems to keep. Default 100. */
   readonly keepProblems?: number;
@@ -81,18 +83,23 @@ export async function checkState(keyValue: KeyValue, options: CheckStateOptions 
   const erased = meta && (await problems.guard(() => keyValue.getMany([metaKeys.erased])))?.[0];
   const erasedThrough = erased ? await problems.guard(() => Promise.resolve().then(() => decodePosition(erased))) : 0;
   const records = new RecordCheck(view, problems, eventIds ?? null, erasedThrough ?? 0);
-  const complete = await eachChunk(keyValue, problems, kindRange('page'), PAGES_AT_ONCE, false, async (entries) => {
-    await records.pages(entries);
-    options.onProgress?.(records.counts.events, total);
+  const { entries = checkEntries, indexes = localIndexStore(keyValue) } = options;
+  const manifest = await problems.guard(() => readManifest(indexes));
+  const progress = passProgress(total, manifest?.indexes.length ?? 0, options.onProgress);
+  const complete = await eachChunk(keyValue, problems, kindRange('page'), PAGES_AT_ONCE, false, async (pages) => {
+    await records.pages(pages);
+    progress('records', records.counts.events / total);
   });
   await records.finish();
-  await eventIds?.finish();
+  await eventIds?.finish((fraction) => progress('eventIds', fraction));
   const { counts } = records;
   if (complete) checkApplied(applied, counts, problems);
-  const { entries = checkEntries, indexes = localIndexStore(keyValue) } = options;
   // The indexes can be verified only against undamaged events.
-  if (problems.count === 0) await problems.guard(() => checkIndexes(view, indexes, problems, counts.erasures > 0));
-  const streams = await entries(view, problems, { ...counts, buckets: eventIds?.buckets ?? 0, isConsistent });
+  if (problems.count === 0)
+    await problems.guard(() => checkIndexes(view, indexes, problems, counts.erasures > 0, progress));
+  const expected = { ...counts, buckets: eventIds?.buckets ?? 0, isConsistent };
+  const streams = await entries(countingEntries(view, expected, progress), problems, expected);
+  options.onProgress?.(total, total);
   return {
     events: counts.events,
     records: counts.records,

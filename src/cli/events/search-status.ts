@@ -6,6 +6,7 @@ import type { SearchProgress, StoreIdentity } from '../../client/index.ts';
 import { KEY_WARNINGS } from '../../domain/query/key-warnings.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { timeLeft } from '../../lib/text/time-left.ts';
 import { progressBar } from '../progress.ts';
 import { StatusLine } from '../status-line.ts';
 import { grouped } from '../table.ts';
@@ -20,14 +21,15 @@ export class SearchStatus {
   readonly #terminal: Terminal;
   readonly #line: StatusLine;
   readonly #hasFromTime: boolean;
+  readonly #startedAt: number;
   #progress: SearchProgress | null = null;
   #adviseAt: number;
 
   constructor(terminal: Terminal, flags: SearchFlags & { readonly fromTime?: string }) {
     this.#hasFromTime = flags.fromTime !== undefined;
     this.#terminal = terminal;
-    this.#adviseAt =
-      terminal.clock.monotonicMillis() + ((flags.where ?? flags.whereMetadata) === undefined ? ADVICE_MILLIS : 0);
+    this.#startedAt = terminal.clock.monotonicMillis();
+    this.#adviseAt = this.#startedAt + ((flags.where ?? flags.whereMetadata) === undefined ? ADVICE_MILLIS : 0);
     this.#line = new StatusLine({ clock: terminal.clock, stream: terminal.stderr }, () => this.#text());
   }
 
@@ -61,7 +63,8 @@ export class SearchStatus {
     const { examined = 0, remaining = 0 } = this.#progress ?? {};
     if (examined === 0) return 'searching';
     const total = examined + remaining;
-    return `${progressBar(examined / total)} searched ${grouped(examined)} of ${grouped(total)} events`;
+    const left = timeLeft(this.#terminal.clock.monotonicMillis() - this.#startedAt, examined, remaining);
+    return `${progressBar(examined / total)} ${left}, searched ${grouped(examined)} of ${grouped(total)} events`;
   }
 }
 

@@ -8,7 +8,7 @@ import { finished } from 'node:stream/promises';
 import type { Writable } from 'node:stream';
 import { Option } from 'commander';
 import type { Command } from 'commander';
-import type { GraveyarClient, ReadFilter, ReadLimits } from '../../client/index.ts';
+import type { GraveyarClient, ReadFilter, ReadLimits, SearchProgress } from '../../client/index.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
 import { counted } from '../../lib/text/quantities.ts';
@@ -196,7 +196,9 @@ async function copy(client: GraveyarClient, options: CopyOptions): Promise<numbe
   const selection = { ...(from === null ? {} : { from }), ...selected };
   let count = 0;
   const end = last === null ? 0 : last + 1;
-  for await (const batch of client.readAll({ ...selection, ...limits }).batches()) {
+  const onProgress = ({ examined, remaining }: SearchProgress): void =>
+    progress.update(count, remaining === 0 ? 1 : examined / (examined + remaining));
+  for await (const batch of client.readAll({ ...selection, ...limits, onProgress }).batches()) {
     // A later change may outdate lines that are written. The next --resume must still see it.
     const events = filter === null ? batch.filter(({ position }) => position < end) : batch;
     if (events.length === 0) break;
@@ -211,6 +213,7 @@ async function copy(client: GraveyarClient, options: CopyOptions): Promise<numbe
     progress.update(count, last === null ? null : (at - (from ?? 0) + 1) / Math.max(1, last - (from ?? 0) + 1));
   }
   if (filter === null) await finishFullExport(client, end, options);
+  progress.update(count, 1);
   return count;
 }
 

@@ -4,7 +4,7 @@
  */
 import type { DecisionFacts, DecisionNeed } from '../domain/append.ts';
 import type { IndexStatus } from '../domain/query/index-definition.ts';
-import type { Lookup } from '../domain/query/lookup.ts';
+import type { Lookup, TypeLookup } from '../domain/query/lookup.ts';
 import type { Query } from '../domain/query/query.ts';
 import type { VisibleFrom } from '../domain/removal/retention.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
@@ -149,7 +149,7 @@ export interface StoreReads {
    * begins, without removed events. Chunks may be empty. Ending the iteration early releases its
    * resources. With `streamPrefix`, it may leave out streams whose ids do not begin with it. It
    * may leave out system events that are not needed, and is then faster where there are many. It
-   * may also leave out the events that any one of the `lookups` does not ask for.
+   * may also leave out the events that `types`, or any one of the `lookups`, does not ask for.
    */
   readAll(
     from: number,
@@ -157,6 +157,7 @@ export interface StoreReads {
     streamPrefix?: string,
     needsSystem?: NeedsSystem,
     lookups?: readonly Lookup[],
+    types?: TypeLookup | null,
   ): AsyncIterable<readonly StoredAppend[]>;
 
   /**

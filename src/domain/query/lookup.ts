@@ -3,6 +3,8 @@
  *
  * Invariant: each lookup alone finds all matches, so the store may use any of them, or none.
  */
+import { METADATA_EVENT_TYPE } from '../removal/stream-metadata.ts';
+import { anyPrefixPattern, TOMBSTONE_TYPE } from './filter.ts';
 import type { Filter } from './filter.ts';
 import type { IndexedValues } from './index-definition.ts';
 import { conditionOf } from './search.ts';
@@ -12,6 +14,16 @@ import type { Search } from './search.ts';
 export interface Lookup extends IndexedValues {
   readonly values: readonly string[];
 }
+
+/** Asks for the events whose type begins with one of the prefixes. */
+export interface TypeLookup {
+  readonly prefixes: readonly string[];
+  /** The reader wants no more events of these types. It adds to them during the read. */
+  readonly found?: ReadonlySet<string> | undefined;
+}
+
+/** Each prefix costs a seek, also if no type has it. */
+const TYPE_PREFIXES_MAX = 64;
 
 /**
  * A lookup names at most this many categories, because each costs a search in each run of the
@@ -45,6 +57,27 @@ export function lookupsOf(filter: Filter | Search | null): Lookup[] {
       : [];
   });
   return [...byId, ...byField, ...categoryLookups(filter.conditions)];
+}
+
+/** Returns what a filter can ask of the type index, apart from its query, or null if nothing. */
+export function typeLookupOf(filter: Filter | Search | null): TypeLookup | null {
+  if (filter?.kind === 'search') {
+    const found = conditionOf(filter, 'first-of-type')?.found;
+    const byType = typeLookupOf(conditionOf(filter, 'type-prefix') ?? conditionOf(filter, 'type-regex') ?? null);
+    return found === undefined ? byType : { prefixes: byType?.prefixes ?? [''], found };
+  }
+  if (filter?.kind !== 'type-prefix' && filter?.kind !== 'type-regex') return null;
+  const prefixes = filter.kind === 'type-prefix' ? [filter.prefix] : prefixesIn(filter.pattern);
+  if (prefixes.includes('') || prefixes.length > TYPE_PREFIXES_MAX) return null;
+  const hasTombstones = filter.showsTombstones === true && prefixes.some((one) => TOMBSTONE_TYPE.startsWith(one));
+  return { prefixes: hasTombstones ? [...prefixes, METADATA_EVENT_TYPE] : prefixes };
+}
+
+/** Reverses `anyPrefixPattern`, and also reads `^a`. Any other pattern gives the empty prefix. */
+function prefixesIn(pattern: string): string[] {
+  const body = ANCHORED_GROUP.exec(pattern)?.[1] ?? /^\^([^|]*)$/u.exec(pattern)?.[1] ?? '';
+  const prefixes = body.replaceAll('\\', '').split('|');
+  return anyPrefixPattern(prefixes) === `^(?:${body})` ? prefixes : [''];
 }
 
 /** Returns a lookup for the streams that meet any of the conditions, if all name categories. */

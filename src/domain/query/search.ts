@@ -23,10 +23,10 @@ export type SearchCondition =
   | { readonly kind: 'any-value'; readonly source: 'data' | 'metadata'; readonly keys: readonly string[] }
   | ({ readonly kind: 'where'; readonly source: 'data' | 'metadata' } & FieldTest)
   /**
-   * Matches the first event of each type. It remembers the types that it has passed, so it must be
-   * the last condition.
+   * Matches the first event of each type. It adds the types that it has passed to `found`, so it
+   * must be the last condition, and serves only one read.
    */
-  | { readonly kind: 'first-of-type' }
+  | { readonly kind: 'first-of-type'; readonly found: Set<string> }
   | { readonly kind: 'text'; readonly text: string };
 
 /** Matches the events that meet all conditions. Only those on fields and text may repeat. */

@@ -9,8 +9,8 @@ import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
-import { lookupsOf } from '../../domain/query/lookup.ts';
-import type { Lookup } from '../../domain/query/lookup.ts';
+import { lookupsOf, typeLookupOf } from '../../domain/query/lookup.ts';
+import type { Lookup, TypeLookup } from '../../domain/query/lookup.ts';
 import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { REMOVING_TYPES } from '../../domain/removal/removal-notice.ts';
 import type { NeedsSystem, StoreReads } from '../../ports/store-reads.ts';
@@ -98,9 +98,10 @@ export async function planAllRead(
   // they may be older than it.
   if (from < 0 || from >= end) return null;
   const { includeSystem = false, importedEnd = 0, visibility = null } = read;
+  const types = typeLookupOf(read.filter);
   return {
     ...wholeScan,
-    ...openAll(store, filter, direction, read.includeRemovals, includeSystem, lookupsOf(read.filter)),
+    ...openAll(store, filter, direction, read.includeRemovals, includeSystem, lookupsOf(read.filter), types),
     direction,
     from,
     limit,
@@ -119,6 +120,7 @@ export function openAll(
   includeRemovals = false,
   needsSystem: NeedsSystem = true,
   lookups: readonly Lookup[] = lookupsOf(filter?.filter ?? null),
+  types: TypeLookup | null = typeLookupOf(filter?.filter ?? null),
 ): Pick<ScanPlan, 'open' | 'isIndexed' | 'store'> {
   if (includeRemovals) {
     // Only the indexes of types and of categories find the system events.
@@ -127,12 +129,15 @@ export function openAll(
       .map((lookup) => ({ ...lookup, values: [...lookup.values, ERASURES_STREAM] }));
     const query =
       filter?.scope === 'query' ? { items: [...filter.query.items, { types: REMOVING_TYPES, tags: [] }] } : null;
+    const withRemovals = types && { prefixes: [...types.prefixes, ...REMOVING_TYPES] };
     const open: ScanPlan['open'] = (from) => {
       const chunks =
-        query === null ? store.readAll(from, direction, '', true, categories) : store.readQuery(query, from, direction);
+        query === null
+          ? store.readAll(from, direction, '', true, categories, withRemovals)
+          : store.readQuery(query, from, direction);
       return chunksWithNotices(chunks, direction === 'backwards');
     };
-    return { open, isIndexed: query !== null || categories.length > 0, store };
+    return { open, isIndexed: query !== null || categories.length > 0 || types !== null, store };
   }
   if (filter?.scope === 'query') {
     return { open: (from) => store.readQuery(filter.query, from, direction, lookups), isIndexed: true, store };
@@ -141,8 +146,9 @@ export function openAll(
   const wanted = filter?.filter;
   const streamPrefix = wanted?.kind === 'stream-prefix' && wanted.showsTombstones !== true ? wanted.prefix : '';
   return {
-    open: (from) => store.readAll(from, direction, streamPrefix, needsSystem, lookups),
-    isIndexed: streamPrefix !== '' || lookups.length > 0,
+    open: (from) => store.readAll(from, direction, streamPrefix, needsSystem, lookups, types),
+    // A listing of all types has no filter that a hidden event could match.
+    isIndexed: streamPrefix !== '' || lookups.length > 0 || types?.prefixes.includes('') === false,
     store,
   };
 }

@@ -76,7 +76,7 @@ function testOf(condition: SearchCondition, field: string, pause: Pause | null):
       return { matches: negated ? fails : holds, cost: JSON_COST };
     }
     case 'first-of-type':
-      return { matches: firstOfType(), cost: 1 };
+      return { matches: firstOfType(condition.found), cost: 1 };
     case 'text':
       return { matches: hasText(condition.text, pause), cost: 1 };
     default:
@@ -120,8 +120,7 @@ function filterTest(condition: Filter, path: string): EventTest {
   return { matches, isOfStream, cost: 1 + filter.cost };
 }
 
-function firstOfType(): EventTest['matches'] {
-  const seen = new Set<string>();
+function firstOfType(seen: Set<string>): EventTest['matches'] {
   return (wire, start, end) => {
     const { type } = readFacts(wire, start, end, '');
     if (seen.has(type)) return false;

@@ -3,7 +3,8 @@
  *
  * Invariants: a read that resumes at a reported position misses and repeats no event. If an index
  * or a time decides where the scan goes, a reader with limited rights is told only the positions of
- * events that it may read.
+ * events that it may read. A listing of all types tells it round positions too, because that may
+ * pass hidden events for a long time.
  */
 import { keyWarning } from '../../domain/query/key-warnings.ts';
 import { conditionOf, indexedFilter } from '../../domain/query/search.ts';
@@ -23,6 +24,8 @@ import type { RunningSearch, Searches } from './searches.ts';
 const PROGRESS_MILLIS = 100;
 /** After this time, the progress says which index would help. The web page asks for 300 ms. */
 const SLOW_MILLIS = 200;
+/** A listing of types reports only multiples of this, apart from the positions of its events. */
+const LISTING_POSITIONS = 4096;
 
 type Steps = AsyncGenerator<ScanStep, void, undefined>;
 
@@ -41,6 +44,7 @@ interface SearchPlan {
   readonly counted: Span;
   /** Whether the place of the scan would reveal something about hidden events. */
   readonly hidesPlace: boolean;
+  readonly listsTypes: boolean;
 }
 
 /** Yields at least one batch, each with `progress`. Rejects like {@link planAllRead}. */
@@ -96,7 +100,8 @@ async function planSearch(parts: SearchParts, read: AllRead, search: Search, sig
   const isNarrowed = index !== null || plan?.isIndexed === true || byTime !== null || read.from?.kind === 'time';
   const hidesPlace = isNarrowed && !(await seesAll(read.visibility));
   const asked = read.from?.kind === 'position' ? startingAt(whole, read.from.position, direction) : whole;
-  return { scan, span, counted: hidesPlace ? asked : span, hidesPlace };
+  const listsTypes = conditionOf(search, 'first-of-type') !== undefined;
+  return { scan, span, counted: hidesPlace ? asked : span, hidesPlace, listsTypes };
 }
 
 /** Returns the part of the span that a read from this position covers. */
@@ -110,11 +115,12 @@ function sizeOf({ first, end }: Span): number {
 
 async function* matches(
   { direction, limit }: AllRead,
-  { span, counted, hidesPlace }: SearchPlan,
+  plan: SearchPlan,
   steps: Steps,
   running: RunningSearch,
   clock: Clock,
 ): AsyncGenerator<EventBatch, void, undefined> {
+  const { span, counted } = plan;
   const [sign, beforeSpan] = direction === 'forwards' ? [1, span.first - 1] : [-1, span.end];
   const after = (position: number, within: Span): number => sizeOf(startingAt(within, position + sign, direction));
   const total = sizeOf(counted);
@@ -130,7 +136,7 @@ async function* matches(
   for (let step = await running.paced(take); step !== null; step = await running.paced(take)) {
     const { batch, lastExamined, found } = step;
     left -= found?.count ?? 0;
-    const reached = hidesPlace ? (batch?.lastPosition ?? reported) : lastExamined;
+    const reached = reportedPlace(plan, batch?.lastPosition ?? reported, lastExamined);
     const last = found !== null && left === 0 ? found.lastPosition : reached;
     // A backwards scan overshoots its span. To report that would tell that the span has events.
     const hasAdvanced = last !== reported && last >= span.first;
@@ -145,6 +151,12 @@ async function* matches(
     if (after(lastExamined, span) === 0) break;
   }
   yield finished(total);
+}
+
+function reportedPlace({ hidesPlace, listsTypes }: SearchPlan, lastVisible: number, lastExamined: number): number {
+  if (hidesPlace) return lastVisible;
+  if (!listsTypes) return lastExamined;
+  return Math.min(lastVisible, Math.ceil(lastExamined / LISTING_POSITIONS) * LISTING_POSITIONS);
 }
 
 function finished(examined: number): EventBatch {

@@ -20,13 +20,14 @@ export async function* countEvents(
   }
 }
 
-/** Yields the newest event of each type. It scans, because CQL cannot list the index of types. */
+/** Yields the newest event of each type. The store may skip the older events of a found type. */
 export function listEventTypes(
   pipeline: CallerPipeline,
   read: AllRead,
   signal: AbortSignal,
 ): AsyncIterable<EventBatch> {
-  return pipeline.readAll({ ...asSearch(read, { kind: 'first-of-type' }), direction: 'backwards' }, signal);
+  const search = asSearch(read, { kind: 'first-of-type', found: new Set() });
+  return pipeline.readAll({ ...search, direction: 'backwards' }, signal);
 }
 
 function asSearch({ filter, ...read }: AllRead, ...more: SearchCondition[]): AllRead {

@@ -4,7 +4,7 @@
  * then continues from the progress.
  */
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
-import { lookupsOf } from '../../domain/query/lookup.ts';
+import { lookupsOf, typeLookupOf } from '../../domain/query/lookup.ts';
 import type { WorkSlices } from '../../lib/flow/work-slices.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { SubscriptionTarget } from '../event-pipeline.ts';
@@ -70,13 +70,14 @@ async function* passSteps(
   } else {
     const from = progress.position;
     const { includeSystem = false, visibility = null } = target;
+    const types = typeLookupOf(target.filter);
     plan = {
       ...bounds,
       from,
       filter,
       includeSystem,
       visibility,
-      ...openAll(store, filter, 'forwards', target.includeRemovals, true, lookupsOf(target.filter)),
+      ...openAll(store, filter, 'forwards', target.includeRemovals, true, lookupsOf(target.filter), types),
     };
   }
   yield* scan(plan, slices);

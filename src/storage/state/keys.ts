@@ -139,6 +139,12 @@ export function typeKey(type: string, pagePosition: number): Uint8Array {
   return textKey(keyKinds.type, type, pagePosition);
 }
 
+/** The keys of all types that begin with this text. */
+export function typePrefixRange(prefix: string): KeyRange {
+  const gte = typeKey(prefix, 0).subarray(0, -(2 + NUMBER));
+  return { gte, lt: prefixEnd(gte) };
+}
+
 /**
  * The key that says that the page at this position has an event with this tag. It has a hash of the
  * tag: engines keep copies of keys in files that live on after the key was deleted.

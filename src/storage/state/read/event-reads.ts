@@ -7,7 +7,7 @@
  */
 import type { StreamHead } from '../../../domain/append.ts';
 import { streamTombstoned } from '../../../domain/errors.ts';
-import type { Lookup } from '../../../domain/query/lookup.ts';
+import type { Lookup, TypeLookup } from '../../../domain/query/lookup.ts';
 import type { Query } from '../../../domain/query/query.ts';
 import { decodeRetention, KEEP_ALL, streamExists, visibleFrom } from '../../../domain/removal/retention.ts';
 import type { Retention, VisibleFrom } from '../../../domain/removal/retention.ts';
@@ -56,6 +56,7 @@ import { readPrefix } from './read-prefix.ts';
 import { queryDensity, readQuery } from './read-query.ts';
 import { readRecords } from './read-records.ts';
 import { placeOf, readRevisions } from './read-stream.ts';
+import { TypeReads } from './type-reads.ts';
 import type { Retentions } from '../retentions.ts';
 import { itemWith, readHeads } from '../state-view.ts';
 import type { StateView } from '../state-view.ts';
@@ -78,7 +79,7 @@ export interface AppliedReader {
   /** The reader for lookups of small values. Concurrent lookups share a multi-get. */
   readonly reader: KeyValueReader;
   readonly indexReader: IndexReader;
-  /** Set if another process may build the indexes. */
+  /** Set if another process may build the indexes. Such an engine cannot list its types. */
   readonly followsIndexes?: boolean;
   /** Set if the state gets only new events, and never copies old ones from another member. */
   readonly hasHistory?: boolean;
@@ -102,6 +103,7 @@ export class EventReads {
   readonly #clock: Clock;
   readonly #inherited: InheritedStreams;
   readonly #empty = new EmptyRanges();
+  readonly #types = new TypeReads();
   readonly #heads: RecentHeads;
   readonly #frequent = new RecentKeys(FREQUENT_TERMS);
   #cache: EventCache | null = null;
@@ -176,6 +178,7 @@ export class EventReads {
     streamPrefix = '',
     needsSystem: NeedsSystem = true,
     lookups: readonly Lookup[] = [],
+    types: TypeLookup | null = null,
   ): AsyncGenerator<readonly StoredAppend[]> {
     const view = this.#applied.view();
     const read = direction === 'forwards' ? readAllForwards : readAllBackwards;
@@ -193,7 +196,11 @@ export class EventReads {
       from,
       direction,
     };
-    const chunks = lookups.length === 0 ? scan(from) : readIndexed(indexed, scan);
+    const byTypes = (next: number): Chunks =>
+      types === null || this.#applied.followsIndexes === true
+        ? scan(next)
+        : this.#types.read({ view: raw, lookup: types, direction, needsSystem: needsSystem !== false, scan }, next);
+    const chunks = lookups.length === 0 ? byTypes(from) : readIndexed(indexed, byTypes);
     // The stream index cannot beat the index of categories for a whole category.
     const isWholeCategory = /^[^-]*-$/u.test(streamPrefix) && this.indexes.endFor(lookups) > view.end / 2;
     if (streamPrefix === '' || streamPrefix.startsWith(SYSTEM_PREFIX) || isWholeCategory) {

@@ -1,5 +1,5 @@
 /**
- * Offers the event types of the store as filters. Listing them scans the store, so the scan runs
+ * Offers the event types of the store as filters. Listing them may scan the store, so it runs
  * only while the list is open.
  */
 import type { VNode } from 'preact';
@@ -14,6 +14,8 @@ import { Await } from '../parts/states.tsx';
 import { Text } from '../parts/text.tsx';
 
 const TYPES_MAX = 1000;
+/** Each request finds the frequent types again, so it needs time to get beyond them. */
+const SEARCH_MILLIS_MAX = 5000;
 
 /** A closed list of the types, each with a link to its newest event. */
 export function TypeChoice({ includeSystem }: { includeSystem: boolean }): VNode {
@@ -33,6 +35,7 @@ function Types({ includeSystem }: { includeSystem: boolean }): VNode {
     let page: EventPage = { events: [] };
     do {
       page = await get<EventPage>('event-types', { ...query, fromPosition: page.next, ...onlyIn(page.store) }, signal);
+      query.searchMillis = Math.min(4 * query.searchMillis, SEARCH_MILLIS_MAX);
       for (const event of page.events)
         if (newest.size < TYPES_MAX && !newest.has(event.type)) newest.set(event.type, event);
       const progress = page.next === undefined ? '' : 'Searching older events…';

@@ -26,17 +26,18 @@ async function open(filter: Filter) {
   return { scene, until, writeSecret };
 }
 
-it.each<Filter>([ofTypes('secret'), { kind: 'stream-prefix', prefix: 'secret' }])(
-  'no checkpoint of a catch-up has the position of a hidden match: $kind',
-  async (filter) => {
-    const { until, writeSecret } = await open(filter);
-    await writeSecret();
-    expect(await until('caught-up')).toEqual(['confirmed', 'caught-up 6']);
-  },
-);
+it.each<Filter>([
+  ofTypes('secret'),
+  { kind: 'stream-prefix', prefix: 'secret' },
+  { kind: 'type-prefix', prefix: 'secret' },
+])('no checkpoint of a catch-up has the position of a hidden match: $kind', async (filter) => {
+  const { until, writeSecret } = await open(filter);
+  await writeSecret();
+  expect(await until('caught-up')).toEqual(['confirmed', 'caught-up 6']);
+});
 
 it('a catch-up that reads all events has checkpoints among hidden ones', async () => {
-  const { until, writeSecret } = await open({ kind: 'type-prefix', prefix: 'secret' });
+  const { until, writeSecret } = await open({ kind: 'type-regex', pattern: 'secret' });
   await writeSecret();
   expect(await until('caught-up')).toEqual(['confirmed', 'checkpoint 6', 'caught-up 6']);
 });

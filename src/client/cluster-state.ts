@@ -1,6 +1,7 @@
 /**
  * The state of a cluster as the SDK returns it, and its conversion from messages.
  */
+import { faultOf } from '../domain/stuck-member.ts';
 import { MemberRole } from '../wire/gen/graveyar/v1/cluster.ts';
 import type {
   ArchiveState as ArchiveMessage,
@@ -40,6 +41,8 @@ export interface ClusterMember {
    * work runs.
    */
   readonly reclaimRemaining?: number;
+  /** An estimate of the time for `reclaimRemaining`. It is set while that work advances. */
+  readonly reclaimSecondsLeft?: number | undefined;
   /** The free space of its disk, in bytes. Null until it has reported it. */
   readonly disk: MemberDisk | null;
   /**
@@ -59,9 +62,13 @@ export interface ClusterMember {
   readonly priority?: number | null;
   /**
    * How many events of a snapshot the member has received. It is null unless a snapshot is being
-   * sent.
+   * sent. `secondsLeft` is an estimate, which is set while the transfer advances.
    */
-  readonly snapshot?: { readonly received: number; readonly total: number } | null;
+  readonly snapshot?: {
+    readonly received: number;
+    readonly total: number;
+    readonly secondsLeft?: number | undefined;
+  } | null;
   /** The features that the member's version lacks, such as `webhooks`. */
   readonly cannotRun?: readonly string[];
 }
@@ -91,6 +98,8 @@ export interface ArchiveState {
   readonly archivedEvents: number;
   /** The age of the oldest event that is not in the archive, or 0 if all events are archived. */
   readonly oldestUnarchivedMillis: number;
+  /** An estimate of the time until a new archive has all events, while it is catching up. */
+  readonly secondsLeft?: number | undefined;
   /**
    * The period from the earliest restorable point in time to the newest archived event. It is null
    * while nothing can be restored.
@@ -190,8 +199,8 @@ export function memberOf(message: MemberMessage): ClusterMember {
   const { caughtUp = snapshotting === null ? null : !snapshotting } = message;
   const { healthy = active === null ? null : active && caughtUp === true } = message;
   const quarantine = textOrNull(message.quarantine);
-  const { stuck = null, priority = null, snapshot = null } = message;
-  const reported = { quarantine, disk, version, stuck, priority, snapshot };
+  const { priority = null, snapshot = null } = message;
+  const reported = { quarantine, disk, version, stuck: faultOf(message.stuck) ?? null, priority, snapshot };
   return { ...rest, role: roleOf(role), active, matchIndex, snapshotting, caughtUp, healthy, ...reported };
 }
 

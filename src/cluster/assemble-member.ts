@@ -8,6 +8,7 @@ import type { MemberInfo } from '../ports/cluster-admin.ts';
 import type { QuarantineReason } from '../ports/member-health.ts';
 import { IndexBuilder } from '../storage/indexes/index-builder.ts';
 import { localIndexStore } from '../storage/indexes/local-index-store.ts';
+import { ReclaimForecast } from '../storage/reclaim/reclaim-forecast.ts';
 import { RollbackDetector, endOf } from './rollback-detection/rollback-detector.ts';
 import type { MemberStart } from './rollback-detection/attestation.ts';
 import { Handover } from './leadership/handover.ts';
@@ -96,7 +97,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
   const { driver, reports, state, quarantine, disk, copy, beginning, clock } = parts;
   const { self, start, featureLevel, records, transport, observer, logger, newClusterKey, healsItself } = parts;
   const adoption = new Adoption({ beginning, copy, driver, transport, clock, signal });
-  const snapshots = new IncomingSnapshots({ driver, state, disk, quarantine, observer, logger, adoption });
+  const snapshots = new IncomingSnapshots({ driver, state, disk, quarantine, observer, clock, logger, adoption });
   const leadership = new Leadership(driver, clock);
   const room = new AppendRoom(parts);
   const fastElection = new FastElection(driver, clock);
@@ -124,10 +125,12 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
   const selfRepair = new SelfRepair({ healsItself, quarantine, driver, logger, discard, addresses });
   const rollbackDetector = new RollbackDetector({ ...parts, selfRepair, signal });
   const reportNow = (): void => rollbackDetector.reportNow();
-  const progress = new StuckDetector({ ...parts, reportNow, changed: () => leadership.changed(), signal });
+  const progress = new StuckDetector({ ...parts, snapshots, reportNow, changed: () => leadership.changed(), signal });
   const handover = new Handover({ ...parts, leadership, progress, rollbackDetector, signal }, parts.settings.priority);
+  const reclaiming = new ReclaimForecast(clock);
   reports.reportAs(() => ({
     ...reportOnData(parts),
+    ...reclaiming.ofPass(parts.reclaimer),
     stuck: progress.stuck,
     storageLagMillis: progress.storageLagMillis,
     reached: parts.contacts.reached,
@@ -181,14 +184,13 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
 }
 
 function reportOnData(parts: ReturnType<typeof assembleDriver>): ReportedFields {
-  const { quarantine, featureLevel, state, reclaimer, copy, disk } = parts;
+  const { quarantine, featureLevel, state, copy, disk } = parts;
   return {
     quarantine: quarantine.reason?.kind ?? null,
     version: BUILD_VERSION,
     featureLevel,
     erasedThrough: parts.hasOldData() ? 0 : state.erasedThrough,
     erasures: { bytes: state.erasureBytes, limit: parts.settings.erasureBytesMax },
-    reclaimRemaining: reclaimer.remaining,
     keyStep: copy.keyStep,
     disk: disk.report,
   };

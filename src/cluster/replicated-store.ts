@@ -11,7 +11,7 @@ import type { DecisionFacts, DecisionNeed } from '../domain/append.ts';
 import { notLeader, notServing, StoreError } from '../domain/errors.ts';
 import type { StuckCause } from '../domain/stuck-member.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
-import { STUCK_CAUSES } from '../domain/stuck-member.ts';
+import { SEEDING, STUCK_CAUSES } from '../domain/stuck-member.ts';
 import { assert } from '../lib/assert.ts';
 import type { Clock } from '../lib/clock.ts';
 import { waitAtMost, withAnySignal, withDeadline } from '../lib/flow/deadline.ts';
@@ -364,7 +364,14 @@ export class ReplicatedStore extends StateReads implements Store {
   /** How many entries the slowest known member is behind; 0 when this member does not lead. */
   #lag(): number {
     const { progress, lastIndex } = this.#driver.status();
-    return progress.reduce((most, one) => Math.max(most, lastIndex - (knownMatch(one) ?? lastIndex)), 0);
+    const { members } = this.#driver.configuration;
+    const nameOf = (id: number): string | undefined => members.find((member) => member.id === id)?.name;
+    // A voter that is being replaced has the name of its successor, and is left out with it.
+    const seeding = progress
+      .filter(({ id }) => this.#parts.reports.of(id)?.stuck === SEEDING && this.#driver.isActive(id, progress))
+      .map(({ id }) => nameOf(id));
+    const others = progress.filter(({ id }) => !seeding.includes(nameOf(id)));
+    return others.reduce((most, one) => Math.max(most, lastIndex - (knownMatch(one) ?? lastIndex)), 0);
   }
 
   #decides(epoch: number): boolean {
@@ -392,5 +399,6 @@ export class ReplicatedStore extends StateReads implements Store {
 }
 
 function stuckFor(cause: StuckCause): StoreError {
+  if (cause === SEEDING) return notServing('this member is receiving a snapshot');
   return notServing(`this member is stuck: ${STUCK_CAUSES[cause]}`);
 }

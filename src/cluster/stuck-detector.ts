@@ -9,8 +9,10 @@
  */
 import { isStoreError } from '../domain/errors.ts';
 import type { StuckCause } from '../domain/stuck-member.ts';
+import { SEEDING } from '../domain/stuck-member.ts';
 import type { DriverParts } from './driver/ports.ts';
 import type { RaftDriver } from './driver/raft-driver.ts';
+import type { IncomingSnapshots } from './snapshot/incoming-snapshots.ts';
 
 /**
  * A member is stuck after it has waited for this many election timeouts, and at least for
@@ -39,6 +41,7 @@ export interface StuckDetectorParts extends Pick<
   'settings' | 'clock' | 'reports' | 'quarantine' | 'disk' | 'failure'
 > {
   readonly driver: RaftDriver;
+  readonly snapshots: Pick<IncomingSnapshots, 'isAdvancing' | 'progress'>;
   /** Has the members exchange their reports now. */
   readonly reportNow: () => void;
   /** Called when {@link StuckDetector.stuck} has changed. */
@@ -180,7 +183,7 @@ export class StuckDetector {
         this.#relapses = isRelapse ? Math.min(this.#relapses + 1, RELAPSES_MAX) : 0;
       }
       this.#healthyMillis = 0;
-      this.#become(this.#cause);
+      this.#become(this.#isSeeding ? SEEDING : this.#cause);
       return;
     }
     if (this.#stuck === null) return;
@@ -201,15 +204,26 @@ export class StuckDetector {
     return Math.max(this.#limitMillis, SLOWER_FACTOR * this.#leaderLagMillis);
   }
 
+  get #isSeeding(): boolean {
+    const { driver, snapshots } = this.#parts;
+    const limit = this.#limitMillis;
+    return driver.leaderId !== 0 && this.#stalledMillis <= limit && snapshots.isAdvancing(limit);
+  }
+
+  /** During its snapshot, a new member knows no peers, and so drops the answers to its probes. */
+  get #isUnanswered(): boolean {
+    return this.#probe?.index === null && this.#parts.snapshots.progress === null;
+  }
+
   get #cause(): StuckCause {
     const { driver, disk } = this.#parts;
     if (driver.leaderId === 0 && this.#storageLagMillis <= this.#limitMillis) return 'leader';
     if (driver.diskStalled) return 'log';
     if (this.#stalledMillis > driver.electionMillis) return 'state';
-    if (driver.leaderId === 0 || this.#probe?.index === null) return 'leader';
+    if (driver.leaderId === 0 || this.#isUnanswered) return 'leader';
     if (disk.level === 'exhausted') return 'log';
     // The cause stays as it is, because a slow disk cannot be recognized between two operations.
-    if (this.#stuck !== null && this.#stuck !== 'leader') return this.#stuck;
+    if (this.#stuck !== null && this.#stuck !== 'leader' && this.#stuck !== SEEDING) return this.#stuck;
     return (this.#probe?.storageMillis ?? 0) > driver.electionMillis ? 'state' : 'behind';
   }
 

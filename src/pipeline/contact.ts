@@ -3,7 +3,7 @@
  * the state depends on how long this member has known no leader, and on whether it is stuck.
  */
 import { StoreError } from '../domain/errors.ts';
-import { describeStuck } from '../domain/stuck-member.ts';
+import { describeStuck, SEEDING } from '../domain/stuck-member.ts';
 
 /**
  * - `in-touch`: a leader is known, or an election may still be going on.
@@ -26,6 +26,8 @@ export const alwaysInTouch: Contact = { state: 'in-touch', onChange: () => () =>
 
 /** The error for a request that needs the leader. `what` names the consequence: "it cannot …". */
 export function outOfTouch({ stuck = null }: Contact, what: string): StoreError<'NOT_SERVING'> {
-  const reason = stuck === null ? 'this member knows no leader' : `this member is stuck (${describeStuck(stuck)})`;
+  let reason = 'this member knows no leader';
+  if (stuck === SEEDING) reason = 'this member is receiving a snapshot';
+  else if (stuck !== null) reason = `this member is stuck (${describeStuck(stuck)})`;
   return new StoreError('NOT_SERVING', `${reason}, so ${what}: ask another member, or try again later`, { reason });
 }

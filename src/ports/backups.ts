@@ -40,6 +40,7 @@ export interface ArchiveStatus {
   readonly target: string;
   readonly archivedEvents: number;
   readonly oldestUnarchivedMillis: number;
+  readonly secondsLeft?: number | undefined;
   readonly restorable: ArchivePeriod | null;
   readonly lost: readonly ArchivePeriod[];
   /** Null means that archiving works. */

@@ -8,6 +8,7 @@
  * reason.
  */
 import type { Feature } from '../domain/feature-level.ts';
+import type { SnapshotProgress } from '../domain/stuck-member.ts';
 import type { DiskReport, QuarantineKind, QuarantineReason } from './member-health.ts';
 
 /**
@@ -54,6 +55,8 @@ export interface MemberStatus extends MemberInfo {
   readonly quarantine: QuarantineKind | null;
   /** Positions that it still has to look at to reclaim space, as it reports. 0: it does not. */
   readonly reclaimRemaining?: number;
+  /** Its estimate of the time that this takes. */
+  readonly reclaimSecondsLeft?: number | undefined;
   /** The free space of its disk, as it reports. Null: it has not reported it yet. */
   readonly disk: Pick<DiskReport, 'level' | 'freeBytes' | 'reserveBytes'> | null;
   /** The version and commit that the member reports. */
@@ -66,12 +69,6 @@ export interface MemberStatus extends MemberInfo {
   readonly snapshot?: SnapshotProgress | null | undefined;
   /** The features that the member's version lacks. */
   readonly cannotRun?: readonly Feature[];
-}
-
-/** How many events of a snapshot a member has, and how many it will have. */
-export interface SnapshotProgress {
-  readonly received: number;
-  readonly total: number;
 }
 
 export interface ClusterStatus {

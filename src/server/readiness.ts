@@ -4,10 +4,9 @@
  * unready, because clients need not go elsewhere then. The callers report the result to gRPC health
  * checks and /readyz.
  */
-import { describeStuck } from '../domain/stuck-member.ts';
+import { describeSnapshot, describeStuck, faultOf } from '../domain/stuck-member.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
-import { counted } from '../lib/text/quantities.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import type { ClusterAdmin, ClusterStatus } from '../ports/cluster-admin.ts';
 import type { Store } from '../ports/store.ts';
@@ -17,6 +16,7 @@ import type { Logger } from '../telemetry/logger.ts';
 import type { LeaderContact } from './leader-contact.ts';
 
 const NO_LEADER = 'no leader is known';
+const CATCHING_UP = 'catching up with the cluster';
 /** The least time between two log lines about why the member is not ready. */
 const LOG_MILLIS = 2_000;
 /** After its start, a member waits this long for the other members without a warning. */
@@ -108,7 +108,7 @@ export class Readiness {
     const startedAt = clock.monotonicMillis();
     let logged: string | null = null;
     while (!this.stopped) {
-      const reason = (this.#contact.stuck ?? this.#copying) === null ? this.#leaderless : this.notReady;
+      const reason = (faultOf(this.#contact.stuck) ?? this.#copying) === null ? this.#leaderless : this.notReady;
       const level = this.#caughtUp || clock.monotonicMillis() - startedAt >= START_MILLIS ? 'warn' : 'info';
       const line = `${level} ${reason ?? ''}`;
       if (reason !== null && line !== logged) {
@@ -139,9 +139,7 @@ export class Readiness {
     this.#quarantine = quarantine?.kind ?? null;
     this.#role = role;
     this.#leaderKnown = leaderId !== null;
-    this.#copying =
-      snapshot &&
-      `receiving a snapshot: ${snapshot.received.toLocaleString('en-US')} of ${counted(snapshot.total, 'event')}`;
+    this.#copying = snapshot && `receiving a snapshot: ${describeSnapshot(snapshot)}`;
     this.#contact.look(this.#leaderKnown, stuck);
     this.#judge();
   }
@@ -167,15 +165,16 @@ export class Readiness {
   #judge(): void {
     if (this.#stop.signal.aborted || this.#member === null) return;
     const { stuck } = this.#contact;
-    const cause = stuck === null ? null : `stuck: ${describeStuck(stuck)}`;
+    const fault = faultOf(stuck);
+    const cause = fault === undefined ? CATCHING_UP : `stuck: ${describeStuck(fault)}`;
     if (this.#quarantine !== null) this.#set(`quarantined: ${this.#quarantine}`);
     else if (this.#copying !== null && (stuck !== null || !this.#caughtUp))
-      this.#set(stuck === 'log' || stuck === 'state' ? `${this.#copying}; ${String(cause)}` : this.#copying);
+      this.#set(fault === undefined ? this.#copying : `${this.#copying}; ${cause}`);
     else if (this.#role === 'waiting') this.#set('waiting to be a member of a cluster');
     else if (this.#role === 'removed') this.#set('removed from the cluster');
     else if (stuck !== null) this.#set(cause);
     else if (this.#contact.state === 'lost' || !(this.#leaderKnown || this.#caughtUp)) this.#set(NO_LEADER);
-    else if (!this.#caughtUp) this.#set('catching up with the cluster');
+    else if (!this.#caughtUp) this.#set(CATCHING_UP);
     else this.#set(this.#rights?.problem ?? null);
   }
 

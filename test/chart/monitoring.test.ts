@@ -59,6 +59,15 @@ const CASES: readonly (readonly [alert: string, series: string, sound: string, f
   ['ClockWrong', 'store_event_time_ahead_seconds{', '60x90', '61x90'],
 ];
 
+/** A series that fires an alert, and another with values that excuse it, and that do not. */
+const LONG_TASKS = [
+  ['DiskFillingUp', 'disk_free_bytes', '1000-1x90', 'snapshot_advancing', '1x90', '1x5 0x85'],
+  ['DiskFillingUp', 'disk_free_bytes', '1000-20x20 600x70', 'snapshot_advancing', '1x20 0x70', '0x90'],
+  ['ArchiveBehind', 'archive_oldest_unarchived_seconds', '61x90', 'archive_catch_up_seconds', '9x90', '9x70 0x20'],
+  ['ArchiveBehind', 'archive_oldest_unarchived_seconds', '61x90', 'snapshot_advancing', '1x90', '0x90'],
+  ['ArchiveBehind', 'archive_failing', '1x90', 'snapshot_advancing', '1x90', '0x90'],
+] as const;
+
 /** Only an append updates it, so it stays on a former leader and in an idle store. */
 const HELD_CLOCK = { series: 'graveyar_clock_ahead_seconds{instance="held",job="graveyar"}', values: '9x90' };
 
@@ -82,6 +91,11 @@ function written(name: string, content: unknown): string {
   return join(path, name);
 }
 
+function firing(alert: string, count: number): object[] {
+  const expr = `count(ALERTS{alertname="Graveyar${alert}",alertstate="firing"}) or vector(0)`;
+  return [{ expr, eval_time: '85m', exp_samples: [{ labels: '{}', value: count }] }];
+}
+
 describe('each alert', () => {
   it('links to its entry in the manual', () => {
     const page = 'docs/operating/monitoring.md';
@@ -102,17 +116,25 @@ describe('each alert', () => {
           { series: 'graveyar_append_events_total{job="graveyar"}', values: '0+100x90' },
           ...(series.includes('held') ? [HELD_CLOCK] : []),
         ],
-        promql_expr_test: [
-          {
-            expr: `count(ALERTS{alertname="Graveyar${alert}",alertstate="firing"}) or vector(0)`,
-            eval_time: '85m',
-            exp_samples: [{ labels: '{}', value: count }],
-          },
-        ],
+        promql_expr_test: firing(alert, count),
       })),
     );
     promtool(['check', 'rules', ALERTS]);
     promtool(['test', 'rules', written('tests.json', { rule_files: [ALERTS], evaluation_interval: '5m', tests })]);
+  });
+
+  it('spares a long task only while it advances', () => {
+    const tests = LONG_TASKS.flatMap(([alert, cause, failing, excuse, ...both]) =>
+      both.map((values, count) => ({
+        interval: '1m',
+        input_series: [
+          { series: `graveyar_${cause}{job="graveyar"}`, values: failing },
+          { series: `graveyar_${excuse}{job="graveyar"}`, values },
+        ],
+        promql_expr_test: firing(alert, count),
+      })),
+    );
+    promtool(['test', 'rules', written('long.json', { rule_files: [ALERTS], evaluation_interval: '5m', tests })]);
   });
 });
 
@@ -242,9 +264,16 @@ describe('the chart of a standby', () => {
     const names = ['*.west.example.com', 'standby.east.example.com', 'primary.east.example.com'];
     expect(one(objects, 'Certificate')).toHaveProperty('spec.dnsNames', expect.arrayContaining(names));
     expect(one(objects, 'NetworkPolicy')).toHaveProperty('spec.ingress.1.from', otherSite);
-    const tests = ['60x20', '61x20'].map((lag, count) => ({
+    const tests = [
+      ['60x20', '0x20', 0],
+      ['61x20', '0x20', 1],
+      ['61x20', '1x20', 0],
+    ].map(([lag, advancing, count]) => ({
       interval: '1m',
-      input_series: [{ series: 'graveyar_store_lag_seconds{namespace="shop",job="store-peers"}', values: lag }],
+      input_series: [
+        { series: 'graveyar_store_lag_seconds{namespace="shop",job="store-peers"}', values: lag },
+        { series: 'graveyar_snapshot_advancing{namespace="shop",job="store-peers"}', values: advancing },
+      ],
       promql_expr_test: [
         { expr: 'count(ALERTS) or vector(0)', eval_time: '15m', exp_samples: [{ labels: '{}', value: count }] },
       ],

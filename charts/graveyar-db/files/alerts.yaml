@@ -47,7 +47,12 @@ groups:
           summary: 'The disk of {{ $labels.instance }} is below its reserve.'
           runbook_url: docs/operating/monitoring.md#graveyardiskfull
       - alert: GraveyarDiskFillingUp
-        expr: predict_linear(graveyar_disk_free_bytes{job="graveyar"}[6h], 24 * 3600) < 0
+        # The growth during a snapshot does not go on, so after one only the last half hour counts.
+        expr: >-
+          predict_linear(graveyar_disk_free_bytes{job="graveyar"}[6h], 24 * 3600) < 0
+          unless graveyar_snapshot_advancing{job="graveyar"} == 1
+          unless (max_over_time(graveyar_snapshot_advancing{job="graveyar"}[6h]) == 1
+          and predict_linear(graveyar_disk_free_bytes{job="graveyar"}[30m], 24 * 3600) >= 0)
         for: 1h
         labels: { severity: warning }
         annotations:
@@ -70,9 +75,11 @@ groups:
           summary: 'A certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}.'
           runbook_url: docs/operating/monitoring.md#graveyarcertificateexpiring
       - alert: GraveyarArchiveBehind
+        # A member that receives a snapshot sees the archive as it was long ago.
         expr: >-
-          max(graveyar_archive_oldest_unarchived_seconds{job="graveyar"}) > 60
-          or max(graveyar_archive_failing{job="graveyar"}) == 1
+          (max(graveyar_archive_oldest_unarchived_seconds{job="graveyar"} unless graveyar_snapshot_advancing{job="graveyar"} == 1) > 60
+          unless max(graveyar_archive_catch_up_seconds{job="graveyar"} unless graveyar_snapshot_advancing{job="graveyar"} == 1) > 0)
+          or max(graveyar_archive_failing{job="graveyar"} unless graveyar_snapshot_advancing{job="graveyar"} == 1) == 1
         for: 5m
         labels: { severity: critical }
         annotations:

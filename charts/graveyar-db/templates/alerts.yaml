@@ -10,7 +10,7 @@
 {{- $kept := list }}
 {{- range (first $rules.groups).rules }}
 {{- if eq .alert "GraveyarMemberBehind" }}
-{{- $_ := set . "expr" (printf "absent(graveyar_store_lag_seconds{%s} <= 60)" $selector) }}
+{{- $_ := set . "expr" (printf "absent(graveyar_store_lag_seconds{%s} <= 60 or graveyar_snapshot_advancing{%s} == 1)" $selector $selector) }}
 {{- $_ = set .annotations "summary" "The standby is more than a minute behind its primary, or does not run." }}
 {{- end }}
 {{- if not (has .alert (list "GraveyarNoLeader" "GraveyarArchiveBehind")) }}

@@ -11,8 +11,10 @@
  */
 import { GraveyarError } from '../../client/index.ts';
 import type { CallOptions, ClusterClient, ClusterMember } from '../../client/index.ts';
+import { describeStuck } from '../../domain/stuck-member.ts';
 import { delay } from '../../lib/clock.ts';
-import { counted, describeDuration } from '../../lib/text/quantities.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { counted, describeDuration, describeShare } from '../../lib/text/quantities.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { StatusLine } from '../status-line.ts';
@@ -23,8 +25,8 @@ export interface CatchUpOptions {
   /** The learner that must catch up. */
   readonly learner: Pick<ClusterMember, 'id' | 'name'>;
   readonly terminal: Pick<Terminal, 'clock' | 'stderr' | 'interrupted'>;
-  /** The maximum wait, in milliseconds. */
-  readonly waitMillis: number;
+  /** See {@link waitLimit}. */
+  readonly waitMillis: number | undefined;
 }
 
 /** The pause between two attempts. */
@@ -39,6 +41,9 @@ const SILENT_MILLIS = 30_000;
  * in progress.
  */
 const OTHER_MILLIS = 5_000;
+/** Without a limit from the user, a learner may make no progress for this long. */
+const STALL_MILLIS = 10 * 60_000;
+export const WAIT_DEFAULT = `default: until it has made no progress for ${describeDuration(STALL_MILLIS)}`;
 
 /** The state of a learner, as the leader sees it. */
 interface Standing {
@@ -57,10 +62,11 @@ export async function onceCaughtUp(
   const { clock, stderr, interrupted: signal } = terminal;
   const startedAt = clock.monotonicMillis();
   const limits: Readonly<Record<Standing['kind'], number>> = {
-    behind: waitMillis,
+    behind: Infinity,
     silent: SILENT_MILLIS,
     other: OTHER_MILLIS,
   };
+  const isOver = waitLimit(clock, waitMillis);
   let standing: Standing | null = null;
   let since = startedAt;
   let line: StatusLine | null = null;
@@ -68,7 +74,8 @@ export async function onceCaughtUp(
     for (;;) {
       const refusal = await refusalOf(change({ signal }));
       if (refusal === null) return;
-      const now = standingOf(await cluster.members({ signal }), learner);
+      const members = await cluster.members({ signal });
+      const now = standingOf(members, learner);
       if (now.kind !== standing?.kind) since = clock.monotonicMillis();
       standing = now;
       line ??= new StatusLine({ clock, stream: stderr }, () => {
@@ -76,7 +83,7 @@ export async function onceCaughtUp(
         return `${nameOf(learner)} ${standing?.words ?? ''}  ${seconds.toFixed(0)} s`;
       });
       const waited = clock.monotonicMillis() - startedAt;
-      const over = waited + PAUSE_MILLIS > waitMillis;
+      const over = isOver(members.find(({ id }) => id === learner.id));
       if (over || clock.monotonicMillis() - since >= limits[now.kind]) {
         if (now.kind === 'other') throw refusal;
         const reason = `gave up after ${describeDuration(Math.round(waited / 1000) * 1000)}: ${nameOf(learner)} ${now.words}`;
@@ -87,6 +94,23 @@ export async function onceCaughtUp(
   } finally {
     line?.finish();
   }
+}
+
+/**
+ * Starts a wait. The returned function takes each status of the learner, and says whether to give
+ * up. `waitMillis` limits the whole wait. Without it, only the time without progress is limited.
+ */
+export function waitLimit(clock: Clock, waitMillis: number | undefined): (learner?: ClusterMember) => boolean {
+  let since = clock.monotonicMillis();
+  let furthest = { entries: 0, events: 0 };
+  return (learner) => {
+    const entries = Math.max(furthest.entries, learner?.matchIndex ?? 0);
+    const events = Math.max(furthest.events, learner?.snapshot?.received ?? 0);
+    const hasAdvanced = entries > furthest.entries || events > furthest.events;
+    if (hasAdvanced && waitMillis === undefined) since = clock.monotonicMillis();
+    furthest = { entries, events };
+    return clock.monotonicMillis() - since + PAUSE_MILLIS > (waitMillis ?? STALL_MILLIS);
+  };
 }
 
 /** Formats a member for people: its name, and its id, which is unique. */
@@ -104,13 +128,20 @@ async function refusalOf(change: Promise<void>): Promise<GraveyarError | null> {
   }
 }
 
-function standingOf(members: readonly ClusterMember[], { id }: Pick<ClusterMember, 'id'>): Standing {
+/** Says how far the learner with this id is. */
+export function standingOf(members: readonly ClusterMember[], { id }: Pick<ClusterMember, 'id'>): Standing {
   const learner = members.find((member) => member.id === id);
   const end = members.find(({ role }) => role === 'leader')?.matchIndex ?? null;
   if (learner?.role !== 'learner' || end === null) return { kind: 'other', words: 'cannot be promoted yet' };
   if (learner.active === false) return { kind: 'silent', words: 'does not respond to the leader' };
   const behind = Math.max(0, end - (learner.matchIndex ?? 0));
   const entries = `${counted(behind, 'entry', 'entries')} behind`;
-  if (learner.snapshotting === true) return { kind: 'behind', words: `is receiving a snapshot, ${entries}` };
-  return { kind: learner.caughtUp === true ? 'other' : 'behind', words: `is ${entries}` };
+  const { snapshot = null, stuck = null } = learner;
+  const fault = stuck === null ? '' : `; ${describeStuck(stuck)}`;
+  if (learner.snapshotting === true) {
+    const progress =
+      snapshot === null ? entries : describeShare(snapshot.received, snapshot.total, snapshot.secondsLeft);
+    return { kind: 'behind', words: `is receiving a snapshot, ${progress}${fault}` };
+  }
+  return { kind: learner.caughtUp === true ? 'other' : 'behind', words: `is ${entries}${fault}` };
 }

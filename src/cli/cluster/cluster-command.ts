@@ -15,7 +15,7 @@ import type { ServerFlags } from '../server-address.ts';
 import { grouped, renderTable } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { nameOf, onceCaughtUp } from './catch-up.ts';
+import { nameOf, onceCaughtUp, WAIT_DEFAULT } from './catch-up.ts';
 import { findMember } from './find-member.ts';
 import { addForkCommand } from './fork-command.ts';
 import { addRejoinCommand } from './rejoin-command.ts';
@@ -28,9 +28,6 @@ interface ClusterFlags extends ServerFlags {
 
 /** How long `status` waits for the leader's view of the members. */
 const LEADER_MILLIS = 5_000;
-
-/** How long to wait for a learner by default. It may have to receive the whole store. */
-const WAIT_MILLIS = 10 * 60_000;
 
 /** A member's name or id. */
 const MEMBER = '<member>';
@@ -58,7 +55,7 @@ export function addClusterCommand(program: Command, terminal: Terminal): void {
     if (waits)
       command.option(
         '--wait <duration>',
-        'how long to wait for the learner to catch up; the wait ends early if the learner is silent for 30s (default: 10m)',
+        `how long to wait for the learner to catch up; the wait ends early if the learner is silent for 30s (${WAIT_DEFAULT})`,
         durationArgument,
       );
     addServerFlags(command).action((...given: unknown[]) => {
@@ -66,9 +63,8 @@ export function addClusterCommand(program: Command, terminal: Terminal): void {
       const flags = given.at(-2) as ClusterFlags;
       const args = given.slice(0, -2).filter((arg) => arg !== undefined) as string[];
       return withClient(flags, terminal, (client) => {
-        const waitMillis = flags.wait ?? WAIT_MILLIS;
         const caughtUp: CaughtUp = (learner, change) =>
-          onceCaughtUp({ cluster: client.cluster, learner, terminal, waitMillis }, change);
+          onceCaughtUp({ cluster: client.cluster, learner, terminal, waitMillis: flags.wait }, change);
         const print = printer(terminal, flags.json === true);
         const ask: Ask = (address) =>
           withClient({ ...flags, onlyAt: address, timeout: LEADER_MILLIS }, terminal, (own) => own.cluster.status(), {

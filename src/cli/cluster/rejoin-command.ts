@@ -16,9 +16,10 @@ import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { addServerFlags, durationArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
+import { StatusLine } from '../status-line.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { nameOf, onceCaughtUp } from './catch-up.ts';
+import { nameOf, onceCaughtUp, standingOf, WAIT_DEFAULT, waitLimit } from './catch-up.ts';
 
 const HELP = `
 Use this for a member that "graveyar cluster status" shows as set-back, diverged-log, diverged-state, damaged or unreadable. It deletes the data
@@ -36,7 +37,7 @@ const ANSWER_MILLIS = 4_000;
 
 interface RejoinFlags extends ServerFlags {
   readonly json?: boolean;
-  readonly wait: number;
+  readonly wait?: number;
 }
 
 /** Adds the command to `graveyar cluster`. */
@@ -45,7 +46,7 @@ export function addRejoinCommand(cluster: Command, terminal: Terminal): void {
     .command('rejoin <member>')
     .description('replace the data of a quarantined member by a copy from the other members')
     .option('--json', 'print JSON')
-    .option('--wait <duration>', 'how long to wait until the member has caught up', durationArgument, 10 * 60_000)
+    .option('--wait <duration>', `how long to wait until the member has caught up (${WAIT_DEFAULT})`, durationArgument)
     .addHelpText('after', HELP);
   addServerFlags(command).action((name: string, flags: RejoinFlags) => {
     return withClient(flags, terminal, (client) =>
@@ -69,7 +70,7 @@ async function rejoin(client: GraveyarClient, name: string, flags: RejoinFlags, 
 async function replace(
   client: GraveyarClient,
   old: ClusterMember,
-  waitMillis: number,
+  waitMillis: number | undefined,
   terminal: Terminal,
 ): Promise<ClusterMember> {
   // A voter stays in the cluster until the new member replaces it. A learner must be removed first,
@@ -92,22 +93,29 @@ async function replace(
 async function healThroughLeader(
   { cluster }: GraveyarClient,
   old: ClusterMember,
-  waitMillis: number,
-  { clock, interrupted }: Terminal,
+  waitMillis: number | undefined,
+  { clock, interrupted, stderr }: Terminal,
 ): Promise<ClusterMember> {
   await cluster.heal(old.id, { signal: interrupted, deadlineMillis: START_MILLIS });
-  const end = clock.monotonicMillis() + waitMillis;
-  for (;;) {
-    const named = (await cluster.members()).filter(({ name }) => name === old.name);
-    const [added] = named;
-    if (added !== undefined && named.every(({ id }) => id !== old.id)) return added;
-    if (clock.monotonicMillis() > end) {
-      throw new CommandFailure(
-        `${old.name} has not caught up yet; the leader will promote it once it has`,
-        EXIT.unavailable,
-      );
+  const isOver = waitLimit(clock, waitMillis);
+  let words = 'is joining again';
+  const line = new StatusLine({ clock, stream: stderr }, () => `${old.name} ${words}`);
+  try {
+    for (;;) {
+      const members = await cluster.members();
+      const added = members.find(({ id, name }) => name === old.name && id !== old.id);
+      if (added !== undefined && members.every(({ id }) => id !== old.id)) return added;
+      if (added !== undefined) ({ words } = standingOf(members, added));
+      if (isOver(added)) {
+        throw new CommandFailure(
+          `${old.name} has not caught up yet; the leader will promote it once it has`,
+          EXIT.unavailable,
+        );
+      }
+      await delay(clock, PAUSE_MILLIS, interrupted);
     }
-    await delay(clock, PAUSE_MILLIS, interrupted);
+  } finally {
+    line.dismiss();
   }
 }
 

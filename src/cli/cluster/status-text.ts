@@ -3,13 +3,13 @@
  * graveyarclusters`): leader, voters, health, match index. Pure. Only the operator knows about pods
  * and volumes, so it may call a member unhealthy that is healthy here.
  */
-import type { ArchiveState, ClusterMember, ClusterState, Moments } from '../../client/index.ts';
+import type { ClusterMember, ClusterState, Moments } from '../../client/index.ts';
 import { describeRisks, UNSYNCED } from '../../config/exposure.ts';
-import { describeStuck } from '../../domain/stuck-member.ts';
+import { describeSnapshot, describeStuck } from '../../domain/stuck-member.ts';
 import { grouped, renderTable } from '../table.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { printable } from '../../lib/text/printable.ts';
-import { counted } from '../../lib/text/quantities.ts';
+import { counted, describeShare, timeLeftSuffix } from '../../lib/text/quantities.ts';
 
 const MICROS_PER_MINUTE = 60_000_000;
 
@@ -34,7 +34,7 @@ export function statusText(state: ClusterState, nowMicros: number): string {
     ...(state.risks.includes(UNSYNCED.risk) ? [['unsynced', UNSYNCED.text]] : []),
     ['events', eventsText(state, nowMicros)],
     ...reclaimRows(state.members),
-    ...archiveRows(state.archive ?? null),
+    ...archiveRows(state),
     [
       'member',
       `${self?.name ?? 'a member without a cluster'} (${state.memberId}), ${state.role} in term ${grouped(state.term)}`,
@@ -52,10 +52,8 @@ export function statusText(state: ClusterState, nowMicros: number): string {
 function problemRows(member: Pick<ClusterMember, 'name' | 'stuck' | 'snapshot' | 'cannotRun'>): string[][] {
   const { name, stuck = null, snapshot = null, cannotRun = [] } = member;
   const rows: string[][] = [];
-  if (snapshot !== null)
-    rows.push(['snapshot', `${name} has ${grouped(snapshot.received)} of ${counted(snapshot.total, 'event')}`]);
-  if (stuck !== null && (stuck !== 'behind' || snapshot === null))
-    rows.push(['stuck', `${name}: ${describeStuck(stuck)}`]);
+  if (snapshot !== null) rows.push(['snapshot', `${name} has ${describeSnapshot(snapshot)}`]);
+  if (stuck !== null) rows.push(['stuck', `${name}: ${describeStuck(stuck)}`]);
   if (cannotRun.length > 0) rows.push(['outdated', `${name} cannot run ${cannotRun.join(', ')}; upgrade it`]);
   return rows.map((row) => row.map((text) => printable(text)));
 }
@@ -93,21 +91,24 @@ function eventsText({ events, newestEventAt }: ClusterState, nowMicros: number):
 
 /** Which members give back the space of removed events. */
 function reclaimRows(members: readonly ClusterMember[]): string[][] {
-  const busy = members.flatMap(({ name, reclaimRemaining = 0 }) =>
-    reclaimRemaining === 0 ? [] : [`${name} (${counted(reclaimRemaining, 'event')} left)`],
+  const busy = members.flatMap(({ name, reclaimRemaining = 0, reclaimSecondsLeft }) =>
+    reclaimRemaining === 0
+      ? []
+      : [`${name} (${counted(reclaimRemaining, 'event')} left${timeLeftSuffix(reclaimSecondsLeft)})`],
   );
   return busy.length === 0 ? [] : [['reclaims', busy.join(', ')]];
 }
 
 /** Returns how far the continuous archive is, what it can restore, and what is wrong with it. */
-function archiveRows(archive: ArchiveState | null): string[][] {
+function archiveRows({ archive = null, events }: ClusterState): string[][] {
   if (archive === null) return [];
-  const { target, archivedEvents, oldestUnarchivedMillis: millis, restorable, lost, error } = archive;
+  const { target, archivedEvents, oldestUnarchivedMillis: millis, restorable, lost, error, secondsLeft } = archive;
   const age = millis === 0 ? 'up to date' : `the oldest unarchived event is ${grouped(Math.ceil(millis / 1000))} s old`;
   const period = ({ from, to }: Moments): string =>
     [from, to].map((micros) => new Date(micros / 1000).toISOString()).join(' to ');
   return [
     ['archive', `${printable(target)}, ${counted(archivedEvents, 'event')}, ${age}`],
+    ...(secondsLeft === undefined ? [] : [['', `catching up: ${describeShare(archivedEvents, events, secondsLeft)}`]]),
     ['', restorable === null ? 'nothing is restorable yet' : `restorable from ${period(restorable)}`],
     ...lost.map((moments) => ['', `not restorable from ${period(moments)}`]),
     ...(error === null ? [] : [['', `error: ${printable(error)}`]]),

@@ -136,11 +136,14 @@ export function byName(a: MemberName, b: MemberName): number {
 type ReportedField = 'quarantine' | 'reclaimRemaining' | 'disk' | 'version' | 'stuck' | 'priority' | 'snapshot';
 
 /** Returns the part of a member's status that comes from its own report. */
-function reportedStatus(report: ReturnType<MemberReports['of']>): Pick<MemberStatus, ReportedField | 'cannotRun'> {
+function reportedStatus(
+  report: ReturnType<MemberReports['of']>,
+): Pick<MemberStatus, ReportedField | 'cannotRun' | 'reclaimSecondsLeft'> {
   const { quarantine = null, disk = null, stuck = null, version, priority, snapshot } = report ?? {};
   return {
     quarantine,
     reclaimRemaining: report?.reclaimRemaining ?? 0,
+    reclaimSecondsLeft: report?.reclaimSecondsLeft,
     disk: disk === null ? null : shownDisk(disk),
     version,
     stuck,

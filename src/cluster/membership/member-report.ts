@@ -14,6 +14,9 @@ import type { QuarantineKind } from '../../ports/member-health.ts';
 
 const isKnownKind = (kind: string): kind is QuarantineKind => (QUARANTINE_KINDS as readonly string[]).includes(kind);
 
+/** See `Forecast.secondsLeft`. */
+const SECONDS_LEFT = z.int().nonnegative().optional();
+
 /** Fields of the attestation message. */
 export const MEMBER_REPORT = {
   /**
@@ -43,6 +46,7 @@ export const MEMBER_REPORT = {
   erasures: z.object({ bytes: z.int().nonnegative(), limit: z.int().positive() }).nullable().default(null),
   /** Positions that its current pass of reclaiming space still has to look at. */
   reclaimRemaining: z.int().nonnegative().default(0),
+  reclaimSecondsLeft: SECONDS_LEFT,
   /** Step of the newest cluster keys on its disk; see `ClusterSecrets.keyStep`. */
   keyStep: z.int().nonnegative().optional(),
   /** Why the member is stuck; see `STUCK_CAUSES`. Null: it is not. */
@@ -54,7 +58,10 @@ export const MEMBER_REPORT = {
   /** A leader hands over to a voter whose priority is higher than its own. */
   priority: z.int32().default(0),
   /** The progress of the snapshot that the member receives, in positions. Null: there is none. */
-  snapshot: z.object({ received: z.int().nonnegative(), total: z.int().nonnegative() }).nullable().default(null),
+  snapshot: z
+    .object({ received: z.int().nonnegative(), total: z.int().nonnegative(), secondsLeft: SECONDS_LEFT })
+    .nullable()
+    .default(null),
   /** See `DiskReport`. Null: the member does not know. */
   disk: z
     .object({

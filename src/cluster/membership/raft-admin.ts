@@ -7,6 +7,7 @@
  * deleted. An operation that has already taken effect does nothing. Must not know gRPC.
  */
 import { membershipRefused, notLeader } from '../../domain/errors.ts';
+import { SEEDING } from '../../domain/stuck-member.ts';
 import { watchStatus } from '../../ports/watch-status.ts';
 import type { RollbackDetector } from '../rollback-detection/rollback-detector.ts';
 import { beyondEnd } from '../../domain/beyond-end.ts';
@@ -87,7 +88,9 @@ export class RaftAdmin implements ClusterAdmin {
 
   leader(): LeaderHint {
     const { hint } = this.#leadership;
-    return this.#parts.progress.stuck === 'leader' ? { ...hint, isCutOff: true } : hint;
+    const { stuck } = this.#parts.progress;
+    // A new member learns the address of its leader only at the end of its snapshot.
+    return stuck === 'leader' || (stuck === SEEDING && hint.endpoint === null) ? { ...hint, isCutOff: true } : hint;
   }
 
   waitForLeader(signal: AbortSignal): Promise<LeaderHint> {

@@ -11,7 +11,9 @@
  * they are committed data, and the next transfer resumes at the newest of them.
  */
 import { notServing } from '../../domain/errors.ts';
-import type { SnapshotProgress } from '../../ports/cluster-admin.ts';
+import type { SnapshotProgress } from '../../domain/stuck-member.ts';
+import type { Clock } from '../../lib/clock.ts';
+import { Forecast, STILL_MILLIS } from '../../lib/flow/forecast.ts';
 import type { Message } from '../../raft/messages.ts';
 import { checksum } from '../../record/checksum.ts';
 import { corruption } from '../../record/corruption.ts';
@@ -35,6 +37,7 @@ export interface IncomingSnapshotsParts {
   readonly disk: MemberDisk;
   readonly quarantine: Quarantine;
   readonly observer: ClusterObserver;
+  readonly clock: Clock;
   readonly logger: Logger;
 }
 
@@ -43,15 +46,35 @@ export class IncomingSnapshots implements SnapshotTarget {
   readonly #parts: IncomingSnapshotsParts;
   #current: SnapshotReceiver | null = null;
   #end = 0;
+  readonly #forecast: Forecast;
+  /** The snapshot that is not complete yet. A transfer that is merely repeated is no advance. */
+  #pending: { readonly events: number; readonly gains: boolean; advancedAt: number } | null = null;
+  #completed = { events: 0, gains: false, at: -Infinity };
 
   constructor(parts: IncomingSnapshotsParts) {
     this.#driver = parts.driver;
     this.#parts = parts;
+    this.#forecast = new Forecast(parts.clock);
   }
 
   /** The progress of the current transfer, or null if there is none. */
   get progress(): SnapshotProgress | null {
-    return this.#current === null ? null : { received: this.#driver.applier.appliedEnd, total: this.#end };
+    if (this.#current === null) return null;
+    return { received: this.#driver.applier.appliedEnd, total: this.#end, secondsLeft: this.#forecast.secondsLeft };
+  }
+
+  /**
+   * Whether a snapshot brings this member closer to its leader. After the snapshot, that holds for
+   * `graceMillis`, in which the member applies the log.
+   */
+  isAdvancing(graceMillis: number): boolean {
+    if (this.#pending === null) return this.#completed.gains && this.#now - this.#completed.at < graceMillis;
+    const limit = this.#current === null ? graceMillis : STILL_MILLIS;
+    return this.#pending.gains && this.#now - this.#pending.advancedAt < limit;
+  }
+
+  get #now(): number {
+    return this.#parts.clock.monotonicMillis();
   }
 
   async begin(message: Message, sender: number): Promise<SnapshotReceiver> {
@@ -84,9 +107,17 @@ export class IncomingSnapshots implements SnapshotTarget {
     this.#current?.abort('another transfer begins');
     const begin = applier.appliedEnd;
     this.#parts.logger.info('receiving a snapshot', { from: message.from, position: begin, endPosition: end });
+    // A member that is slower than the writers needs one snapshot after the other, none smaller.
+    const gains = this.#now - this.#completed.at >= STILL_MILLIS || end - begin < this.#completed.events;
+    const pending = (this.#pending ??= { events: end - begin, gains, advancedAt: this.#now });
+    this.#forecast.note(end - begin, message);
     const finish = (outcome: 'completed' | 'failed'): void => {
       if (this.#current !== receiver) return;
       this.#current = null;
+      if (outcome === 'completed') {
+        this.#completed = { ...pending, at: this.#now };
+        this.#pending = null;
+      }
       this.#parts.observer.snapshotTransferred('received', outcome, applier.appliedEnd - begin);
     };
     const receiver: SnapshotReceiver = {
@@ -94,7 +125,10 @@ export class IncomingSnapshots implements SnapshotTarget {
       take: async (chunk) => {
         this.#assertCurrent(receiver);
         this.#assertRoom();
-        return this.#take(chunk, message.snapshot?.index ?? 0, newest);
+        const next = await this.#take(chunk, message.snapshot?.index ?? 0, newest);
+        if (next > begin) pending.advancedAt = this.#now;
+        this.#forecast.note(end - next, message);
+        return next;
       },
       complete: async () => {
         this.#assertCurrent(receiver);

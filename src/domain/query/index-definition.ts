@@ -3,6 +3,7 @@
  *
  * Invariant: the newest event of {@link INDEXES_STREAM} has all that administrators have chosen.
  */
+import { describeShare } from '../../lib/text/quantities.ts';
 import { CAUSATION_KEYS, CORRELATION_KEYS } from './correlation-keys.ts';
 
 export const INDEXES_STREAM = '$graveyar-indexes';
@@ -53,6 +54,8 @@ export interface IndexStatus extends IndexDefinition {
   readonly end: number;
   readonly entries: number;
   readonly bytes: number;
+  /** An estimate of the time until the index is ready. It is set while its build advances. */
+  readonly secondsLeft?: number | undefined;
 }
 
 /** The indexes of one member. */
@@ -76,8 +79,8 @@ export function describeIndex({ name, source, paths, types }: IndexDefinition): 
 }
 
 /** Says for people how far the index is, in a store that ends at `storeEnd`. */
-export function describeState({ state, end, reason }: IndexStatus, storeEnd: number): string {
+export function describeState({ state, end, reason, secondsLeft }: IndexStatus, storeEnd: number): string {
   if (state === 'off' || state === 'ready') return state;
-  const progress = `${state} (${Math.floor((100 * end) / Math.max(1, end, storeEnd))} %)`;
+  const progress = `${state} (${describeShare(end, storeEnd, secondsLeft)})`;
   return reason === '' ? progress : `${progress}: ${reason}`;
 }

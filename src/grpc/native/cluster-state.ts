@@ -1,6 +1,7 @@
 /**
  * Encodes what a member knows about its cluster.
  */
+import { faultOf } from '../../domain/stuck-member.ts';
 import type { ArchiveStatus } from '../../ports/backups.ts';
 import type { ClusterStatus, MemberRole as Role, MemberStatus } from '../../ports/cluster-admin.ts';
 import { MemberRole } from '../../wire/gen/graveyar/v1/cluster.ts';
@@ -45,9 +46,10 @@ export function memberMessage(member: MemberStatus): ClusterMember {
     healthy: healthy ?? undefined,
     quarantine: quarantine ?? '',
     reclaimRemaining,
+    reclaimSecondsLeft: member.reclaimSecondsLeft,
     disk: disk ?? undefined,
     version,
-    stuck: member.stuck ?? undefined,
+    stuck: faultOf(member.stuck),
     priority: member.priority,
     snapshot: member.snapshot ?? undefined,
     cannotRun: [...(member.cannotRun ?? [])],
@@ -112,7 +114,7 @@ export function stateMessage(
     risks: [...risks],
     sharesDatabase: status.sharesDatabase,
     lagSeconds: status.lagSeconds,
-    stuck: status.stuck ?? undefined,
+    stuck: faultOf(status.stuck),
     snapshot: status.snapshot ?? undefined,
     archive:
       archive === null

@@ -25,3 +25,16 @@ export function describeDuration(millis: number): string {
   const [name, factor] = unit;
   return `${whole / factor} ${name}${whole === factor ? '' : 's'}`;
 }
+
+/** Formats an estimate as the end of a phrase: `, about 3 hours left`. Without one, it is empty. */
+export function timeLeftSuffix(seconds: number | undefined): string {
+  if (seconds === undefined) return '';
+  if (seconds < 60) return ', less than a minute left';
+  const minutes = Math.round(seconds / 60);
+  return `, about ${minutes < 120 ? counted(minutes, 'minute') : counted(Math.round(minutes / 60), 'hour')} left`;
+}
+
+/** Says how far a long task is: `40 %, about 3 hours left`. */
+export function describeShare(done: number, total: number, secondsLeft: number | undefined): string {
+  return `${Math.floor((100 * done) / Math.max(1, done, total))} %${timeLeftSuffix(secondsLeft)}`;
+}

@@ -9,6 +9,7 @@ import type { MetricsRegistry } from './metrics-registry.ts';
 export interface ArchiveMeasurement {
   readonly archivedEvents: number;
   readonly oldestUnarchivedMillis: number;
+  readonly secondsLeft?: number | undefined;
   readonly lost: readonly unknown[];
   readonly error: string | null;
 }
@@ -19,6 +20,10 @@ const GAUGES: Readonly<Record<string, readonly [help: string, value: (archive: A
   oldest_unarchived_seconds: [
     'Age of the oldest event that is not in the archive.',
     ({ oldestUnarchivedMillis }) => oldestUnarchivedMillis / 1000,
+  ],
+  catch_up_seconds: [
+    'Estimated time until a new archive has all events; 0 unless it is catching up.',
+    ({ secondsLeft = 0 }) => secondsLeft,
   ],
   failing: ['1 while archiving fails, or the settings of members differ.', ({ error }) => Number(error !== null)],
   lost_periods: ['Periods that cannot be restored, because their events were reclaimed.', ({ lost }) => lost.length],

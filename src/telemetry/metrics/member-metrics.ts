@@ -3,7 +3,7 @@
  * whose pod is gone.
  */
 import { Gauge } from 'prom-client';
-import { STUCK_CAUSES } from '../../domain/stuck-member.ts';
+import { SEEDING, STUCK_CAUSES } from '../../domain/stuck-member.ts';
 import { METRIC_PREFIX } from './metrics-registry.ts';
 import type { MetricsRegistry } from './metrics-registry.ts';
 
@@ -27,7 +27,9 @@ export function createMemberMetrics({ registry }: MetricsRegistry, status: () =>
     registers: [registry],
     collect() {
       this.reset();
-      for (const { name, active } of status().members) if (active !== null) this.set({ member: name }, Number(active));
+      // A voter that is being replaced has the name of its successor, whose answers count.
+      const members = status().members.toSorted((a, b) => Number(a.active) - Number(b.active));
+      for (const { name, active } of members) if (active !== null) this.set({ member: name }, Number(active));
     },
   });
   new Gauge({
@@ -41,6 +43,14 @@ export function createMemberMetrics({ registry }: MetricsRegistry, status: () =>
       for (const { name, active, matchIndex } of members) {
         if (active !== null && matchIndex !== null) this.set({ member: name }, lastIndex - matchIndex);
       }
+    },
+  });
+  new Gauge({
+    name: `${METRIC_PREFIX}snapshot_advancing`,
+    help: '1 while this member does not serve because it receives a snapshot, and the transfer advances.',
+    registers: [registry],
+    collect() {
+      this.set(Number(status().stuck === SEEDING));
     },
   });
   new Gauge({

@@ -83,9 +83,10 @@ describe('problems', () => {
     const server = { name: 'a', version: '', startedAt: now, now, notReady: null, certificates: [], ...changes.server };
     return problemsOf({ state, members, server, groups: [] }).map(({ title }) => title);
   };
-  const archive = (oldestUnarchivedMillis: number, error = '') => ({
-    state: { archive: { target: 't', oldestUnarchivedMillis, lost: [], error } },
+  const archive = (oldestUnarchivedMillis: number, error = '', more = {}) => ({
+    state: { archive: { target: 't', oldestUnarchivedMillis, archivedEvents: 1, lost: [], error, ...more }, events: 4 },
   });
+  const snapshot = { received: 1, total: 2 };
   const certificate = (expiresAt: string) => ({
     server: { certificates: [{ for: 'clients', expiresAt, usable: true }] },
   });
@@ -97,6 +98,10 @@ describe('problems', () => {
     [{ member: { disk: { level: 'full', freeBytes: 0, reserveBytes: 1 } } }, 'The disk of a is full'],
     [{ state: { risks: ['no-client-tls'] } }, 'Other machines can reach this member, and it is not secured'],
     [{ state: { clusterId: '' } }, 'This member belongs to no cluster yet'],
+    [{ member: { snapshot } }, 'a receives a snapshot'],
+    [{ member: { snapshot, stuck: 'behind' } }, 'a is stuck'],
+    [{ state: { ...archive(60_000).state, clusterId: '', snapshot } }, 'a does not serve clients yet'],
+    [archive(60_000, '', { secondsLeft: 600 }), 'The archive is catching up (25 %, about 10 minutes left)'],
     [archive(59_999), undefined],
     [archive(60_000), 'The archive is 60 seconds behind'],
     [archive(0, 'denied'), 'Archiving fails'],

@@ -27,6 +27,8 @@ export class MemoryNetwork {
   readonly #cut = new Set<string>();
   /** Called before each chunk of a snapshot. An error that it throws ends the transfer. */
   onChunk: ((to: string, firstPosition: number) => void) | null = null;
+  /** Each chunk of a snapshot arrives when the result has resolved. */
+  chunkDelay: (() => Promise<void>) | null = null;
   /** Records sent in snapshots, as [from position, to position). */
   readonly chunks: (readonly [number, number])[] = [];
   messages = 0;
@@ -120,6 +122,7 @@ export class MemoryTransport implements Transport {
         this.#reach(message.to);
         this.#network.onChunk?.(target.address, chunk.firstPosition);
         this.#network.chunks.push([chunk.firstPosition, chunk.endPosition]);
+        if (this.#network.chunkDelay !== null) await this.#network.chunkDelay();
         await receiver.take({ ...chunk, bytes: Uint8Array.from(chunk.bytes) });
       }
       await receiver.complete();

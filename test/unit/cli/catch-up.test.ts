@@ -54,7 +54,7 @@ async function run(
         stderr: { write: (text: string) => ((shown += text), true) } as never,
         interrupted: interruption.signal,
       },
-      waitMillis: options.waitMillis ?? 600_000,
+      waitMillis: options.waitMillis,
     },
     () => {
       attempts++;
@@ -119,6 +119,28 @@ describe('a learner before its promotion', () => {
     expect(await run(at(10.5), { waitMillis: 10_000 })).toMatchObject({
       error: { message: 'gave up after 10 seconds: node-4 (4) is 10,000 entries behind', exitCode: 9, cause: refusal },
     });
+  });
+
+  const seeding: View = (at) => ({
+    snapshotting: true,
+    snapshot: { received: Math.min(at, 700), total: 1000, secondsLeft: at < 700 ? 1000 - at : undefined },
+    stuck: at < 760 ? null : 'behind',
+  });
+
+  it.each<[string, View]>([
+    ['snapshot', seeding],
+    ['log', (at) => ({ matchIndex: Math.min(at, 700) })],
+  ])('is waited for until its %s has stood still for ten minutes', async (_, view) => {
+    expect(await run(view)).toMatchObject({ error: { exitCode: 9 }, seconds: 1300 });
+  });
+
+  it.each([
+    [100_000, 'is receiving a snapshot, 10 %, about 15 minutes left'],
+    [800_000, 'is receiving a snapshot, 70 %; events from the leader reach it too slowly'],
+  ])('gets no more than the %i ms that the user gave', async (waitMillis, words) => {
+    const { error, seconds } = await run(seeding, { waitMillis });
+    expect(seconds).toBe(waitMillis / 1000);
+    expect(String(error)).toContain(words);
   });
 
   it('may be unreachable for a while, but not for longer', async () => {

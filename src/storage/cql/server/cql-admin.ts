@@ -9,6 +9,7 @@ import { BUILD_VERSION } from '../../../lib/build-info.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { errorMessage } from '../../../lib/error-message.ts';
 import { watchStatus } from '../../../ports/watch-status.ts';
+import { ReclaimForecast } from '../../reclaim/reclaim-forecast.ts';
 import type { NodeRecord } from '../control-table.ts';
 import type {
   ClusterAdmin,
@@ -33,10 +34,12 @@ export interface CqlAdminParts {
 }
 
 export class CqlAdmin implements ClusterAdmin {
+  readonly #forecast: ReclaimForecast;
   readonly #parts: CqlAdminParts;
 
   constructor(parts: CqlAdminParts) {
     this.#parts = parts;
+    this.#forecast = new ReclaimForecast(parts.clock);
   }
 
   /** The numbers of log entries are numbers of events: the log has no other entries. */
@@ -55,7 +58,7 @@ export class CqlAdmin implements ClusterAdmin {
       .map((node) => ({
         ...memberOf(node, leaderId, election.isAlive(node.id)),
         version: node.id === id ? BUILD_VERSION : undefined,
-        reclaimRemaining: node.id === id ? (store.reclaimer?.remaining ?? 0) : 0,
+        ...(node.id === id ? this.#forecast.ofPass(store.reclaimer) : { reclaimRemaining: 0 }),
         cannotRun: featuresAbove(node.level ?? UNREPORTED_LEVEL),
       }));
     return {

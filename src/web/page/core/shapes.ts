@@ -3,6 +3,7 @@
  */
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
 import type { StreamAcl } from '../../../domain/removal/metadata-document.ts';
+import type { SnapshotProgress } from '../../../domain/stuck-member.ts';
 import type { StoredGrant } from '../../../security/role.ts';
 
 export interface Me {
@@ -77,7 +78,7 @@ export interface Member {
   readonly disk?: { readonly level: string; readonly freeBytes: number; readonly reserveBytes: number };
   readonly version?: string;
   readonly stuck?: string;
-  readonly snapshot?: { readonly received: number; readonly total: number };
+  readonly snapshot?: SnapshotProgress;
   readonly cannotRun?: readonly string[];
 }
 
@@ -96,10 +97,14 @@ export interface ClusterStateJson {
   readonly members: readonly Member[];
   readonly quarantine: string;
   readonly sharesDatabase?: boolean;
+  readonly stuck?: string;
+  readonly snapshot?: SnapshotProgress;
   readonly risks: readonly string[];
   readonly archive?: {
     readonly target: string;
     readonly oldestUnarchivedMillis: number;
+    readonly archivedEvents: number;
+    readonly secondsLeft?: number;
     readonly restorable?: PeriodJson;
     readonly lost: readonly PeriodJson[];
     readonly error: string;

@@ -2,8 +2,8 @@
  * What is wrong with a store, in plain words, and what to do about it. Pure, and independent of the
  * DOM.
  */
-import { describeStuck } from '../../../domain/stuck-member.ts';
-import { counted } from '../../../lib/text/quantities.ts';
+import { describeSnapshot, describeStuck, faultOf } from '../../../domain/stuck-member.ts';
+import { counted, describeShare } from '../../../lib/text/quantities.ts';
 import type { Command } from '../core/command.ts';
 import { age, size } from '../core/format.ts';
 import type { ClusterStateJson, Group, Member, Server } from '../core/shapes.ts';
@@ -60,6 +60,11 @@ function badFirst(one: HealthProblem, other: HealthProblem): number {
 }
 
 function ofCluster({ state, members, server }: StoreHealth): HealthProblem[] {
+  // A new member knows its cluster only at the end of its snapshot.
+  if (state.snapshot !== undefined && state.clusterId === '') {
+    const advice = `The reason: ${server.notReady ?? 'receiving a snapshot'}. Use another member meanwhile.`;
+    return [(state.stuck === undefined ? warning : bad)(`${server.name} does not serve clients yet`, advice)];
+  }
   if (state.clusterId === '') {
     const command = { verb: 'cluster bootstrap' };
     return [bad('This member belongs to no cluster yet', 'Add it to one, or create one from it:', { command })];
@@ -122,15 +127,9 @@ function ofMember(
     const advice = `It has ${size(disk.freeBytes)} free, and reserves ${size(disk.reserveBytes)}. Appends fail unless a majority has free space. Enlarge the disk, or delete streams.`;
     return [bad(`The disk of ${name} is full`, advice)];
   }
-  if (snapshot !== undefined) {
-    return [
-      warning(
-        `${name} receives a snapshot`,
-        `It has ${snapshot.received.toLocaleString('en-US')} of ${counted(snapshot.total, 'event')}.`,
-      ),
-    ];
-  }
-  if (stuck !== undefined) return [bad(`${name} is stuck`, `The reason: ${describeStuck(stuck)}.`)];
+  const fault = faultOf(stuck);
+  if (fault !== undefined) return [bad(`${name} is stuck`, `The reason: ${describeStuck(fault)}.`)];
+  if (snapshot !== undefined) return [warning(`${name} receives a snapshot`, `It has ${describeSnapshot(snapshot)}.`)];
   if (cannotRun.length > 0) return [warning(`${name} cannot run ${cannotRun.join(', ')}`, 'Upgrade this member.')];
   return caughtUp === false
     ? [
@@ -142,11 +141,16 @@ function ofMember(
     : [];
 }
 
-function ofArchive({ archive }: ClusterStateJson): HealthProblem[] {
-  if (archive === undefined) return [];
+function ofArchive({ archive, events, snapshot }: ClusterStateJson): HealthProblem[] {
+  // During a snapshot, a member sees the archive as it was long ago.
+  if (archive === undefined || snapshot !== undefined) return [];
   if (archive.error !== '')
     return [bad('Archiving fails', `New events have no backup until you remove the cause: ${archive.error}`)];
   if (archive.oldestUnarchivedMillis < ARCHIVE_WARNING_MILLIS) return [];
+  if (archive.secondsLeft !== undefined) {
+    const share = describeShare(archive.archivedEvents, events, archive.secondsLeft);
+    return [warning(`The archive is catching up (${share})`, 'The newest events have no backup until then.')];
+  }
   return [
     warning(
       `The archive is ${age(archive.oldestUnarchivedMillis)} behind`,

@@ -2,7 +2,6 @@
 import { describe, expect, it } from 'vitest';
 import { HUNG_MILLIS, RELAPSE_MILLIS, STUCK_MILLIS } from '../../../../src/cluster/stuck-detector.ts';
 import { STUCK_CAUSES } from '../../../../src/domain/stuck-member.ts';
-import type { StuckCause } from '../../../../src/domain/stuck-member.ts';
 import { MessageType } from '../../../../src/raft/messages.ts';
 import { SIGNAL, startTimedCluster } from '../../../support/cluster/timed-cluster.ts';
 import type { TimedMember } from '../../../support/cluster/timed-cluster.ts';
@@ -18,7 +17,7 @@ function read({ pipeline }: TimedMember, kind: 'local' | 'linearizable'): Promis
 }
 
 describe('a follower', () => {
-  it.each<[string, StuckCause, (cluster: Cluster) => unknown]>([
+  it.each<[string, keyof typeof STUCK_CAUSES, (cluster: Cluster) => unknown]>([
     ['whose log hangs', 'log', ({ c }) => (c.millis.log = Infinity)],
     ['whose state hangs', 'state', ({ c }) => (c.millis.writes = Infinity)],
     ['that hears the leader, but is not heard', 'leader', ({ network }) => network.cut('c', 'a')],
@@ -176,11 +175,17 @@ it('a member that receives its first copy shows its progress', async () => {
   const d = await open('d');
   d.millis.writes = 1000;
   await outcome(1000, a.admin.addLearner('d', SIGNAL));
-  await within(10_000, () => d.readiness.notReady === 'receiving a snapshot: 2 of 20 events');
-  await within(20_000, () => d.readiness.notReady === 'receiving a snapshot: 10 of 20 events');
+  await within(
+    10_000,
+    () => d.readiness.notReady === 'receiving a snapshot: 2 of 20 events (10 %, less than a minute left)',
+  );
+  await within(
+    20_000,
+    () => d.readiness.notReady === 'receiving a snapshot: 10 of 20 events (50 %, less than a minute left)',
+  );
   expect(a.admin.status().members[3]?.snapshot).toMatchObject({ total: 20 });
   d.millis.writes = Infinity;
-  await within(6000, () => d.readiness.notReady?.endsWith(`events; stuck: ${STUCK_CAUSES.state}`) === true);
+  await within(6000, () => d.readiness.notReady?.endsWith(`); stuck: ${STUCK_CAUSES.state}`) === true);
   d.millis.writes = 0;
   await within(3000, () => d.readiness.notReady === null);
 });

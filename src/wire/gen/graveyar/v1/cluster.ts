@@ -126,6 +126,7 @@ export interface ClusterMember {
    * Why it cannot keep up, and serves only local reads: "log" (it cannot write its log), "state" (it
    * cannot apply or read events), "leader" (it gets no answer from a leader) or "behind" (events
    * reach it too slowly). Later versions may add values. Not set unless it has reported one.
+   * A member whose snapshot advances is not stuck.
    */
   stuck?:
     | string
@@ -140,6 +141,8 @@ export interface ClusterMember {
     | undefined;
   /** The features that its version lacks, for people, such as "webhooks". */
   cannotRun: string[];
+  /** An estimate of the time for reclaim_remaining. Not set unless that work advances. */
+  reclaimSecondsLeft?: number | undefined;
 }
 
 /** The progress of a snapshot. */
@@ -148,6 +151,8 @@ export interface ReceivedSnapshot {
   received: number;
   /** The number of events at the end of the snapshot. */
   total: number;
+  /** An estimate of the time until the end. Not set unless the transfer advances. */
+  secondsLeft?: number | undefined;
 }
 
 /** The free space on the file system that holds a member's data directory. */
@@ -279,6 +284,8 @@ export interface ArchiveState {
   lost: Moments[];
   /** Why archiving fails, or which settings differ between members. Empty when all is well. */
   error: string;
+  /** An estimate of the time until a new archive has all events. Not set unless it is catching up. */
+  secondsLeft?: number | undefined;
 }
 
 /** A period, in microseconds since 1970-01-01T00:00:00Z. */
@@ -587,6 +594,7 @@ function createBaseClusterMember(): ClusterMember {
     priority: undefined,
     snapshot: undefined,
     cannotRun: [],
+    reclaimSecondsLeft: undefined,
   };
 }
 
@@ -648,6 +656,9 @@ export const ClusterMember: MessageFns<ClusterMember> = {
     }
     for (const v of message.cannotRun) {
       writer.uint32(162).string(v!);
+    }
+    if (message.reclaimSecondsLeft !== undefined) {
+      writer.uint32(168).uint64(message.reclaimSecondsLeft);
     }
     return writer;
   },
@@ -817,6 +828,14 @@ export const ClusterMember: MessageFns<ClusterMember> = {
             message.cannotRun.push(reader.string());
             continue;
           }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.reclaimSecondsLeft = longToNumber(reader.uint64());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -831,7 +850,7 @@ export const ClusterMember: MessageFns<ClusterMember> = {
 };
 
 function createBaseReceivedSnapshot(): ReceivedSnapshot {
-  return { received: 0, total: 0 };
+  return { received: 0, total: 0, secondsLeft: undefined };
 }
 
 export const ReceivedSnapshot: MessageFns<ReceivedSnapshot> = {
@@ -841,6 +860,9 @@ export const ReceivedSnapshot: MessageFns<ReceivedSnapshot> = {
     }
     if (message.total !== 0) {
       writer.uint32(16).uint64(message.total);
+    }
+    if (message.secondsLeft !== undefined) {
+      writer.uint32(24).uint64(message.secondsLeft);
     }
     return writer;
   },
@@ -872,6 +894,14 @@ export const ReceivedSnapshot: MessageFns<ReceivedSnapshot> = {
             }
 
             message.total = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.secondsLeft = longToNumber(reader.uint64());
             continue;
           }
         }
@@ -1256,7 +1286,15 @@ export const ClusterState: MessageFns<ClusterState> = {
 };
 
 function createBaseArchiveState(): ArchiveState {
-  return { target: "", archivedEvents: 0, oldestUnarchivedMillis: 0, restorable: undefined, lost: [], error: "" };
+  return {
+    target: "",
+    archivedEvents: 0,
+    oldestUnarchivedMillis: 0,
+    restorable: undefined,
+    lost: [],
+    error: "",
+    secondsLeft: undefined,
+  };
 }
 
 export const ArchiveState: MessageFns<ArchiveState> = {
@@ -1278,6 +1316,9 @@ export const ArchiveState: MessageFns<ArchiveState> = {
     }
     if (message.error !== "") {
       writer.uint32(50).string(message.error);
+    }
+    if (message.secondsLeft !== undefined) {
+      writer.uint32(56).uint64(message.secondsLeft);
     }
     return writer;
   },
@@ -1341,6 +1382,14 @@ export const ArchiveState: MessageFns<ArchiveState> = {
             }
 
             message.error = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.secondsLeft = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -110,6 +110,8 @@ export interface Index {
   entries: number;
   /** The size of the entries. */
   bytes: number;
+  /** An estimate of the time until the index is ready. Not set unless its build advances. */
+  secondsLeft?: number | undefined;
 }
 
 /** Asks for all indexes. */
@@ -220,7 +222,18 @@ export const IndexTypes: MessageFns<IndexTypes> = {
 };
 
 function createBaseIndex(): Index {
-  return { name: "", source: 0, paths: [], types: undefined, state: 0, reason: "", end: 0, entries: 0, bytes: 0 };
+  return {
+    name: "",
+    source: 0,
+    paths: [],
+    types: undefined,
+    state: 0,
+    reason: "",
+    end: 0,
+    entries: 0,
+    bytes: 0,
+    secondsLeft: undefined,
+  };
 }
 
 export const Index: MessageFns<Index> = {
@@ -251,6 +264,9 @@ export const Index: MessageFns<Index> = {
     }
     if (message.bytes !== 0) {
       writer.uint32(72).uint64(message.bytes);
+    }
+    if (message.secondsLeft !== undefined) {
+      writer.uint32(80).uint64(message.secondsLeft);
     }
     return writer;
   },
@@ -338,6 +354,14 @@ export const Index: MessageFns<Index> = {
             }
 
             message.bytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.secondsLeft = longToNumber(reader.uint64());
             continue;
           }
         }

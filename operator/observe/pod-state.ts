@@ -12,6 +12,12 @@ const STARTING = new Set(['ContainerCreating', 'PodInitializing', 'Pulling', '']
 /** A server answers within this time after the start of its container. */
 export const START_MILLIS = 30_000;
 
+/**
+ * A repeated restore or fork that has run for this long no longer counts as failing, because it may
+ * take hours. With the kubelet's first pause, this is below the deadline of a persistent problem.
+ */
+export const RESUMED_MILLIS = 10_000;
+
 /** A deleted pod is gone within this time after its grace period. */
 const END_MILLIS = 30_000;
 
@@ -38,7 +44,7 @@ type State = Pick<
 /** The state, and the error if the pod does not run. */
 export function podStateOf(pod: Pod, context?: PodContext): State {
   const now = Date.parse(context?.now ?? '');
-  const own = { ...ownStateOf(pod), ...terminatingState(pod, now) };
+  const own = { ...ownStateOf(pod, now), ...terminatingState(pod, now) };
   if (own.state === 'starting') return { ...own, error: context?.podErrors.get(pod.metadata?.name ?? '') ?? null };
   const server = pod.status?.containerStatuses?.find(({ name }) => name === CONTAINER);
   return { ...own, ...serverState(own, server ?? {}, now) };
@@ -68,7 +74,7 @@ function terminatingState({ metadata = {}, spec }: Pod, now: number): Pick<State
   return { stuckTerminating: `pod ${name} does not end, although its grace period is over. ${remedy}` };
 }
 
-function ownStateOf({ spec, status = {} }: Pod): State {
+function ownStateOf({ spec, status = {} }: Pod, now: number): State {
   const { phase = 'Pending', conditions = [], containerStatuses = [], initContainerStatuses = [] } = status;
   if (phase === 'Failed' || phase === 'Succeeded') {
     return { state: 'failing', error: describe(status.reason ?? `phase ${phase}`, status.message) };
@@ -78,7 +84,7 @@ function ownStateOf({ spec, status = {} }: Pod): State {
     return { state: 'unscheduled', error: describe(scheduled?.reason, scheduled?.message) };
   }
   const fork = initContainerStatuses.find((one) => isInitContainer(one) && one.state?.terminated?.exitCode !== 0);
-  if (fork !== undefined) return forkStateOf(fork);
+  if (fork !== undefined) return forkStateOf(fork, now);
   const container = containerStatuses.find(({ name }) => name === CONTAINER);
   const ready = conditions.some(({ type, status: value }) => type === 'Ready' && value === 'True');
   return containerStateOf(container, ready);
@@ -107,11 +113,14 @@ export function isInitContainer({ name }: { readonly name?: string }): boolean {
 }
 
 /** Returns the state of a pod that is still creating a cluster from `spec.bootstrap`, or cannot. */
-function forkStateOf({ name, state = {}, lastState = {} }: ContainerStatus): State {
+function forkStateOf({ name, state = {}, lastState = {} }: ContainerStatus, now: number): State {
   const ended = state.terminated ?? lastState.terminated;
   if (ended !== undefined) {
     const isOfRestore = name === INIT_CONTAINER.restore && ended.exitCode !== 0;
-    return { state: 'failing', error: describeEnd(ended), ...(isOfRestore ? { restoreFailed: true } : {}) };
+    const correctable = isOfRestore ? ({ restoreFailed: true } as const) : {};
+    const hasResumed = now - Date.parse(state.running?.startedAt ?? '') >= RESUMED_MILLIS;
+    if (hasResumed) return { state: 'starting', error: null, ...correctable };
+    return { state: 'failing', error: describeEnd(ended), ...correctable };
   }
   const { reason = '', message } = state.waiting ?? {};
   return STARTING.has(reason)

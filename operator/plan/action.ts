@@ -171,4 +171,6 @@ export interface Problem {
    * The problem is unlikely to go away unless a person acts, so the cluster soon counts as stalled.
    */
   readonly persistent?: boolean;
+  /** A snapshot that solves the problem advances, so the problem has no deadline. */
+  readonly isMending?: boolean;
 }

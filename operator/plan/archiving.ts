@@ -60,11 +60,12 @@ function archiveCondition(archive: ObservedArchive | undefined): ConditionState 
   if (archive === undefined) {
     return { status: 'False', reason: 'NotStarted', message: 'the leader has not restarted with spec.backup yet' };
   }
-  const { target, error, oldestUnarchivedMillis, window, lost } = archive;
+  const { target, error, oldestUnarchivedMillis, window, lost, catchingUp } = archive;
   const gaps = lost.length === 0 ? '' : `. Not restorable: ${lost.join(', ')}`;
   if (error !== null) return { status: 'False', reason: 'ArchivingFails', message: error + gaps };
   if (oldestUnarchivedMillis > BEHIND_MILLIS) {
-    return { status: 'False', reason: 'ArchiveBehind', message: `${target} lacks events older than a minute${gaps}` };
+    const state = catchingUp === undefined ? 'lacks events older than a minute' : `is catching up (${catchingUp})`;
+    return { status: 'False', reason: 'ArchiveBehind', message: `${target} ${state}${gaps}` };
   }
   if (window === null && oldestUnarchivedMillis > 0) {
     return { status: 'False', reason: 'NotStarted', message: `${target} has no restorable moment yet` };

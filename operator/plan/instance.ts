@@ -120,6 +120,13 @@ export function isRunningButUnreachable({ pod, answer }: Instance): boolean {
   return answer.kind === 'unreachable' && (pod?.state === 'ready' || pod?.state === 'running');
 }
 
+/** Returns whether the member receives a snapshot that advances. Otherwise it would be stuck. */
+export function isSeeding(instance: Instance | undefined): boolean {
+  const answer = instance?.answer;
+  if (answer === undefined || answer.kind === 'unreachable') return false;
+  return answer.snapshot !== undefined && answer.stuck === undefined;
+}
+
 /** Explains the cause that a stuck member reports. */
 export function stuckReason(cause: string): string {
   return `it is stuck: ${describeStuck(cause)}`;
@@ -143,9 +150,10 @@ export function unavailableReason(instance: Instance | undefined): string {
 
 function serverReason({ pod, claim, answer }: Instance): string {
   if (answer.kind === 'unreachable') return `the operator cannot reach it: ${answer.reason}`;
-  if (answer.kind === 'waiting') return 'it waits to join, with an empty volume';
-  if (answer.quarantine !== null) return `it is quarantined (${answer.quarantine.text})`;
+  if (answer.kind === 'member' && answer.quarantine !== null) return `it is quarantined (${answer.quarantine.text})`;
   if (answer.stuck !== undefined) return stuckReason(answer.stuck);
+  if (answer.snapshot !== undefined) return `it is receiving a snapshot (${answer.snapshot})`;
+  if (answer.kind === 'waiting') return 'it waits to join, with an empty volume';
   if (answer.notReady !== undefined) return `it is not ready: ${answer.notReady}`;
   if (claim?.deleting === true) return 'its volume claim is being deleted';
   if (answer.leaderId === null) return 'it knows no leader';

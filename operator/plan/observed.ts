@@ -238,14 +238,24 @@ export interface ObservedArchive {
   readonly error: string | null;
   /** The age is 0 if all events are archived. */
   readonly oldestUnarchivedMillis: number;
+  /** How far a new archive is while it catches up, for messages. */
+  readonly catchingUp?: string;
   /** Null means that nothing can be restored yet. */
   readonly window: NonNullable<ClusterStatus['backup']> | null;
   /** The periods that cannot be restored, for messages only. */
   readonly lost: readonly string[];
 }
 
+/** What a member reports even before its first snapshot has told it its cluster. */
+export interface CatchingUp {
+  /** Why the member is stuck. Members that make progress, and older servers, leave this out. */
+  readonly stuck?: string;
+  /** How far the snapshot is that the member receives, for messages. */
+  readonly snapshot?: string;
+}
+
 /** `Cluster.Status` of a member that belongs, or belonged, to a cluster. */
-export interface MemberAnswer {
+export interface MemberAnswer extends CatchingUp {
   readonly kind: 'member';
   readonly clusterId: string;
   readonly memberId: number;
@@ -260,8 +270,6 @@ export interface MemberAnswer {
   readonly changing: boolean;
   /** Null means that the member may serve. */
   readonly quarantine: Quarantine | null;
-  /** Why the member is stuck. Members that make progress, and older servers, leave this out. */
-  readonly stuck?: string;
   /** Why the member is not ready, for messages. Older servers leave this out. */
   readonly notReady?: string;
   readonly members: readonly ConfiguredMember[];
@@ -275,8 +283,8 @@ export interface MemberAnswer {
 export type Answer =
   /** No valid answer in time. It says nothing about the content of the volume. */
   | { readonly kind: 'unreachable'; readonly reason: string }
-  /** The member belongs to no cluster, and its volume holds only this id. */
-  | { readonly kind: 'waiting'; readonly memberId: number }
+  /** The member belongs to no cluster, and its volume holds only this id or a partial snapshot. */
+  | ({ readonly kind: 'waiting'; readonly memberId: number } & CatchingUp)
   | MemberAnswer;
 
 /** An action of the last plan that failed. Affects only messages and the order of steps. */

@@ -14,7 +14,7 @@ import { fullStopRefusal } from './steps/full-stop.ts';
 import { isReplaceable } from './steps/lost-volume.ts';
 import { lateCorrection, restoreFailure } from './steps/restore.ts';
 import { lacksVolumes, mayHaveLeader, quorumLost, RESTORE_ADVICE } from './report/quorum-lost.ts';
-import { answerIn, isFailing, isForeign, unavailableReasons } from './instance.ts';
+import { answerIn, isFailing, isForeign, isSeeding, unavailableReasons } from './instance.ts';
 
 /** What is planned now. Only failures of these actions are reported. */
 interface Planned {
@@ -228,10 +228,18 @@ function unhealthyMembers({ observed }: ReconcileState, view: ClusterView): Prob
   const message = `${unhealthy.length} of ${view.voters.length} voters are unhealthy. ${how}`;
   const quarantined = unhealthy.filter(({ quarantine }) => quarantine !== null);
   const persistent = unhealthy.some(({ instance }) => isFailing(instance));
-  if (quarantined.length === 0) return [{ reason: 'MemberUnhealthy', message, persistent }];
   const isKept = observed.resource.whenQuarantined === 'Keep';
+  // Voters are replaced one at a time, so the others wait for the snapshot too.
+  const awaitsTurn = ({ instance, quarantine }: ViewedMember): boolean =>
+    quarantine === null
+      ? instance?.answer.kind === 'waiting' && instance.answer.stuck === undefined
+      : !isKept && isReplaceable(quarantine);
+  const isMending =
+    [...unhealthy, ...view.learners].some(({ instance }) => isSeeding(instance)) &&
+    unhealthy.every((voter) => isSeeding(voter.instance) || awaitsTurn(voter));
+  if (quarantined.length === 0) return [{ reason: 'MemberUnhealthy', message, persistent, isMending }];
   const remedy = isKept ? '. To replace quarantined members, set spec.storage.whenQuarantined to Replace' : '';
-  return [{ reason: 'MemberQuarantined', message: message + remedy + manualRepairAdvice(quarantined) }];
+  return [{ reason: 'MemberQuarantined', message: message + remedy + manualRepairAdvice(quarantined), isMending }];
 }
 
 /** What to do about quarantined members that the operator never replaces. */

@@ -3,8 +3,9 @@
  */
 import { PermissionDeniedError, UnauthenticatedError } from '../../../src/client/errors.ts';
 import type { ArchiveState, ClusterMember, ClusterState } from '../../../src/client/cluster-state.ts';
+import { describeShare } from '../../../src/lib/text/quantities.ts';
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
-import type { Answer, ConfiguredMember, MemberAnswer, ObservedArchive } from '../../plan/observed.ts';
+import type { Answer, CatchingUp, ConfiguredMember, MemberAnswer, ObservedArchive } from '../../plan/observed.ts';
 import { CONTAINER, LABEL, memberHost, PORTS } from '../../resources/names.ts';
 import type { Pod } from '../kinds.ts';
 import type { MemberPool, MemberTarget } from './member-pool.ts';
@@ -78,14 +79,12 @@ const ROLES: readonly MemberAnswer['role'][] = ['leader', 'follower', 'candidate
  * now belongs to another pod.
  */
 export function answerOf(state: ClusterState, member: string): Answer {
-  const { clusterId, memberId, quarantine, quarantineKind, archive = null, stuck = null } = state;
+  const { clusterId, memberId, quarantine, quarantineKind, archive = null, notReady } = state;
   const name = state.members.find(({ id }) => id === memberId)?.name ?? member;
   if (name !== member) return { kind: 'unreachable', reason: `its address belongs to ${name}` };
-  if (clusterId === null) return { kind: 'waiting', memberId };
+  if (clusterId === null) return { kind: 'waiting', memberId, ...catchingUp(state) };
   const role = ROLES.find((known) => known === state.role);
   if (role === undefined) return { kind: 'unreachable', reason: `it has the unknown role ${state.role}` };
-  // The server's text counts the events of a snapshot, which would change the status all the time.
-  const notReady = state.snapshot ? 'receiving a snapshot' : state.notReady;
   return {
     kind: 'member',
     clusterId,
@@ -99,21 +98,30 @@ export function answerOf(state: ClusterState, member: string): Answer {
     lagSeconds: state.lagSeconds,
     changing: state.changing,
     quarantine: quarantine === null ? null : { kind: quarantineKind ?? 'unknown', text: quarantine },
-    ...(stuck === null ? {} : { stuck }),
+    ...catchingUp(state),
     ...(notReady === undefined ? {} : { notReady }),
     members: state.members.map(configuredMember),
-    ...(archive === null ? {} : { archive: observedArchive(archive, state.lineage ?? '') }),
+    ...(archive === null ? {} : { archive: observedArchive(archive, state) }),
   };
 }
 
-function observedArchive(archive: ArchiveState, lineage: string): ObservedArchive {
-  const { target, error, oldestUnarchivedMillis, restorable } = archive;
+/** The text has no count of events, which would change the status with every query. */
+function catchingUp({ stuck = null, snapshot = null }: ClusterState): CatchingUp {
+  return {
+    ...(stuck === null ? {} : { stuck }),
+    ...(snapshot && { snapshot: describeShare(snapshot.received, snapshot.total, snapshot.secondsLeft) }),
+  };
+}
+
+function observedArchive(archive: ArchiveState, { lineage = '', events }: ClusterState): ObservedArchive {
+  const { target, error, oldestUnarchivedMillis, restorable, archivedEvents, secondsLeft } = archive;
   const window =
     restorable === null
       ? null
       : { lineage, restorableFrom: formatEventTime(restorable.from), restorableTo: formatEventTime(restorable.to) };
   const lost = archive.lost.map(({ from, to }) => `${formatEventTime(from)} to ${formatEventTime(to)}`);
-  return { target, error, oldestUnarchivedMillis, window, lost };
+  const progress = secondsLeft === undefined ? {} : { catchingUp: describeShare(archivedEvents, events, secondsLeft) };
+  return { target, error, oldestUnarchivedMillis, window, lost, ...progress };
 }
 
 function configuredMember(member: ClusterMember): ConfiguredMember {

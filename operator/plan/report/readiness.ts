@@ -81,7 +81,7 @@ function summaryConditions(
 }
 
 function stalledStatus({ now, resource }: Observation, { advances, problems }: ReadinessInput): Status {
-  if (advances || problems.length === 0) return 'False';
+  if (advances || problems.every(({ isMending }) => isMending === true)) return 'False';
   const before = resource.status.conditions?.find(({ type }) => type === 'Stalled');
   if (before === undefined || before.status === 'False') return 'Unknown';
   // The new spec may be the remedy, so the deadline begins again.

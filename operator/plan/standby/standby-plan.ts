@@ -15,7 +15,7 @@ import { podsStuckTerminating, secretUnreadable } from '../problem.ts';
 import { inactivePlan } from '../report/inactive-plan.ts';
 import { hiddenClaims } from '../rules.ts';
 import type { Instance } from '../instance.ts';
-import { isFailing, needsRestart, standbyInstance, unavailableReason } from '../instance.ts';
+import { isFailing, isSeeding, needsRestart, standbyInstance, unavailableReason } from '../instance.ts';
 import { statusOf } from '../status.ts';
 import { updateNext } from '../steps/rolling-update.ts';
 import { recreateWithClass, releaseClaim } from '../steps/storage-class.ts';
@@ -62,7 +62,7 @@ export function planStandby(whole: ReconcileState): Plan {
       refusal,
       podsStuckTerminating(observed.pods),
       secretUnreadable(state),
-      isBroken ? { ...replicating, persistent: isFailing(instance) } : null,
+      isBroken ? { ...replicating, persistent: isFailing(instance), isMending: isSeeding(instance) } : null,
     ],
     extraConditions: [['Replicating', replicating]],
   });
@@ -135,7 +135,10 @@ function replicatingOf({ resource }: Observed, instance: Instance): ConditionSta
   const cause = `${name}: ${unavailableReason(instance)}`;
   if (answer.kind === 'unreachable') return { status: 'Unknown', reason: 'StandbyUnreachable', message: cause };
   const add = `set the primary's spec.standbyHost to ${resource.standby?.host ?? ''}; if it has that value from an earlier volume, remove it first`;
-  if (answer.kind === 'waiting') return no('AwaitingPrimary', `${name} is empty: ${add}`);
+  if (answer.kind === 'waiting') {
+    const isAdded = (answer.snapshot ?? answer.stuck) !== undefined;
+    return isAdded ? no('StandbyBehind', cause) : no('AwaitingPrimary', `${name} is empty: ${add}`);
+  }
   if (answer.role === 'removed' || answer.quarantine !== null) {
     const finding = answer.role === 'removed' ? `the primary has dropped ${name}` : cause;
     const renew = `delete the claim ${claimName(name)} and the pod ${podName(name)}`;

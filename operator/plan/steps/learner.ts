@@ -6,7 +6,7 @@
 import type { ViewedMember } from '../cluster-view.ts';
 import type { Subreconciler, Decision, StateWithLeader } from '../subreconciler.ts';
 import { doStep, block, wait } from '../subreconciler.ts';
-import { stuckReason, unavailableReason } from '../instance.ts';
+import { isSeeding, stuckReason, unavailableReason } from '../instance.ts';
 import { pendingInstances, votersWanted } from './pending-members.ts';
 
 export const finishLearner: Subreconciler = (state) => {
@@ -29,7 +29,8 @@ export const finishLearner: Subreconciler = (state) => {
     );
   }
   if (!learner.reportedHealthy && learner.quarantine === null) {
-    const blocker = learner.stuck === null ? '' : `; ${stuckReason(learner.stuck)}`;
+    const seeding = isSeeding(learner.instance) ? `; ${unavailableReason(learner.instance)}` : '';
+    const blocker = learner.stuck === null ? seeding : `; ${stuckReason(learner.stuck)}`;
     return block(progress, `learner ${learner.name} (${learner.id}) is catching up${blocker}`);
   }
   if (!learner.healthy)

@@ -5,7 +5,7 @@ import type { KubernetesObject, ObjectMeta } from '../../../../operator/kubernet
 import { EventRecorder } from '../../../../operator/kubernetes/event-recorder.ts';
 import type { Claim, ContainerStatus, Pod } from '../../../../operator/observe/kinds.ts';
 import { observeCluster } from '../../../../operator/observe/observe-cluster.ts';
-import { podStateOf } from '../../../../operator/observe/pod-state.ts';
+import { podStateOf, RESUMED_MILLIS } from '../../../../operator/observe/pod-state.ts';
 import { bytesOf } from '../../../../operator/observe/quantity.ts';
 import { resizeErrorOf } from '../../../../operator/observe/observe-claim.ts';
 import { sharedObjects } from '../../../../operator/resources/shared-objects.ts';
@@ -54,6 +54,17 @@ describe('a pod', () => {
     ['failing', podWith({ state: { running: {} } }, { phase: 'Failed', reason: 'Evicted', conditions: ready })],
   ] as const)('is %s', (state, pod) => {
     expect(podStateOf(pod).state).toBe(state);
+  });
+
+  it.each([
+    [RESUMED_MILLIS - 1, 'failing'],
+    [RESUMED_MILLIS, 'starting'],
+  ])('whose restore has run again for %i ms is %s, and can be corrected', (millis, state) => {
+    const running = { startedAt: new Date(0).toISOString() };
+    const restore = { name: 'restore', state: { running }, lastState: { terminated: { exitCode: 137 } } };
+    const context = { now: new Date(millis).toISOString(), podErrors: new Map() };
+    const pod = podWith(null, { initContainerStatuses: [restore] });
+    expect(podStateOf(pod, context)).toMatchObject({ state, restoreFailed: true });
   });
 
   it('remembers why its last server ended', () => {

@@ -98,6 +98,7 @@ describe('the status of a cluster that archives', () => {
 
   it.each<[Partial<ObservedArchive> | null, string, string, RegExp]>([
     [{ oldestUnarchivedMillis: BEHIND_MILLIS }, 'True', 'ArchiveCurrent', /s3:\/\/b\/p/],
+    [{ oldestUnarchivedMillis: BEHIND_MILLIS + 1, catchingUp: '5 %' }, 'False', 'ArchiveBehind', /catching up \(5 %/],
     [{ oldestUnarchivedMillis: BEHIND_MILLIS + 1 }, 'False', 'ArchiveBehind', /older than a minute/],
     [{ error: 'access denied' }, 'False', 'ArchivingFails', /access denied/],
     [{ lost: ['1 to 2'] }, 'True', 'ArchiveCurrent', /Not restorable: 1 to 2/],

@@ -38,6 +38,7 @@ function inTheCommand(observed: Observed): string | undefined {
   const state: ClusterState = {
     ...rest,
     archive: null,
+    snapshot: null,
     events: 0,
     newestEventAt: null,
     quarantine: null,

@@ -30,11 +30,28 @@ const noImage = first({ state: 'failing', error: 'ErrImagePull' });
 const brokenUpdate: Scene = { members: [member(1), member(2), member(3, silent)] };
 const outdated: Scene = { members: three.map((one) => ({ ...one, pod: { templateHash: 'old' } })) };
 
+/** The last of five voters has lost its volume, and its successor receives a snapshot. */
+const replacing = (answer: object, fourth = member(4)): Scene => ({
+  members: [
+    ...three,
+    fourth,
+    member(5, { answers: 'waiting' }),
+    member(5, { id: 501, role: 'learner', answers: { kind: 'waiting', memberId: 501, snapshot: '40 %', ...answer } }),
+  ],
+});
+
+it('a replacement shows the progress of its snapshot', () => {
+  const progressing = planned(replacing({})).status.conditions?.find(({ type }) => type === 'Progressing');
+  expect(progressing?.message).toContain('it is receiving a snapshot (40 %)');
+});
+
 it.each<[string, Scene, string]>([
   ['a settled cluster', { members: three }, 'Ready Settled'],
   ['a new cluster', { members: [], replicas: 3, status: {} }, 'Reconciling Bootstrapping'],
   ['a cluster that serves with too few members', { members: [member(1)], replicas: 3 }, 'Reconciling ScalingUp'],
   ['a cluster that serves with an earlier template', outdated, 'Reconciling RollingUpdate'],
+  ['a snapshot that advances', replacing({}), 'Reconciling MemberUnhealthy'],
+  ['a voter that waits for its turn', replacing({}, member(4, { answers: 'waiting' })), 'Reconciling MemberUnhealthy'],
   ['a paused cluster with nothing to do', { members: three, resource: { paused: true } }, 'Ready Settled'],
   ['a paused cluster with a problem', { ...brokenUpdate, resource: { paused: true } }, ''],
 ])('%s never stalls', (_, scene, summary) => {
@@ -42,6 +59,8 @@ it.each<[string, Scene, string]>([
 });
 
 it.each<[string, Scene, string, number]>([
+  ['a snapshot that stands still', replacing({ stuck: 'behind' }), 'MemberUnhealthy', TRANSIENT_PROBLEM_MILLIS],
+  ['a broken voter beside a snapshot', replacing({}, member(4, silent)), 'MemberUnhealthy', PERSISTENT_PROBLEM_MILLIS],
   ['a missing image', noImage, 'PodsNotRunning', PERSISTENT_PROBLEM_MILLIS],
   ['an update that breaks a member', brokenUpdate, 'MemberUnhealthy', PERSISTENT_PROBLEM_MILLIS],
   ['an update that breaks the only member', { members: [member(1, silent)] }, 'QuorumLost', PERSISTENT_PROBLEM_MILLIS],

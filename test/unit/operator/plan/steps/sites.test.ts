@@ -35,6 +35,7 @@ describe('a standby', () => {
     ['PrimaryUnreachable', standby({ leaderId: null })],
     ['StandbyUnusable', standby({ role: 'removed' })],
     ['StandbyUnreachable', member(0, silent)],
+    ['StandbyBehind', member(0, { answers: { kind: 'waiting', memberId: 1, snapshot: '5 %' } })],
     ['AwaitingPrimary', member(0, { answers: 'waiting' })],
   ])('reports %s, and takes no step', (reason, one) => {
     expect([reasonOf(following(one), 'Replicating'), stepOf(following(one))]).toEqual([reason, 'nothing']);
@@ -43,6 +44,17 @@ describe('a standby', () => {
   it('is not reported as starting when it has lost its primary', () => {
     const scene = { ...following(standby({ leaderId: null })), status: COMPLETE };
     expect([reasonOf(scene, 'Progressing'), reasonOf(scene, 'Ready')]).toEqual(['Standby', 'PrimaryUnreachable']);
+  });
+
+  it.each([
+    [{}, 'False'],
+    [{ stuck: 'behind' }, 'Unknown'],
+  ])('has a deadline for a later snapshot only if it is stuck: %j', (more, status) => {
+    const scene = {
+      ...following(standby({ snapshot: '5 %', ...more }, { pod: { state: 'running' } })),
+      status: COMPLETE,
+    };
+    expect(planned(scene).status.conditions).toContainEqual(expect.objectContaining({ type: 'Stalled', status }));
   });
 
   it('shows its lag only while it reports it', () => {

@@ -43,7 +43,7 @@ async function reclaiming(keyValue: KeyValue, removeFiles: () => Promise<void>):
     await store.close();
     await removeFiles();
   };
-  return { client, clock, close, reclaim: () => reclaimer.reclaim(0, new AbortController().signal) };
+  return { client, clock, close, reclaim: () => reclaimer.pass('full', new AbortController().signal) };
 }
 
 const reclaimingMemory = (): Promise<LifeSubject> => reclaiming(new MemoryKeyValue(), () => Promise.resolve());

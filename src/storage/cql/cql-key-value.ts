@@ -11,12 +11,13 @@
  * deposed in between deletes nothing that the next one reads. Rows that are never deleted because
  * of this take space, but no read finds them.
  *
- * Pages and large records are not written: the log has them.
+ * Pages and large records are not written: the log has them. Neither is the garbage note, which an
+ * older leader would not delete.
  */
 import { StoreError } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../key-value/key-value.ts';
-import { keyKinds, keyText, metaKeys } from '../state/keys.ts';
+import { GARBAGE_NOTE, keyKinds, keyText, metaKeys } from '../state/keys.ts';
 import type { KeyRange } from '../state/keys.ts';
 import { decodeApplied } from '../state/values.ts';
 import { isInLog } from './cql-reader.ts';
@@ -96,7 +97,7 @@ export class CqlKeyValue implements KeyValue {
   async write(fill: (batch: WriteBatch) => void): Promise<void> {
     const changes = new Map<string, readonly [Uint8Array, Uint8Array | null]>();
     const change = (key: Uint8Array, value: Uint8Array | null): void => {
-      if (!isInLog(key)) changes.set(keyText(key), [key, value]);
+      if (!isInLog(key) && key !== GARBAGE_NOTE) changes.set(keyText(key), [key, value]);
     };
     fill({
       put: change,

@@ -19,7 +19,9 @@ import type { Page } from '../../record/page.ts';
 import { FailureLog } from '../../telemetry/keep-trying.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { Pace } from '../../lib/flow/pace.ts';
-import type { IndexRemoval, Positions } from '../reclaim/index-removal.ts';
+import type { EntryRemoval, IndexRemoval, Positions } from '../reclaim/index-removal.ts';
+import { intersection } from '../state/position-ranges.ts';
+import type { PositionRanges } from '../state/position-ranges.ts';
 import type { Entries } from './entries.ts';
 import type { IndexStore, Run } from './index-store.ts';
 import type { Indexes } from './indexes.ts';
@@ -160,16 +162,20 @@ export class IndexBuilder implements IndexRemoval {
     });
   }
 
-  hasContent(): Promise<boolean> {
+  contentBytes(ranges: PositionRanges): Promise<number> {
     return this.#extending.run(async () => {
       await this.#open();
       this.#recent.clear();
       const ofContent = this.#parts.indexes.list.filter(({ definition }) => isOfContent(definition));
-      return ofContent.some(({ memtable, runs }) => memtable.length > 0 || runs.some(({ entries }) => entries > 0));
+      const touched = ofContent
+        .flatMap(({ runs }) => runs)
+        .filter(({ first, end }) => intersection(ranges, [[first, end]]).length > 0);
+      const inMemory = ofContent.reduce((sum, { memtable }) => sum + memtable.length, 0);
+      return touched.reduce((sum, { bytes }) => sum + bytes, inMemory);
     });
   }
 
-  async remove(gone: Positions, what: 'events' | 'content', signal: AbortSignal): Promise<void> {
+  async remove(gone: Positions, { what, shareMin = 0, onBytes }: EntryRemoval, signal: AbortSignal): Promise<void> {
     if (gone.first >= gone.end) return;
     const affected = (): ValueIndex[] =>
       this.#parts.indexes.list.filter(({ definition }) => what === 'events' || isOfContent(definition));
@@ -179,18 +185,17 @@ export class IndexBuilder implements IndexRemoval {
       for (const { memtable } of affected()) memtable.remove((position) => gone.has(position));
     });
     await this.#rewriting.run(async () => {
-      let hasChanged = false;
       for (const index of affected()) {
-        for (const run of index.runs.filter(({ first, end }) => first < gone.end && end > gone.first)) {
+        for (const run of index.runs.filter(
+          ({ first, end, entries }) => gone.countIn(first, end) > shareMin * entries,
+        )) {
           if (!index.runs.includes(run) || !(await this.#mayHave(run, gone, signal))) continue;
-          hasChanged = true;
           const reason = this.#parts.pauseReason(run.bytes);
-          if (reason === null) await this.#replace(index, [run], gone, signal);
+          if (reason === null) await this.#replace(index, [run], gone, signal, onBytes);
           // An erasure cannot wait for space. Other entries can wait for a later pass.
           else if (what === 'content') this.#rebuild(index, run, `an erasure cannot rewrite it, because ${reason}`);
         }
       }
-      if (hasChanged && what === 'events') await this.#runs.compact(signal);
     });
     this.#parts.indexes.changes.changed();
   }
@@ -199,6 +204,13 @@ export class IndexBuilder implements IndexRemoval {
     await this.#extending.run(() => this.#open());
     await this.#rewriting.run(async () => {
       this.#runs.erasedBelow = end;
+      await this.#runs.sweep(signal);
+    });
+  }
+
+  async compact(signal: AbortSignal): Promise<void> {
+    await this.#extending.run(() => this.#open());
+    await this.#rewriting.run(async () => {
       await this.#runs.sweep(signal);
       await this.#runs.compact(signal);
     });
@@ -293,14 +305,20 @@ export class IndexBuilder implements IndexRemoval {
   }
 
   /** Replaces neighbouring runs by one, without the entries that are gone. */
-  async #replace(index: ValueIndex, runs: readonly Run[], gone: Positions | null, signal: AbortSignal): Promise<void> {
+  async #replace(
+    index: ValueIndex,
+    runs: readonly Run[],
+    gone: Positions | null,
+    signal: AbortSignal,
+    onBytes?: EntryRemoval['onBytes'],
+  ): Promise<void> {
     const oldest = defined(runs[0], 'a run to replace');
     const entries = runs.reduce((sum, run) => sum + run.entries, 0);
     const plan = { first: oldest.first, end: runs.at(-1)?.end ?? 0, entries, width: this.#parts.shape.width };
     try {
       await this.#runs.write(plan, async (writer) => {
         await mergeRuns(
-          runs.map((run) => this.#leaves(run, gone, signal)),
+          runs.map((run) => this.#leaves(run, gone, signal, onBytes)),
           writer,
         );
         const merged = await writer.finish();
@@ -326,10 +344,16 @@ export class IndexBuilder implements IndexRemoval {
     }
   }
 
-  async *#leaves(run: Run, gone: Positions | null, signal: AbortSignal): AsyncGenerator<Entries, undefined> {
+  async *#leaves(
+    run: Run,
+    gone: Positions | null,
+    signal: AbortSignal,
+    onBytes?: EntryRemoval['onBytes'],
+  ): AsyncGenerator<Entries, undefined> {
     let entries = 0;
     for await (const leaf of leavesOf(this.#parts.store, run)) {
       entries += leaf.length;
+      onBytes?.(Math.round((run.bytes * leaf.length) / run.entries));
       if (gone !== null) leaf.remove((position) => gone.has(position));
       yield leaf;
       if (entries < PACED_ENTRIES) continue;

@@ -16,6 +16,7 @@ import { ValueIndex } from './value-index.ts';
 /** A run of this size has files of its own. Compacting around it is cheaper than compacting it. */
 export const LARGE_RUN_BYTES = 64 * MiB;
 const FIRST_RUN = 1;
+const NO_RUNS = { from: Infinity, to: 0 };
 const DELETES_AT_ONCE = 512;
 
 export class StoredRuns {
@@ -29,9 +30,8 @@ export class StoredRuns {
   readonly #saving = new ConcurrencyLimit(1);
   #nextRun = FIRST_RUN;
   #saved = '';
-  /** Counts the deleted runs. All runs that an earlier process has deleted count as one. */
-  #deletions = 1;
-  #compactedDeletions = 0;
+  /** The engine's files may have blocks of deleted runs with from <= id < to. */
+  #deleted = NO_RUNS;
 
   constructor(store: IndexStore, indexes: Indexes) {
     this.#store = store;
@@ -44,6 +44,7 @@ export class StoredRuns {
     this.erasedBelow = erasedBelow;
     if (manifest === null) return this.#store.clear?.();
     this.#nextRun = manifest.nextRun;
+    this.#deleted = { from: FIRST_RUN, to: manifest.nextRun };
     for (const run of [...manifest.unused, ...manifest.indexes.flatMap(({ runs }) => runs)])
       this.#known.set(run.id, run);
     // An erasure that the manifest lacks was carried out by a release without indexes.
@@ -83,23 +84,22 @@ export class StoredRuns {
         await this.#store.delete(run.id, blocks);
       }
       this.#known.delete(run.id);
-      this.#deletions += 1;
+      this.#deleted = { from: Math.min(this.#deleted.from, run.id), to: Math.max(this.#deleted.to, run.id + 1) };
     }
     return dead.length > 0;
   }
 
   /** Removes all deleted runs from the files of the engine. */
   async compact(signal: AbortSignal): Promise<void> {
-    const deletions = this.#deletions;
-    if (deletions === this.#compactedDeletions) return;
-    const large = this.#used().flatMap(({ id, bytes }) => (bytes >= LARGE_RUN_BYTES ? id : []));
-    let from = FIRST_RUN;
-    for (const to of [...large.sort((a, b) => a - b), this.#nextRun]) {
+    const deleted = this.#deleted;
+    const large = this.#used().flatMap(({ id, bytes }) => (bytes >= LARGE_RUN_BYTES && id < deleted.to ? id : []));
+    let { from } = deleted;
+    for (const to of [...large.sort((a, b) => a - b), deleted.to]) {
       signal.throwIfAborted();
       if (from < to) await this.#store.compact?.(from, to, signal);
-      from = to + 1;
+      from = Math.max(from, to + 1);
     }
-    this.#compactedDeletions = deletions;
+    if (this.#deleted === deleted) this.#deleted = NO_RUNS;
   }
 
   #used(): Run[] {

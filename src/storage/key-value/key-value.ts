@@ -79,10 +79,10 @@ export interface KeyValue extends KeyValueReader {
   compact(range: KeyRange): Promise<void>;
 
   /**
-   * Opens the engine again, which then writes its own files without keys that are deleted and
-   * compacted. Other calls wait meanwhile.
+   * Takes the deleted keys of a range out of all files, including the engine's own. That opens the
+   * engine again, and other calls wait for the opening.
    */
-  renew(): Promise<void>;
+  renew(range: KeyRange): Promise<void>;
 
   /** Approximate size of the range on disk, in bytes. */
   approximateSize(range: KeyRange): Promise<number>;

@@ -4,18 +4,33 @@
  */
 import type { KeyValue } from '../key-value/key-value.ts';
 import type { Pace } from '../../lib/flow/pace.ts';
+import { largeRecordKey, pageKey } from '../state/keys.ts';
+import type { ReclaimableState } from '../state/reclaimable-state.ts';
+
+type Compactable = Pick<KeyValue, 'approximateSize' | 'compact'>;
 
 /** Largest piece, as the engine estimates it. */
 export const PIECE_BYTES_MAX = 256 * 1024 * 1024;
 /** RocksDB's default size of a table file. */
 const FILE_BYTES = 64 * 1024 * 1024;
 
+/** Estimates the size of the records at from <= position < to. The CQL engine says 0. */
+export async function recordBytes(keyValue: Compactable, from: number, to: number): Promise<number> {
+  const pages = await keyValue.approximateSize({ gte: pageKey(from), lt: pageKey(to) });
+  return pages + (await keyValue.approximateSize({ gte: largeRecordKey(from), lt: largeRecordKey(to) }));
+}
+
+/** Estimates the size of a table with records, which is the least that a compaction rewrites. */
+export async function tableBytes(state: ReclaimableState): Promise<number> {
+  return Math.min(FILE_BYTES, await recordBytes(state.keyValue, 0, state.view().end));
+}
+
 /**
  * Like {@link compactRange} for ascending ranges that do not overlap. Ranges that may share a file
  * are compacted together, because the engine would otherwise rewrite that file for each of them.
  */
 export async function compactRanges(
-  keyValue: KeyValue,
+  keyValue: Compactable,
   keyOf: (number: number) => Uint8Array,
   ranges: readonly (readonly [from: number, to: number])[],
   pace: Pick<Pace, 'spend'>,
@@ -36,7 +51,7 @@ export async function compactRanges(
  * adjacent keys. `compactOne` divides the keys of one number, if they are too many for a piece.
  */
 export async function compactRange(
-  keyValue: KeyValue,
+  keyValue: Compactable,
   keyOf: (number: number) => Uint8Array,
   from: number,
   to: number,

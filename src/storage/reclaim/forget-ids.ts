@@ -3,7 +3,7 @@
  * done only when at least a quarter of the entries can go, judging by a sample of the buckets.
  *
  * Each write is small and atomic, and lookups and merges continue meanwhile. No progress is stored:
- * after a crash, a later pass over the pages finds what is left.
+ * after a crash, the next full pass finds what is left.
  *
  * Removing entries with their records would rewrite a bucket for each event. Removing them in
  * merges would slow appends, and miss the largest runs, which are never merged again.
@@ -50,7 +50,8 @@ export async function forgetIds(
 
 /** Whether enough of the run can go. Hashes spread events evenly over its buckets. */
 async function pays(state: ReclaimableState, run: LiveRun, forgotten: ForgottenPositions): Promise<boolean> {
-  const { level, first, fromBucket, toBucket } = run;
+  const { level, first, end, fromBucket, toBucket } = run;
+  if (forgotten.countIn(first, end) < (end - first) * FORGOTTEN_SHARE_MIN) return false;
   const step = Math.max(1, Math.floor((toBucket - fromBucket) / SAMPLES));
   const keys: Uint8Array[] = [];
   for (let bucket = fromBucket; bucket < toBucket; bucket += step) keys.push(eventIdBucketKey(level, run.run, bucket));

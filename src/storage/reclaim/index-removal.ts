@@ -7,28 +7,36 @@ import { ERASED } from '../../record/event-fields.ts';
 import { StoredRecord } from '../../record/record.ts';
 import type { PageItem } from '../../record/removed-records.ts';
 import { readRecords } from '../state/read/read-records.ts';
+import type { PositionRanges } from '../state/position-ranges.ts';
 import type { StateView } from '../state/state-view.ts';
 import { ForgottenPositions } from './forgotten-positions.ts';
-import type { Pace } from '../../lib/flow/pace.ts';
 import { sizeOf } from './rewrite-pages.ts';
 
-export type Positions = Pick<ForgottenPositions, 'first' | 'end' | 'has'>;
+export type Positions = Pick<ForgottenPositions, 'first' | 'end' | 'has' | 'countIn'>;
+
+/** Which entries to remove. */
+export interface EntryRemoval {
+  /** All entries of the events, or only those of their data and metadata. */
+  readonly what: 'events' | 'content';
+  /** A run keeps its entries if it would lose a smaller share of them. The default is 0. */
+  readonly shareMin?: number;
+  /** Receives the bytes of runs while they are rewritten. */
+  readonly onBytes?: (bytes: number) => void;
+}
 
 /** What the reclaimer asks of the indexes. */
 export interface IndexRemoval {
-  /** Returns whether any index has an entry of data or metadata. */
-  hasContent(): Promise<boolean>;
-  /**
-   * Removes all entries of these events, or those of their content. No page may still have them.
-   */
-  remove(gone: Positions, what: 'events' | 'content', signal: AbortSignal): Promise<void>;
-  /**
-   * Takes all removed entries out of the engine's files. The erasures below `end` are then done.
-   */
+  /** Returns the size of the runs and memtables that may have content of these events. */
+  contentBytes(ranges: PositionRanges): Promise<number>;
+  /** Removes entries of these events. No page may still have what the entries stand for. */
+  remove(gone: Positions, removal: EntryRemoval, signal: AbortSignal): Promise<void>;
+  /** Takes all removed entries out of the engine's files. */
+  compact(signal: AbortSignal): Promise<void>;
+  /** Notes that no run has content of the erasures below `end`. */
   finishErasures(end: number, signal: AbortSignal): Promise<void>;
 }
 
-/** Adds the reclaimed events among ascending items to the set. */
+/** Adds the reclaimed events among the items to the set. */
 export function noteReclaimed(
   gone: ForgottenPositions,
   items: readonly Pick<PageItem, 'firstPosition' | 'count'>[],
@@ -36,7 +44,7 @@ export function noteReclaimed(
   for (const item of items) if (!(item instanceof StoredRecord)) gone.add(item.firstPosition, item.count);
 }
 
-/** Adds the events without content among ascending items to the set. */
+/** Adds the events without content among the items to the set. */
 export function noteWithoutContent(gone: ForgottenPositions, items: Parameters<typeof noteReclaimed>[1]): void {
   for (const item of items) {
     if (!(item instanceof StoredRecord)) gone.add(item.firstPosition, item.count);
@@ -47,25 +55,24 @@ export function noteWithoutContent(gone: ForgottenPositions, items: Parameters<t
 }
 
 /**
- * Removes the entries of the content of all reclaimed events from a position on. A pass removes
- * them only at its end, and an erasure cannot tell which of them were its own.
+ * Passes all events in the ranges that have lost their content to `remove`. That includes reclaimed
+ * events, because an erasure cannot tell which of them were its own.
  */
-export async function removeReclaimedContent(
-  indexes: IndexRemoval,
+export async function removeLostContent(
   view: StateView,
-  from: number,
-  pace: Pace,
-  signal: AbortSignal,
+  ranges: PositionRanges,
+  spend: (bytes: number) => Promise<void>,
+  remove: (gone: Positions) => Promise<void>,
 ): Promise<void> {
-  if (!(await indexes.hasContent())) return;
   const gone = new ForgottenPositions();
-  for await (const items of readRecords(view, from)) {
-    noteReclaimed(gone, items);
-    await pace.spend(sizeOf(items), signal);
-    if (!gone.isFull) continue;
-    await indexes.remove(gone, 'content', signal);
-    gone.clear();
-    pace.begin();
+  for (const [from, to] of ranges) {
+    for await (const items of readRecords({ ...view, end: Math.min(to, view.end) }, from)) {
+      noteWithoutContent(gone, items);
+      await spend(sizeOf(items));
+      if (!gone.isFull) continue;
+      await remove(gone);
+      gone.clear();
+    }
   }
-  await indexes.remove(gone, 'content', signal);
+  await remove(gone);
 }

@@ -1,34 +1,37 @@
 /**
- * One pass over pages in the order of positions: it removes what is removed for good, and joins
- * pages of which nothing is left. Each step is one small atomic write, which includes the progress,
- * so a pass continues after a crash.
+ * One pass over pages: it removes what is removed for good, and joins pages of which nothing is
+ * left. A full pass takes all pages in order, and any other pass is given its pages. Each step is
+ * one small atomic write, which includes the progress, so a full pass continues after a crash.
  */
 import { onConsistentState } from './consistent-work.ts';
 import type { ConsistencyWait } from './consistent-work.ts';
 import { encodeProgress } from './progress.ts';
 import type { ReclaimProgress } from './progress.ts';
-import { ChunkSize } from '../state/read/chunk-size.ts';
 import type { ReclaimableState } from '../state/reclaimable-state.ts';
-import { keyAfter, metaKeys, pageKey, positionOfKey } from '../state/keys.ts';
+import { metaKeys, pageKey, positionOfKey } from '../state/keys.ts';
+import { itemsAt } from '../state/state-view.ts';
+import type { FetchedPage } from '../state/state-view.ts';
 import type { StoredRecord } from '../../record/record.ts';
 import { recordsIn, RecordStub, RemovedRange } from '../../record/removed-records.ts';
 import type { PageItem } from '../../record/removed-records.ts';
 import { ForgottenPositions } from './forgotten-positions.ts';
-import { planRemoval, sizeOf, upToLargeRecord, writePage, writeRewrite } from './rewrite-pages.ts';
+import { noteReclaimed } from './index-removal.ts';
+import { planRemoval, positionsOf, sizeOf, upToLargeRecord, writePage, writeRewrite } from './rewrite-pages.ts';
 import type { PageRewrite } from './rewrite-pages.ts';
 
 /** Pages in one step: few, because the main thread decodes them. */
 const PAGES_MAX = 16;
 
 export class PagePass {
-  /** The forgotten events among those that the pass has handled. The owner clears the set. */
+  /** The reclaimed events in the pages that the pass has handled. The owner clears the set. */
+  readonly gone = new ForgottenPositions();
+  /** Those of them whose ids are forgotten. */
   readonly forgotten = new ForgottenPositions();
   readonly #state: ReclaimableState;
   readonly #wait: ConsistencyWait;
-  readonly #size = new ChunkSize();
+  readonly #onFreed: ((position: number, bytes: number) => void) | undefined;
   #progress: ReclaimProgress;
-  #from: Uint8Array;
-  /** The removed range that ends where the next page begins. */
+  /** The removed range that is all that is left of the last page. */
   #range: RemovedRange | null = null;
   /** Bytes of pages read, and how many fewer they have now. */
   readBytes = 0;
@@ -36,14 +39,18 @@ export class PagePass {
   removedEvents = 0;
   /** The records that the last step has reclaimed. */
   reclaimed: readonly StoredRecord[] = [];
-  /** What the last step has left of its pages. */
-  left: readonly PageItem[] = [];
 
-  constructor(state: ReclaimableState, progress: ReclaimProgress, wait: ConsistencyWait) {
+  /** `onFreed` receives each page that becomes smaller. */
+  constructor(
+    state: ReclaimableState,
+    progress: ReclaimProgress,
+    wait: ConsistencyWait,
+    onFreed?: (position: number, bytes: number) => void,
+  ) {
     this.#state = state;
     this.#wait = wait;
     this.#progress = progress;
-    this.#from = pageKey(progress.next);
+    this.#onFreed = onFreed;
   }
 
   get progress(): ReclaimProgress {
@@ -54,51 +61,83 @@ export class PagePass {
     return this.#progress.next >= this.#progress.end;
   }
 
+  get #pagesMax(): number {
+    return this.#state.partitioning?.pagesMax ?? PAGES_MAX;
+  }
+
   /**
-   * Handles the next pages. Returns the bytes read and written. The pass ends at the position
-   * `below`, and leaves the changes of metadata from there on to the next one.
+   * Handles the next pages of a full pass. Returns the bytes read and written. The pass ends at the
+   * position `below`, and leaves what was removed from there on to the next one.
    */
   async step(below = Infinity): Promise<number> {
-    const { keyValue } = this.#state;
-    const { end } = this.#progress;
-    const limit = Math.min(this.#size.limit, this.#state.partitioning?.pagesMax ?? PAGES_MAX);
-    const found =
-      this.#progress.next >= below
-        ? []
-        : await keyValue.scan({ gte: this.#from, lt: pageKey(Math.min(end, below)) }, { limit });
-    const entries = upToLargeRecord(found);
-    const pages = entries.map(({ key, value }) => ({ position: positionOfKey(key), value }));
-    const plans = await onConsistentState(this.#state, this.#wait, () => planRemoval(this.#state, pages, below));
-    const last = entries.at(-1);
-    const isLast = last === undefined || (entries.length === found.length && found.length < limit);
-    // The change that removed a record lies behind it, so the next pass finds that change again.
-    const postponed = plans.find(({ isPostponed }) => isPostponed === true)?.position ?? Infinity;
-    const since = Math.min(this.#progress.since, below, postponed);
-    this.#progress = { next: isLast ? end : positionOfKey(last.key) + 1, end, since };
-    if (last !== undefined) this.#from = keyAfter(last.key);
-    const read = plans.reduce((sum, { before }) => sum + sizeOf(before), 0);
-    this.#size.learn(Math.max(entries.length, 1), read);
-    const written = await this.#write(plans);
-    // Not before the write: until then, the events still need their ids.
-    this.left = plans.flatMap(({ after }) => after);
-    this.#noteForgotten(this.left);
+    const { next, end, since, expiredAt = 0 } = this.#progress;
+    const range = { gte: pageKey(next), lt: pageKey(Math.min(end, below)) };
+    const found = next >= below ? [] : await this.#state.keyValue.scan(range, { limit: this.#pagesMax });
+    const pages = upToLargeRecord(found).map(({ key, value }) => ({ position: positionOfKey(key), value }));
+    const plans = await this.#plan(pages, below);
+    const last = pages.at(-1);
+    const isLast = last === undefined || (pages.length === found.length && found.length < this.#pagesMax);
+    const covered = { since: Math.min(since, below), expiredAt: Math.min(expiredAt, below) };
+    this.#progress = { next: isLast ? end : last.position + 1, end, ...covered };
+    return this.#rewrite(plans, []);
+  }
+
+  /** Handles the first of these ascending pages, like {@link step}, and takes them off the list. */
+  async visit(positions: number[], below: number): Promise<number> {
+    const some = positions.slice(0, this.#pagesMax);
+    const values = await this.#state.keyValue.getMany(some.map(pageKey));
+    const pages = upToLargeRecord(some.map((position, i) => ({ position, value: values[i] ?? null })));
+    positions.splice(0, pages.length);
+    const plans = await this.#plan(pages, below);
+    this.#range = null;
+    return this.#rewrite(plans, await this.#neighbours(plans));
+  }
+
+  #plan(pages: readonly FetchedPage[], below: number): Promise<readonly PageRewrite[]> {
+    return onConsistentState(this.#state, this.#wait, () => planRemoval(this.#state, pages, below));
+  }
+
+  /** Returns the pages next to those of which nothing is left, because they may be empty too. */
+  async #neighbours(plans: readonly PageRewrite[]): Promise<readonly PageRewrite[]> {
+    const known = plans.map(positionsOf);
+    const { end } = this.#state.view();
+    const found: PageRewrite[] = [];
+    for (const [from, to] of plans.filter(({ after }) => onlyRange(after) !== null).map(positionsOf)) {
+      for (const beside of [from - 1, to]) {
+        if (beside < 0 || beside >= end || known.some((page) => page[0] <= beside && beside < page[1])) continue;
+        const range = { gte: pageKey(0), lt: pageKey(beside + 1) };
+        const [page] = await this.#state.keyValue.scan(range, { limit: 1, reverse: true });
+        if (page === undefined || page.value.length === 0) continue;
+        const position = positionOfKey(page.key);
+        const before = itemsAt(position, page.value);
+        known.push(positionsOf({ position, before }));
+        found.push({ position, before, after: before, endedStreams: [] });
+      }
+    }
+    return found;
+  }
+
+  async #rewrite(plans: readonly PageRewrite[], neighbours: readonly PageRewrite[]): Promise<number> {
+    const pages = [...plans, ...neighbours].sort((a, b) => a.position - b.position);
     this.reclaimed = plans.flatMap(reclaimedBy);
-    for (const { count } of this.reclaimed) this.removedEvents += count;
+    const events = this.reclaimed.reduce((sum, { count }) => sum + count, 0);
+    const written = await this.#write(pages, events);
+    // Not before the write: until then, the events still need their ids.
+    const left = plans.flatMap(({ after }) => after);
+    noteReclaimed(this.gone, left);
+    noteReclaimed(
+      this.forgotten,
+      left.filter((item) => !(item instanceof RecordStub && item.hasIds)),
+    );
+    const read = sizeOf(pages.flatMap(({ before }) => before));
+    this.removedEvents += events;
     this.readBytes += read;
     return read + written;
   }
 
-  #noteForgotten(items: readonly PageItem[]): void {
-    for (const item of items) {
-      const isForgotten = item instanceof RemovedRange || (item instanceof RecordStub && !item.hasIds);
-      if (isForgotten) this.forgotten.add(item.firstPosition, item.count);
-    }
-  }
-
-  async #write(plans: readonly PageRewrite[]): Promise<number> {
+  async #write(plans: readonly PageRewrite[], events: number): Promise<number> {
     let written = 0;
     const changes: { readonly plan: PageRewrite; readonly isMerged: boolean }[] = [];
-    const firstRange = this.#range;
     const ranges = new Map<number, RemovedRange>();
     for (const plan of plans) {
       const range = onlyRange(plan.after);
@@ -110,13 +149,18 @@ export class PagePass {
       } else this.#range = range;
       if (!isMerged && plan.after === plan.before) continue;
       changes.push({ plan, isMerged });
-      written += isMerged ? 0 : sizeOf(plan.after);
-      this.freedBytes += sizeOf(plan.before) - (isMerged ? 0 : sizeOf(plan.after));
+      const size = isMerged ? 0 : sizeOf(plan.after);
+      const freed = sizeOf(plan.before) - size;
+      written += size;
+      this.freedBytes += freed;
+      this.#onFreed?.(plan.position, freed);
     }
-    if (changes.length === 0 && firstRange === this.#range && !this.done) return 0;
+    if (changes.length === 0) return 0;
+    const emptied = plans.filter((plan) => reclaimedBy(plan).length > 0);
     await this.#state.keyValue.write((batch) => {
       for (const { plan, isMerged } of changes) writeRewrite(batch, plan, isMerged);
       for (const [position, range] of ranges) writePage(batch, position, [range]);
+      this.#state.garbage.add(batch, emptied.map(positionsOf), events);
       batch.put(metaKeys.reclaim, encodeProgress(this.#progress));
     });
     return written;

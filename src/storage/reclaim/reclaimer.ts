@@ -8,33 +8,26 @@
  * erasures never wait for that. Must not know who decides what is removed.
  */
 import { membershipRefused } from '../../domain/errors.ts';
-import { mergeRanges } from '../../domain/removal/erasure.ts';
 import { delay } from '../../lib/clock.ts';
-import type { Clock } from '../../lib/clock.ts';
-import type { Overrun } from '../../ports/backups.ts';
-import type { ReclaimableState } from '../state/reclaimable-state.ts';
-import { kindRange, largeRecordKey, metaKeys, pageKey, streamIndexKey } from '../state/keys.ts';
-import { changedFrom } from './changed-from.ts';
-import { compactRange, compactRanges } from './compact-ranges.ts';
-import { onConsistentState } from './consistent-work.ts';
-import { eraseContent, GAP_MAX } from './erase-content.ts';
-import type { PositionRange } from './erase-content.ts';
-import { forgetIds } from './forget-ids.ts';
-import { ForgottenPositions } from './forgotten-positions.ts';
-import { hashSomeTags } from './hash-tags.ts';
-import { noteReclaimed, removeReclaimedContent } from './index-removal.ts';
-import type { IndexRemoval } from './index-removal.ts';
 import { Pace } from '../../lib/flow/pace.ts';
+import { MiB } from '../../lib/sizes.ts';
+import type { Overrun } from '../../ports/backups.ts';
 import { PAGE_BYTES } from '../../record/page.ts';
+import { metaKeys } from '../state/keys.ts';
+import { PIECE_BYTES_MAX, recordBytes } from './compact-ranges.ts';
+import { onConsistentState } from './consistent-work.ts';
+import { runErasureRound } from './erasure-round.ts';
+import type { ErasureParts, RoundProgress } from './erasure-round.ts';
+import { hasChanges, RemovedRecords } from './find-removed.ts';
+import { forgetIds } from './forget-ids.ts';
+import { FREED_SHARE_MIN, FreedSpace } from './freed-space.ts';
 import { PagePass } from './page-pass.ts';
-import { decodeProgress, NOTHING_RECLAIMED } from './progress.ts';
+import { decodeProgress, encodeProgress, NOTHING_RECLAIMED } from './progress.ts';
 import type { ReclaimProgress } from './progress.ts';
+import { FOUND_PAGES_MAX } from './stream-records.ts';
+import { purgeTextTags } from './text-tags.ts';
 
-export interface ReclaimerParts {
-  readonly state: ReclaimableState;
-  /** Removes index entries. It is absent if the state has no indexes. */
-  readonly indexes?: IndexRemoval;
-  readonly clock: Clock;
+export interface ReclaimerParts extends ErasureParts {
   /** Receives a line for the log when work begins and ends. */
   readonly report: (message: string, fields: Readonly<Record<string, unknown>>) => void;
   /** Bytes read and written per second. 0: only erasures are carried out, at the default rate. */
@@ -43,8 +36,8 @@ export interface ReclaimerParts {
   readonly checkMillis?: number;
   /**
    * Retention by age and count removes events without an event that says so. Therefore a pass over
-   * everything begins after this time, or after ten times as long as the last one took, whichever
-   * is longer.
+   * all streams with such limits begins after this time, or after ten times as long as the last one
+   * took, whichever is longer.
    */
   readonly everythingMillis?: number;
   /**
@@ -59,11 +52,6 @@ export interface ReclaimerParts {
   readonly archivedEnd?: () => Promise<number>;
   /** Called after a pass that has reclaimed records that were not archived. */
   readonly overran?: (overrun: Overrun) => void;
-  /**
-   * Removes all entries that are applied now from the files of the log. Everything applied is made
-   * durable in the state before.
-   */
-  readonly forgetLog: (signal: AbortSignal) => Promise<void>;
   /**
    * Removes what is no longer needed from the files of the log, and from the engine's write-ahead
    * log.
@@ -81,26 +69,34 @@ export const CHECK_MILLIS = 1000;
 export const CHECKS_MAX = 30;
 const EVERYTHING_MILLIS = 3_600_000;
 const DISK_FULL_MILLIS = 30_000;
-/** The pause after a full pass is at least this many times as long as the pass. */
-const FULL_PASS_PAUSE_FACTOR = 10;
-/** Space is given back after so many bytes were read, if at least a tenth of them is gone. */
-const COMPACTION_BYTES = 256 * 1024 * 1024;
-const FREED_SHARE_MIN = 0.1;
-const ALL_PAGES: readonly PositionRange[] = [[0, Infinity]];
+/** The pause after a pass over all limits is at least this many times as long as the pass. */
+const LIMITS_PAUSE_FACTOR = 10;
+/** An event has about this many bytes in the event id index and the built-in indexes. */
+const ENTRY_BYTES = 32;
+/** Fewer bytes of surplus index entries are never worth a full pass. */
+export const SURPLUS_BYTES_MIN = 4 * MiB;
+
+/**
+ * What a pass covers: the streams whose metadata has changed, also those with a maximum count or
+ * age, or all pages.
+ */
+export type PassKind = 'changes' | 'limits' | 'full';
 
 export class Reclaimer {
   readonly #parts: ReclaimerParts;
   readonly #pace: Pace;
-  /** The reclaimed events that the current pass has met, and whose index entries may remain. */
-  readonly #reclaimed = new ForgottenPositions();
+  readonly #freed: FreedSpace;
   #task: 'idle' | 'reclaiming' | 'erasing' = 'idle';
   #progress: ReclaimProgress = NOTHING_RECLAIMED;
-  /** When the next pass over everything is due. */
-  #fullPassAt = 0;
-  /** Whether an operator waits for a pass over everything that has not begun yet. */
-  #isRequested = false;
+  #round: RoundProgress | null = null;
+  /** The removed events that the current pass has found, and not yet visited. */
+  #foundEvents = 0;
+  /** When the next pass over the streams with limits is due. */
+  #limitsPassAt = 0;
   /** When it is due on a full disk. */
   #urgentPassAt = 0;
+  /** Whether an operator waits for a full pass that has not begun yet. */
+  #isRequested = false;
   /** The changes of metadata at the last check, and since when a pass has waited for their end. */
   #changesBefore = 0;
   #changingSince: number | null = null;
@@ -110,9 +106,8 @@ export class Reclaimer {
   #roundAt = 0;
   /** The total time of all rounds of erasures, measured by `Pace.activeMillis`. */
   #erasingMillis = 0;
-  /** The pages whose reclaimed content may still be in the engine's files, or in an index. */
-  #unpurged: readonly PositionRange[] = ALL_PAGES;
   #throttledUntil = 0;
+  #workedBytes = 0;
   #freedBytes = 0;
   #removedEvents = 0;
   #passes = 0;
@@ -123,23 +118,25 @@ export class Reclaimer {
     this.#parts = parts;
     const { state, clock, bytesPerSecond } = parts;
     this.#pace = new Pace(clock, bytesPerSecond || DEFAULT_RECLAIM_RATE, () => state.view().end);
+    this.#freed = new FreedSpace(state);
     this.#caughtUpAt = clock.monotonicMillis();
   }
 
   /** Works until the signal is aborted. Then rejects with its reason, or before with a failure. */
   async run(signal: AbortSignal): Promise<never> {
     const { clock, state, bytesPerSecond, checkMillis = CHECK_MILLIS } = this.#parts;
-    await this.#restore();
-    this.#reclaimed.clear();
-    this.#fullPassAt = clock.monotonicMillis() + this.#everythingMillis;
+    const [stored = null] = await state.keyValue.getMany([metaKeys.reclaim]);
+    if (stored !== null) this.#progress = decodeProgress(stored);
+    this.#foundEvents = 0;
+    this.#limitsPassAt = clock.monotonicMillis() + this.#everythingMillis;
     for (;;) {
       await delay(clock, checkMillis, signal);
-      if (state.tagKeys.haveText) await this.hashTags(signal);
+      this.#pace.begin();
+      if (!state.garbage.isNoted) await purgeTextTags(state, this.#pace, signal);
       if (this.#isRoundDue) await this.erase(signal);
       if (bytesPerSecond === 0 || clock.monotonicMillis() < this.#throttledUntil) continue;
-      const { end: since } = state.view();
-      const from = await onConsistentState(state, { clock, signal }, () => this.#passFrom());
-      if (from !== null) await this.reclaim(from, signal, since);
+      const kind = await onConsistentState(state, { clock, signal }, () => this.#duePass());
+      if (kind !== null) await this.pass(kind, signal);
       else if (this.#changingSince === null) this.#caughtUpAt = clock.monotonicMillis();
     }
   }
@@ -169,7 +166,12 @@ export class Reclaimer {
 
   /** Positions that the current pass still has to look at; 0: none runs. */
   get remaining(): number {
-    return Math.max(0, this.#progress.end - this.#progress.next);
+    return Math.max(0, this.#progress.end - this.#progress.next) + this.#foundEvents;
+  }
+
+  /** How far the current round of erasures is, or null if none runs. */
+  get erasureProgress(): Readonly<RoundProgress> | null {
+    return this.#round && { ...this.#round };
   }
 
   /** Null means that no record was reclaimed before it was archived, since this member started. */
@@ -186,6 +188,7 @@ export class Reclaimer {
       ['reclaim_running', this.#task === 'idle' ? 0 : 1],
       ['reclaim_remaining_positions', this.remaining],
       ['reclaim_passes_total', this.#passes],
+      ['reclaim_worked_bytes_total', this.#workedBytes + (this.#round?.doneBytes ?? 0)],
       ['reclaim_freed_bytes_total', this.#freedBytes],
       ['reclaim_removed_events_total', this.#removedEvents],
       ['reclaim_erasures_total', this.#erasures],
@@ -193,111 +196,170 @@ export class Reclaimer {
     ]);
   }
 
-  /**
-   * Removes everything that can go, from the page at or after `from` to the current end. Rounds of
-   * erasures take turns with the pass. Changes of metadata from the position `since` on are left to
-   * the next pass.
-   */
-  async reclaim(from: number, signal: AbortSignal, since: number = this.#parts.state.view().end): Promise<void> {
+  /** Runs a pass. Rounds of erasures take turns with it. */
+  async pass(kind: PassKind, signal: AbortSignal): Promise<void> {
     const { state, clock, report } = this.#parts;
     const archived = await onConsistentState(state, { clock, signal }, () => this.#archivedEnd());
     const overrun = this.#overrun;
-    const { end } = state.view();
-    const isResumed = this.#progress.next < this.#progress.end;
-    const begin = isResumed ? this.#progress : { next: from, end, since };
     const started = clock.monotonicMillis();
     const activeSince = this.#passMillis;
-    if (begin.next === 0 && !isResumed) this.#isRequested = false;
-    this.#progress = begin;
-    const pass = new PagePass(state, begin, { clock, signal });
-    const pace = this.#paceWithErasures();
+    const begin = this.#beginProgress(kind);
+    const pass = new PagePass(state, begin, { clock, signal }, (page, bytes) => this.#freed.add(page, bytes));
     this.#pace.begin();
-    report('reclaiming space', { from: begin.next, to: begin.end });
+    report('reclaiming space', kind === 'full' ? { kind, from: begin.next, to: begin.end } : { kind });
     this.#task = 'reclaiming';
-    let pieceFrom = begin.next;
-    let pieceRead = 0;
-    let pieceFreed = 0;
-    do {
-      await pace.spend(await this.#step(pass, archived), signal);
-      await this.#removeIndexEntries(pass, signal);
-      this.#progress = pass.progress;
-      if (pass.forgotten.isFull || pass.done) {
-        this.#freedBytes += await forgetIds(state, pass.forgotten, pace, signal);
-        pass.forgotten.clear();
-      }
-      const read = pass.readBytes - pieceRead;
-      const freed = pass.freedBytes - pieceFreed;
-      if (read < COMPACTION_BYTES && !pass.done) continue;
-      if (freed > read * FREED_SHARE_MIN) await this.#compact([[pieceFrom, pass.progress.next]], pace, signal);
-      pieceFrom = pass.progress.next;
-      pieceRead = pass.readBytes;
-      pieceFreed = pass.freedBytes;
-    } while (!pass.done);
+    const steps = kind === 'full' ? this.#allPages(pass, archived) : this.#removedPages(pass, kind, archived);
+    await this.#follow(pass, kind, steps, signal);
+    await state.keyValue.write((batch) => {
+      batch.put(metaKeys.reclaim, encodeProgress(this.#progress));
+      if (kind === 'full' && begin.next === 0) state.garbage.removeEvents(batch);
+    });
     if (this.#overrun !== overrun && this.#overrun !== null) this.#parts.overran?.(this.#overrun);
-    if (pass.freedBytes > pass.readBytes * FREED_SHARE_MIN)
-      await this.#compactIndexes(begin.next, pass.progress.next, pace, signal);
-    // Removed events also take space in the Raft log and in the engine's write-ahead log.
-    if (pass.freedBytes > 0) await this.#parts.trimLog();
     this.#passes += 1;
     this.#freedBytes += pass.freedBytes;
     this.#task = 'idle';
     const now = clock.monotonicMillis();
     const worked = this.#passMillis - activeSince;
-    if (begin.next === 0) {
-      const pause = FULL_PASS_PAUSE_FACTOR * worked;
-      this.#fullPassAt = now + Math.max(this.#everythingMillis, pause);
+    if (kind !== 'changes') {
+      const pause = kind === 'limits' ? LIMITS_PAUSE_FACTOR * worked : 0;
+      this.#limitsPassAt = now + Math.max(this.#everythingMillis, pause);
       this.#urgentPassAt = now + Math.max(DISK_FULL_MILLIS, pause);
     }
     this.#throttledUntil = now + worked;
     this.#caughtUpAt = started;
-    report('space reclaimed', {
-      readBytes: pass.readBytes,
-      freedBytes: pass.freedBytes,
-      removedEvents: pass.removedEvents,
-      millis: Math.round(now - started),
-    });
+    const { readBytes, freedBytes, removedEvents } = pass;
+    report('space reclaimed', { readBytes, freedBytes, removedEvents, millis: Math.round(now - started) });
   }
 
-  /**
-   * Removing index entries rewrites whole runs, so it is deferred to the end of the pass if
-   * possible.
-   */
-  async #removeIndexEntries(pass: PagePass, signal: AbortSignal): Promise<void> {
-    noteReclaimed(this.#reclaimed, pass.left);
-    if (!pass.done && !this.#reclaimed.isFull) return;
-    await this.#parts.indexes?.remove(this.#reclaimed, 'events', signal);
-    this.#reclaimed.clear();
-    this.#pace.begin();
+  /** An interrupted full pass keeps its progress. */
+  #beginProgress(kind: PassKind): ReclaimProgress {
+    const { end } = this.#parts.state.view();
+    if (this.#progress.next < this.#progress.end) return this.#progress;
+    if (kind === 'full') {
+      this.#isRequested = false;
+      this.#progress = { next: 0, end, since: end, expiredAt: end };
+    } else this.#progress = { ...this.#progress, next: end, end };
+    return this.#progress;
   }
 
-  /** The disk is asked at each step: the archived records may have made enough room. */
-  async #step(pass: PagePass, archived: number): Promise<number> {
-    const { next: from } = pass.progress;
-    const bytes = await pass.step(this.#limit(archived));
-    if (pass.reclaimed.length > 0)
-      this.#unpurged = mergeRanges([...this.#unpurged, [from, pass.progress.next]], GAP_MAX);
-    for (const { count } of pass.reclaimed) this.#removedEvents += count;
-    const first = pass.reclaimed.find(({ firstPosition }) => firstPosition >= archived);
-    if (first === undefined) return bytes;
+  /** Takes the steps of a full pass, and yields their bytes. */
+  async *#allPages(pass: PagePass, archived: number): AsyncGenerator<number> {
+    while (!pass.done) {
+      const bytes = await pass.step(this.#limit(archived));
+      this.#progress = pass.progress;
+      this.#count(pass, archived);
+      yield bytes;
+    }
+  }
+
+  /** Takes the steps of any other pass. It collects pages first, because streams share them. */
+  async *#removedPages(pass: PagePass, kind: PassKind, archived: number): AsyncGenerator<number> {
+    const { since, expiredAt = 0 } = this.#progress;
+    let end = this.#removalsEnd(archived);
+    const removed = new RemovedRecords(this.#parts.state);
+    const searches = [removed.byChanges(since, end)];
+    if (kind === 'limits' && expiredAt < end) searches.push(removed.byLimits(expiredAt));
+    for (const search of searches) {
+      for (let isOver = false; !isOver;) {
+        const pages = new Set<number>();
+        let events = 0;
+        while (!isOver && pages.size < FOUND_PAGES_MAX) {
+          const found = await search.next();
+          isOver = found.done === true;
+          for (const { pagePosition, count } of found.done === true ? [] : found.value) {
+            if (pagePosition >= end) continue;
+            pages.add(pagePosition);
+            events += count;
+          }
+          this.#foundEvents = events;
+          yield PAGE_BYTES;
+        }
+        for (const left = [...pages].sort((a, b) => a - b); left.length > 0;) {
+          const below = this.#limit(archived);
+          end = Math.min(end, below);
+          const bytes = await pass.visit(left, below);
+          this.#foundEvents = Math.ceil((events * left.length) / pages.size);
+          this.#count(pass, archived);
+          yield bytes;
+        }
+      }
+    }
+    const covered = { since: Math.max(since, end), expiredAt: Math.max(expiredAt, kind === 'limits' ? end : 0) };
+    this.#progress = { ...this.#progress, ...covered };
+  }
+
+  /** Paces the steps of a pass, and gives back the space that they free, where that pays. */
+  async #follow(pass: PagePass, kind: PassKind, steps: AsyncGenerator<number>, signal: AbortSignal): Promise<void> {
+    const { state, indexes, trimLog } = this.#parts;
+    const pace = this.#paceWithErasures();
+    // This rewrites whole runs, so it waits for the end of the pass if possible.
+    const removeEntries = async (): Promise<void> => {
+      const onBytes = (bytes: number): void => void (this.#workedBytes += bytes);
+      const shareMin = kind === 'full' ? 0 : FREED_SHARE_MIN;
+      await indexes?.remove(pass.gone, { what: 'events', shareMin, onBytes }, signal);
+      this.#pace.begin();
+      this.#freedBytes += await forgetIds(state, pass.forgotten, pace, signal);
+      pass.gone.clear();
+      pass.forgotten.clear();
+    };
+    let compacted = 0;
+    let compactAt = PIECE_BYTES_MAX;
+    for await (const bytes of steps) {
+      await pace.spend(bytes, signal);
+      if (pass.gone.isFull) await removeEntries();
+      if (pass.readBytes < compactAt) continue;
+      compacted += await this.#freed.compactRecords(this.#isDiskFull, pace, signal);
+      compactAt = pass.readBytes + PIECE_BYTES_MAX;
+    }
+    await removeEntries();
+    compacted += await this.#freed.compactRecords(this.#isDiskFull, pace, signal);
+    if (compacted === 0 && kind !== 'full' && !(this.#isDiskFull && pass.freedBytes > 0)) return;
+    await this.#freed.compactEntries(compacted, pace, signal);
+    await indexes?.compact(signal);
+    // Removed events also take space in the Raft log and in the engine's write-ahead log.
+    await trimLog();
+  }
+
+  /** Counts the records of the last step, and notes those that were not archived. */
+  #count({ reclaimed }: PagePass, archived: number): void {
+    for (const { count } of reclaimed) this.#removedEvents += count;
+    const first = reclaimed.find(({ firstPosition }) => firstPosition >= archived);
+    if (first === undefined) return;
     const own = { position: first.firstPosition, from: first.createdAt };
     const earlier = this.#overrun !== null && this.#overrun.position >= archived ? this.#overrun : own;
     this.#overrun = { ...(earlier.position < own.position ? earlier : own), to: this.#parts.state.lastCreatedAt() };
-    return bytes;
+  }
+
+  get #isDiskFull(): boolean {
+    return this.#parts.isDiskFull?.() === true;
   }
 
   #archivedEnd(): Promise<number> {
     return this.#parts.archivedEnd?.() ?? Promise.resolve(Infinity);
   }
 
-  /** Returns the position below which records may be reclaimed now. */
+  /**
+   * Returns the position below which a pass may follow removals now. Waiting erasures go first,
+   * because they cost least while the stream index still leads to their pages.
+   */
+  #removalsEnd(archived: number): number {
+    const { state } = this.#parts;
+    return Math.min(state.erasures.any ? state.erasures.through : state.view().end, this.#limit(archived));
+  }
+
+  /**
+   * Returns the position below which records may be reclaimed now. Each step asks again, because
+   * the archived records may have made enough room.
+   */
   #limit(archived: number): number {
-    return this.#parts.isDiskFull?.() === true ? Infinity : archived;
+    return this.#isDiskFull ? Infinity : archived;
   }
 
   /** The pace of a pass. A pass may take hours, so erasures are carried out meanwhile. */
   #paceWithErasures(): Pick<Pace, 'spend'> {
     return {
       spend: async (bytes, signal) => {
+        this.#workedBytes += bytes;
         await this.#pace.spend(bytes, signal);
         if (!this.#isRoundDue) return;
         await this.erase(signal);
@@ -309,95 +371,50 @@ export class Reclaimer {
 
   /** Carries out the erasures that are applied now. */
   async erase(signal: AbortSignal): Promise<void> {
-    const { state, clock, report, forgetLog, indexes, checkMillis = CHECK_MILLIS } = this.#parts;
-    const { end } = state.view();
-    const erased = state.erasures.beginRound();
-    const erasures = erased.additions;
+    const { clock, report, checkMillis = CHECK_MILLIS } = this.#parts;
     const activeSince = this.#pace.activeMillis;
+    const progress = { doneBytes: 0, totalBytes: 0 };
     this.#task = 'erasing';
+    this.#round = progress;
     this.#pace.begin();
-    const { pages, ranges, forgottenFrom } = await eraseContent(state, erased, this.#pace, { clock, signal, indexes });
-    await state.keyValue.flush();
-    // It is not known which pages had the forgotten events, so all pages that may have old values
-    // are compacted. A page has fewer events than bytes.
-    const unknownFrom = Math.max(0, (forgottenFrom ?? Infinity) - PAGE_BYTES);
-    const hasReclaimed = this.#progress.end > 0;
-    const unknown = hasReclaimed ? rangesWithin(this.#unpurged, unknownFrom, end) : [];
-    await this.#compact(mergeRanges([...ranges, ...unknown]), this.#pace, signal);
-    if (indexes && unknown[0]) await removeReclaimedContent(indexes, state.view(), unknown[0][0], this.#pace, signal);
-    await indexes?.finishErasures(end, signal);
-    await forgetLog(signal);
-    await state.erasures.finishRound(state.keyValue, end);
-    this.#unpurged = rangesWithin(this.#unpurged, 0, unknownFrom);
+    const done = await runErasureRound(this.#parts, this.#pace, progress, signal).finally(() => {
+      this.#workedBytes += progress.doneBytes;
+      this.#round = null;
+    });
     const worked = this.#pace.activeMillis - activeSince;
     this.#erasingMillis += worked;
     // The pause leaves time for a pass, and the erasures that arrive in it share the next round.
     this.#roundAt = clock.monotonicMillis() + Math.min(Math.max(worked, checkMillis), this.#waitMillisMax);
-    this.#erasures += erasures;
+    this.#erasures += done.erasures;
     this.#task = 'idle';
-    report('erasures carried out', { erasures, pages, below: end });
+    report('erasures carried out', done);
   }
 
-  /** Replaces the tag index entries of format 1. */
-  async hashTags(signal: AbortSignal): Promise<void> {
-    const { keyValue, tagKeys } = this.#parts.state;
-    this.#pace.begin();
-    for (let bytes = 1; bytes > 0;) {
-      bytes = await hashSomeTags(keyValue);
-      await this.#pace.spend(2 * bytes, signal);
-    }
-    await keyValue.compact(kindRange('textTag'));
-    // The engine's manifest still names keys with the text of tags.
-    await keyValue.renew();
-    tagKeys.haveText = false;
-  }
-
-  async #restore(): Promise<void> {
-    const [stored = null] = await this.#parts.state.keyValue.getMany([metaKeys.reclaim]);
-    if (stored !== null) this.#progress = decodeProgress(stored);
-    this.#unpurged = ALL_PAGES;
-  }
-
-  /** Where a pass must begin now; null if there is nothing to do. */
-  async #passFrom(): Promise<number | null> {
+  /** Returns the pass that must begin now, or null if there is nothing to do. */
+  async #duePass(): Promise<PassKind | null> {
     const { state, clock } = this.#parts;
     if (!state.retentions.any) return null;
-    const limit = this.#limit(await this.#archivedEnd());
-    if (limit === 0) return null;
+    const archived = await this.#archivedEnd();
+    if (this.#limit(archived) === 0) return null;
     const { next, end, since } = this.#progress;
-    if (next < end) return next;
-    if (this.#isRequested || clock.monotonicMillis() >= this.#fullPassAt) return 0;
-    if (this.#parts.isDiskFull?.() === true && clock.monotonicMillis() >= this.#urgentPassAt) return 0;
+    if (next < end || this.#isRequested) return 'full';
+    const limitsAt = Math.min(this.#limitsPassAt, this.#isDiskFull ? this.#urgentPassAt : Infinity);
+    if (clock.monotonicMillis() >= limitsAt) return (await this.#hasSurplusEntries()) ? 'full' : 'limits';
     const { changes } = state.retentions;
     const hasChanged = changes !== this.#changesBefore;
     this.#changesBefore = changes;
     this.#changingSince ??= clock.monotonicMillis();
     if (hasChanged && clock.monotonicMillis() - this.#changingSince < this.#waitMillisMax) return null;
     this.#changingSince = null;
-    const view = state.view();
-    return changedFrom({ ...view, end: Math.min(view.end, limit) }, since);
+    return (await hasChanges(state.view(), since, this.#removalsEnd(archived))) ? 'changes' : null;
   }
 
-  async #compact(ranges: readonly PositionRange[], pace: Pick<Pace, 'spend'>, signal: AbortSignal): Promise<void> {
-    const { keyValue } = this.#parts.state;
-    for (const keyOf of [pageKey, largeRecordKey]) await compactRanges(keyValue, keyOf, ranges, pace, signal);
+  /** Returns whether small removals have left so many index entries that a full pass pays. */
+  async #hasSurplusEntries(): Promise<boolean> {
+    const { state } = this.#parts;
+    const { end } = state.view();
+    // The CQL engine knows no sizes, so its entries are weighed against those of all events.
+    const storeBytes = (await recordBytes(state.keyValue, 0, end)) || end * ENTRY_BYTES;
+    return state.garbage.events * ENTRY_BYTES >= Math.max(SURPLUS_BYTES_MIN, storeBytes * FREED_SHARE_MIN);
   }
-
-  async #compactIndexes(from: number, to: number, pace: Pick<Pace, 'spend'>, signal: AbortSignal): Promise<void> {
-    const { keyValue } = this.#parts.state;
-    await compactRange(keyValue, (number) => streamIndexKey(number, 0), from, to, pace, signal);
-    for (const kind of ['type', 'tag', 'streamHead'] as const) {
-      const range = kindRange(kind);
-      const bytes = await keyValue.approximateSize(range);
-      if (bytes > COMPACTION_BYTES) continue;
-      await keyValue.compact(range);
-      await pace.spend(bytes, signal);
-    }
-  }
-}
-
-/** Returns the parts of the ranges at first <= position < end. */
-function rangesWithin(ranges: readonly PositionRange[], first: number, end: number): readonly PositionRange[] {
-  const cut = ranges.map(([from, to]): PositionRange => [Math.max(from, first), Math.min(to, end)]);
-  return cut.filter(([from, to]) => from < to);
 }

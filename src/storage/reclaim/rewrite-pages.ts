@@ -10,6 +10,7 @@ import { withoutErased } from '../../record/erase-events.ts';
 import { recordAfter } from '../state/forgotten-records.ts';
 import { currentItems, readHeads } from '../state/state-view.ts';
 import type { FetchedPage, StateView } from '../state/state-view.ts';
+import type { PositionRange } from '../state/position-ranges.ts';
 import type { ReclaimableState } from '../state/reclaimable-state.ts';
 import { addFacts } from '../state/write-group.ts';
 import { RECORD_LENGTH_SIZE } from '../../record/group.ts';
@@ -22,7 +23,6 @@ import {
   streamHeadKey,
   streamIndexKey,
   tagKey,
-  textTagKey,
   typeKey,
 } from '../state/keys.ts';
 import { INLINE_PAGE_BYTES } from '../../record/page.ts';
@@ -44,15 +44,11 @@ export interface PageRewrite {
   readonly after: readonly PageItem[];
   /** The tombstoned streams whose last record is gone. */
   readonly endedStreams: readonly string[];
-  /** Whether a removed record stays for an erasure, so that a later pass must return to it. */
-  readonly isPostponed?: boolean;
 }
 
 /**
  * Plans the removal of everything that can go from the pages. Leaves out pages that were merged
- * into a removed range, and records whose content is about to be erased: the erasure must find
- * them, because it also removes the old values of their pages from the engine's files. Records that
- * do not end below the position `below` stay as they are.
+ * into a removed range. Records that do not end below the position `below` stay as they are.
  */
 export async function planRemoval(
   state: ReclaimableState,
@@ -75,12 +71,9 @@ export async function planRemoval(
   for (const { position, before } of found) {
     const endedStreams: string[] = [];
     let changed = false;
-    let isPostponed = false;
     const after: PageItem[] = [];
     for (const item of before) {
-      const remains = item.firstPosition + item.count > below ? item : await itemLeft(item, streams, now, mayEnd);
-      const left = remains !== item && isErased(state, item) ? item : remains;
-      isPostponed ||= left !== remains;
+      const left = item.firstPosition + item.count > below ? item : await itemLeft(item, streams, now, mayEnd);
       changed ||= left !== item;
       if (left instanceof RemovedRange && !(item instanceof RemovedRange)) {
         dropped.add(indexNameOf(item));
@@ -94,7 +87,7 @@ export async function planRemoval(
         changed = true;
       } else after.push(left);
     }
-    plans.push({ position, before, after: changed ? after : before, endedStreams, isPostponed });
+    plans.push({ position, before, after: changed ? after : before, endedStreams });
   }
   return plans;
 }
@@ -171,13 +164,6 @@ async function streamStates(
     return [streamId, { ...shared, head: heads[i] ?? null, retention, forgottenBelow, expiredRevision }];
   });
   return new Map(await Promise.all(states));
-}
-
-/** Whether the item has content that is about to be erased. */
-function isErased({ erasures }: ReclaimableState, item: PageItem): boolean {
-  const isErasedRevision = item instanceof StoredRecord ? erasures.of(item.streamId) : null;
-  if (isErasedRevision === null || !(item instanceof StoredRecord)) return false;
-  return Array.from({ length: item.count }, (_, i) => item.firstRevision + i).some(isErasedRevision);
 }
 
 /** `mayEnd` says whether a tombstoned stream may lose its head with this record, its last one. */
@@ -265,7 +251,6 @@ function deleteSurplusFacts(
     const key = tagKey(tag, position);
     // Another tag of the page may have the same hash.
     if (!keysLeft.has(keyText(key))) batch.delete(key);
-    batch.delete(textTagKey(tag, position));
   }
 }
 
@@ -282,6 +267,11 @@ function encodeItems(items: readonly PageItem[]): Uint8Array {
       return [length, bytes];
     }),
   );
+}
+
+/** Returns the positions of all events in the page. */
+export function positionsOf({ position, before }: PageItems): PositionRange {
+  return [position, before.reduce((end, { count }) => end + count, position)];
 }
 
 /** The bytes of a page's items. */

@@ -105,14 +105,19 @@ interface RocksState {
   ): Promise<void>;
 }
 
-/** Compacts the last level too. */
-const FORCE = 2;
+/** Whether the files of the last level are rewritten again, after all others have moved there. */
+const LAST_LEVEL = { skip: 1, force: 2 } as const;
 
 /**
- * Compacts the files that overlap the keys from `start` to `end`, on all levels. The method of the
- * database itself mistakes a buffer for its options, and would compact everything.
+ * Moves the keys from `start` to `end` down to the last level. The method of the database itself
+ * mistakes a buffer for its options, and would compact everything.
  */
-export function compactRange(database: RocksDatabase, start: Uint8Array, end: Uint8Array): Promise<void> {
+export function compactRange(
+  database: RocksDatabase,
+  start: Uint8Array,
+  end: Uint8Array,
+  lastLevel: keyof typeof LAST_LEVEL,
+): Promise<void> {
   const { _state: state } = database as RocksDatabase & { readonly _state: RocksState };
-  return state.compactRange(database, start, end, { bottommostLevelCompaction: FORCE });
+  return state.compactRange(database, start, end, { bottommostLevelCompaction: LAST_LEVEL[lastLevel] });
 }

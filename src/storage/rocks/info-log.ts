@@ -19,11 +19,11 @@ export function isInfoLog(name: string): boolean {
 }
 
 /** Deletes all but the newest old logs in `path`, and empties large ones. Never rejects. */
-export async function trimInfoLogs(path: string): Promise<void> {
+export async function trimInfoLogs(path: string, oldLogsMax: number = OLD_LOGS_MAX): Promise<void> {
   try {
     // LOG comes first. The other names end with the time.
     const names = (await readdir(path)).filter(isInfoLog).sort();
-    for (const name of names.splice(1, names.length - 1 - OLD_LOGS_MAX)) await rm(join(path, name));
+    for (const name of names.splice(1, names.length - 1 - oldLogsMax)) await rm(join(path, name));
     for (const file of names.map((name) => join(path, name))) {
       // RocksDB goes on writing at its old offset, which leaves a hole. So the file's size does not
       // tell how much space it takes.

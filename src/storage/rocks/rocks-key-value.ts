@@ -166,11 +166,18 @@ export class RocksKeyValue implements KeyValue {
     });
   }
 
-  async renew(): Promise<void> {
-    await this.#renewing;
-    this.#renewing = this.#renew();
-    await this.#renewing;
-    this.#renewing = null;
+  renew({ gte, lt }: KeyRange): Promise<void> {
+    // No compaction may run meanwhile, because all other calls would wait for its end.
+    return this.#compactions.run(async () => {
+      // A file that moves to the last level as a whole keeps its tombstones.
+      await this.#guard(() => compactRange(this.#database, gte, lt, 'force'));
+      await this.flush();
+      this.#renewing = this.#renew();
+      await this.#renewing;
+      this.#renewing = null;
+      // The diagnostic log names the keys at which compactions stop.
+      await trimInfoLogs(this.#path, 0);
+    });
   }
 
   async #renew(): Promise<void> {
@@ -203,7 +210,9 @@ export class RocksKeyValue implements KeyValue {
   }
 
   compact(range: KeyRange): Promise<void> {
-    return this.#compactions.run(() => this.#guard(() => compactRange(this.#database, range.gte, range.lt)));
+    // We hold no snapshots, so a level has one value of a key. The old value goes when the new one
+    // reaches its level, and the last level needs no compaction of its own.
+    return this.#compactions.run(() => this.#guard(() => compactRange(this.#database, range.gte, range.lt, 'skip')));
   }
 
   approximateSize(range: KeyRange): Promise<number> {

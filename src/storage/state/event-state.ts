@@ -34,6 +34,7 @@ import { readRecords } from './read/read-records.ts';
 import { encodeApplied } from './values.ts';
 import type { AppliedState } from './values.ts';
 import { Erasures, erasuresIn, writeErasures } from './erasures.ts';
+import { Garbage } from './garbage.ts';
 import { HistoryChecksum } from './history-checksum.ts';
 import { loadDecisionFacts } from './decision-facts.ts';
 import { EventReads } from './read/event-reads.ts';
@@ -76,6 +77,7 @@ interface OpenedState {
   readonly meta: StateMeta;
   readonly retentions: Retentions;
   readonly erasures: Erasures;
+  readonly garbage: Garbage;
   readonly tagKeys: TagKeys;
 }
 
@@ -89,6 +91,7 @@ export class EventState {
   readonly #reader: LimitedReader;
   readonly #retentions: Retentions;
   readonly #erasures: Erasures;
+  readonly #garbage: Garbage;
   readonly #tagKeys: TagKeys;
   readonly #eventIds: EventIdIndex;
   readonly #refresh: StateView['refresh'];
@@ -108,7 +111,7 @@ export class EventState {
 
   private constructor(
     keyValue: KeyValue,
-    { meta, retentions, erasures, tagKeys }: OpenedState,
+    { meta, retentions, erasures, garbage, tagKeys }: OpenedState,
     { clock = systemClock, idFilterBytes, refresh }: EventStateOptions,
   ) {
     this.#refresh = refresh;
@@ -118,6 +121,7 @@ export class EventState {
     this.#reader = new LimitedReader(keyValue, this.engineReads);
     this.#retentions = retentions;
     this.#erasures = erasures;
+    this.#garbage = garbage;
     this.#tagKeys = tagKeys;
     this.#eventIds = new EventIdIndex(keyValue, meta.eventIds.shape, meta.eventIds.progress, idFilterBytes);
     this.#clusterId = meta.clusterId;
@@ -162,6 +166,7 @@ export class EventState {
       meta,
       retentions: await Retentions.open(keyValue),
       erasures: await Erasures.open(keyValue),
+      garbage: await Garbage.open(keyValue),
       tagKeys: { haveText: textTags.length > 0 },
     };
     const state = new EventState(keyValue, opened, options);
@@ -187,9 +192,11 @@ export class EventState {
 
   /**
    * Every `$erasure` event below this position has been carried out on this member: the erased
-   * content is in no file of its data directory. Survives restarts.
+   * content is in no file of its data directory. Survives restarts. It is 0 after an upgrade, until
+   * the keys with the text of tags are gone.
    */
   get erasedThrough(): number {
+    if (!this.#garbage.isNoted) return 0;
     return this.#erasures.any ? this.#erasures.through : this.appliedEnd;
   }
 
@@ -412,6 +419,7 @@ export class EventState {
       keyValue: this.#keyValue,
       retentions: this.#retentions,
       erasures: this.#erasures,
+      garbage: this.#garbage,
       tagKeys: this.#tagKeys,
       eventIds: this.#eventIds,
       view: () => this.#view(this.#reader),

@@ -61,7 +61,7 @@ export interface KeyRange {
 
 /** All keys of a kind. */
 export function kindRange(kind: KeyKind): KeyRange {
-  if (kind === 'textTag') return { gte: Uint8Array.of(keyKinds.textTag), lt: INDEX_BLOCKS.gte };
+  if (kind === 'textTag') return { gte: keyAfter(GARBAGE_NOTE), lt: INDEX_BLOCKS.gte };
   return { gte: Uint8Array.of(keyKinds[kind]), lt: Uint8Array.of(keyKinds[kind] + 1) };
 }
 
@@ -163,6 +163,9 @@ const tagHash = { high: 0, low: 0 };
 
 /** Releases without indexes replace all {@link INDEX_BLOCKS} by this one key. No tag is empty. */
 export const FORMER_INDEXES = tagKey('', 0);
+
+/** Releases up to 0.5.0 take this key for a tag of format 1, and replace it in the same way. */
+export const GARBAGE_NOTE = textTagKey('', 0);
 
 /** The key of a tag in states of format 1, which has the text of the tag. */
 export function textTagKey(tag: string, pagePosition: number): Uint8Array {

@@ -6,6 +6,7 @@
 import type { EventIdIndex } from './event-id-index/event-id-index.ts';
 import type { KeyValue } from '../key-value/key-value.ts';
 import type { Erasures } from './erasures.ts';
+import type { Garbage } from './garbage.ts';
 import type { Retentions } from './retentions.ts';
 import type { StateView, TagKeys } from './state-view.ts';
 
@@ -25,6 +26,7 @@ export interface ReclaimableState {
   readonly keyValue: KeyValue;
   readonly retentions: Retentions;
   readonly erasures: Erasures;
+  readonly garbage: Garbage;
   readonly tagKeys: TagKeys;
   readonly eventIds: Pick<EventIdIndex, 'runs' | 'shrink'>;
   view(): StateView;

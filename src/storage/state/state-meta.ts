@@ -8,6 +8,7 @@ import { readU32, writeU32 } from '../../lib/big-endian.ts';
 import { corruption } from '../../record/corruption.ts';
 import type { StoredRecord } from '../../record/record.ts';
 import type { KeyValue, KeyValueReader, WriteBatch } from '../key-value/key-value.ts';
+import { Garbage } from './garbage.ts';
 import { metaKeys } from './keys.ts';
 import { decodeProgress, encodeProgress, NOTHING_INDEXED } from './event-id-index/index-shape.ts';
 import type { IndexProgress, IndexShape } from './event-id-index/index-shape.ts';
@@ -102,6 +103,7 @@ export async function writeFirstMeta(keyValue: KeyValue, shape: IndexShape): Pro
     writeFormat(batch, FORMAT_WITHOUT_EMPTY_RUNS);
     batch.put(metaKeys.applied, encodeApplied(NOTHING_APPLIED));
     batch.put(metaKeys.eventIds, encodeProgress(shape, NOTHING_INDEXED));
+    new Garbage([]).begin(batch);
   });
   const eventIds = { shape, progress: NOTHING_INDEXED };
   return {

@@ -8,8 +8,8 @@ export const ARCHIVE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'reclaimed-before-archived',
     mistake: 'a pass of reclaiming goes on beyond the end of the archive',
-    find: 'pass.step(this.#limit(archived))',
-    replace: 'pass.step()',
+    find: 'this.#isDiskFull ? Infinity : archived',
+    replace: 'this.#isDiskFull || archived > 0 ? Infinity : 0',
     caughtBy: { scenario: 'reclaiming waits for the archive' },
   },
   {
@@ -22,7 +22,7 @@ export const ARCHIVE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'full-disk-waits-for-archive',
     mistake: 'a full disk stays full while the target is away',
-    find: 'return this.#parts.isDiskFull?.() === true ? Infinity : archived;',
+    find: 'return this.#isDiskFull ? Infinity : archived;',
     replace: 'return archived;',
     caughtBy: { scenario: 'lost moments are told' },
   },

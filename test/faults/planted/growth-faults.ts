@@ -21,8 +21,8 @@ export const GROWTH_FAULTS: readonly PlantedFault[] = [
   {
     name: 'reclaimed-content-left-in-files',
     mistake: 'a pass does not note the pages whose old values an erasure must compact',
-    find: 'if (pass.reclaimed.length > 0)',
-    replace: 'if (false)',
+    find: 'emptied.map(positionsOf), events',
+    replace: '[], events',
     caughtBy: { scenario: 'erasures compact reclaimed pages once' },
   },
   {

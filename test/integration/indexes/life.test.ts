@@ -162,15 +162,13 @@ it('an erasure is complete after a crash at any write, also of reclaiming', asyn
     let writes = 0;
     const spy = vi.spyOn(keyValue, 'write');
     spy.mockImplementation((fill) => (++writes < crashAt ? write(fill) : Promise.reject(new Error('crash'))));
-    await node.reclaimer.reclaim(0, signal).catch((error: unknown) => expect(error).toEqual(new Error('crash')));
+    await node.reclaimer.pass('full', signal).catch((error: unknown) => expect(error).toEqual(new Error('crash')));
     hasCrashed = writes >= crashAt;
     spy.mockRestore();
     expect((await checkState(keyValue)).problems).toEqual([]);
 
     const again = await open(keyValue);
     await again.change(ERASE);
-    // This pass is empty. Like a start, it only tells the reclaimer that it has reclaimed before.
-    await again.reclaimer.reclaim(again.store.appliedEnd, signal);
     await again.reclaimer.erase(signal);
     expect((await blocksOf(keyValue)).filter(hasSecret)).toEqual([]);
   }
@@ -183,7 +181,7 @@ it('reclaiming removes the entries of deleted events, and dropping removes all',
   await node.change(DELETE);
   await node.build();
   expect(await entries()).toEqual([34, 34, 0, 32]);
-  await node.reclaimer.reclaim(0, signal);
+  await node.reclaimer.pass('full', signal);
   expect(await entries()).toEqual([32, 32, 0, 30]);
   await node.pipeline.append(
     choosing(++ids, { ...NO_CHOICES, builtIn: { category: false, 'event-id': false } }),

@@ -99,7 +99,8 @@ it.each(REMOVALS)('warns after a pause only if %s has removed events that it lac
     forgetLog: nothing,
     trimLog: nothing,
   };
-  const reclaim = () => new Reclaimer({ ...parts, state: state.reclaimable }).reclaim(0, new AbortController().signal);
+  const reclaim = () =>
+    new Reclaimer({ ...parts, state: state.reclaimable }).pass('full', new AbortController().signal);
   const fill = (streamId: string) => add(client, streamId, 1).then(() => add(client, streamId, 2));
   const pause = async (removed: string, before: (streamId: string) => Promise<unknown>, after = nothing) => {
     await client.serverProjections.stop('p');

@@ -71,7 +71,7 @@ export async function openGroups(clock = systemClock, storeClock = systemClock):
     logged,
     beforeAppend: () => undefined,
     reclaim: async () => {
-      await reclaimerOf(state, new ManualClock()).reclaim(0, signal);
+      await reclaimerOf(state, new ManualClock()).pass('full', signal);
     },
     create: async (name, settings = {}, source = { kind: 'stream', streamId: 'orders' }) => {
       const all = { ...DEFAULT_GROUP_SETTINGS, ...settings };

@@ -46,7 +46,7 @@ export async function steppingNode(): Promise<LoadSubject> {
     leader: () => work.then(() => node.pipeline),
     readers: () => {
       const { build, reclaimer, pipeline } = node;
-      const removal = ++rounds % 3 === 0 ? reclaimer.reclaim(0, signal).then(() => reclaimer.erase(signal)) : null;
+      const removal = ++rounds % 3 === 0 ? reclaimer.pass('full', signal).then(() => reclaimer.erase(signal)) : null;
       work = Promise.all([build(rounds % 7), removal]);
       return [pipeline];
     },

@@ -49,7 +49,7 @@ export async function reclaimingNode(cacheBytes = CACHE_BYTES): Promise<LoadSubj
     clock,
     leader: () => Promise.resolve(pipeline),
     readers: () => [pipeline],
-    disturb: () => reclaimer.erase(signal).then(() => reclaimer.reclaim(0, signal)),
+    disturb: () => reclaimer.erase(signal).then(() => reclaimer.pass('full', signal)),
     close: () => pipeline.stop().then(() => store.close()),
   };
 }

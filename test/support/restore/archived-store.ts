@@ -116,7 +116,7 @@ export class ArchivedStore {
   async reclaim(): Promise<void> {
     const reclaimer = reclaimerOf(this.state, this.clock);
     if (this.state.reclaimable.erasures.any) await reclaimer.erase(NEVER);
-    await reclaimer.reclaim(0, NEVER);
+    await reclaimer.pass('full', NEVER);
   }
 
   async backUp(fileBytes = 2000): Promise<void> {

@@ -125,7 +125,7 @@ function replay(changes: readonly Change[], batch: WriteBatch): void {
 export function reclaimerOf(
   state: EventState,
   clock: ManualClock,
-  report: (message: string) => void = () => undefined,
+  report: (message: string, fields: object) => void = () => undefined,
   isDiskFull: () => boolean = () => false,
 ): Reclaimer {
   return new Reclaimer({
@@ -205,7 +205,7 @@ export class Twins {
       }
       case 'reclaim':
         if (this.reclaimed.reclaimable.erasures.any) await this.reclaimer.erase(SIGNAL);
-        await this.reclaimer.reclaim(0, SIGNAL);
+        await this.reclaimer.pass('full', SIGNAL);
     }
   }
 

@@ -150,8 +150,8 @@ export class StreamRuns implements KeyValue {
     await this.#engine.compact(range);
   }
 
-  renew(): Promise<void> {
-    return this.#engine.renew();
+  renew(range: KeyRange): Promise<void> {
+    return this.#engine.renew(range);
   }
 
   approximateSize(range: KeyRange): Promise<number> {

@@ -11,6 +11,7 @@ import type { KeyValueEntry } from '../../../../src/storage/key-value/key-value.
 import { MemoryKeyValue } from '../../../../src/storage/key-value/memory-key-value.ts';
 import {
   eventIdBucketKey,
+  GARBAGE_NOTE,
   keyKinds,
   largeRecordKey,
   metaKeys,
@@ -60,7 +61,9 @@ async function sound(...more: Wanted[][]): Promise<{ keyValue: MemoryKeyValue; e
     const encoded = encodeGroup(group.map((one) => decider.decide(one)));
     await state.apply([{ index: i + 1, term: 2, group: encoded }]);
   }
-  return { keyValue, entries: await keyValue.scan(EVERYTHING, { limit: 10_000 }) };
+  const entries = await keyValue.scan(EVERYTHING, { limit: 10_000 });
+  // The garbage note does not follow from the records, and a sound state may lack it.
+  return { keyValue, entries: entries.filter(({ key }) => Buffer.compare(key, GARBAGE_NOTE) !== 0) };
 }
 
 async function checkWith(change: (keyValue: MemoryKeyValue) => Promise<void>): Promise<StateReport> {

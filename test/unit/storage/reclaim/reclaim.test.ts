@@ -33,7 +33,7 @@ describe('pages that are merged during a read', () => {
       const entries = await scan(range, options);
       if (range.gte[0] !== keyKinds.page || options.reverse === true) return entries;
       keys.scan = scan;
-      await twins.reclaimer.reclaim(0, SIGNAL);
+      await twins.reclaimer.pass('full', SIGNAL);
       return entries;
     };
     return twins;
@@ -91,7 +91,7 @@ describe('reclaiming', () => {
           expect(await answersOf(state, twins.decider.log)).toEqual(wanted);
           const reclaimer = reclaimerOf(state, twins.clock);
           if (state.reclaimable.erasures.any) await reclaimer.erase(SIGNAL);
-          await reclaimer.reclaim(0, SIGNAL);
+          await reclaimer.pass('full', SIGNAL);
           expect(await answersOf(state, twins.decider.log)).toEqual(wanted);
           expect((await checkState(left)).problems).toEqual([]);
         }
@@ -139,7 +139,7 @@ describe('reclaiming', () => {
     const twins = await Twins.open();
     for (let i = 0; i < 200; i += 1) await twins.play({ kind: 'append', parts: [['a', 1, 3000]] });
     await twins.play({ kind: 'change', name: 'a', document: '{"$tb":150}' });
-    const pass = twins.reclaimer.reclaim(0, SIGNAL);
+    const pass = twins.reclaimer.pass('full', SIGNAL);
     await twins.play({ kind: 'erase', name: 'a', from: 160, to: 160 });
     await pass;
     expect(twins.reclaimed.reclaimable.erasures.pending).toBe(0);
@@ -189,7 +189,7 @@ describe('reclaiming', () => {
       await twins.play({ kind: 'erase', name: 'b', from: 0, to: 0 });
     };
     const reports: string[] = [];
-    await reclaimerOf(twins.reclaimed, twins.clock, (message) => reports.push(message)).reclaim(0, SIGNAL);
+    await reclaimerOf(twins.reclaimed, twins.clock, (message) => reports.push(message)).pass('full', SIGNAL);
     expect(reports).toEqual(['reclaiming space', 'erasures carried out', 'space reclaimed']);
   });
 
@@ -255,14 +255,14 @@ describe('reclaiming', () => {
     const pace = { begin: () => undefined, spend: () => Promise.resolve() } as unknown as Pace;
     const erase = () => eraseContent(twins.reclaimed.reclaimable, erasures.beginRound(), pace, wait);
     for (let time = 0; time < 2; time += 1) {
-      expect(await erase()).toEqual({ pages: 1, ranges: [[0, 1]], forgottenFrom: null });
+      expect(await erase()).toEqual({ pages: 1, ranges: [[0, 2]] });
     }
   });
 
   it('counts each removed event once, also if its place or its id stays', async () => {
     const twins = await Twins.open();
     const removedAfterPass = async (): Promise<number | undefined> => {
-      await twins.reclaimer.reclaim(0, SIGNAL);
+      await twins.reclaimer.pass('full', SIGNAL);
       return twins.reclaimer.gauges().get('reclaim_removed_events_total');
     };
     await twins.play({ kind: 'append', parts: [['a', 3, 10]] });
@@ -284,12 +284,12 @@ describe('reclaiming', () => {
     await twins.play({ kind: 'change', name: 'a', document: DELETION });
     const { reclaimer } = twins;
     const removed = (): number | undefined => reclaimer.gauges().get('reclaim_removed_events_total');
-    await reclaimer.reclaim(0, SIGNAL);
-    expect(removed()).toBe(1);
+    await reclaimer.pass('changes', SIGNAL);
+    expect(removed()).toBe(0);
     const stop = new AbortController();
     const running = reclaimer.run(stop.signal).catch(() => undefined);
     // Far less than the hour until the next pass over everything.
-    for (let turn = 0; turn < 1000 && removed() === 1; turn += 1) {
+    for (let turn = 0; turn < 1000 && removed() === 0; turn += 1) {
       twins.clock.advance(1000);
       await yieldToEventLoop();
     }
@@ -307,7 +307,7 @@ describe('reclaiming', () => {
     const { reclaimable } = twins.reclaimed;
     const pace = { begin: () => undefined, spend: () => Promise.resolve() } as unknown as Pace;
     const wait = { clock: twins.clock, signal: SIGNAL };
-    expect((await eraseContent(reclaimable, reclaimable.erasures.beginRound(), pace, wait)).forgottenFrom).toBe(0);
+    expect((await eraseContent(reclaimable, reclaimable.erasures.beginRound(), pace, wait)).ranges).toEqual([[0, 3]]);
   });
 
   it('looks a record up once, however many erased ranges it has', async () => {
@@ -330,7 +330,7 @@ describe('reclaiming', () => {
     const pace = { begin: () => undefined, spend: () => Promise.resolve() } as unknown as Pace;
     const wait = { clock: twins.clock, signal: SIGNAL };
     const erased = await eraseContent(reclaimable, reclaimable.erasures.beginRound(), pace, wait, 2);
-    expect(erased).toEqual({ pages: 5, ranges: [[0, 5]], forgottenFrom: null });
+    expect(erased).toEqual({ pages: 5, ranges: [[0, 5]] });
     const entries = await twins.reclaimedKeys.scan(EVERYTHING, { limit: 10_000 });
     expect(entries.filter(({ value }) => Buffer.from(value).includes(Buffer.alloc(100, 7)))).toEqual([]);
   });

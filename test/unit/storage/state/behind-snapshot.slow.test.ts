@@ -64,7 +64,7 @@ describe('a member that was behind', () => {
         expect((await checkState(keyValue)).problems).toEqual([]);
         const reclaimer = reclaimerOf(state, twins.clock);
         if (state.reclaimable.erasures.any) await reclaimer.erase(SIGNAL);
-        await reclaimer.reclaim(0, SIGNAL);
+        await reclaimer.pass('full', SIGNAL);
         expect(await answersOf(state, twins.decider.log)).toEqual(wanted);
         expect((await checkState(keyValue)).problems).toEqual([]);
       },

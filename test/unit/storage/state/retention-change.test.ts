@@ -93,7 +93,7 @@ describe('a limit that is raised meanwhile', () => {
   it('does not make the reclaimer delete newer events', async () => {
     for (let reads = 0; reads < 5; reads += 1) {
       const subject = await interrupted(reads);
-      await reclaimerOf(await subject.state, subject.clock).reclaim(0, new AbortController().signal);
+      await reclaimerOf(await subject.state, subject.clock).pass('full', new AbortController().signal);
       const { interrupt } = subject.keyValue;
       subject.keyValue.interrupt = null;
       await interrupt?.();

@@ -123,6 +123,7 @@ export class IndexBuilder implements IndexRemoval {
       await this.#open();
       const hadWork = this.#canExtend();
       await this.#followChoices();
+      indexes.measure(this.#parts.clock);
       for (const index of indexes.list) if (index.damagedRun !== null) this.#rebuild(index, index.damagedRun, DAMAGED);
       if (!hadWork || this.#pauses()) return false;
       await this.#flushMemtables();

@@ -14,6 +14,7 @@ import { answers } from '../../domain/query/lookup.ts';
 import type { Lookup } from '../../domain/query/lookup.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { ConditionWaiters } from '../../lib/flow/condition-waiters.ts';
+import { Forecast } from '../../lib/flow/forecast.ts';
 import type { Page } from '../../record/page.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import { newestMetadata } from '../state/read/newest-metadata.ts';
@@ -52,6 +53,8 @@ export class Indexes {
   readonly #search: RunSearch;
   readonly #followClock: Clock | null;
   #followedAt = -Infinity;
+  /** The forecasts of the indexes that are being built, by name. */
+  #forecasts = new Map<string, Forecast>();
 
   /**
    * Pass `followClock` if another process may build the indexes. They then follow the stored
@@ -95,11 +98,25 @@ export class Indexes {
     return this.list.find((index) => textOf(index.definition) === textOf(definition));
   }
 
+  /** Notes how far the indexes are, to estimate when they are ready. */
+  measure(clock: Clock): void {
+    const before = this.#forecasts;
+    this.#forecasts = new Map();
+    for (const { definition, end } of this.list) {
+      const lag = this.#view().end - end;
+      if (lag <= READY_LAG) continue;
+      const forecast = before.get(definition.name) ?? new Forecast(clock);
+      forecast.note(lag, textOf(definition));
+      this.#forecasts.set(definition.name, forecast);
+    }
+  }
+
   /** See `StoreReads.indexes`. */
   async statuses(): Promise<IndexStatus[]> {
     const choices = await this.choices();
     const chosen = chosenIndexes(choices, this.#followClock === null);
     if (chosen.length > 0) await this.follow(0);
+    if (this.#followClock !== null) this.measure(this.#followClock);
     return [...BUILT_IN_INDEXES, ...choices.fields].map((definition) => {
       const { runs = [], memtable, end = 0 } = this.withDefinition(definition) ?? {};
       const state = chosen.includes(definition) ? this.#stateOf(end) : 'off';
@@ -112,6 +129,7 @@ export class Indexes {
         end,
         entries,
         bytes,
+        secondsLeft: state === 'building' ? this.#forecasts.get(definition.name)?.secondsLeft : undefined,
       };
     });
   }

@@ -29,7 +29,7 @@ const TIMES_MAX = 1024;
 const PARTITION_REVISIONS = 1024;
 
 /** Chunks of records. An empty chunk lets the caller pause. */
-export type FoundRecords = AsyncGenerator<readonly Pick<RecordLocation, 'pagePosition' | 'count'>[]>;
+export type FoundRecords = AsyncGenerator<readonly Pick<RecordLocation, 'pagePosition' | 'count'>[], void>;
 
 /** Returns whether the metadata of any stream changed at since <= position < end. */
 export async function hasChanges(view: StateView, since: number, end: number): Promise<boolean> {

@@ -69,6 +69,8 @@ export const CHECK_MILLIS = 1000;
 export const CHECKS_MAX = 30;
 const EVERYTHING_MILLIS = 3_600_000;
 const DISK_FULL_MILLIS = 30_000;
+/** A pass is followed by a pause of the same length, up to this. */
+const PAUSE_MILLIS_MAX = 600_000;
 /** The pause after a pass over all limits is at least this many times as long as the pass. */
 const LIMITS_PAUSE_FACTOR = 10;
 /** An event has about this many bytes in the event id index and the built-in indexes. */
@@ -225,7 +227,7 @@ export class Reclaimer {
       this.#limitsPassAt = now + Math.max(this.#everythingMillis, pause);
       this.#urgentPassAt = now + Math.max(DISK_FULL_MILLIS, pause);
     }
-    this.#throttledUntil = now + worked;
+    this.#throttledUntil = now + Math.min(worked, PAUSE_MILLIS_MAX);
     this.#caughtUpAt = started;
     const { readBytes, freedBytes, removedEvents } = pass;
     report('space reclaimed', { readBytes, freedBytes, removedEvents, millis: Math.round(now - started) });

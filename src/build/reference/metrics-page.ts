@@ -32,6 +32,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   store_commit_index: 'Index of the last Raft log entry that this member knows to be committed.',
   store_erasure_bytes: 'Memory of the erasures that are not yet carried out.',
   store_event_id_filter_bytes: 'Memory of the filters that tell which event ids are new.',
+  store_event_id_filter_coverage_ratio: 'Share of the event ids for which the memory has room for whole filters.',
   store_event_time_ahead_seconds: 'How far the time of the newest event is ahead of the system clock; otherwise 0.',
   store_lag_seconds:
     'This member has all events that were committed this long ago. Up to a second and four round trips are normal. Until the member has caught up after its start, it is the age of its newest event.',
@@ -140,7 +141,7 @@ export async function metricsPage(): Promise<string> {
     '## Server',
     list(await scrapeServer()),
     '## Server with `--storage cql`',
-    'Only the leader has the metrics of reclaiming. Instead of the metrics of RocksDB, Raft and the log, every server has these:',
+    'Only the leader has the metrics of reclaiming and of the filters of event ids. Instead of the metrics of RocksDB, Raft and the log, every server has these:',
     cqlGauges(),
     '## Operator',
     list(await operator.print()),

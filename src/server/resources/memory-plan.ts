@@ -157,6 +157,9 @@ function divide(
 ): MemoryPlan {
   const share = (percent: number, max: number): number => Math.floor(Math.min(max, (free * percent) / 100));
   const tableIndexes = Math.max(share(4, 64 * MiB), Math.floor((free - SPARE_FROM) / 5));
+  // Filters beyond 128 MiB take their memory from the garbage, because that lowers no limit. Once
+  // the garbage has reached its maximum, there is memory that no part uses.
+  const fromGarbage = Math.ceil((share(5, 2_560 * MiB) - share(5, 128 * MiB)) / (workers + 1));
   const plan: MemoryPlan = {
     total,
     workers,
@@ -173,12 +176,12 @@ function divide(
     tableIndexes,
     tables: TABLES_MIN + Math.floor(tableIndexes / TABLE_INDEX_BYTES),
     snapshots: share(3, 64 * MiB),
-    idFilters: share(5, 128 * MiB),
+    idFilters: share(5, Infinity),
     erasures: share(2, 32 * MiB),
     consumerGroups: share(2, 64 * MiB),
     projections: share(2, 64 * MiB),
     archive,
-    garbage: Math.floor(share(8, 4_096 * MiB) / (workers + 1)),
+    garbage: Math.floor(share(8, 4_096 * MiB) / (workers + 1)) - fromGarbage,
     semiSpace: Math.floor(Math.min(SEMI_SPACE_MAX, (total * YOUNG_PART) / 2) / MiB) * MiB,
     calls: Math.floor(share(5, 512 * MiB) / CALL_BYTES),
   };

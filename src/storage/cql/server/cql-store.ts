@@ -248,7 +248,7 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
     return this.#follower.onApplied(listener);
   }
 
-  gauges(): Promise<ReadonlyMap<string, number>> {
+  async gauges(): Promise<ReadonlyMap<string, number>> {
     const { record, nodes, isInContact } = this.#parts.election;
     const own: Record<CqlGauge, number> = {
       cql_epoch: record.epoch,
@@ -256,9 +256,13 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
       cql_nodes: nodes.length,
       cql_in_contact: isInContact ? 1 : 0,
     };
-    return Promise.resolve(
-      new Map([['applied_events', this.appliedEnd], ...Object.entries(own), ...this.#leadership.reclaimGauges()]),
-    );
+    const ofState = (await this.#leadership.term?.state.gauges()) ?? [];
+    return new Map([
+      ['applied_events', this.appliedEnd],
+      ...Object.entries(own),
+      ...ofState,
+      ...this.#leadership.reclaimGauges(),
+    ]);
   }
 
   close(): Promise<void> {

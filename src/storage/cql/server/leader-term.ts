@@ -62,6 +62,8 @@ const FENCE_ROUNDS = 3;
  * because this engine does not use the share of RocksDB's write buffers.
  */
 const STREAM_FILTER_SHARE = 1 / 4;
+/** The share of the write buffers has a maximum, unlike the filters of event ids. */
+const STREAM_FILTER_BYTES_MAX = 32 * MiB;
 
 interface OpenedTerm {
   readonly log: FencedLog;
@@ -239,7 +241,7 @@ export class LeaderTerm implements RemovingTerm {
 async function recover(parts: TermParts, log: FencedLog, over: AbortController): Promise<OpenedTerm> {
   const { tables, retries, pages, reader, clock, idFilterBytes, idShape = SHAPE, show } = parts;
   const ask = askWithin(retries, over.signal, parts.answerMillis);
-  const filterBytes = Math.ceil(STREAM_FILTER_SHARE * (idFilterBytes ?? MiB));
+  const filterBytes = Math.min(Math.ceil(STREAM_FILTER_SHARE * (idFilterBytes ?? MiB)), STREAM_FILTER_BYTES_MAX);
   const keyValue = new CqlKeyValue({ reader, table: tables.state, ask, filterBytes }, log.mark);
   const refresh = (position: number): Promise<void> => pages.settle(position);
   const state = await EventState.open(keyValue, 'the event state', idShape, { clock, idFilterBytes, refresh });

@@ -1,126 +1,158 @@
 /**
  * Bloom filters of buckets, in memory. They rule out most buckets that do not contain a hash, which
  * saves fetching them. Filters are only hints: a filter is built when its bucket is written or
- * fetched, and may be evicted at any time.
+ * fetched, and never rules out a hash of its bucket.
  *
- * Memory is bounded: filters are held in chunks of 256 buckets, and beyond the limit the oldest
- * chunk is evicted for a written bucket. A fetched one evicts nothing: in a store with more buckets
- * than filters, each fetch would replace 256 filters by one.
+ * The filters are partitioned: each probe has its own slice of the bits, so a filter stays valid
+ * without its last slices. That bounds the memory. Half of each filter still rules out 98 % of the
+ * absent hashes, whereas whole filters for half of the buckets would rule out 50 %.
  */
 import { readU32 } from '../../../lib/big-endian.ts';
 import { ENTRY_BYTES } from './id-bucket.ts';
+import type { LiveRun } from './live-runs.ts';
 
 const CHUNK_BITS = 8;
 const CHUNK_BUCKETS = 2 ** CHUNK_BITS;
-/**
- * For the usual 256 entries of a bucket: 16 bits per entry and 8 probes. 1 in 1,700 absent hashes
- * passes.
- */
-const FILTER_BYTES = 512;
-const PROBES = 8;
-const CHUNK_BYTES = CHUNK_BUCKETS * (FILTER_BYTES + 1);
+/** A slice has 2 bits for each of the usual 256 entries of a bucket. */
+const SLICE_BYTES = 64;
+/** This share of the absent hashes passes one slice. */
+const PASSING = 0.39;
+/** One in 1,700 absent hashes passes a whole filter. */
+const SLICES_MAX = 8;
 
+/** The filters of 256 consecutive buckets. */
 interface Chunk {
-  readonly bits: Uint8Array;
+  /** Each array has one slice of every filter. */
+  readonly slices: Uint8Array[];
   /** 1 for each bucket whose filter is built. */
   readonly known: Uint8Array;
 }
 
-export class BucketFilters {
-  readonly #chunksMax: number;
-  /** Chunks by run and number. `#order` lists them from oldest to newest. */
-  readonly #chunks = new Map<number, Map<number, Chunk>>();
-  #order: { readonly run: number; readonly chunk: number }[] = [];
+/** The memory that the chunks of a run may take: fromChunk <= chunk < toChunk. */
+interface Allowance {
+  readonly run: LiveRun;
+  readonly fromChunk: number;
+  readonly toChunk: number;
+  slices: number;
+}
 
-  /** @param bytesMax Approximate memory limit. */
+/** The filters of the runs that were last passed to {@link fit}. */
+export class BucketFilters {
+  readonly #bytesMax: number;
+  #runs = new Map<number, Allowance & { readonly chunks: Map<number, Chunk> }>();
+  #coverage = 1;
+
   constructor(bytesMax: number) {
-    this.#chunksMax = Math.max(1, Math.floor(bytesMax / CHUNK_BYTES));
+    this.#bytesMax = bytesMax;
   }
 
   /** Memory of all filters, in bytes. */
   get bytes(): number {
-    return this.#order.length * CHUNK_BYTES;
+    const chunks = [...this.#runs.values()].flatMap((run) => [...run.chunks.values()]);
+    return chunks.reduce((sum, { slices }) => sum + chunkBytes(slices.length), 0);
   }
 
-  /**
-   * Whether the bucket may contain the hash; false means that it does not. `run` must be unique
-   * among runs.
-   */
-  mayHave(run: number, bucket: number, high: number, low: number): boolean {
-    const chunk = this.#chunks.get(run)?.get(bucket >>> CHUNK_BITS);
+  /** The share of the buckets whose whole filters would fit into the memory, from 0 to 1. */
+  get coverage(): number {
+    return this.#coverage;
+  }
+
+  /** Divides the memory among these runs, and drops the filters and slices that have none. */
+  fit(runs: readonly LiveRun[]): void {
+    const allowances = runs.map((run) => ({
+      run,
+      fromChunk: run.fromBucket >>> CHUNK_BITS,
+      toChunk: Math.ceil(run.toBucket / CHUNK_BUCKETS),
+      slices: SLICES_MAX,
+    }));
+    const wanted = bytesOf(allowances);
+    this.#coverage = wanted > this.#bytesMax ? this.#bytesMax / wanted : 1;
+    while (bytesOf(allowances) > this.#bytesMax) {
+      allowances.reduce((a, b) => (worthOfLastSlice(b) < worthOfLastSlice(a) ? b : a)).slices -= 1;
+    }
+    const before = this.#runs;
+    this.#runs = new Map();
+    for (const allowance of allowances) {
+      const { run, fromChunk, slices } = allowance;
+      if (slices === 0) continue;
+      const old = before.get(run.id) ?? { ...allowance, chunks: new Map<number, Chunk>() };
+      for (let merged = old.fromChunk; merged < fromChunk; merged += 1) old.chunks.delete(merged);
+      if (slices < old.slices) for (const chunk of old.chunks.values()) chunk.slices.splice(slices);
+      this.#runs.set(run.id, { ...allowance, chunks: old.chunks });
+    }
+  }
+
+  /** Whether the bucket may contain the hash; false means that it does not. */
+  mayHave(runId: number, bucket: number, high: number, low: number): boolean {
+    const chunk = this.#runs.get(runId)?.chunks.get(bucket >>> CHUNK_BITS);
     const inChunk = bucket & (CHUNK_BUCKETS - 1);
     if (chunk === undefined || chunk.known[inChunk] === 0) return true;
-    const base = inChunk * FILTER_BYTES;
-    const step = stepOf(high, low);
+    const base = inChunk * SLICE_BYTES;
     let hash = low;
-    for (let probe = 0; probe < PROBES; probe += 1) {
+    for (const slice of chunk.slices) {
       const bit = bitOf(hash);
-      if (((chunk.bits[base + (bit >>> 3)] ?? 0) & (1 << (bit & 7))) === 0) return false;
-      hash = (hash + step) | 0;
+      if (((slice[base + (bit >>> 3)] ?? 0) & (1 << (bit & 7))) === 0) return false;
+      hash = nextProbe(hash, high);
     }
     return true;
   }
 
-  /** Like {@link learn}, but only if that evicts no other filter. */
-  learnIfFree(run: number, bucket: number, entries: Uint8Array): void {
-    const isFree = this.#order.length < this.#chunksMax || this.#chunks.get(run)?.has(bucket >>> CHUNK_BITS) === true;
-    if (isFree) this.learn(run, bucket, entries);
-  }
-
-  /** Builds the filter of a bucket, unless it exists. */
-  learn(run: number, bucket: number, entries: Uint8Array): void {
-    const chunk = this.#chunkOf(run, bucket >>> CHUNK_BITS);
+  /** Builds the filter of a live bucket, unless it exists or its run has no memory. */
+  learn(runId: number, bucket: number, entries: Uint8Array): void {
+    const chunk = this.#chunkOf(runId, bucket >>> CHUNK_BITS);
     const inChunk = bucket & (CHUNK_BUCKETS - 1);
-    if (chunk.known[inChunk] === 1) return;
+    if (chunk === null || chunk.known[inChunk] === 1) return;
     chunk.known[inChunk] = 1;
-    const base = inChunk * FILTER_BYTES;
+    const base = inChunk * SLICE_BYTES;
     for (let at = 0; at < entries.length; at += ENTRY_BYTES) {
-      const low = readU32(entries, at + 4);
-      const step = stepOf(readU32(entries, at), low);
-      let hash = low;
-      for (let probe = 0; probe < PROBES; probe += 1) {
+      const high = readU32(entries, at) | 0;
+      let hash = readU32(entries, at + 4) | 0;
+      for (const slice of chunk.slices) {
         const bit = bitOf(hash);
         const byte = base + (bit >>> 3);
-        chunk.bits[byte] = (chunk.bits[byte] ?? 0) | (1 << (bit & 7));
-        hash = (hash + step) | 0;
+        slice[byte] = (slice[byte] ?? 0) | (1 << (bit & 7));
+        hash = nextProbe(hash, high);
       }
     }
   }
 
-  /** Drops the filters of a run. */
-  forget(run: number): void {
-    this.#chunks.delete(run);
-    this.#order = this.#order.filter((one) => one.run !== run);
-  }
-
-  #chunkOf(run: number, number: number): Chunk {
-    let chunks = this.#chunks.get(run);
-    if (chunks === undefined) {
-      chunks = new Map();
-      this.#chunks.set(run, chunks);
-    }
-    let chunk = chunks.get(number);
+  #chunkOf(runId: number, number: number): Chunk | null {
+    const run = this.#runs.get(runId);
+    if (run === undefined) return null;
+    let chunk = run.chunks.get(number);
     if (chunk === undefined) {
-      chunk = { bits: new Uint8Array(CHUNK_BUCKETS * FILTER_BYTES), known: new Uint8Array(CHUNK_BUCKETS) };
-      chunks.set(number, chunk);
-      this.#order.push({ run, chunk: number });
-      if (this.#order.length > this.#chunksMax) this.#forgetOldest();
+      const slices = Array.from({ length: run.slices }, () => new Uint8Array(CHUNK_BUCKETS * SLICE_BYTES));
+      chunk = { slices, known: new Uint8Array(CHUNK_BUCKETS) };
+      run.chunks.set(number, chunk);
     }
     return chunk;
   }
-
-  #forgetOldest(): void {
-    const oldest = this.#order.shift();
-    if (oldest !== undefined) this.#chunks.get(oldest.run)?.delete(oldest.chunk);
-  }
 }
 
-/** One of the filter's 4,096 bits, chosen by the upper bits of a 32-bit hash. */
+function chunkBytes(slices: number): number {
+  return slices === 0 ? 0 : CHUNK_BUCKETS * (slices * SLICE_BYTES + 1);
+}
+
+function bytesOf(allowances: readonly Allowance[]): number {
+  return allowances.reduce(
+    (sum, { fromChunk, toChunk, slices }) => sum + (toChunk - fromChunk) * chunkBytes(slices),
+    0,
+  );
+}
+
+/**
+ * Is proportional to the fetches that each byte of the last slice saves. A lookup asks a small run
+ * as often as a large one, so large runs give up their slices first.
+ */
+function worthOfLastSlice({ run, slices }: Allowance): number {
+  return slices === 0 ? Infinity : PASSING ** slices / (run.end - run.first);
+}
+
+/** One of a slice's 512 bits, chosen by the upper bits of a 32-bit hash. */
 function bitOf(hash: number): number {
-  return hash >>> 20;
+  return hash >>> 23;
 }
 
-/** The distance between probes: odd, and independent of the low half. */
-function stepOf(high: number, low: number): number {
-  return (Math.imul(high ^ (low >>> 15), 0x9e37_79b1) | 1) >>> 0;
+function nextProbe(hash: number, high: number): number {
+  return Math.imul(hash ^ high, 0x9e37_79b1);
 }

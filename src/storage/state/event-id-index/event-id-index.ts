@@ -91,12 +91,18 @@ export class EventIdIndex {
     this.#shape = shape;
     this.#progress = progress;
     this.#runs = liveRuns(shape, progress);
+    this.#filters.fit(this.#runs);
     this.#recent = new RecentIds((progress.made[0] ?? 0) * runEvents(shape, 0));
   }
 
   /** Memory of the filters, in bytes. */
   get filterBytes(): number {
     return this.#filters.bytes;
+  }
+
+  /** See {@link BucketFilters.coverage}. */
+  get filterCoverage(): number {
+    return this.#filters.coverage;
   }
 
   /** The first position that is neither in a run nor in memory. */
@@ -174,10 +180,8 @@ export class EventIdIndex {
         if (recentFrom > this.#recent.first) this.#recent.drop(recentFrom);
         this.#progress = progress;
         this.#version += 1;
-        const before = this.#runs;
         this.#runs = liveRuns(this.#shape, progress);
-        const living = new Set(this.#runs.map(({ id }) => id));
-        for (const { id } of before) if (!living.has(id)) this.#filters.forget(id);
+        this.#filters.fit(this.#runs);
         for (const { level, run, bucket, value } of puts) this.#filters.learn(runId(level, run), bucket, value);
       },
     };
@@ -280,7 +284,7 @@ export class EventIdIndex {
   }
 
   #answer({ run, bucket, askers }: Fetch, entries: Uint8Array, version: number, found: number[]): void {
-    if (version === this.#version) this.#filters.learnIfFree(run.id, bucket, entries);
+    if (version === this.#version) this.#filters.learn(run.id, bucket, entries);
     for (let i = 0; i < askers.length; i += 3) {
       findInBucket(entries, askers[i + 1] ?? 0, askers[i + 2] ?? 0, (place) => {
         found.push(askers[i] ?? 0, run.first + place);

@@ -41,6 +41,17 @@ describe('the memory plan', () => {
     expect(AT_REST + sum + 2 * semiSpace).toBeLessThan(plan.total);
   });
 
+  it.each([
+    [1, 43, 17],
+    [4, 196, 334],
+    [16, 811, 6_326],
+    [32, 1_630, 16_384],
+    [64, 3_268, 32_768],
+  ])('with %i GiB, has %i MiB of filters beside a cache of %i MiB', (size, filters, cache) => {
+    const { idFilters, eventCache } = planMemory(size * 1_024 * MiB, 0, null, 'rest');
+    expect([Math.floor(idFilters / MiB), Math.floor(eventCache / MiB)]).toEqual([filters, cache]);
+  });
+
   it('takes the memory of an archiver from the other parts', () => {
     const plan = planMemory(1_024 * MiB, 0, 's3');
     expect(planMemory(1_088 * MiB, 0, 'directory').requests).toBe(plan.requests);

@@ -76,7 +76,7 @@ const anyGroup = fc.array(fc.tuple(fc.integer({ min: 0, max: 4 }), fc.integer({ 
 });
 
 describe('event id index', () => {
-  it('keeps its filters within their memory', async () => {
+  it('keeps its filters within their memory, and finds every id with any memory', async () => {
     const filterBytes = async (idFilterBytes?: number): Promise<number | undefined> => {
       const shape = { runBits: 1, bucketBits: 1, mergeBits: 1 };
       const subject = new Subject(await EventState.open(new MemoryKeyValue(), 'here', shape, { idFilterBytes }));
@@ -86,7 +86,7 @@ describe('event id index', () => {
     };
     const limit = 300_000;
     expect(await filterBytes()).toBeGreaterThan(limit);
-    expect(await filterBytes(limit)).toBeLessThanOrEqual(limit);
+    for (const bytes of [limit, 50_000, 0]) expect(await filterBytes(bytes)).toBeLessThanOrEqual(bytes);
   });
 
   it('finds exactly the events of a stream, while runs are created and merged, and after a restart', async () => {
@@ -235,7 +235,8 @@ describe('parts of the event id index', () => {
         ).flat();
         const whole = bucketsOf({ highs, lows, positions }, 0, 5);
         expect(merged.map((bucket) => [...bucket])).toEqual(whole.map((bucket) => [...bucket]));
-        const filters = new BucketFilters(1);
+        const filters = new BucketFilters(300_000);
+        filters.fit([{ level: 1, run: 0, id: 1, first: 0, end: 64, shift: 27, fromBucket: 0, toBucket: 32 }]);
         for (const [bucket, entries] of whole.entries()) filters.learn(1, bucket, entries);
         for (const [place, [high, low]] of hashes.entries()) {
           const bucket = high >>> 27;
@@ -244,9 +245,8 @@ describe('parts of the event id index', () => {
           expect(found).toContain(place);
           expect(filters.mayHave(1, bucket, high, low)).toBe(true);
         }
-        filters.learn(2, 0, new Uint8Array(0));
-        expect(filters.mayHave(2, 0, 1, 1)).toBe(false);
-        // The filters hold one chunk. That of the first run was dropped, so it excludes nothing.
+        // The filters of a run that was dropped exclude nothing.
+        filters.fit([]);
         expect(filters.mayHave(1, 0, 1, 1)).toBe(true);
       }),
       { numRuns: runs(50) },

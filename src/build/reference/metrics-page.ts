@@ -54,7 +54,9 @@ const MEANINGS: Readonly<Record<string, string>> = {
   store_reclaim_remaining_positions: 'Positions that the current pass of reclaiming still has to examine.',
   store_reclaim_removed_events_total: 'Events whose space was reclaimed.',
   store_reclaim_running: '1 while this member reclaims space or carries out erasures, else 0.',
-  store_replication_lag_entries: 'On the leader: how many log entries the slowest member is behind; otherwise 0.',
+  store_reclaim_worked_bytes_total: 'Bytes that reclaiming and erasures have read and written.',
+  store_replication_lag_entries:
+    'On the leader: how many log entries the slowest member is behind, except one whose snapshot advances; otherwise 0.',
   store_rocksdb_background_errors: 'Errors in the flushes and compactions of RocksDB.',
   store_rocksdb_block_cache_bytes: 'Memory in use in the block cache of RocksDB.',
   store_rocksdb_estimated_keys: 'Estimated number of keys in RocksDB.',

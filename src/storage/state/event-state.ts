@@ -434,6 +434,7 @@ export class EventState {
     return new Map([
       ...(await this.#keyValue.gauges()),
       ['event_id_filter_bytes', this.#eventIds.filterBytes],
+      ['event_id_filter_coverage_ratio', this.#eventIds.filterCoverage],
       ['erasure_bytes', this.#erasures.bytes],
     ]);
   }

@@ -82,7 +82,9 @@ describe('event id index', () => {
       const subject = new Subject(await EventState.open(new MemoryKeyValue(), 'here', shape, { idFilterBytes }));
       for (let i = 0; i < 16; i += 1) await subject.apply([[i % 3, 5]]);
       await subject.verify();
-      return (await subject.state.gauges()).get('event_id_filter_bytes');
+      const gauges = await subject.state.gauges();
+      expect(gauges.get('event_id_filter_coverage_ratio') === 1).toBe(idFilterBytes === undefined);
+      return gauges.get('event_id_filter_bytes');
     };
     const limit = 300_000;
     expect(await filterBytes()).toBeGreaterThan(limit);

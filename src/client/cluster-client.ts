@@ -1,6 +1,7 @@
 /**
  * Cluster administration: the members, their state, and membership changes. Any member can answer.
  */
+import type { ErasureWork } from '../domain/removal/erasure-work.ts';
 import {
   ClusterService,
   ReadRecordsRequest,
@@ -43,6 +44,8 @@ export interface ErasureProgress {
     readonly done: boolean;
     /** Whether it answers. A member that does not keeps the erasure open. */
     readonly active: boolean;
+    /** How far it is. It is set while the member rewrites its files, and not before 0.6.0. */
+    readonly work?: ErasureWork | undefined;
   }[];
   /** The progress in the continuous archive. It is absent if the store has no archive. */
   readonly archive?: {

@@ -113,6 +113,7 @@ export type {
 export type { ServerProjection, ServerProjectionFault, ServerProjectionStatus } from '../domain/server-projection.ts';
 export type { IndexedField, IndexesClient } from './indexes-client.ts';
 export type { IndexList, IndexStatus } from '../domain/query/index-definition.ts';
+export type { ErasureWork } from '../domain/removal/erasure-work.ts';
 
 // Earlier releases called a read model a projection.
 export type {

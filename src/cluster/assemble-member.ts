@@ -131,6 +131,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
   reports.reportAs(() => ({
     ...reportOnData(parts),
     ...reclaiming.ofPass(parts.reclaimer),
+    erasureWork: reclaiming.ofErasures(parts.reclaimer),
     stuck: progress.stuck,
     storageLagMillis: progress.storageLagMillis,
     reached: parts.contacts.reached,

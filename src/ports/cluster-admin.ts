@@ -8,6 +8,7 @@
  * reason.
  */
 import type { Feature } from '../domain/feature-level.ts';
+import type { ErasureWork } from '../domain/removal/erasure-work.ts';
 import type { SnapshotProgress } from '../domain/stuck-member.ts';
 import type { DiskReport, QuarantineKind, QuarantineReason } from './member-health.ts';
 
@@ -127,6 +128,7 @@ export interface ErasureStatus {
     readonly done: boolean;
     /** It answered the leader within an election timeout. */
     readonly active: boolean;
+    readonly work?: ErasureWork | undefined;
   }[];
 }
 

@@ -59,7 +59,10 @@ groups:
           summary: 'The disk of {{ $labels.instance }} will be full within a day.'
           runbook_url: docs/operating/monitoring.md#graveyardiskfillingup
       - alert: GraveyarReclaimingBehind
-        expr: graveyar_store_reclaim_lag_seconds{job="graveyar"} > 12 * 3600
+        expr: >-
+          graveyar_store_reclaim_lag_seconds{job="graveyar"} > 12 * 3600
+          unless increase(graveyar_store_reclaim_worked_bytes_total{job="graveyar"}[30m]) > 0
+          unless graveyar_snapshot_advancing{job="graveyar"} == 1
         for: 10m
         labels: { severity: warning }
         annotations:

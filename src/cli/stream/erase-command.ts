@@ -8,8 +8,10 @@ import { InvalidArgumentError } from 'commander';
 import { untilErased } from '../../client/erasure.ts';
 import type { ErasureProgress, GraveyarClient } from '../../client/index.ts';
 import { StreamTombstonedError } from '../../client/index.ts';
+import { describeWork } from '../../domain/removal/erasure-work.ts';
 import { HIDDEN_NAME, mergeRanges } from '../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
+import { sizeText } from '../backup/archive-flags.ts';
 import { progressBar } from '../progress.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
@@ -112,7 +114,8 @@ async function show(
   await withClient(flags, terminal, async (client) => {
     if (flags.wait === true) return wait(client, position, terminal);
     const progress = await client.cluster.erasure(position, { signal: terminal.interrupted });
-    return write(terminal.stdout, `${describeProgress(progress)}${describeDerived(progress, position)}\n`);
+    const line = [describeProgress(progress), ...slowestWork(progress)].join('; ');
+    return write(terminal.stdout, `${line}${describeDerived(progress, position)}\n`);
   });
 }
 
@@ -130,8 +133,9 @@ async function wait(client: GraveyarClient, position: number, terminal: Terminal
       note = archive === undefined ? '' : OTHER_STREAMS;
       if (caveat !== undefined) last += `\n${printable(caveat)}`;
       last += describeDerived(progress, position);
-      const fraction = members.filter(({ done }) => done).length / Math.max(1, members.length);
-      line = `${progressBar(fraction)} ${describeProgress(progress)}`;
+      const fraction = members.reduce((sum, member) => sum + shareOf(member), 0) / Math.max(1, members.length);
+      // The work comes first, because a terminal cuts off the end of the line.
+      line = `${progressBar(fraction)} ${[...slowestWork(progress), describeProgress(progress)].join('; ')}`;
     };
     // The client's method would repeat in a warning what the result says.
     await untilErased(client.cluster, position, terminal.clock, { onProgress, signal: terminal.interrupted });
@@ -140,6 +144,18 @@ async function wait(client: GraveyarClient, position: number, terminal: Terminal
   }
   terminal.stderr.write(note);
   await write(terminal.stdout, `${last}\n`);
+}
+
+function shareOf({ done, work }: ErasureProgress['members'][number]): number {
+  return work === undefined || work.totalBytes === 0 ? Number(done) : work.doneBytes / work.totalBytes;
+}
+
+/** Describes the slowest of the members that rewrite their files, if there are any. */
+function slowestWork({ members }: ErasureProgress): string[] {
+  return members
+    .toSorted((a, b) => shareOf(a) - shareOf(b))
+    .flatMap(({ name, work }) => (work === undefined ? [] : `${describeWork(work, sizeText)} on ${name}`))
+    .slice(0, 1);
 }
 
 /** Returns a further line for each server projection that the erasure does not reach. */

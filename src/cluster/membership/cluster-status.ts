@@ -114,12 +114,11 @@ export function erasureStatus(
   const { members, confState } = driver.configuration;
   const { progress } = driver.status();
   const shown = [...memberIds(confState)].map((id) => {
-    return {
-      id,
-      name: members.find((member) => member.id === id)?.name ?? String(id),
-      done: (reports.of(id)?.erasedThrough ?? 0) > position,
-      active: id === driver.id || driver.isActive(id, progress),
-    };
+    const report = reports.of(id);
+    const name = members.find((member) => member.id === id)?.name ?? String(id);
+    const done = (report?.erasedThrough ?? 0) > position;
+    const active = id === driver.id || driver.isActive(id, progress);
+    return { id, name, done, active, work: active && !done ? report?.erasureWork : undefined };
   });
   return {
     position,

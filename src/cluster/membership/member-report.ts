@@ -44,6 +44,10 @@ export const MEMBER_REPORT = {
    * which the leader refuses new ones.
    */
   erasures: z.object({ bytes: z.int().nonnegative(), limit: z.int().positive() }).nullable().default(null),
+  /** See `ErasureWork`. */
+  erasureWork: z
+    .object({ doneBytes: z.int().nonnegative(), totalBytes: z.int().nonnegative(), secondsLeft: SECONDS_LEFT })
+    .optional(),
   /** Positions that its current pass of reclaiming space still has to look at. */
   reclaimRemaining: z.int().nonnegative().default(0),
   reclaimSecondsLeft: SECONDS_LEFT,

@@ -163,7 +163,14 @@ export class CqlAdmin implements ClusterAdmin {
     const members = election.nodes
       .filter(({ id, shown }) => shown === null || election.isAlive(id, STALE_LEASES + 1))
       .map(({ id, name, shown }) => {
-        return { id, name, done: isErased && (id === own || position < (shown ?? 0)), active: election.isAlive(id) };
+        const work = id === own && !isErased ? this.#forecast.ofErasures(store.reclaimer) : undefined;
+        return {
+          id,
+          name,
+          work,
+          done: isErased && (id === own || position < (shown ?? 0)),
+          active: election.isAlive(id),
+        };
       });
     const done = isErased && members.every((member) => member.done);
     return { position, done, caveat: CAVEAT, members: members.sort(byName) };

@@ -56,7 +56,7 @@ export class CqlLeadership {
   }
 
   /** The reclaimer of the current term, or null unless this server leads. */
-  get reclaimer(): Pick<Reclaimer, 'remaining' | 'request'> | null {
+  get reclaimer(): Pick<Reclaimer, 'remaining' | 'erasureProgress' | 'request'> | null {
     return this.leads ? this.#reclaimer : null;
   }
 

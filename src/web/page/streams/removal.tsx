@@ -2,9 +2,11 @@
  * Deletion and erasure. Each dialog names what is lost.
  */
 import type { VNode } from 'preact';
+import { describeWork } from '../../../domain/removal/erasure-work.ts';
+import type { ErasureWork } from '../../../domain/removal/erasure-work.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { get, randomId, send } from '../core/api.ts';
-import { grouped } from '../core/format.ts';
+import { grouped, size } from '../core/format.ts';
 import type { StoredEvent } from '../core/shapes.ts';
 import { useLoad } from '../core/use-load.ts';
 import { Action } from '../parts/dialog.tsx';
@@ -24,7 +26,12 @@ interface Erasure {
   readonly projectionsToReset?: readonly string[];
   readonly sweepingProjections?: readonly string[];
   readonly deletedProjections?: readonly string[];
-  readonly members: readonly { readonly name: string; readonly done: boolean; readonly active: boolean }[];
+  readonly members: readonly {
+    readonly name: string;
+    readonly done: boolean;
+    readonly active: boolean;
+    readonly work?: ErasureWork;
+  }[];
   readonly archive?: { readonly done: boolean; readonly error: string; readonly caveat: string };
 }
 
@@ -134,9 +141,10 @@ function Progress({ position }: { position: number }): VNode {
               {caveat}
             </Notice>
           );
-        const busy = members.flatMap(({ name, done, active }) =>
-          done ? [] : [active ? name : `${name} (does not answer)`],
-        );
+        const busy = members.flatMap(({ name, done, active, work }) => {
+          if (work !== undefined) return `${name} (${describeWork(work, size)})`;
+          return done ? [] : [active ? name : `${name} (does not answer)`];
+        });
         if (archive?.done === false) busy.push(archive.error === '' ? 'the archive' : `the archive (${archive.error})`);
         return (
           <Notice tone="plain" title="No reader sees the content any more">

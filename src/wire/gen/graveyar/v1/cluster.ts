@@ -515,7 +515,10 @@ export interface GetErasureRequest {
   position: number;
 }
 
-/** The progress of the erasure. */
+/**
+ * The progress of the erasure, and of all earlier ones. In each list of server projections, one
+ * entry "*hidden*" stands for those on which the caller lacks the action "projection-read".
+ */
 export interface GetErasureResponse {
   /** All members are done, and so is the archive. */
   done: boolean;
@@ -548,7 +551,10 @@ export interface GetErasureResponse {
 
 /** The progress of an erasure in the continuous archive. */
 export interface ErasingArchive {
-  /** As in ArchiveState. */
+  /**
+   * As in ArchiveState. Without the action "cluster-read", it is "*hidden*", and the error and the
+   * caveat have no details.
+   */
   target: string;
   /** Nothing more will be done in the archive. */
   done: boolean;
@@ -571,6 +577,18 @@ export interface ErasingMember {
   done: boolean;
   /** It answered the leader within an election timeout. Start the member, or remove it, if not. */
   active: boolean;
+  /** How far it is. Set only while it rewrites its files, and not before 0.6.0. */
+  work?: ErasureWork | undefined;
+}
+
+/** The erasures that a member carries out together. An erasure that came during this work is next. */
+export interface ErasureWork {
+  /** The bytes that the member has rewritten. */
+  doneBytes: number;
+  /** An estimate of all bytes. It is 0 until the member has found all erased events. */
+  totalBytes: number;
+  /** An estimate of the time until the end. Not set unless the work advances. */
+  secondsLeft?: number | undefined;
 }
 
 function createBaseClusterMember(): ClusterMember {
@@ -3176,7 +3194,7 @@ export const ErasingArchive: MessageFns<ErasingArchive> = {
 };
 
 function createBaseErasingMember(): ErasingMember {
-  return { id: 0, name: "", done: false, active: false };
+  return { id: 0, name: "", done: false, active: false, work: undefined };
 }
 
 export const ErasingMember: MessageFns<ErasingMember> = {
@@ -3192,6 +3210,9 @@ export const ErasingMember: MessageFns<ErasingMember> = {
     }
     if (message.active !== false) {
       writer.uint32(32).bool(message.active);
+    }
+    if (message.work !== undefined) {
+      ErasureWork.encode(message.work, writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -3239,6 +3260,82 @@ export const ErasingMember: MessageFns<ErasingMember> = {
             }
 
             message.active = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.work = ErasureWork.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseErasureWork(): ErasureWork {
+  return { doneBytes: 0, totalBytes: 0, secondsLeft: undefined };
+}
+
+export const ErasureWork: MessageFns<ErasureWork> = {
+  encode(message: ErasureWork, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.doneBytes !== 0) {
+      writer.uint32(8).uint64(message.doneBytes);
+    }
+    if (message.totalBytes !== 0) {
+      writer.uint32(16).uint64(message.totalBytes);
+    }
+    if (message.secondsLeft !== undefined) {
+      writer.uint32(24).uint64(message.secondsLeft);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ErasureWork {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseErasureWork();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.doneBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.totalBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.secondsLeft = longToNumber(reader.uint64());
             continue;
           }
         }

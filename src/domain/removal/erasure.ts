@@ -38,15 +38,10 @@ export interface ErasureRequest extends Omit<Erasure, 'ranges'> {
   readonly ranges: Erasure['ranges'] | null;
 }
 
-/** Returns an `$erasure` event, whose data the leader fills in. */
+/** Returns an `$erasure` event. The leader adds its data. Only 0.5.0 reads `bySelection`. */
 export function erasureEvent(id: string, origin: { requestedBy: string; bySelection?: true }): ProposedEvent {
   const metadata = new TextEncoder().encode(JSON.stringify(origin));
   return { id, type: ERASURE_EVENT_TYPE, data: new Uint8Array(0), contentType: 'application/json', metadata, tags: [] };
-}
-
-/** Whether the `$erasure` event with this metadata belongs to an erasure by selection. */
-export function isBySelection(metadata: Uint8Array): boolean {
-  return parseObject(new TextDecoder().decode(metadata))?.['bySelection'] === true;
 }
 
 /** Encodes the data of an `$erasure` event. */
@@ -78,6 +73,21 @@ export function mergeRanges(ranges: readonly RevisionRange[], gapMax = 1): reado
     else merged.push([from, to]);
   }
   return merged;
+}
+
+/** Returns the revisions of `ranges` that `others` lacks. Both must be ascending and disjoint. */
+export function withoutRanges(ranges: readonly RevisionRange[], others: readonly RevisionRange[]): RevisionRange[] {
+  const rest: RevisionRange[] = [];
+  for (const [from, to] of ranges) {
+    let next = from;
+    for (const [first, last] of others) {
+      if (first > to) break;
+      if (first > next) rest.push([next, first - 1]);
+      next = Math.max(next, last + 1);
+    }
+    if (next <= to) rest.push([next, to]);
+  }
+  return rest;
 }
 
 function readRange(value: unknown): RevisionRange | null {

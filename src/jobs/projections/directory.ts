@@ -9,7 +9,7 @@ import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { LEVEL_0_3, LEVEL_0_4, LEVEL_0_5 } from '../../domain/feature-level.ts';
 import { limits } from '../../domain/limits.ts';
-import { decodeErasure, ERASURES_STREAM, isBySelection } from '../../domain/removal/erasure.ts';
+import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { isSystemStream, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
 import { projectionError, validateProjectionName } from '../../domain/server-projection.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
@@ -161,7 +161,7 @@ export class Directory implements JobInstance {
     const wasEverUsed = isInUse || (await namesEverUsed(store).next()).done !== true;
     const erasure = wasEverUsed ? await this.#erasureAt(position) : null;
     if (erasure === null) return { holding: [], sweeping: [], pending: [], abandoned, position };
-    const subjects = [...this.runners, ...sweeps.running.map((sweep) => ({ ...sweep, feed: null, lastError: null }))];
+    const subjects = [...this.runners, ...sweeps.running.map((sweep) => ({ ...sweep, isStuck: false }))];
     const found = { ...reachOf(erasure, subjects, abandoned), abandoned };
     // The position must stand still, or a wait would never end while others go on erasing.
     const known = this.#reaches.get(position);
@@ -237,9 +237,8 @@ export class Directory implements JobInstance {
     for await (const [append] of this.parts.store.readAll(position, 'forwards')) {
       if (append === undefined) continue;
       if (append.streamId !== ERASURES_STREAM || append.firstPosition > position) break;
-      const { data, metadata, revision } = append.event(position - append.firstPosition);
-      const erasure = decodeErasure(data);
-      return erasure && { streamId: isBySelection(metadata) ? null : erasure.streamId, revision, position };
+      const { data, revision } = append.event(position - append.firstPosition);
+      return decodeErasure(data) && { revision, position };
     }
     return null;
   }

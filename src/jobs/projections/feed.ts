@@ -83,6 +83,12 @@ export class Feed {
     return this.script.selects(event) && (event.tags.length === 0 || !ancestorsOf(event).includes(this.#name));
   }
 
+  /** Returns whether the script would have got an erased event, whichever tags it has lost. */
+  mayHaveSelected(event: RecordedEvent): boolean {
+    const items = this.#filters.flatMap((filter) => (filter.scope === 'query' ? filter.query.items : []));
+    return this.script.selects({ ...event, erased: false, tags: [...new Set(items.flatMap(({ tags }) => tags))] });
+  }
+
   /**
    * Yields what waits from a position on, up to `until` or the end of the store. Batches may be
    * empty. From `liveFrom` on, they have removed events too, as far as the recent appends reach.

@@ -107,11 +107,12 @@ export class Progress {
 
   /** Passes over events or erasures that have no effect. */
   async advance(
-    change: Partial<Pick<Checkpoint, 'end' | 'backlog' | 'suspectRange' | 'erasuresEnd' | 'deferredFrom'>>,
+    change: Partial<Pick<Checkpoint, 'end' | 'backlog' | 'suspectRange' | 'erasuresEnd' | 'deferredFrom' | 'exposure'>>,
   ): Promise<void> {
     this.#current = { ...this.#current, ...change };
     const passed = completeEnd(this.#current) - completeEnd(this.#stored);
-    const unstored = Math.max(passed, this.#current.erasuresEnd - this.#stored.erasuresEnd);
+    const checked = this.#current.exposure.end - this.#stored.exposure.end;
+    const unstored = Math.max(passed, checked, this.#current.erasuresEnd - this.#stored.erasuresEnd);
     if (unstored >= UNSTORED_MAX || isBeforeOutput(this.#stored) !== isBeforeOutput(this.#current))
       await this.commit({});
   }

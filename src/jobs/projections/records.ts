@@ -57,6 +57,18 @@ export interface Backlog {
   readonly emptyAt: number;
 }
 
+/** Whether the projection may hold erased content; see `erasing/exposure.ts`. */
+export interface Exposure {
+  /** The erasures below this revision are checked. Earlier releases follow them without a check. */
+  readonly end: number;
+  /** The revision of the first erasure whose content the projection may hold, or null. */
+  readonly first: number | null;
+  /** The version of the definition at the last reset, or 0 if that is unknown. */
+  readonly version: number;
+  /** The result counts only while the checkpoint has the same value, which is until a reset. */
+  readonly emptyAt: number;
+}
+
 /** What is erased: the states, also the emitted events, or the results too. */
 export type Extent = 'states' | 'emitted' | 'output';
 
@@ -83,6 +95,7 @@ export interface Checkpoint {
   readonly skippedDeletion: Pick<ServerProjectionFault, 'streamId' | 'revision'> | null;
   /** The erasures below this revision of `$erasures` are followed. */
   readonly erasuresEnd: number;
+  readonly exposure: Exposure;
   /** From this revision of `$erasures` on, a partition may be erased, but not rebuilt yet. */
   readonly deferredFrom: number | null;
   /** The end of the store when the projection last had no states and no output. */
@@ -96,7 +109,7 @@ export interface Checkpoint {
   readonly warnings: readonly string[];
   /**
    * Whether states may hold data of streams outside the source, or outside their own partitions.
-   * That happens through links, the output of other projections, and earlier scripts.
+   * That happens through links and earlier scripts.
    */
   readonly needsResetAfterErasure: boolean;
   /** Whether only a reset can go on: a salvage has renumbered the events, or states are erased. */
@@ -110,7 +123,8 @@ export interface Checkpoint {
 }
 
 /** The JSON of a checkpoint. Two of its members have other names than in the code. */
-interface StoredCheckpoint extends Omit<Checkpoint, 'needsResetAfterErasure' | 'suspectRange'> {
+interface StoredCheckpoint extends Omit<Checkpoint, 'needsResetAfterErasure' | 'suspectRange' | 'exposure'> {
+  readonly exposure?: Exposure;
   readonly isMixed?: boolean;
   readonly unsure?: Checkpoint['suspectRange'];
   readonly isReplaying?: boolean;
@@ -143,9 +157,13 @@ function checkpointStream(name: string): string {
 }
 
 /** Returns the checkpoint of a projection that has handled nothing. */
-export function firstCheckpoint(known: Pick<Checkpoint, 'isStarted' | 'emptyAt' | 'erasuresEnd'>): Checkpoint {
+export function firstCheckpoint(
+  known: Pick<Checkpoint, 'isStarted' | 'emptyAt' | 'erasuresEnd'>,
+  version = 0,
+): Checkpoint {
   return {
     ...known,
+    exposure: { end: known.erasuresEnd, first: null, version, emptyAt: known.emptyAt },
     end: 0,
     backlog: null,
     imported: null,
@@ -251,12 +269,13 @@ export async function readProjections(store: StoreReads): Promise<StoredProjecti
 }
 
 function checkpointOf({ isReplaying = false, isMixed = false, unsure, ...stored }: StoredCheckpoint): Checkpoint {
-  const defaults = firstCheckpoint(stored);
+  const defaults = firstCheckpoint({ ...stored, erasuresEnd: 0 });
   return {
     ...defaults,
     ...stored,
-    // A reset by release 0.4.0 keeps the backlog.
+    // A reset by release 0.4.0 keeps the backlog, and one by 0.5.0 keeps the exposure.
     backlog: stored.backlog?.emptyAt === stored.emptyAt && !stored.isLost ? stored.backlog : null,
+    exposure: stored.exposure?.emptyAt === stored.emptyAt && !stored.isLost ? stored.exposure : defaults.exposure,
     isStarted: stored.isStarted || isReplaying,
     needsResetAfterErasure: isMixed,
     suspectRange: unsure ?? defaults.suspectRange,

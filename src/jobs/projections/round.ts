@@ -68,7 +68,7 @@ export class Round implements Reading {
   handledEvents = 0;
   /** Whether the script has called `emit` or `linkTo` in this round. */
   hasEmitted = false;
-  /** Whether this round has followed a link, or has handled the output of a projection. */
+  /** Whether this round has followed a link. */
   needsResetAfterErasure = false;
   /** The projections whose output this round has handled. */
   readonly upstream = new Set<string>();
@@ -183,7 +183,6 @@ export class Round implements Reading {
   #noteAuthor(event: RecordedEvent): readonly string[] {
     const ancestors = ancestorsOf(event);
     if (ancestors[0] !== undefined) this.upstream.add(ancestors[0]);
-    this.needsResetAfterErasure ||= ancestors.length > 0;
     return ancestors;
   }
 

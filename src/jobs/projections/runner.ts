@@ -23,6 +23,7 @@ import { clear, hasManyStates } from './erasing/clearing.ts';
 import type { Removals } from './erasing/clearing.ts';
 import { followErasures, rebuildErased } from './erasing/erasure-follower.ts';
 import type { FollowerParts } from './erasing/erasure-follower.ts';
+import { checkExposure } from './erasing/exposure.ts';
 import type { Sweeps } from './erasing/sweeps.ts';
 import { Feed } from './feed.ts';
 import type { FeedParts } from './feed.ts';
@@ -112,6 +113,7 @@ export class Runner {
   #removals: Removals | null = null;
   #tombstoned: string | null = null;
   #failures = 0;
+  #hasFailedAtErasures = false;
   #resumedAt = 0;
 
   constructor(parts: RunnerParts, stored: StoredProjection, script: Script | null) {
@@ -242,6 +244,11 @@ export class Runner {
     return erasuresEnd < this.#parts.erasuresEnd() || deferredFrom !== null;
   }
 
+  /** Whether a failure keeps it from following and checking erasures. Most failures do not. */
+  get isStuck(): boolean {
+    return this.lastError !== null && (this.feed === null || this.#hasFailedAtErasures);
+  }
+
   get #isActive(): boolean {
     return this.checkpoint.isStarted && this.fault === null;
   }
@@ -249,13 +256,13 @@ export class Runner {
   /** Whether a change, an erasure or another projection waits for the end of this step. */
   get #isContended(): boolean {
     return (
-      this.#mutex.isAwaited || this.#parts.turns.isAwaited || this.checkpoint.erasuresEnd < this.relevantErasuresEnd
+      this.#mutex.isAwaited || this.#parts.turns.isAwaited || this.checkpoint.exposure.end < this.relevantErasuresEnd
     );
   }
 
   #hasWork(): boolean {
-    const { clearing } = this.checkpoint;
-    if (clearing !== null || this.feed === null || this.#failures > 0) return true;
+    const { clearing, exposure, erasuresEnd } = this.checkpoint;
+    if (clearing !== null || this.feed === null || this.#failures > 0 || exposure.end < erasuresEnd) return true;
     return this.hasErasureWork || (this.#isActive && completeEnd(this.checkpoint) < this.#parts.store.appliedEnd);
   }
 
@@ -363,12 +370,19 @@ export class Runner {
       await this.#progress.commit({}, removals, undefined, LEVEL_0_5);
   }
 
-  #followErasures(feed: Feed, end: number): Promise<void> {
-    return followErasures(this.#followerParts(feed), end, () => {
-      // Both may quote what is erased. If the fault's cause remains, the next round finds it.
-      this.fault = null;
-      this.logs = [];
-    });
+  async #followErasures(feed: Feed, end: number): Promise<void> {
+    try {
+      await followErasures(this.#followerParts(feed), end, () => {
+        // Both may quote what is erased. If the fault's cause remains, the next round finds it.
+        this.fault = null;
+        this.logs = [];
+      });
+      await checkExposure(this.#followerParts(feed));
+      this.#hasFailedAtErasures = false;
+    } catch (error) {
+      this.#hasFailedAtErasures = true;
+      throw error;
+    }
   }
 
   #rebuildErased(feed: Feed): Promise<boolean> {
@@ -411,7 +425,7 @@ export class Runner {
       if (imported !== null)
         this.#parts.logger.warn('a reset has dropped the imported states of a server projection', fields);
       await this.#progress.commit(
-        firstCheckpoint({ isStarted, emptyAt: store.appliedEnd, erasuresEnd: erasuresEnd() }),
+        firstCheckpoint({ isStarted, emptyAt: store.appliedEnd, erasuresEnd: erasuresEnd() }, this.definition.version),
       );
     }
   }

@@ -9,10 +9,9 @@
 import { randomUUID } from 'node:crypto';
 import { isStoreError } from '../../domain/errors.ts';
 import { ERASURES_STREAM, erasureEvent } from '../../domain/removal/erasure.ts';
-import { parseObject } from '../../lib/text/raw-members.ts';
 import { eraseSnapshots, eraseSnapshotsIn } from '../system/erase-snapshots.ts';
 import { namedLikeSnapshots } from '../system/find-snapshots.ts';
-import { findTargets, firstCursor, forStreams, fromEdge } from './find-targets.ts';
+import { edgeOf, findTargets, firstCursor, forStreams } from './find-targets.ts';
 import type { Cursor, Finder, Found, Selection, Target } from './find-targets.ts';
 
 export interface MatchingErasure extends Selection {
@@ -30,8 +29,6 @@ export interface Resumption {
 
 /** A page ends with the batch that reaches this many erasures, which bounds its answer. */
 const PAGE_ERASURES = 500;
-/** A selection without a match looks at this many erasures for the newest one of a caller. */
-const LOOK_BACK = 10_000;
 
 /** `earlier` is null for the first page. Rejects like a read or an append, maybe after erasing. */
 export async function eraseMatching(
@@ -50,7 +47,10 @@ export async function eraseMatching(
     const positions = await forStreams(found.targets, (target) => erase(target, request, finder));
     for (const own of positions) if (own !== null) position = Math.max(position ?? 0, own);
   } while (next.phase !== 'done' && targets.length < PAGE_ERASURES && !finder.isLate());
-  if (next.phase === 'done' && !request.dryRun) position ??= await newestErasure(finder);
+  if (next.phase === 'done' && !request.dryRun) {
+    // The status of the newest erasure covers those of an interrupted attempt.
+    position ??= (await edgeOf(ERASURES_STREAM, 'backwards', finder))?.position ?? null;
+  }
   return { ...found, targets, position };
 }
 
@@ -74,17 +74,4 @@ async function erase(
   if (erased === undefined) return null;
   // A command may have stored another snapshot since the first pass.
   return (await eraseSnapshots(streamId, erased, system, signal)).lastPosition;
-}
-
-/**
- * Skips the erasures by which server projections follow a caller's erasure. The status of the
- * caller's erasure covers them, and also names the projections to reset.
- */
-async function newestErasure(finder: Finder): Promise<number | null> {
-  let newest: number | null = null;
-  for await (const { position, metadata } of fromEdge(ERASURES_STREAM, 'backwards', LOOK_BACK, finder)) {
-    if (parseObject(new TextDecoder().decode(metadata))?.['projection'] === undefined) return position;
-    newest ??= position;
-  }
-  return newest;
 }

@@ -170,7 +170,12 @@ async function removedBelow(streamId: string, { system, signal }: Finder): Promi
   }
 }
 
-async function edgeOf(streamId: string, direction: ReadDirection, finder: Finder): Promise<RecordedEvent | null> {
+/** Returns the oldest or the newest event of a stream, or null if it has none. */
+export async function edgeOf(
+  streamId: string,
+  direction: ReadDirection,
+  finder: Finder,
+): Promise<RecordedEvent | null> {
   for await (const event of fromEdge(streamId, direction, 1, finder)) return event;
   return null;
 }

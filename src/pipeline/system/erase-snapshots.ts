@@ -45,7 +45,7 @@ export async function eraseSnapshots(
   const erasure = defined(decodeErasure(cause.data), 'a valid erasure');
   const eraser = { cause, reason: erasure.reason, system, signal };
   const older = streams.filter(({ firstPosition }) => !erased.duplicate || firstPosition <= erased.lastPosition);
-  // The status of an erasure covers all earlier ones, but names only the projections of its stream.
+  // A leader of release 0.5.0 names only the projections that read the last erasure's stream.
   return (await eraseSnapshotsIn(older, eraser)) ? erase(streamId, erasure.ranges, eraser) : erased;
 }
 

@@ -33,7 +33,7 @@ export interface FollowerParts {
  * A step passes this many erasures without effect even if it is late. On a busy machine, its first
  * read alone can take all of its time.
  */
-const PASSED_MIN = 1000;
+export const PASSED_MIN = 1000;
 
 /**
  * Follows the erasures below a revision of `$erasures`. `onErased` runs for each erasure of events
@@ -50,7 +50,7 @@ export async function followErasures(parts: FollowerParts, end: number, onErased
     } else if (
       streamId !== null &&
       !isSystemStream(streamId) &&
-      (progress.current.needsResetAfterErasure || feed.mayRead(streamId))
+      (before.needsResetAfterErasure || before.upstream.length > 0 || feed.mayRead(streamId))
     ) {
       const origin = originOf(event);
       const via = origin === null ? [] : [origin.projection, ...(origin.via ?? [])];

@@ -1,24 +1,21 @@
 /**
- * Says which projections may still hold data that they have derived from erased events. Pure.
+ * Says which projections may still hold data that they have derived from erased events. The
+ * answer for one erasure covers all earlier ones. Pure.
  *
  * Invariant: it may name a projection that holds nothing, but never leaves out one that does. After
  * the named projections were reset in the given order and swept, it names none of them, unless they
  * read each other's output, that of a deleted projection, or that of more than 100 projections.
  */
-import type { Feed } from '../feed.ts';
 import { UPSTREAM_MAX } from '../records.ts';
 import type { StoredProjection } from '../records.ts';
 
 /** A projection, as its runner has it, or a sweep. */
 interface Subject extends Pick<StoredProjection, 'definition' | 'checkpoint'> {
-  readonly feed: Feed | null;
-  readonly lastError: string | null;
+  readonly isStuck: boolean;
 }
 
-/** An event of `$erasures`, with the stream that it erases. */
+/** An event of `$erasures`. */
 export interface PlacedErasure {
-  /** It is null for an erasure by selection, whose position stands for any number of streams. */
-  readonly streamId: string | null;
   readonly revision: number;
   readonly position: number;
 }
@@ -56,18 +53,18 @@ export function reachOf(erasure: PlacedErasure, subjects: readonly Subject[], ab
   return { holding: [...toReset, ...sweeping], sweeping, pending: pending.map(({ definition }) => definition.name) };
 }
 
-function isPending({ checkpoint, lastError }: Subject, { position, revision }: PlacedErasure): boolean {
-  const { emptyAt, erasuresEnd, clearing } = checkpoint;
-  return emptyAt <= position && erasuresEnd <= revision && lastError === null && clearing === null;
+function isPending({ checkpoint, isStuck }: Subject, { position, revision }: PlacedErasure): boolean {
+  const { emptyAt, exposure, clearing } = checkpoint;
+  return emptyAt <= position && exposure.end <= revision && !isStuck && clearing === null;
 }
 
-function hasReadErased({ checkpoint, feed }: Subject, { position, revision, streamId }: PlacedErasure): boolean {
-  const { emptyAt, erasuresEnd, handledEvents, hasEmitted, needsResetAfterErasure, imported } = checkpoint;
+function hasReadErased({ checkpoint }: Subject, { position, revision }: PlacedErasure): boolean {
+  const { emptyAt, exposure, handledEvents, imported } = checkpoint;
   // Nothing tells which scripts and links have fed the states in the other store.
   if (imported !== null) return true;
   if (emptyAt > position || handledEvents === 0) return false;
-  if (needsResetAfterErasure || feed === null) return true;
-  return (streamId === null || feed.mayRead(streamId)) && (!feed.isPerStream || erasuresEnd <= revision || hasEmitted);
+  // An erasure that is not checked yet counts as one whose content is held.
+  return (exposure.first ?? exposure.end) <= revision;
 }
 
 /** Returns the projection, and those whose output has reached it, directly or not. */

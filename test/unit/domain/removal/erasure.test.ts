@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkErasure, resolveErasure } from '../../../../src/domain/removal/decide-erasure.ts';
 import type { DecisionView } from '../../../../src/domain/decision-view.ts';
-import { decodeErasure, encodeErasure, mergeRanges } from '../../../../src/domain/removal/erasure.ts';
+import { decodeErasure, encodeErasure, mergeRanges, withoutRanges } from '../../../../src/domain/removal/erasure.ts';
 import type { RevisionRange } from '../../../../src/domain/removal/erasure.ts';
 import { tombstone } from '../../../../src/domain/removal/retention.ts';
 import { ANY, proposed } from '../../../support/events.ts';
@@ -78,4 +78,14 @@ describe('the data of an erasure', () => {
       expect(decodeErasure(bytes(text)), text).toBeNull();
     }
   });
+});
+
+it('subtracts any set of five revisions from any other', () => {
+  const rangesOf = (bits: number) =>
+    mergeRanges([0, 1, 2, 3, 4].filter((at) => (bits >> at) % 2 === 1).map((at) => [at, at]));
+  for (let own = 0; own < 32; own++) {
+    for (let other = 0; other < 32; other++) {
+      expect(withoutRanges(rangesOf(own), rangesOf(other))).toEqual(rangesOf(own & ~other));
+    }
+  }
 });

@@ -13,8 +13,7 @@ it.each([
   const subjects = [...writers, 'reader'].map((name) => ({
     definition: { name } as Definition,
     checkpoint: { ...first, upstream: withUpstream([], name === 'reader' ? writers : [], 20) },
-    feed: null,
-    lastError: null,
+    isStuck: false,
   }));
-  expect(reachOf({ streamId: 'a', revision: 0, position: 5 }, subjects, []).holding).toEqual(holding);
+  expect(reachOf({ revision: 0, position: 5 }, subjects, []).holding).toEqual(holding);
 });

@@ -19,6 +19,8 @@ import type { ReadModelDefinition } from './definition.ts';
  */
 const RENEWALS_PER_PERIOD = 5;
 const RELEASE_MILLIS_MAX = 5_000;
+/** A purge may rewrite the database, so the next waits this many times as long as it took. */
+const PURGE_PAUSE_FACTOR = 9;
 
 /** The reason why an instance goes back to standing by. */
 export const LOST = new Error('another instance has taken over, or the read model is being rebuilt');
@@ -38,6 +40,7 @@ export class ReadModelClaim {
   readonly #inTurn = oneAtATime();
   /** What this instance has saved last; null while it is not active. */
   #own: Checkpoint | null = null;
+  #nextPurgeAt = -Infinity;
 
   constructor(parts: ReadModelParts, definition: ReadModelDefinition) {
     this.#parts = parts;
@@ -46,7 +49,7 @@ export class ReadModelClaim {
 
   /** Resolves with the checkpoint when this instance is the active one. */
   async take(signal: AbortSignal): Promise<Checkpoint> {
-    const { version, reset, takeOverMillis } = this.#definition;
+    const { version, reset, takeOverMillis, database } = this.#definition;
     const { clock } = this.#parts;
     const renewalMillis = takeOverMillis / RENEWALS_PER_PERIOD;
     // A claim may be one renewal interval old when it is first seen.
@@ -65,6 +68,7 @@ export class ReadModelClaim {
       const work = async (saved: Checkpoint | null, tx: unknown): Promise<Checkpoint | null> => {
         if (saved === null || versionOf(saved) < version) {
           await reset(tx);
+          if (saved !== null) await database.requestPurgeErased?.(tx);
           return { ...beginning(version), claim: newClaim(version) };
         }
         const isUnchanged = saved.claim === claim && saved.store === found?.store;
@@ -99,6 +103,7 @@ export class ReadModelClaim {
         return { ...own, claim: newClaim(this.#definition.version), ...(await work(tx, own)) };
       }, signal);
       if (next === null) throw LOST;
+      if (this.#parts.clock.monotonicMillis() >= this.#nextPurgeAt) await this.#purge();
     });
   }
 
@@ -108,9 +113,26 @@ export class ReadModelClaim {
    */
   async release(): Promise<void> {
     if (this.#own === null) return;
+    // No later transaction of this instance would make up for a purge that is put off.
+    this.#nextPurgeAt = -Infinity;
     const free = (signal: AbortSignal): Promise<void> =>
       this.commit(() => ({ claim: freeClaim(this.#definition.version) }), signal);
     await waitFor(free, this.#parts.clock, RELEASE_MILLIS_MAX, undefined, () => LOST).catch(() => undefined);
+  }
+
+  async #purge(): Promise<void> {
+    const { clock, warnOnce } = this.#parts;
+    const { database, title } = this.#definition;
+    const began = clock.monotonicMillis();
+    try {
+      if ((await database.purgeErased?.()) !== true) return;
+    } catch (error) {
+      warnOnce(
+        `erased data may remain in the files of ${title} until a later attempt, because ${describeOutage(error)}`,
+      );
+    }
+    const now = clock.monotonicMillis();
+    this.#nextPurgeAt = now + PURGE_PAUSE_FACTOR * (now - began);
   }
 
   /** Reads the checkpoint, and reports if another definition or version has written it. */

@@ -48,6 +48,13 @@ export interface ReadModelDatabase<Tx> {
   isSetupError?(error: unknown): boolean;
   /** Throws if the transaction has ended by itself. Called after each event. */
   checkTransaction?(tx: Tx): void;
+  /** Stores that a purge is due. Called in the transaction of an erasure or a rebuild. */
+  requestPurgeErased?(tx: Tx): unknown;
+  /**
+   * Clears deleted rows from the database's files if that is due, and returns whether it was.
+   * Called between transactions. After a failure, the read model warns and tries again later.
+   */
+  readonly purgeErased?: (() => Promise<boolean>) | undefined;
 }
 
 /** The statements of the SQL adapters. */

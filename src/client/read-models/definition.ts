@@ -136,6 +136,7 @@ export function defineReadModel<E extends DomainEvent, Tx>(
     for (const [fromRevision, toRevision] of ranges) {
       await remove({ kind, streamId, fromRevision, toRevision, position: notice.position }, tx);
     }
+    if (kind === 'erased') await database.requestPurgeErased?.(tx as Tx);
   };
   return {
     name: checkText(name, 'options.name'),

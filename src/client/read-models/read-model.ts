@@ -122,6 +122,7 @@ export class ReadModel {
       found = saved;
       if (versionOf(saved) > version) return null;
       await reset(tx);
+      await database.requestPurgeErased?.(tx);
       return beginning(version);
     });
     this.#refuseOutdated(found);

@@ -7,14 +7,11 @@ import { checkFunction, checkObject } from '../arguments.ts';
 import { pause } from '../connection/pause.ts';
 import { causesOf, checkpointOf, oneAtATime, SQL } from './database.ts';
 import type { Checkpoint, ReadModelDatabase } from './database.ts';
+import { SQLITE_BUSY, truncateLog, vacuum } from './sqlite-purge.ts';
+import type { SqliteConnection } from './sqlite-purge.ts';
 
-/** The part of `DatabaseSync` that is used. */
-export interface SqliteConnection {
-  exec(sql: string): void;
-  prepare(sql: string): { get(values: Record<string, string | number | null>): unknown };
-}
+export type { SqliteConnection };
 
-const SQLITE_BUSY = 5;
 /** SQLITE_BUSY, SQLITE_NOMEM, SQLITE_IOERR, SQLITE_FULL and SQLITE_CANTOPEN. */
 const TRANSIENT_CODES = [SQLITE_BUSY, 7, 10, 13, 14];
 /** Matches the messages of setup errors, because SQLite has no separate codes for them. */
@@ -24,13 +21,20 @@ const BUSY_MILLIS_MAX = 60_000;
 /** The lock covers the whole file, so a standby must outwait the batches of other read models. */
 const TAKE_OVER_MILLIS_MAX = 1_000;
 const BUSY_PAUSE_MILLIS = 10;
+/** Batches wait for a purge, so it soon gives up, and is tried again later. */
+const PURGE_BUSY_MILLIS_MAX = 250;
+
+/** A checkpoint of this name exists while a purge is due. Each request gives it a new claim. */
+const PURGE = '$graveyar-purge';
+const REQUEST_PURGE = `replace into graveyar_checkpoints (name, claim) values ('${PURGE}', hex(randomblob(16)))`;
+const FINISH_PURGE = `delete from graveyar_checkpoints where name = '${PURGE}' and claim = $1`;
 
 /** A connection has one transaction at a time, whichever read models use it. */
 const turns = new WeakMap<SqliteConnection, ReturnType<typeof oneAtATime>>();
 
 /**
  * Keeps a read model in SQLite. Handlers get the connection. Checkpoints are in the table
- * `graveyar_checkpoints`.
+ * `graveyar_checkpoints`. It turns `secure_delete` on, and vacuums the file after erasures.
  */
 export function sqliteDatabase<Connection extends SqliteConnection>(
   connection: Connection,
@@ -48,6 +52,18 @@ export function sqliteDatabase<Connection extends SqliteConnection>(
     isTransientError: (error) => causesOf(error).some((cause) => TRANSIENT_CODES.includes(codeOf(cause))),
     isSetupError: (error) => causesOf(error).some((cause) => SETUP_ERRORS.test(String(cause['message']))),
     checkTransaction: () => checkTransaction(connection),
+    requestPurgeErased: () => connection.exec(REQUEST_PURGE),
+    purgeErased: () =>
+      inTurn(async () => {
+        const request = await whenFree(() => read(PURGE));
+        if (request === null) return false;
+        const finish = (): void => void connection.prepare(FINISH_PURGE).get({ $1: request.claim });
+        // While a reader holds the log, each vacuum would only add a copy of the file to it.
+        for (const step of [truncateLog, vacuum, truncateLog, finish]) {
+          await whenFree(() => step(connection), PURGE_BUSY_MILLIS_MAX);
+        }
+        return true;
+      }),
     transaction: (name, work, takeOver) =>
       inTurn(async () => {
         try {
@@ -57,7 +73,7 @@ export function sqliteDatabase<Connection extends SqliteConnection>(
           throw error;
         }
         try {
-          connection.exec('savepoint graveyar');
+          connection.exec('pragma secure_delete = on; savepoint graveyar');
           const next = await work(read(name), connection);
           checkTransaction(connection);
           if (next !== null)

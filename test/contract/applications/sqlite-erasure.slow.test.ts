@@ -1,0 +1,91 @@
+// A read model in SQLite leaves no erased text in any of its files.
+import { DatabaseSync } from 'node:sqlite';
+import { expect, it, onTestFinished } from 'vitest';
+import { sqliteDatabase } from '../../../src/client/index.ts';
+import type { ReadModelDatabase } from '../../../src/client/index.ts';
+import { eventually } from '../../support/eventually.ts';
+import { filesWith } from '../../support/files-with.ts';
+import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+const WHY = { reason: 'request' };
+const ONCE = { untilCaughtUp: true };
+
+async function guests(journal = 'wal') {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  const connect = (): DatabaseSync => {
+    const connection = new DatabaseSync(`${path}/guests.db`);
+    onTestFinished(() => connection.close());
+    connection.exec(`pragma journal_mode = ${journal}; pragma synchronous = off`);
+    return connection;
+  };
+  const warnings: string[] = [];
+  const client = (await serviceOfTest()).client({ onWarning: (message) => warnings.push(message) });
+  const db = connect();
+  const model = (options: { version?: number; database?: ReadModelDatabase<DatabaseSync> } = {}, follows = true) =>
+    client.typed<{ type: 'came'; data: { name: string } }>().readModel<DatabaseSync>({
+      name: 'guests',
+      version: 1,
+      database: sqliteDatabase(db),
+      ...options,
+      reset: (tx) => tx.exec('drop table if exists guests; create table guests (stream text, name text)'),
+      handle: ({ streamId, data }, tx) =>
+        data && tx.prepare('insert into guests values (?, ?)').run(streamId, data.name),
+      ...(follows && {
+        handleRemoval: ({ streamId }, tx) => tx.prepare('delete from guests where stream = ?').run(streamId),
+      }),
+    });
+  await client.append('ann', [{ type: 'came', data: { name: 'Ann Smith' } }]);
+  await client.append('ben', [{ type: 'came', data: { name: 'Ben Jones' } }]);
+  await model().run(ONCE);
+  // This leaves a copy in a free page, as earlier releases did.
+  db.exec('create table "odd "" name" (a); pragma secure_delete = off');
+  db.exec('create table old as select * from guests; drop table old');
+  const copies = (): Promise<readonly string[]> => filesWith(path, ['Ann Smith']);
+  expect(await copies()).not.toEqual([]);
+  return { client, db, connect, model, copies, warnings };
+}
+
+it.each(['wal', 'delete', 'persist'])('clears its files, and keeps row ids and schema: %s', async (journal) => {
+  const { client, db, model, copies, warnings } = await guests(journal);
+  const schema = (): unknown => db.prepare('select sql from sqlite_schema order by name').all();
+  const before = schema();
+  await client.eraseStream('ann', { ...WHY, tombstone: journal === 'delete' });
+  await model().run(ONCE);
+  expect([await copies(), warnings, schema()]).toEqual([[], [], before]);
+  expect(db.prepare('select rowid, name from guests').all()).toEqual([{ rowid: 2, name: 'Ben Jones' }]);
+  expect(await sqliteDatabase(db).purgeErased?.()).toBe(false);
+});
+
+it('makes up for a purge that a crash has prevented', async () => {
+  const { client, db, connect, model, copies } = await guests();
+  await client.eraseEvents('ann', [0], WHY);
+  await model({ database: { ...sqliteDatabase(db), purgeErased: undefined } }).run(ONCE);
+  expect(await copies()).not.toEqual([]);
+  await model({ database: sqliteDatabase(connect()) }).run(ONCE);
+  expect(await copies()).toEqual([]);
+});
+
+it('warns and goes on while a reader holds the log, and clears its files afterwards', async () => {
+  const { client, connect, model, copies, warnings } = await guests();
+  const reader = connect();
+  reader.exec('begin; select * from guests');
+  const stop = new AbortController();
+  const running = model().run({ signal: stop.signal });
+  await client.eraseEvents('ann', [0], WHY);
+  await eventually('a warning', () => /erased data may remain.*write-ahead log/.test(warnings.join()));
+  await model().until((await client.append('cy', [{ type: 'came', data: { name: 'Cy' } }])).lastPosition);
+  reader.exec('commit');
+  await eventually('clean files', async () => (await copies()).length === 0, 120_000);
+  stop.abort();
+  await running;
+}, 180_000);
+
+it.each([1, 2])('clears its files without handleRemoval, when it is rebuilt as version %i', async (version) => {
+  const { client, model, copies } = await guests();
+  await client.eraseEvents('ann', [0], WHY);
+  if (version === 1) await model({}, false).rebuild();
+  await model({ version }, false).run(ONCE);
+  expect(await copies()).toEqual([]);
+});

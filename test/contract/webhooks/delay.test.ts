@@ -76,3 +76,20 @@ it('the example cancels each unpaid order once, and no paid one', async () => {
     outcomes.map((isPaid) => ['order-placed', isPaid ? 'order-paid' : 'order-cancelled']),
   );
 });
+
+it('the example meets the deadlines of a customer who was forgotten', async () => {
+  const { client } = await webhookScene();
+  const example = await importFromManual('example.md', 'orders.ts', {});
+  const { startOrders } = example as { startOrders: (client: GraveyarClient, millis: number) => Promise<Orders> };
+  await using orders = await startOrders(client, 3_600_000);
+  for (const id of ['deleted', 'paid', 'unpaid']) await orders.handle(id, 'place');
+  await orders.handle('paid', 'pay');
+  await client.eraseMatching({ streamPrefix: 'order-' }, { reason: 'request' });
+  await client.deleteStream('order-deleted');
+  await using second = await startOrders(client, 1);
+  await second.handle('paid', 'expire');
+  const types = async (id: string) => (await client.readStream(`order-${id}`).toArray()).map(({ type }) => type);
+  await expect.poll(() => types('unpaid')).toEqual(['order-placed', 'order-cancelled']);
+  await expect.poll(() => client.groups.get('unpaid')).toMatchObject({ lagEvents: 0, parked: 0 });
+  expect(await types('paid')).toEqual(['order-placed', 'order-paid']);
+});

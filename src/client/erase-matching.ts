@@ -38,7 +38,7 @@ export interface EraseMatchingOptions extends CallOptions {
  * attempt has erased.
  */
 export interface ErasedMatches {
-  /** The number of selected events, without the removed ones. */
+  /** The number of selected events, without those that were removed or erased before. */
   readonly events: number;
   /** The selected streams, as far as the caller may read them. */
   readonly streamIds: readonly string[];

@@ -86,6 +86,7 @@ describe.each(['memory', 'CQL'])('a selection in %s', (engine) => {
     expect(erased.warnings.join().includes('wholly removed')).toBe(!('streamPrefix' in selector));
     expect(await erasedIn(client)).toEqual(ranges);
     expect(await client.eraseMatching({ tag: 'nobody' }, WHY)).toMatchObject({ events: 0, position: erased.position });
+    expect(await client.eraseMatching(selector, { dryRun: true })).toMatchObject({ events: 0 });
   });
 });
 
@@ -146,6 +147,31 @@ describe.each([
     const own = { [selector.$case]: 'ann' } as EraseSelector;
     await client.eraseMatching(own, { ...WHY, onProgress: ({ events }) => counts.push(events) });
     expect([counts.length > 1, counts.at(-1), Object.keys(await erasedIn(client)).length]).toEqual([true, 600, 600]);
+  });
+});
+
+it.each([true, false])('counts no erased event of a stream that takes several pages (dry run: %s)', async (dryRun) => {
+  const { client: connect, pipeline } = await serviceOfTest();
+  const client = connect();
+  for (const streamId of ['a-1', 'a-3']) await client.append(streamId, [ANN, BEN]);
+  const large = Array.from({ length: 10 }, () => ({ type: 't', data: new Uint8Array(20_000) }));
+  for (let appends = 0; appends < 20; appends++) await client.append('a-2', large);
+  await client.eraseEvents('a-1', [0], WHY);
+  await client.eraseEvents('a-2', [0, [190, 198]], WHY);
+  let now = 0;
+  const { read, run } = eraseMatchingMethod(pipeline, { ...systemClock, monotonicMillis: () => (now += 1000) });
+  const selector = { $case: 'streamPrefix', streamPrefix: 'a-' } as const;
+  const counts: number[] = [];
+  let pageToken = '';
+  do {
+    const message = EraseMatchingRequest.encode({ ...WHY, selector, requestedBy: '', dryRun, pageToken }).finish();
+    const page = await run(read(message), new AbortController().signal, { admitted: null } as never);
+    counts.push(page.events);
+    pageToken = page.nextPageToken;
+  } while (pageToken !== '');
+  expect(counts.filter((count) => count > 0)).toEqual([1, 192]);
+  expect(await client.eraseMatching({ streamPrefix: 'a-' }, { dryRun: true })).toMatchObject({
+    events: dryRun ? 193 : 0,
   });
 });
 

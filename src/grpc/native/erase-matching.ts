@@ -122,13 +122,17 @@ function keptTextWarnings({ text, reason, requestedBy }: Request, streamIds: rea
 
 function readToken(token: string, key: string): Resumption {
   const fields = parseObject(Buffer.from(token, 'base64url').toString()) ?? {};
-  const { phase, after, end, from, position } = fields;
+  const { phase, after, end, from, position, count } = fields;
   const isPhase = phase === 'streams' || phase === 'deleted' || phase === 'search';
   const isCursor = isPhase && (after === null || typeof after === 'string') && isPosition(end) && isPosition(from);
   if (fields['key'] === key && isCursor && (position === null || isPosition(position))) {
-    return { next: { phase, after, end, from }, position };
+    return { next: { phase, after, end, from, count: isCount(count) ? count : undefined }, position };
   }
   throw invalidArgument('page_token', 'belongs to another request or store', 'none, to begin again');
+}
+
+function isCount(value: unknown): value is [number, number, number] {
+  return Array.isArray(value) && value.length === 3 && value.every(isPosition);
 }
 
 function isPosition(value: unknown): value is number {

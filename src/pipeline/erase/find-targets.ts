@@ -16,8 +16,10 @@ import type { ErasureRequest, RevisionRange } from '../../domain/removal/erasure
 import { decodeRetention } from '../../domain/removal/retention.ts';
 import { isSystemStream, metadataStreamOf, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { defined } from '../../lib/assert.ts';
+import { LOAD_EVENTS_MAX } from '../../ports/store-reads.ts';
 import type { ReadDirection, StreamSummary } from '../../ports/store-reads.ts';
-import type { CallerPipeline } from '../event-pipeline.ts';
+import { readSummaries } from '../../record/event-summaries.ts';
+import type { CallerPipeline, EventBatch, StreamRead } from '../event-pipeline.ts';
 import { eventsIn } from '../system/append-erasure.ts';
 
 /** The events that meet the condition in the streams with the prefix. */
@@ -35,9 +37,14 @@ export interface Cursor {
   /** The listing goes on after this stream, and the search at this position. */
   readonly after: string | null;
   readonly from: number;
+  /** How far the events of the next stream are counted, if one batch was not enough for that. */
+  readonly count?: Count | undefined;
 }
 
-/** One erasure. `events` counts the selected events that are not removed. */
+/** A stream, by its first position, has this many events with content below the revision. */
+type Count = readonly [firstPosition: number, revision: number, events: number];
+
+/** One erasure. `events` counts the selected events that are neither removed nor erased. */
 export interface Target extends Omit<ErasureRequest, 'reason'> {
   readonly events: number;
 }
@@ -86,12 +93,11 @@ export async function findTargets(selection: Selection, cursor: Cursor, finder: 
   const prefix = isDeleted ? metadataStreamOf(selection.prefix) : selection.prefix;
   const listing = { prefix, after: cursor.after, limit: STREAMS_AT_ONCE, consistency };
   const { streams, next: after } = await finder.system.listStreams(listing, finder.signal);
-  const found = await Promise.all(
-    streams.map((stream) => (isDeleted ? ifDeleted(stream, finder) : ifOlder(stream, cursor.end, finder))),
-  );
-  const targets = found.flat().filter(({ streamId }) => !isSystemStream(streamId));
   const nextPhase = isDeleted ? 'search' : 'deleted';
-  return { targets, next: { ...cursor, after, phase: after === null ? nextPhase : cursor.phase } };
+  const next: Cursor = { ...cursor, after, phase: after === null ? nextPhase : cursor.phase, count: undefined };
+  if (!isDeleted) return wholeStreams(streams, cursor, next, finder);
+  const found = await Promise.all(streams.map((stream) => ifDeleted(stream, finder)));
+  return { targets: found.flat().filter(({ streamId }) => !isSystemStream(streamId)), next };
 }
 
 /** Runs `work` for the streams of a batch, a few at once. It begins no more after a failure. */
@@ -144,12 +150,50 @@ async function withRemoved(streamId: string, revisions: readonly number[], finde
   return { streamId, ranges: below === Infinity ? null : mergeRanges(ranges), events: revisions.length };
 }
 
-/** Leaves out new streams, because a writer could otherwise keep the listing from ending. */
-async function ifOlder(stream: StreamSummary, end: number, finder: Finder): Promise<Target[]> {
-  const { streamId, firstPosition, lastRevision } = stream;
-  if (firstPosition >= end) return [];
-  const first = (await edgeOf(streamId, 'forwards', finder))?.revision ?? Infinity;
-  return [{ streamId, ranges: null, events: Math.max(0, lastRevision + 1 - first) }];
+/** Returns the listed streams with their counts. A long stream may end the batch before `next`. */
+async function wholeStreams(
+  listed: readonly StreamSummary[],
+  cursor: Cursor,
+  next: Cursor,
+  finder: Finder,
+): Promise<Found> {
+  // New streams are left out, because a writer could otherwise keep the listing from ending.
+  const streams = listed.filter(
+    ({ streamId, firstPosition }) => firstPosition < cursor.end && !isSystemStream(streamId),
+  );
+  const begun = await forStreams(streams, async (stream) => {
+    const from: Count = cursor.count?.[0] === stream.firstPosition ? cursor.count : [stream.firstPosition, 0, 0];
+    return { stream, first: await countOn(stream, from, LOAD_EVENTS_MAX, finder) };
+  });
+  const targets: Target[] = [];
+  for (const { stream, first } of begun) {
+    const count = await countOn(stream, first, null, finder);
+    const [, revision, events] = count;
+    if (revision <= stream.lastRevision) {
+      return { targets, next: { ...cursor, after: targets.at(-1)?.streamId ?? cursor.after, count } };
+    }
+    targets.push({ streamId: stream.streamId, ranges: null, events });
+  }
+  return { targets, next };
+}
+
+/** Only an event itself says whether it is erased. With a limit, one batch of events is read. */
+async function countOn(
+  { streamId, lastRevision }: StreamSummary,
+  count: Count,
+  limit: number | null,
+  finder: Finder,
+): Promise<Count> {
+  const [firstPosition, fromRevision, before] = count;
+  if (fromRevision > lastRevision) return count;
+  let events = before;
+  for await (const { wire } of batchesOf({ streamId, direction: 'forwards', fromRevision, limit }, finder)) {
+    const summaries = readSummaries(wire);
+    const last = summaries.at(-1);
+    events += summaries.filter(({ erased }) => !erased).length;
+    if (last !== undefined && (limit !== null || finder.isLate())) return [firstPosition, last.revision + 1, events];
+  }
+  return [firstPosition, lastRevision + 1, events];
 }
 
 async function ifDeleted(metadata: StreamSummary, finder: Finder): Promise<Target[]> {
@@ -176,19 +220,18 @@ export async function edgeOf(
   direction: ReadDirection,
   finder: Finder,
 ): Promise<RecordedEvent | null> {
-  for await (const event of fromEdge(streamId, direction, 1, finder)) return event;
+  for await (const event of eventsIn(batchesOf({ streamId, direction, fromRevision: null, limit: 1 }, finder)))
+    return event;
   return null;
 }
 
-/** Yields the oldest or the newest events of a stream, and nothing if the stream does not exist. */
-export async function* fromEdge(
-  streamId: string,
-  direction: ReadDirection,
-  limit: number,
+/** Yields nothing if the stream does not exist. */
+async function* batchesOf(
+  read: Omit<StreamRead, 'consistency'>,
   { system, signal }: Finder,
-): AsyncGenerator<RecordedEvent> {
+): AsyncGenerator<EventBatch> {
   try {
-    yield* eventsIn(system.readStream({ streamId, direction, fromRevision: null, limit, consistency }, signal));
+    yield* system.readStream({ ...read, consistency }, signal);
   } catch (error) {
     if (!isStoreError(error) || !['STREAM_NOT_FOUND', 'STREAM_TOMBSTONED'].includes(error.code)) throw error;
   }

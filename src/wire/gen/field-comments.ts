@@ -283,7 +283,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "EraseMatchingRequest.requestedBy": "See EraseEventsRequest.",
   "EraseMatchingRequest.dryRun": "Erases nothing, and reports what would be erased.",
   "EraseMatchingRequest.pageToken": "The next_page_token of the previous page of the same request. Empty for the first page.",
-  "EraseMatchingResponse.events": "The number of events that this page has selected, without the removed ones.",
+  "EraseMatchingResponse.events": "The number of events that this page has selected, without those removed or erased before.",
   "EraseMatchingResponse.streamIds": "The streams of this page, as far as the caller may read them. Other pages may repeat them.",
   "EraseMatchingResponse.nextPageToken": "The selection is completely erased only when this is empty.",
   "EraseMatchingResponse.position": "Pass the position of the last page to Cluster.GetErasure. If nothing has matched, it stands for the earlier erasures. Not set in a dry run, or if there is no erasure to wait for.",

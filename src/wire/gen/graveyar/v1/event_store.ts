@@ -1159,7 +1159,7 @@ export interface EraseMatchingRequest {
 
 /** What one page has erased. */
 export interface EraseMatchingResponse {
-  /** The number of events that this page has selected, without the removed ones. */
+  /** The number of events that this page has selected, without those removed or erased before. */
   events: number;
   /** The streams of this page, as far as the caller may read them. Other pages may repeat them. */
   streamIds: string[];

@@ -145,8 +145,17 @@ export async function restoreInto(
   const { restoreStore } = await import('../../transfer/restore/restore-store.ts');
   const { salvageStore } = await import('../../transfer/restore/salvage-store.ts');
   const run = options.salvage === true ? salvageStore : restoreStore;
-  const progress = new CommandProgress({ clock, stream: stderr, unit: 'events restored' });
-  const onProgress = (done: number, total: number): void => progress.update(done, total === 0 ? 1 : done / total);
+  let shown = options.salvage === true ? 'verified' : 'restored';
+  let progress = new CommandProgress({ clock, stream: stderr, unit: `events ${shown}` });
+  const onProgress = (done: number, total: number, pass = 'restored'): void => {
+    // Each pass has its own rate and time left.
+    if (pass !== shown) {
+      progress.finish();
+      progress = new CommandProgress({ clock, stream: stderr, unit: `events ${pass}` });
+      shown = pass;
+    }
+    progress.update(done, total === 0 ? 1 : done / total);
+  };
   try {
     return await useTarget(into, clock, signal, (open) => run(archive, open, { ...options, signal, onProgress }));
   } catch (error) {

@@ -1,17 +1,19 @@
 /**
  * Checks that consecutive items can be the history of one store. Release 0.2.0 let a store continue
- * the archive of another with the same name, and only the records show that. Pure.
+ * the archive of another with the same name, and only the records show that.
  *
  * In one history, time never goes back, each stream keeps its number and uses each revision once,
  * and every skipped revision has a removed position before it, unless an import has skipped it.
  */
 import { crc32 } from 'node:zlib';
-import { decodeRetention } from '../../domain/removal/retention.ts';
+import { decodeRetention, KEEP_ALL } from '../../domain/removal/retention.ts';
 import type { Retention } from '../../domain/removal/retention.ts';
+import { subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { endOf } from '../../ports/record-source.ts';
 import { StoredRecord } from '../../record/record.ts';
 import { RemovedRange } from '../../record/removed-records.ts';
 import type { PageItem, RecordStub } from '../../record/removed-records.ts';
+import type { EventState } from '../../storage/state/event-state.ts';
 import { retentionsIn } from '../../storage/state/retentions.ts';
 import { MixedHistories } from './backup-error.ts';
 
@@ -25,6 +27,9 @@ interface Followed {
   /** Where the stream first lacked a revision since its last retention, and how many it lacks. */
   gap: { readonly revision: number; readonly position: number; count: number } | null;
 }
+
+/** A store that has the items before those that are checked. */
+export type AppliedState = Pick<EventState, 'tail' | 'loadForDecision'>;
 
 export class Continuity {
   readonly #url: string;
@@ -44,6 +49,30 @@ export class Continuity {
   constructor(url: string, streamsMax = STREAMS_MAX) {
     this.#url = url;
     this.#streamsMax = streamsMax;
+  }
+
+  /** Begins at the end of a store, of whose positions at most `removedMax` are removed. */
+  beginBehind(applied: AppliedState, removedMax: number): void {
+    ({ nextPosition: this.#position, lastCreatedAt: this.#time } = applied.tail());
+    this.#unclaimed = removedMax;
+    this.#hasRemoved = removedMax > 0;
+  }
+
+  /** Learns from that store how the streams of the next items end, unless they are followed. */
+  async recall(applied: AppliedState, items: readonly PageItem[]): Promise<void> {
+    const streamIds = items
+      .flatMap((item) => (item instanceof RemovedRange ? [] : [item.streamId, subjectOf(item.streamId)]))
+      .filter((id): id is string => id !== null && !this.#streams.has(id) && this.#isSampled(id));
+    const streams = new Map(streamIds.map((id) => [id, []]));
+    const { heads, retentions } = await applied.loadForDecision({ streams });
+    for (const streamId of streams.keys()) {
+      const stream = this.#followed(streamId);
+      if (stream === undefined) continue;
+      const { streamNumber = null, lastRevision = -1 } = heads.get(streamId) ?? {};
+      const { forgottenBelow, skippedBelow = 0 } = retentions.get(streamId) ?? KEEP_ALL;
+      stream.number = streamNumber;
+      stream.nextRevision = Math.max(lastRevision + 1, forgottenBelow, skippedBelow);
+    }
   }
 
   /** Takes the next items. Positions may be missing before them. Throws MixedHistories. */

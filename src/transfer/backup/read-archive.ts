@@ -16,6 +16,7 @@ import { BackupError, MissingFile } from './backup-error.ts';
 import { itemsWithin, linkAt } from './chain.ts';
 import type { Link } from './chain.ts';
 import { Continuity } from './continuity.ts';
+import type { AppliedState } from './continuity.ts';
 import { originalsOf } from './erased-originals.ts';
 import { gapAt } from './format/gaps.ts';
 import type { RecordFile } from './format/names.ts';
@@ -30,8 +31,9 @@ type FileFilter = (file: RecordFile) => boolean | Promise<boolean>;
  * Returns the records below `end`, without the content that any erasure in the archive covers, even
  * a later one. `end` is a restorable position, or Infinity for all files, even behind missing ones.
  * Reading rejects with BEYOND_END if the moment is pruned meanwhile, and with MixedHistories.
+ * That check begins at position 0, unless `applied` has all records before the first wanted one.
  */
-export function readArchive(archive: Archive, end = archive.end): RecordSource {
+export function readArchive(archive: Archive, end = archive.end, applied?: AppliedState): RecordSource {
   const isWrong = (file: RecordFile): boolean => gapAt(file, end) !== undefined;
   const wasRestorable = !archive.links.some(({ file }) => isWrong(file));
   const checked = (file: RecordFile): boolean => {
@@ -43,9 +45,10 @@ export function readArchive(archive: Archive, end = archive.end): RecordSource {
     async *records(from) {
       const erased = await pendingErasures(archive);
       const continuity = new Continuity(archive.target.url);
-      // The archive is read from its start, so that a restore which was refused does not succeed
-      // when it is repeated.
-      for await (const chunk of itemsUpTo(archive, 0, end, checked)) {
+      const skips = applied !== undefined && from > 0;
+      if (skips) continuity.beginBehind(applied, removedBelow(archive, from));
+      for await (const chunk of itemsUpTo(archive, skips ? from : 0, end, checked)) {
+        if (skips) await continuity.recall(applied, chunk);
         continuity.check(chunk);
         const items = from === 0 ? chunk : itemsWithin(chunk, from, end);
         if (items.length === 0) continue;
@@ -53,6 +56,13 @@ export function readArchive(archive: Archive, end = archive.end): RecordSource {
       }
     },
   };
+}
+
+/** Returns an upper bound for the number of removed positions below `end`. */
+function removedBelow({ links }: Archive, end: number): number {
+  return links
+    .filter(({ file }) => file.gapTo > 0)
+    .reduce((sum, { file, to }) => sum + Math.max(0, Math.min(to, end) - file.gapFrom), 0);
 }
 
 /**

@@ -42,7 +42,10 @@ export interface CopyTarget extends RecordSink {
   readonly groupsEndAt: { readonly bytes: number; readonly positions: number };
   /** Only for reading. */
   readonly state: EventState;
-  /** The events below this position were verified by an earlier attempt. */
+  /**
+   * The events below this position were verified by an earlier attempt. A restore notes that only
+   * when it refuses the events that follow.
+   */
   readonly verified: number;
   /** Durably records that all events are verified. */
   noteVerified(): Promise<void>;

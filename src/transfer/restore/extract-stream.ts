@@ -44,9 +44,13 @@ export async function extractStream(
   await archive.retrying(() => assertOneHistory(archive, moment.position));
   const metadata = { then: null as RecordedEvent | null, now: null as RecordedEvent | null };
   let lastRevision = -1;
+  const span = { from: Infinity, to: 0 };
   for await (const items of recordsOfStreams(archive, [streamId, metadataStreamOf(streamId)], 0, archive.end)) {
     for (const { streamId: id, firstPosition, firstRevision, count } of items) {
-      if (id === streamId && firstPosition < moment.position) lastRevision = firstRevision + count - 1;
+      if (id !== streamId || firstPosition >= moment.position) continue;
+      lastRevision = firstRevision + count - 1;
+      span.from = Math.min(span.from, firstPosition);
+      span.to = firstPosition + count;
     }
     for (const record of recordsIn(items).filter(({ isSystem }) => isSystem)) {
       metadata.now = record.event(record.count - 1);
@@ -56,7 +60,7 @@ export async function extractStream(
   const retention = retentionOf(metadata.then);
   const from = visibleFrom(retention, lastRevision, wanted !== null && 'time' in wanted ? wanted.time : moment.time);
   async function* events(): AsyncGenerator<readonly RecordedEvent[]> {
-    for await (const items of recordsOfStreams(archive, [streamId], 0, moment.position)) {
+    for await (const items of recordsOfStreams(archive, [streamId], span.from, span.to)) {
       for (const record of recordsIn(items).filter(({ createdAt }) => createdAt >= from.createdAt)) {
         const all = eventsOf(record);
         yield all.filter(({ revision }) => revision >= from.revision);

@@ -36,23 +36,27 @@ interface AclOptions {
   /** Whether to repeat nothing, and to warn of each stream that this reopens. */
   readonly oldAcls: boolean;
   readonly signal: AbortSignal;
+  /** Gets how many events after the position were searched, and their total. */
+  readonly onProgress: (done: number, total: number) => void;
 }
 
 /** Takes away the access that streams had at the position, but no longer at the archive's end. */
 export async function keepAcls(
   archive: Archive,
   store: OpenStore,
-  { position, directory, oldAcls, signal }: AclOptions,
+  { position, directory, oldAcls, signal, onProgress }: AclOptions,
 ): Promise<{ readonly restrictions: readonly Restriction[]; readonly warnings: readonly string[] }> {
   const restrictions: Restriction[] = [];
   const warnings: string[] = [];
   const later: Acls = new Map();
-  for (const { from, to } of archive.links.filter((link) => link.to > position)) {
+  const links = archive.links.filter((link) => link.to > position);
+  for (const { from, to } of links) {
     await collect(storedItems(archive, Math.max(from, position), to), later, signal).catch((error: unknown) => {
       // Damage after the moment must not prevent its restore.
       if (!(error instanceof ArchiveDamage)) throw error;
       warnings.push(`${error.message}; repeat the changes of ACLs at the positions ${from} to ${to - 1}`);
     });
+    onProgress(to - position, (links.at(-1)?.to ?? to) - position);
   }
   if (later.size === 0) return { restrictions, warnings };
   const earlier: Acls = new Map();

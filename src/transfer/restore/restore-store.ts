@@ -12,6 +12,7 @@ import type { ForkPoint, StoreIdentity } from '../../domain/store-identity.ts';
 import { recordsIn } from '../../record/removed-records.ts';
 import type { StoredRecord } from '../../record/record.ts';
 import type { Archive } from '../backup/archive.ts';
+import { MixedHistories } from '../backup/backup-error.ts';
 import { resolveRestorePoint } from '../backup/restore-points.ts';
 import { assertOneHistory } from '../backup/overlaps.ts';
 import { readArchive, recordsOfStreams } from '../backup/read-archive.ts';
@@ -31,6 +32,8 @@ import type { Restriction } from './restrictions.ts';
 export type WantedRestorePoint = Parameters<typeof resolveRestorePoint>[1];
 
 export interface RestoreOptions extends AddOptions, Pick<CopyPurpose, 'member'> {
+  /** Gets the progress of a pass. A pass that only reads has a name, such as `verified`. */
+  readonly onProgress: (done: number, total: number, pass?: 'verified' | 'searched') => void;
   readonly moment: WantedRestorePoint;
   /** The default is the archive's cluster id. The lineage is new in any case. */
   readonly clusterId?: string | undefined;
@@ -101,12 +104,13 @@ export async function restoreStore(
       );
     }
     if (forked === null) {
-      await addMissing(readArchive(archive, position), target, options);
+      await addRecords(archive, position, target, options);
       await appendFork(target, parent, position, await forksBehind(archive, position));
     }
     const erasures = await keepErasures(ownRecords(archive, position), target, signal);
     const { directory, ...access } = await keepRestrictions(ownRecords(archive, 0), position, target);
-    const acls = await keepAcls(archive, target, { position, directory, oldAcls, signal });
+    const onProgress = (done: number, total: number): void => options.onProgress(done, total, 'searched');
+    const acls = await keepAcls(archive, target, { position, directory, oldAcls, signal, onProgress });
     await target.flush();
     signal.throwIfAborted();
     await target.complete();
@@ -116,6 +120,19 @@ export async function restoreStore(
     return { ...target.identity, parent, ...moment, ...counts, ...access, restrictions, warnings };
   } finally {
     await target.close();
+  }
+}
+
+/**
+ * Skips the files that the target has. The target tells less about a second history than they do,
+ * so an attempt that finds one leaves a note, and the later attempts check all files.
+ */
+async function addRecords(archive: Archive, end: number, target: CopyTarget, options: AddOptions): Promise<void> {
+  try {
+    await addMissing(readArchive(archive, end, target.verified === 0 ? target.state : undefined), target, options);
+  } catch (error) {
+    if (error instanceof MixedHistories) await target.noteVerified();
+    throw error;
   }
 }
 

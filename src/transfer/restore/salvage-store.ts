@@ -81,7 +81,7 @@ export async function salvageStore(
 
 /** Reads the whole archive, and sets its damaged files aside. */
 async function findLost(archive: Archive, { onProgress }: RestoreOptions): Promise<Salvage['lost']> {
-  const { damaged, mixed } = await checkFiles(archive, onProgress);
+  const { damaged, mixed } = await checkFiles(archive, (done, total) => onProgress(done, total, 'verified'));
   if (mixed !== null) throw mixed;
   for (const name of damaged.keys()) archive.setAside(name);
   const { links, missing, target } = archive;
@@ -100,7 +100,7 @@ async function finallyRemoved(archive: Archive, { signal, onProgress }: RestoreO
   const found = new Map<string, number>();
   for await (const items of readArchive(archive, Infinity).records(0)) {
     signal.throwIfAborted();
-    onProgress(items[0]?.firstPosition ?? 0, archive.reach);
+    onProgress(items[0]?.firstPosition ?? 0, archive.reach, 'searched');
     for (const [streamId, encoded] of retentionsIn(recordsIn(items))) {
       const { removedBelow } = decodeRetention(encoded);
       if (removedBelow > 0) found.set(streamId, removedBelow);

@@ -14,7 +14,7 @@ import { eraseElsewhere } from '../../transfer/backup/maintenance/related-lineag
 
 /** A listing finds what others have done to the archive, also while the store is idle. */
 export const LIST_MILLIS = 300_000;
-/** Pruning reads all that is older than the window, so it runs ten times per window, or daily. */
+/** Pruning rewrites whole files, so it runs only ten times per window, or daily. */
 const PRUNES_PER_WINDOW = 10;
 const DAY_MILLIS = 86_400_000;
 /** The memory that pruning needs for each stream, with as much again for its files. */
@@ -95,6 +95,7 @@ export class ArchiveMaintenance {
     this.prunedAt = now;
     // Pruning also carries out the erasures that are due.
     if (warnings.length > 0) await this.#erase();
+    for (const warning of warnings) logger.warn(warning);
     if (freedBytes > 0) logger.info('archive pruned', { position, freedBytes });
   }
 }

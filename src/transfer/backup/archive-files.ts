@@ -7,18 +7,22 @@ import { ArchiveDamage, MissingFile } from './backup-error.ts';
 import { sealOf } from './format/encryption.ts';
 import type { FileDraft } from './format/file-draft.ts';
 import type { Gap } from './format/gaps.ts';
-import { folderOf, isIntact, MARKS, markStemOf, nameOf, RECORDS } from './format/names.ts';
-import type { Mark, MarkFacts, Named, RecordFile } from './format/names.ts';
+import { folderOf, isIntact, MARKS, markStemOf, nameOf, RECORDS, SUMMARIES, summaryStemOf } from './format/names.ts';
+import type { Mark, MarkFacts, Named, RecordFile, SummaryFacts, SummaryFile } from './format/names.ts';
 import {
   chunksIn,
+  compress,
   decodeGaps,
   decodeStreamIndex,
+  decompress,
   encodeRecordFile,
   indexEndOf,
   unpackRecordFile,
 } from './format/record-file.ts';
 import type { Provenance, Sealing } from './format/record-file.ts';
 import type { BackupTarget } from './target/target.ts';
+
+type Kind = typeof RECORDS | typeof MARKS | typeof SUMMARIES;
 
 /** Bytes may be altered on the way, so damage counts only if it shows every time. */
 const READS_MAX = 3;
@@ -57,21 +61,21 @@ export class ArchiveFiles {
     this.#folder = folderOf(lineage);
   }
 
-  async list(kind: typeof RECORDS | typeof MARKS): Promise<readonly Named[]> {
+  async list(kind: Kind): Promise<readonly Named[]> {
     return (await this.#target.list(`${this.#folder}/${kind}`)).files;
   }
 
-  remove(kind: typeof RECORDS | typeof MARKS, { name }: Named): Promise<void> {
+  remove(kind: Kind, { name }: Named): Promise<void> {
     return this.#target.remove(`${this.#folder}/${kind}/${name}`);
   }
 
-  /** Removes half-written files of records. */
-  sweep(): Promise<void> {
-    return this.#target.sweep(`${this.#folder}/${RECORDS}`);
+  /** Removes half-written files. */
+  sweep(kind: Kind = RECORDS): Promise<void> {
+    return this.#target.sweep(`${this.#folder}/${kind}`);
   }
 
   /** Compares a file with the digest in its name. Needs no key. A missing file is not altered. */
-  async findAlteration(kind: typeof RECORDS | typeof MARKS, { name }: Named): Promise<ArchiveDamage | null> {
+  async findAlteration(kind: Kind, { name }: Named): Promise<ArchiveDamage | null> {
     const accept = (content: Buffer): true | null => isIntact(this.#sealing.lineage, name, content) || null;
     try {
       await readChecked(this.#target, `${this.#folder}/${kind}/${name}`, accept);
@@ -124,6 +128,25 @@ export class ArchiveFiles {
     const { file, content } = await encodeRecordFile(this.#sealing, draft, draft.facts(provenance));
     await this.#target.write(`${this.#folder}/${RECORDS}/${file.name}`, content);
     return file;
+  }
+
+  /** Returns the JSON value in a summary. Rejects as {@link readChecked} does. */
+  summary(file: SummaryFile): Promise<unknown> {
+    const { lineage, seal } = this.#sealing;
+    return readChecked(this.#target, `${this.#folder}/${SUMMARIES}/${file.name}`, async (content) => {
+      if (!isIntact(lineage, file.name, content)) return null;
+      const packed = seal.open(`${lineage}/${summaryStemOf(file)}`, content);
+      return packed && (JSON.parse((await decompress(packed)).toString()) as unknown);
+    });
+  }
+
+  async writeSummary(facts: SummaryFacts, value: unknown): Promise<SummaryFile> {
+    const { lineage, seal } = this.#sealing;
+    const stem = summaryStemOf(facts);
+    const content = Buffer.concat(seal.close(`${lineage}/${stem}`, await compress(JSON.stringify(value))));
+    const name = nameOf(lineage, stem, content);
+    await this.#target.write(`${this.#folder}/${SUMMARIES}/${name}`, content);
+    return { ...facts, name, bytes: content.length };
   }
 
   /** Returns the lines of a mark after its stem. */

@@ -2,6 +2,7 @@
  * Collects the items of one file of records. It keeps their bytes and facts, but not the items, so
  * that their objects die young.
  */
+import { subjectOf } from '../../../domain/removal/stream-metadata.ts';
 import { assert, defined } from '../../../lib/assert.ts';
 import { fnv1a } from '../../../lib/fnv.ts';
 import { endOf } from '../../../ports/record-source.ts';
@@ -26,6 +27,8 @@ const startOf = ({ firstPosition, createdAt }: PageItem): Start => ({ firstPosit
 export class FileDraft {
   /** The format that the items need. */
   format: number = ARCHIVE_FORMAT;
+  /** Whether an item belongs to a metadata stream. */
+  hasMetadata = false;
   #raw: Buffer;
   #length = 0;
   /**
@@ -100,6 +103,7 @@ export class FileDraft {
     if (item instanceof StoredRecord && needsFormat5(item)) this.format = IMPORTS_FORMAT;
     this.#opening = endsTransaction(item) ? null : (this.#opening ?? startOf(item));
     if (item instanceof RemovedRange) return;
+    this.hasMetadata ||= (!(item instanceof StoredRecord) || item.isSystem) && subjectOf(item.streamId) !== null;
     this.#distinct = null;
     this.#hashes.push(fnv1a(bytes, RECORD_HEADER_BYTES, RECORD_HEADER_BYTES + readU16(bytes, 2)) | 0);
   }

@@ -65,8 +65,20 @@ export interface MarkFacts {
 
 export type Mark = MarkFacts & Named;
 
+/** A prune has freed what the streams with low <= hash < high had removed as of `position`. */
+export interface SummaryFacts {
+  readonly low: number;
+  readonly high: number;
+  readonly position: number;
+  /** The time that the prune was given, or 0 if the archive had no later event. */
+  readonly time: number;
+}
+
+export type SummaryFile = SummaryFacts & Named;
+
 export const RECORDS = 'records';
 export const MARKS = 'marks';
+export const SUMMARIES = 'summaries';
 
 const FIELDS = [
   'from',
@@ -103,6 +115,28 @@ export function announceGapTable(stem: string): string {
 /** See {@link announceGapTable}. */
 export function hasGapTable({ name }: Named): boolean {
   return /-0\d+-\d+\./.test(name);
+}
+
+/** A leading zero in `rawBytes` says that no item belongs to a metadata stream. */
+export function announceNoMetadata(stem: string): string {
+  return stem.replace(/\d+$/, '0$&');
+}
+
+/** See {@link announceNoMetadata}. Releases before 0.6.0 announce nothing. */
+export function mayHaveMetadata({ name }: Named): boolean {
+  return !/-0\d+\./.test(name);
+}
+
+/** Returns the name of a summary, without its digest. */
+export function summaryStemOf({ low, high, position, time }: SummaryFacts): string {
+  return `pruned-${low}-${high}-${position}-${time}`;
+}
+
+/** Returns null if the name is not that of a summary. */
+export function parseSummary({ name, bytes }: Named): SummaryFile | null {
+  const numbers = /^pruned-(\d+(?:-\d+){3})\.[\da-f]{32}$/.exec(name)?.[1]?.split('-').map(Number);
+  const [low = 0, high = 0, position = 0, time = 0] = numbers ?? [];
+  return low < high ? { low, high, position, time, name, bytes } : null;
 }
 
 /** Returns the name of a mark, without its digest. */

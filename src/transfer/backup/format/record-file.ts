@@ -13,11 +13,11 @@ import type { Seal } from './encryption.ts';
 import { decodeGapTable, encodeGapTable } from './gaps.ts';
 import type { Gap } from './gaps.ts';
 import { IMPORTS_FORMAT, tooNew } from './manifest.ts';
-import { announceGapTable, isIntact, nameOf, stemOf } from './names.ts';
+import { announceGapTable, announceNoMetadata, isIntact, nameOf, stemOf } from './names.ts';
 import type { FileFacts, RecordFile } from './names.ts';
 
-const compress = promisify(zlib.zstdCompress);
-const decompress = promisify(zlib.zstdDecompress);
+export const compress = promisify(zlib.zstdCompress);
+export const decompress = promisify(zlib.zstdDecompress);
 
 const MAGIC = 'gravearc';
 const HEADER_BYTES = MAGIC.length + 4;
@@ -47,9 +47,10 @@ export function endsTransaction(item: PageItem): boolean {
 /** Encodes a `FileDraft`. */
 export async function encodeRecordFile(
   { lineage, seal }: Sealing,
-  { raw, hashes, format }: { readonly raw: Buffer; readonly hashes: Uint32Array; readonly format: number },
+  draft: { readonly raw: Buffer; readonly hashes: Uint32Array; readonly format: number; readonly hasMetadata: boolean },
   drafted: FileFacts,
 ): Promise<{ readonly file: RecordFile; readonly content: Buffer }> {
+  const { raw, hashes, format, hasMetadata } = draft;
   const table = encodeGapTable(drafted.gaps);
   const index = Buffer.concat([Buffer.alloc(HASH_BYTES * hashes.length), table]);
   const facts = { ...drafted, streams: index.length / HASH_BYTES };
@@ -64,7 +65,8 @@ export async function encodeRecordFile(
     ...seal.close(`${lineage}/${stem}/records`, packed),
   ];
   const content = Buffer.concat([header, ...sections]);
-  const name = nameOf(lineage, table.length === 0 ? stem : announceGapTable(stem), content);
+  const announced = table.length === 0 ? stem : announceGapTable(stem);
+  const name = nameOf(lineage, hasMetadata ? announced : announceNoMetadata(announced), content);
   return { file: { ...facts, name, bytes: content.length }, content };
 }
 

@@ -1,160 +1,146 @@
 /**
- * What a member would have reclaimed at a moment: the heads and retentions of that moment, read
- * from the archive, and given to the reclaimer's own rule.
+ * What a member would have reclaimed at a moment: the heads and retentions that a prune has learnt
+ * from the archive, given to the reclaimer's own rule. Pure.
+ *
+ * Invariant: a rule that is not _standing_ removes a fixed set of events, which stay removed. So it
+ * is safe before the later metadata is known, and can be dropped once it is applied.
  */
 import type { StreamHead } from '../../../domain/append.ts';
-import { mayForget } from '../../../domain/removal/kept-ids.ts';
-import { decodeRetention, KEEP_ALL } from '../../../domain/removal/retention.ts';
+import { liesBefore } from '../../../domain/removal/kept-ids.ts';
+import { decodeRetention, KEEP_ALL, keepsAll, visibleFrom } from '../../../domain/removal/retention.ts';
 import type { Retention } from '../../../domain/removal/retention.ts';
-import { metadataStreamOf } from '../../../domain/removal/stream-metadata.ts';
-import { defined } from '../../../lib/assert.ts';
+import { subjectOf } from '../../../domain/removal/stream-metadata.ts';
+import { fnv1a } from '../../../lib/fnv.ts';
 import { endOf } from '../../../ports/record-source.ts';
-import { isExpired, remainsOf } from '../../../storage/reclaim/remains.ts';
-import type { StreamState } from '../../../storage/reclaim/remains.ts';
-import { recordsIn, RemovedRange, stubOf } from '../../../record/removed-records.ts';
-import type { PageItem } from '../../../record/removed-records.ts';
-import { keyText, retentionKey } from '../../../storage/state/keys.ts';
-import { Retentions, retentionsIn } from '../../../storage/state/retentions.ts';
-import type { Archive } from '../archive.ts';
-import { gapAt } from '../format/gaps.ts';
-import type { RecordFile } from '../format/names.ts';
-import { storedItems } from '../read-archive.ts';
+import { recordsIn } from '../../../record/removed-records.ts';
+import type { StreamItem } from '../../../record/removed-records.ts';
+import { retentionsIn } from '../../../storage/state/retentions.ts';
 
-/** Reads the wanted files below the moment. */
-type Read = (isWanted: (file: RecordFile) => boolean | Promise<boolean>) => AsyncIterable<readonly PageItem[]>;
+type Extent = Pick<StreamItem, 'firstRevision' | 'count' | 'createdAt'>;
 
-/** The rules for some of the streams that have metadata. */
-export interface RemovalRules {
-  /** The ids of these streams, and of their metadata streams. */
-  readonly streamIds: readonly string[];
-  /** Returns what is left of consecutive items below the moment, or null if they all stay. */
-  apply(items: readonly PageItem[]): readonly PageItem[] | null;
+/** Every retention removes this extent, so a rule that has it as its oldest record is due. */
+export const UNEXAMINED: Extent = { firstRevision: 0, count: 0, createdAt: 0 };
+/** These fields decide what is left of the records that are removed already. */
+const FORGETTING = ['state', 'forgottenBelow', 'forgetsIds', 'idsRemovedBelow', 'idsRemovedBefore'] as const;
+
+/** The retention of a stream, and how far it has been applied. Summaries store this as JSON. */
+export interface Rule {
+  readonly streamId: string;
+  readonly retention: Retention;
+  /** The position of the metadata event that has set the retention. */
+  readonly setAt: number;
+  /** Null means that no record of the stream has been seen. */
+  head: StreamHead | null;
+  /** No item of the stream below this position can change. Null means that no known item can. */
+  from: number | null;
+  /** The oldest record that was not removed yet, if there is one. */
+  oldest: Extent | null;
+  /** How many times a file was seen to keep stubs with the ids of the stream. */
+  stubFiles: number;
 }
 
-/**
- * Yields the rules at a restorable position, for at most `streamsMax` streams at a time. Each part
- * reads the archive again.
- */
-export async function* removalRules(
-  archive: Archive,
-  end: number,
-  streamsMax: number,
-  hasOlderMembers = false,
-): AsyncGenerator<RemovalRules> {
-  /** Files that another process has pruned further. Rules from them would remove too much. */
-  const overtaken = new Set<string>();
-  const read: Read = (isWanted) =>
-    storedItems(archive, 0, end, (file) => {
-      if (gapAt(file, end) !== undefined) overtaken.add(file.name);
-      return isWanted(file);
-    });
-  for (let after: string | null = ''; after !== null;) {
-    const { retentions, last, now } = await retentionsAfter(read, after, streamsMax);
-    after = last;
-    if (retentions.size === 0) return;
-    const streams = await streamStates(archive, read, retentions, now);
-    if (overtaken.size > 0) return;
-    const leftOf = (item: PageItem): PageItem => {
-      const stream = item instanceof RemovedRange ? undefined : streams.get(item.streamId);
-      if (item instanceof RemovedRange || stream === undefined) return item;
-      const remains = remainsOf(item, { ...stream, hasOlderMembers }, now);
-      if (remains === 'nothing') return RemovedRange.of(item.firstPosition, item.count, item.createdAt);
-      return remains === 'everything' ? item : stubOf(item, remains === 'ids');
-    };
-    yield {
-      streamIds: [...streams.keys()],
-      apply(items) {
-        const left = items.map(leftOf);
-        return left.every((item, i) => item === items[i]) ? null : joinRanges(left);
-      },
-    };
-  }
+/** Returns the hash by which stream indexes know a stream. */
+export function hashOf(streamId: string): number {
+  return fnv1a(Buffer.from(streamId));
 }
 
-/**
- * Returns the states of the streams with these encoded retentions, and of their metadata streams.
- */
-async function streamStates(
-  archive: Archive,
-  read: Read,
-  encoded: ReadonlyMap<string, Uint8Array>,
-  now: number,
-): Promise<ReadonlyMap<string, StreamState>> {
-  const wanted = new Set([...encoded.keys()].flatMap((streamId) => [streamId, metadataStreamOf(streamId)]));
-  const heads = new Map<string, StreamHead>();
-  const forgetting = new Map<string, Retention>();
-  for (const [streamId, value] of encoded) {
-    const retention = decodeRetention(value);
-    if (mayForget(streamId, retention)) forgetting.set(streamId, retention);
+/** Returns whether later appends or the passing of time remove further events. */
+export function isStanding({ retention }: Rule): boolean {
+  return retention.maxCount !== null || retention.maxAge !== null;
+}
+
+/** Returns whether all events of the record are removed at the time `now`. */
+export function removes({ retention, head }: Rule, record: Extent, now: number): boolean {
+  return liesBefore(record, visibleFrom(retention, head?.lastRevision ?? -1, now));
+}
+
+/** Returns the head of a stream that ends with this item. */
+export function headAt(item: StreamItem): StreamHead {
+  const { streamNumber, firstRevision, count } = item;
+  return { streamNumber, lastRevision: firstRevision + count - 1, lastPosition: endOf(item) - 1 };
+}
+
+/** Copies the numbers, because an item is a view of its whole file. */
+export function extentOf({ firstRevision, count, createdAt }: Extent): Extent {
+  return { firstRevision, count, createdAt };
+}
+
+/** Rules by stream id, which can be matched against the stream index of a file. */
+export class RemovalRules {
+  readonly #rules = new Map<string, Rule>();
+  /** The number of rules with each hash. */
+  readonly #hashes = new Map<number, number>();
+
+  constructor(rules: readonly Rule[] = []) {
+    for (const rule of rules) this.set(rule);
   }
-  const expired = new Map<string, number>();
-  for await (const items of read(archive.io.hasAnyOf(wanted))) {
-    for (const item of items) {
-      if (item instanceof RemovedRange || !wanted.has(item.streamId)) continue;
-      const { streamId, streamNumber, firstRevision, count } = item;
-      heads.set(streamId, { streamNumber, lastRevision: firstRevision + count - 1, lastPosition: endOf(item) - 1 });
-      if (isExpired(item, forgetting.get(streamId) ?? KEEP_ALL, now)) expired.set(streamId, firstRevision);
+
+  get size(): number {
+    return this.#rules.size;
+  }
+
+  get all(): readonly Rule[] {
+    return [...this.#rules.values()];
+  }
+
+  get(streamId: string): Rule | undefined {
+    return this.#rules.get(streamId);
+  }
+
+  hasAnyOf(hashes: readonly number[]): boolean {
+    return hashes.some((hash) => this.#hashes.has(hash));
+  }
+
+  set(rule: Rule): void {
+    if (!this.#rules.has(rule.streamId)) this.#count(rule, 1);
+    this.#rules.set(rule.streamId, rule);
+  }
+
+  delete(rule: Rule): void {
+    if (this.#rules.delete(rule.streamId)) this.#count(rule, -1);
+  }
+
+  /** Takes the next item of the archive. Only the wanted streams get new rules. */
+  learn(item: StreamItem, isWanted: (streamId: string) => boolean): void {
+    const subject = subjectOf(item.streamId);
+    if (subject !== null && subjectOf(subject) === null && isWanted(subject)) this.#learnMetadata(subject, item);
+    const rule = this.get(item.streamId);
+    if (rule === undefined) return;
+    rule.head = headAt(item);
+    rule.from ??= item.firstPosition;
+    rule.oldest ??= extentOf(item);
+  }
+
+  #learnMetadata(subject: string, item: StreamItem): void {
+    const encoded = retentionsIn(recordsIn([item])).get(subject);
+    if (encoded === undefined) {
+      // A removed or erased document may have lifted the limit of an earlier one.
+      const earlier = this.get(subject);
+      if (earlier !== undefined && isStanding(earlier)) this.delete(earlier);
+      return;
     }
+    const retention = decodeRetention(encoded);
+    this.#change(subject, retention, item.firstPosition);
+    // Only the newest document counts, and a tombstone forgets the others.
+    const removedBelow = headAt(item).lastRevision;
+    const forgottenBelow = retention.state === 'tombstoned' ? removedBelow : 0;
+    this.#change(item.streamId, { ...KEEP_ALL, removedBelow, forgottenBelow }, item.firstPosition);
   }
-  const values = new Map([...encoded].map(([streamId, value]) => [keyText(retentionKey(streamId)), value]));
-  const retentions = await Retentions.open({
-    scan: () => Promise.resolve([]),
-    getMany: (keys) => Promise.resolve(keys.map((key) => values.get(keyText(key)) ?? null)),
-  });
-  retentions.take(encoded);
-  const streamIds = [...heads.keys()];
-  const found = await retentions.of(streamIds);
-  const forgotten = await retentions.forgottenBelow(streamIds);
-  return new Map(
-    [...heads].map(([streamId, head], i) => [
-      streamId,
-      {
-        head,
-        retention: defined(found[i], 'one each'),
-        forgottenBelow: defined(forgotten[i], 'one each'),
-        expiredRevision: expired.get(streamId),
-      },
-    ]),
-  );
-}
 
-/**
- * Returns the retentions of the first streams whose ids follow `after`. `last` is null if no
- * further streams follow.
- */
-async function retentionsAfter(
-  read: Read,
-  after: string,
-  streamsMax: number,
-): Promise<{
-  readonly retentions: ReadonlyMap<string, Uint8Array>;
-  readonly last: string | null;
-  readonly now: number;
-}> {
-  const retentions = new Map<string, Uint8Array>();
-  let last: string | null = null;
-  let now = 0;
-  for await (const items of read(() => true)) {
-    now = Math.max(now, items.at(-1)?.createdAt ?? 0);
-    for (const [streamId, value] of retentionsIn(recordsIn(items))) {
-      // The value is copied, because it is a view of the whole file.
-      if (streamId > after && (last === null || streamId <= last)) retentions.set(streamId, Uint8Array.from(value));
-    }
-    if (retentions.size <= streamsMax) continue;
-    const sorted = [...retentions.keys()].sort();
-    for (const streamId of sorted.splice(Math.ceil(streamsMax / 2))) retentions.delete(streamId);
-    last = sorted.at(-1) ?? null;
+  #change(streamId: string, retention: Retention, setAt: number): void {
+    const earlier = this.get(streamId);
+    const goesOn = earlier !== undefined && FORGETTING.every((field) => earlier.retention[field] === retention[field]);
+    const rule = goesOn
+      ? { ...earlier, retention, setAt }
+      : { streamId, retention, setAt, head: earlier?.head ?? null, from: 0, oldest: UNEXAMINED, stubFiles: 0 };
+    if (keepsAll(retention)) this.delete(rule);
+    else this.set(rule);
   }
-  return { retentions, last, now };
-}
 
-function joinRanges(items: readonly PageItem[]): readonly PageItem[] {
-  const joined: PageItem[] = [];
-  for (const item of items) {
-    const last = joined.at(-1);
-    if (last instanceof RemovedRange && item instanceof RemovedRange) {
-      joined[joined.length - 1] = RemovedRange.of(last.firstPosition, last.count + item.count, last.createdAt);
-    } else joined.push(item);
+  #count({ streamId }: Rule, change: number): void {
+    const hash = hashOf(streamId);
+    const count = (this.#hashes.get(hash) ?? 0) + change;
+    if (count === 0) this.#hashes.delete(hash);
+    else this.#hashes.set(hash, count);
   }
-  return joined;
 }

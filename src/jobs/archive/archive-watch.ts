@@ -9,6 +9,7 @@ import { ARCHIVE_EVENT_TYPE, ARCHIVE_STREAM } from '../../domain/removal/archive
 import type { ArchiveCheckpoint, ArchiveSettings } from '../../domain/removal/archive-checkpoint.ts';
 import { notServing } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { Forecast } from '../../lib/flow/forecast.ts';
 import { randomFraction } from '../../lib/random.ts';
 import type { ComposedPipeline } from '../../pipeline/create-pipeline.ts';
 import type { ArchiveErasure, ArchiveStatus, Overrun } from '../../ports/backups.ts';
@@ -44,6 +45,7 @@ const SWITCHED_OFF = 'archiving is switched off, so the erasure reaches it only 
 export class ArchiveWatch {
   readonly #parts: WatchParts;
   readonly #unarchived: Unarchived;
+  readonly #forecast: Forecast;
   readonly #stopped = new AbortController();
   readonly #stopFollowing: () => void;
   #isRunning = false;
@@ -64,6 +66,7 @@ export class ArchiveWatch {
   constructor(parts: WatchParts) {
     this.#parts = parts;
     this.#unarchived = new Unarchived(parts.store);
+    this.#forecast = new Forecast(parts.clock);
     this.#newestSince = parts.clock.monotonicMillis();
     const checkpoints = parts.pipeline.follow(ARCHIVE_STREAM, ({ revision }) => {
       this.#revision = revision;
@@ -102,6 +105,7 @@ export class ArchiveWatch {
       target,
       archivedEvents,
       oldestUnarchivedMillis: age,
+      secondsLeft: age >= SILENCE_MILLIS ? this.#forecast.secondsLeft : undefined,
       restorable: restorable && { ...restorable, to: Math.max(restorable.to, currentAt) },
       lost: [...(checkpoint?.lost ?? []), ...doomed],
       error: failure ?? this.#difference(),
@@ -177,6 +181,7 @@ export class ArchiveWatch {
     const { checkpoint } = stored;
     const archived = this.#relevant(stored)?.archived ?? (own === null ? null : 0);
     this.#oldest = archived === null ? null : await this.#unarchived.oldest(archived);
+    this.#forecast.note(this.#oldest === null ? 0 : store.appliedEnd - this.#oldest.position, checkpoint?.target);
     if (stored.revision !== this.#stored.revision) this.#newestSince = clock.monotonicMillis();
     this.#stored = stored;
     const { leaderId, self } = leadership.leader();

@@ -16,7 +16,7 @@ import { memoryTarget } from '../../../support/backup/memory-target.ts';
 import type { TargetFiles } from '../../../support/backup/memory-target.ts';
 import { bytesReadBy } from '../../../support/backup/metered-archive.ts';
 
-const fileBytes = 1000;
+const FILE_BYTES = 1000;
 
 /** Prunes up to the newest event, and merges nothing. */
 function prune(archive: Archive, streamsMax = 1000): Promise<PruneReport> {
@@ -28,7 +28,9 @@ async function backUp(
   files: TargetFiles = new Map(),
   key: Buffer | null = null,
 ): Promise<TargetFiles> {
-  await appendRecords(await openOrCreateArchive(memoryTarget(files), SHOP, key), history.source(), { fileBytes });
+  await appendRecords(await openOrCreateArchive(memoryTarget(files), SHOP, key), history.source(), {
+    fileBytes: FILE_BYTES,
+  });
   return files;
 }
 
@@ -61,7 +63,7 @@ describe('a prune with nothing to do', () => {
     await bytesReadBy(files, prune);
     const archive = await archived(files, history.erase('order-1'));
     expect((await carryOutErasures(archive)).rewritten).toBe(1);
-    expect(await mergeFiles(archive, 3 * fileBytes)).toBeGreaterThan(0);
+    expect(await mergeFiles(archive, 3 * FILE_BYTES)).toBeGreaterThan(0);
     const last = archive.links.at(-1)?.file.bytes ?? 0;
     expect((await bytesReadBy(files, prune)).records).toBeLessThanOrEqual(last);
   });

@@ -106,10 +106,10 @@ describe('a consumer group', () => {
   it('cannot be deleted by a stranger while it is being created', async () => {
     const { admin, user, groups, pipeline } = await scene();
     const stranger = await user('stranger', OWN);
-    const [isCreating, isDeleting] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const [isCreating, isDeleting] = [Promise.withResolvers<null>(), Promise.withResolvers<null>()];
     const append = pipeline.append.bind(pipeline);
     pipeline.append = async (request, signal) => {
-      isCreating.resolve();
+      isCreating.resolve(null);
       await isDeleting.promise;
       return append(request, signal);
     };
@@ -117,7 +117,7 @@ describe('a consumer group', () => {
     await isCreating.promise;
     const remove = groups.delete.bind(groups);
     groups.delete = (...given) => {
-      isDeleting.resolve();
+      isDeleting.resolve(null);
       return remove(...given);
     };
     await expect(stranger.groups.delete('g')).rejects.toThrow(PermissionDeniedError);

@@ -77,4 +77,11 @@ export const GROUP_FAULTS: readonly PlantedFault[] = [
       test: 'the last consumer leaves meanwhile',
     },
   },
+  {
+    name: 'open-view-opens-groups',
+    mistake: 'a view that is open by default admits every user to its consumer groups',
+    find: 'return readsStreams && mayReadView(rights, filter);',
+    replace: 'return mayReadView(rights, filter);',
+    caughtBy: { file: 'integration/security/tenants.test.ts', test: 'all rights to its own things' },
+  },
 ];

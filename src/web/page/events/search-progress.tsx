@@ -6,13 +6,14 @@ import { useMemo } from 'preact/hooks';
 import { counted } from '../../../lib/text/quantities.ts';
 import { timeLeft } from '../../../lib/text/time-left.ts';
 import { Text } from '../parts/text.tsx';
+import { monotonicMillis } from '../time.ts';
 import type { LoadedWindow } from './event-window.ts';
 
 /** Shows how far the search has come, or nothing when it is over. */
 export function SearchProgress({ of: { value, isStopped, setStopped } }: { of: LoadedWindow }): VNode | null {
   const progress = value?.progress ?? null;
   const isRunning = progress !== null && !isStopped;
-  const start = useMemo(() => ({ millis: performance.now(), progress: progress ?? 0 }), [isRunning]);
+  const start = useMemo(() => ({ millis: monotonicMillis(), progress: progress ?? 0 }), [isRunning]);
   if (value === undefined || progress === null) return null;
   const done = progress - start.progress;
   return (
@@ -21,7 +22,7 @@ export function SearchProgress({ of: { value, isStopped, setStopped } }: { of: L
       <progress aria-label="Searched" value={progress} />
       <span class="note">
         {Math.floor(100 * progress)} % searched, {counted(value.events.length, 'event')} found
-        {isRunning && done > 0 && `, ${timeLeft(performance.now() - start.millis, done, 1 - progress)}`}
+        {isRunning && done > 0 && `, ${timeLeft(monotonicMillis() - start.millis, done, 1 - progress)}`}
       </span>
       <button onClick={() => setStopped(!isStopped)}>{isStopped ? 'Continue' : 'Stop'}</button>
       {value.advice !== undefined && (

@@ -6,8 +6,9 @@ import type { GraveyarClient, ReadLimits } from '../../../client/index.ts';
 import { decodeErasure, ERASURES_STREAM } from '../../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../../domain/removal/erasure.ts';
 import { decodeRetention } from '../../../domain/removal/retention.ts';
+import { REMOVING_TYPES } from '../../../domain/removal/removal-notice.ts';
 import type { NoticeData } from '../../../domain/removal/removal-notice.ts';
-import { isSystemStream, subjectOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
+import { isSystemStream, subjectOf } from '../../../domain/removal/stream-metadata.ts';
 import { isSystemEvent } from '../../../domain/system-events.ts';
 
 interface Change {
@@ -25,7 +26,7 @@ export type Changes = Map<string, Change>;
 /** The changes in the system events from the position `from` on, as far as the user sees them. */
 export async function changesSince(client: GraveyarClient, from: number, limits: ReadLimits): Promise<Changes> {
   const changes = new Map<string, Change>();
-  const filter = { kind: 'stream-prefix', prefix: SYSTEM_PREFIX } as const;
+  const filter = { kind: 'query', query: { items: [{ types: REMOVING_TYPES, tags: [] }] } } as const;
   for await (const event of client.readAll({ from, filter, includeSystem: true, ...limits })) {
     if (!isSystemEvent(event)) continue;
     const erasure = event.streamId === ERASURES_STREAM ? decodeErasure(event.data) : null;

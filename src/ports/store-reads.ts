@@ -87,6 +87,9 @@ export type EndsListing = (lastId: string, skipped: number) => boolean;
 /** Whether a read needs the events of system streams: all, none, or those of some streams. */
 export type NeedsSystem = boolean | ((streamId: string) => boolean);
 
+/** The streams whose ids begin with a text, or one stream. */
+export type WantedStreams = string | { readonly streamId: string };
+
 export interface StoreReads {
   /** Null until this process belongs to a cluster. Constant after that, until the process ends. */
   readonly identity: StoreIdentity | null;
@@ -147,14 +150,14 @@ export interface StoreReads {
    * contains `from`, or the first after it. Backwards: starts at the append that contains `from`,
    * or the last before it. Reads a consistent snapshot of what is applied when the iteration
    * begins, without removed events. Chunks may be empty. Ending the iteration early releases its
-   * resources. With `streamPrefix`, it may leave out streams whose ids do not begin with it. It
+   * resources. With `streams`, it may leave out the appends of all other streams. It
    * may leave out system events that are not needed, and is then faster where there are many. It
    * may also leave out the events that `types`, or any one of the `lookups`, does not ask for.
    */
   readAll(
     from: number,
     direction: ReadDirection,
-    streamPrefix?: string,
+    streams?: WantedStreams,
     needsSystem?: NeedsSystem,
     lookups?: readonly Lookup[],
     types?: TypeLookup | null,

@@ -69,7 +69,7 @@ export function matchesFilter(filter: CompiledFilter, event: EventFacts): boolea
 }
 
 function keyOf(filter: Filter, text: string): string {
-  const kind = 'isCategory' in filter ? 'category' : filter.kind;
+  const kind = 'isCategory' in filter ? 'category' : 'isWholeId' in filter ? 'stream-id' : filter.kind;
   return `${kind}${filter.showsTombstones === true ? '+tombstones' : ''} ${text}`;
 }
 

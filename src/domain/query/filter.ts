@@ -16,6 +16,8 @@ export type Filter = (
       readonly prefix: string;
       /** The reader keeps only the category of this name, so a read may skip other matches. */
       readonly isCategory?: true;
+      /** The same holds for a reader that keeps only the stream with this id. */
+      readonly isWholeId?: true;
     }
   | { readonly kind: 'type-prefix'; readonly prefix: string }
   | { readonly kind: 'type-regex'; readonly pattern: string }

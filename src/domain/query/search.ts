@@ -51,6 +51,6 @@ export function indexedFilter(search: Search): Filter | null {
   const byQuery = conditionOf(search, 'query');
   if (byQuery?.query.items.every(({ tags }) => tags.length > 0) === true) return byQuery;
   const byStream = conditionOf(search, 'stream-id');
-  if (byStream !== undefined) return { kind: 'stream-prefix', prefix: byStream.streamId };
+  if (byStream !== undefined) return { kind: 'stream-prefix', prefix: byStream.streamId, isWholeId: true };
   return byQuery ?? conditionOf(search, 'stream-prefix') ?? null;
 }

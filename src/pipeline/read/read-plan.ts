@@ -145,8 +145,9 @@ export function openAll(
   // The index of a stream does not contain its tombstone.
   const wanted = filter?.filter;
   const streamPrefix = wanted?.kind === 'stream-prefix' && wanted.showsTombstones !== true ? wanted.prefix : '';
+  const streams = wanted !== undefined && 'isWholeId' in wanted ? { streamId: streamPrefix } : streamPrefix;
   return {
-    open: (from) => store.readAll(from, direction, streamPrefix, needsSystem, lookups, types),
+    open: (from) => store.readAll(from, direction, streams, needsSystem, lookups, types),
     // A listing of all types has no filter that a hidden event could match.
     isIndexed: streamPrefix !== '' || lookups.length > 0 || types?.prefixes.includes('') === false,
     store,

@@ -27,6 +27,7 @@ import type {
   ReadDirection,
   StreamDocument,
   StreamSummary,
+  WantedStreams,
 } from '../../../ports/store-reads.ts';
 import type { Page } from '../../../record/page.ts';
 import type { KeyValueReader } from '../../key-value/key-value.ts';
@@ -175,7 +176,7 @@ export class EventReads {
   async *readAll(
     from: number,
     direction: ReadDirection,
-    streamPrefix = '',
+    streams: WantedStreams = '',
     needsSystem: NeedsSystem = true,
     lookups: readonly Lookup[] = [],
     types: TypeLookup | null = null,
@@ -201,11 +202,12 @@ export class EventReads {
         ? scan(next)
         : this.#types.read({ view: raw, lookup: types, direction, needsSystem: needsSystem !== false, scan }, next);
     const chunks = lookups.length === 0 ? byTypes(from) : readIndexed(indexed, byTypes);
+    const streamPrefix = typeof streams === 'string' ? streams : streams.streamId;
     // The stream index cannot beat the index of categories for a whole category.
     const isWholeCategory = /^[^-]*-$/u.test(streamPrefix) && this.indexes.endFor(lookups) > view.end / 2;
     if (streamPrefix === '' || streamPrefix.startsWith(SYSTEM_PREFIX) || isWholeCategory) {
       for await (const chunk of chunks) yield await view.visible(chunk);
-    } else yield* readPrefix(view, streamPrefix, from, direction, undefined, chunks);
+    } else yield* readPrefix(view, streams, from, direction, undefined, chunks);
   }
 
   records(from: number): AsyncIterable<readonly PageItem[]> {

@@ -1,11 +1,11 @@
 /**
- * Reads the appends of all streams with a prefix, in the order of positions.
+ * Reads the appends of all streams with a prefix, or of one stream, in the order of positions.
  *
  * A scan is faster if these streams have a large share of the events, and the stream index if they
  * have a small one. The share is not known in advance. So the read scans, and collects pages from
  * the index between two chunks. Once it has all pages, it reads only those.
  */
-import type { ReadDirection, StreamSummary } from '../../../ports/store-reads.ts';
+import type { ReadDirection, StreamSummary, WantedStreams } from '../../../ports/store-reads.ts';
 import { StoredRecord } from '../../../record/record.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
 import { keyAfter, streamIndexKey } from '../keys.ts';
@@ -33,7 +33,7 @@ const PAGES_MAX = 32_768;
  */
 export async function* readPrefix(
   view: StateView,
-  prefix: string,
+  streams: WantedStreams,
   from: number,
   direction: ReadDirection,
   pagesMax = PAGES_MAX,
@@ -42,7 +42,7 @@ export async function* readPrefix(
     : readAllBackwards(view, from),
 ): AsyncGenerator<readonly StoredAppend[]> {
   const forwards = direction === 'forwards';
-  const steps = indexedPages(view, prefix, forwards ? [from, view.end - 1] : [0, from]);
+  const steps = indexedPages(view, streams, forwards ? [from, view.end - 1] : [0, from]);
   const pages = new Set<number>();
   let scanned = 0;
   for await (const items of chunks) {
@@ -65,12 +65,14 @@ export async function* readPrefix(
 /** The pages in which the streams have events at first <= position <= last, in small steps. */
 async function* indexedPages(
   { keyValue, gapsBelow }: StateView,
-  prefix: string,
+  selected: WantedStreams,
   [first, last]: readonly [number, number],
 ): AsyncGenerator<readonly number[], void> {
+  // An id is listed before all longer ids that begin with it.
+  const [prefix, limit] = typeof selected === 'string' ? [selected, STREAMS_AT_ONCE] : [selected.streamId, 1];
   let streams: readonly StreamSummary[] = [];
   do {
-    streams = await listStreams(keyValue, prefix, streams.at(-1)?.streamId ?? null, STREAMS_AT_ONCE);
+    streams = await listStreams(keyValue, prefix, streams.at(-1)?.streamId ?? null, limit);
     const wanted = streams.filter(({ firstPosition, lastPosition }) => lastPosition >= first && firstPosition <= last);
     const hasLong = wanted.some(({ lastRevision }) => earliestStart(lastRevision) > 0);
     const gaps = hasLong ? await gapsBelow(wanted.map(({ streamId }) => streamId)) : [];

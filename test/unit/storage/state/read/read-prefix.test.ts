@@ -67,3 +67,13 @@ it.each(['forwards', 'backwards'] as const)('skips most pages for a rare prefix,
   expect(await firstPositions(state.reads.readAll(from, direction, 'rare-'), 'rare-')).toHaveLength(5);
   expect(keyValue.entries).toBeLessThan(PAGES / 3);
 });
+
+it('skips the streams whose ids only begin with the id of the wanted stream', async () => {
+  const expected = await firstPositions(state.reads.readAll(0, 'forwards'), 'other-2');
+  const found = (await Array.fromAsync(state.reads.readAll(0, 'forwards', { streamId: 'other-2' }))).flat();
+  const events = decider.log.filter(({ streamId }) => streamId === 'other-2');
+  expect(found.filter(({ streamId }) => streamId === 'other-2')).toHaveLength(events.length / 2);
+  expect(found.filter(({ firstPosition }) => expected.includes(firstPosition)).length).toBeLessThan(
+    expected.length / 2,
+  );
+});

@@ -2,6 +2,7 @@
 // stay sound, and it must still know which events it has.
 import { describe, expect, it } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
+import { deepen } from '../support/deep/levels.ts';
 import { eventId } from '../support/events.ts';
 import { eventually } from '../support/eventually.ts';
 import { runGraveyar, startServerProcess } from '../support/processes/server-process.ts';
@@ -41,6 +42,11 @@ describe(`reclaiming, CRASH_SEED=${seed}`, () => {
       for (let number = 0; number < APPENDS; number += 1) {
         await Promise.all(Array.from({ length: STREAMS }, (_, stream) => append(client, stream, number)));
       }
+      client.close();
+      await server.stop();
+      await deepen(dataDirectory);
+      server = await start();
+      client = new GraveyarClient(server.address);
       const deleted = (ROUNDS * STREAMS) / 5;
       for (let round = 0; round < ROUNDS; round += 1) {
         for (let stream = (round * STREAMS) / 5; stream < ((round + 1) * STREAMS) / 5; stream += 1) {

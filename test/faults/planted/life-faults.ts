@@ -35,6 +35,28 @@ export const LIFE_FAULTS: readonly PlantedFault[] = [
     caughtBy: whole(50),
   },
   {
+    name: 'erased-tag-in-tombstone',
+    mistake: "an erasure also deletes the tag's key of format 1, which writes the tag's text",
+    find: 'if (!keysLeft.has(keyText(key))) batch.delete(key);',
+    // The key of format 1 differs from that of a type only in its first byte.
+    replace: 'if (!keysLeft.has(keyText(key))) batch.delete(key); batch.delete(typeKey(tag, position).with(0, 0x08));',
+    caughtBy: { file: 'cluster/erased-markers.test.ts', test: 'erases a tag' },
+  },
+  {
+    name: 'reclaimed-content-not-noted',
+    mistake: 'reclaiming does not note its pages, so a later erasure leaves their old values',
+    find: 'garbage.add(batch, emptied.map(positionsOf), events);',
+    replace: 'garbage.add(batch, [], events);',
+    caughtBy: { file: 'cluster/erased-markers.test.ts', test: 'erases a forgotten event' },
+  },
+  {
+    name: 'old-erasures-done-too-early',
+    mistake: 'the erasures of an older release count as done while files have the text of their tags',
+    find: 'if (!this.#garbage.isNoted) return 0;',
+    replace: '',
+    caughtBy: { file: 'releases/erased-tags.test.ts', test: 'after the upgrade' },
+  },
+  {
     name: 'selection-loses-snapshots',
     mistake: 'a selection erases snapshots only after the match that leads to them',
     find: 'await eraseSnapshotsIn(snapshots, {',

@@ -8,9 +8,9 @@
  * Invariant: its keys lie between the records and the indexes, in the range that the format leaves
  * to the engine. So no release reads, copies or compacts them.
  */
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { copyFile, link, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { KiB, MiB } from '../../../src/lib/sizes.ts';
 import { FIRST_LEVEL_BYTES, RocksKeyValue } from '../../../src/storage/rocks/rocks-key-value.ts';
 import { LARGE_RECORDS } from '../../../src/storage/state/keys.ts';
@@ -34,6 +34,12 @@ export const BALLAST: KeyRange = { gte: keyOf(0), lt: keyOf(VALUE_SIZES.length) 
 export async function createWithBallast(path: string): Promise<void> {
   if (!existsSync(CACHE)) await fillCache();
   await copyWithLinks(CACHE, path);
+}
+
+/** Returns whether the file is a link to a table of the ballast. */
+export function isBallast(path: string): boolean {
+  const [own, shared] = [path, join(CACHE, basename(path))].map((file) => statSync(file, { throwIfNoEntry: false }));
+  return shared !== undefined && own?.ino === shared.ino && own.dev === shared.dev;
 }
 
 /** Copies a directory that is not in use. Tables never change, so the copy shares them. */

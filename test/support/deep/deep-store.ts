@@ -27,8 +27,8 @@ import { deepen } from './levels.ts';
 /** A store of size 1 has this many appends. Their events fill two runs of each index. */
 export const APPENDS = 1400;
 export const APPEND_EVENTS = 25;
-/** Each stream has this many appends, which are spread over {@link APPENDS} neighbours. */
-const STREAM_APPENDS = 4;
+/** The appends go to this many streams in turn. A larger store continues with new streams. */
+export const STREAMS = 350;
 const APPENDS_AT_ONCE = 50;
 /** A state keeps the shape of its event id index. These runs have 1,024 events. */
 const ID_SHAPE: IndexShape = { runBits: 10, bucketBits: 2, mergeBits: 2 };
@@ -44,8 +44,7 @@ export interface DeepStoreOptions {
 
 /** Returns the arguments of the append with this number. They are the same in every deep store. */
 export function deepAppend(number: number): [streamId: string, events: NewEvent[]] {
-  const streams = APPENDS / STREAM_APPENDS;
-  const stream = Math.floor(number / APPENDS) * streams + (number % streams);
+  const stream = Math.floor(number / APPENDS) * STREAMS + (number % STREAMS);
   const events = Array.from({ length: APPEND_EVENTS }, (_, i) => ({
     id: `00000000-0000-4000-8000-${String(number * APPEND_EVENTS + i).padStart(12, '0')}`,
     type: i === 0 ? 'order-placed' : 'item-added',
@@ -80,7 +79,10 @@ export async function appendFiller(client: GraveyarClient, mebibytes: number): P
 
 /** Waits until the member that answers has built its indexes. */
 export function untilIndexed(client: GraveyarClient): Promise<void> {
-  return eventually('the indexes', async () => (await client.indexes.list()).indexes.every((i) => i.state === 'ready'));
+  return eventually('the indexes', async () => {
+    const { indexes } = await client.indexes.list();
+    return indexes.every(({ state }) => state === 'ready' || state === 'off');
+  });
 }
 
 /** Creates a server in this process, with small log segments, and a client. Starts nothing. */
@@ -99,7 +101,7 @@ export async function serverOn(dataDirectory: string, flags: Flags = {}): Promis
 export async function buildDeepStore(dataDirectory: string, options: DeepStoreOptions = {}): Promise<void> {
   const { size = 1, before, after } = options;
   await createWithSmallIdRuns(dataDirectory);
-  const [server, client] = await serverOn(dataDirectory);
+  const [server, client] = await serverOn(dataDirectory, { diskReserve: '0' });
   try {
     await server.start();
     await client.indexes.create('customer', { data: 'customer' });
@@ -116,7 +118,7 @@ export async function buildDeepStore(dataDirectory: string, options: DeepStoreOp
 }
 
 /** Creates the data directory of a single server without events. */
-export async function createWithSmallIdRuns(dataDirectory: string): Promise<void> {
+async function createWithSmallIdRuns(dataDirectory: string): Promise<void> {
   await (await openReplicatedStore(dataDirectory, { segmentBytes: MiB })).close();
   const state = await openState(join(dataDirectory, 'state'));
   const progress = encodeProgress(ID_SHAPE, NOTHING_INDEXED);

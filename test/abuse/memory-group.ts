@@ -18,7 +18,7 @@ export interface MemoryGroup {
 let made = 0;
 
 /** Creates a group with this limit. It is removed when the case ends. */
-export function memoryGroup(context: AbuseContext, mebibytes: number): MemoryGroup {
+export function memoryGroup(context: Pick<AbuseContext, 'defer'>, mebibytes: number): MemoryGroup {
   const path = makeGroup(mebibytes);
   if (path === null) return { wrapper: [], flags: ['--memory-limit', `${mebibytes}MiB`] };
   context.defer(() => {

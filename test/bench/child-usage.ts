@@ -8,7 +8,6 @@ export interface ChildUsage {
   readonly pid: number;
   /** User and system time of all threads. */
   readonly cpuMillis: number;
-  readonly residentBytes: number;
 }
 
 /** From sysconf(_SC_CLK_TCK), which is 100 on every Linux that Node supports. */
@@ -31,7 +30,8 @@ export function treeCpuMillis(pid: number): number {
   }
 }
 
-function childrenOf(pid: number): number[] {
+/** The running children of a process. Throws when it has ended. */
+export function childrenOf(pid: number): number[] {
   return readdirSync(`/proc/${pid}/task`).flatMap((task) => {
     try {
       return readFileSync(`/proc/${pid}/task/${task}/children`, 'utf8').split(' ').filter(Boolean).map(Number);
@@ -47,11 +47,5 @@ function usageOf(pid: number): ChildUsage {
   // The name in parentheses may contain anything. Fields are counted after it.
   const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
   const cpuMillis = (Number(fields[11]) + Number(fields[12])) * MILLIS_A_TICK;
-  const resident = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
-  return { pid, cpuMillis, residentBytes: Number(resident ?? 0) * 1024 };
-}
-
-/** Total processor time of all children. */
-export function totalCpuMillis(usages: readonly ChildUsage[]): number {
-  return usages.reduce((sum, { cpuMillis }) => sum + cpuMillis, 0);
+  return { pid, cpuMillis };
 }

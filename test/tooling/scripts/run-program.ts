@@ -19,7 +19,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     indexes: ['bench/search/run-indexes.ts', 'lookups in a small and a large store, and what indexes cost appends'],
     failover: ['bench/failover.ts', 'time from killing the leader to the next append'],
     recovery: ['bench/recovery.ts', 'time to recover from network partitions'],
-    growth: ['bench/growth.ts', 'a large store, compared with an empty one'],
+    large: ['bench/large/run-large.ts', 'the tasks of an operator on 50 million events with 1 GiB, beside a writer'],
     'stream-scale': ['bench/stream-scale.ts', 'loads, appends and restarts with 1 and 10 million streams'],
     erasure: ['bench/erasure.ts', 'bytes written for erasures in a store of 1 GiB'],
     reclaim: ['bench/reclaim.ts', 'disk space freed after deletions, and the cost to appends'],

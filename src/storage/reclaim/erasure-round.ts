@@ -97,9 +97,9 @@ async function purge(
 /** Returns a pace whose steps advance the progress, each by at least `bytesMin`. */
 function counting(pace: Pace, progress: RoundProgress, bytesMin = 0): Pick<Pace, 'spend'> {
   return {
-    spend: (bytes, signal) => {
+    spend: async (bytes, signal) => {
+      await pace.spend(bytes, signal);
       advance(progress, Math.max(bytes, bytesMin));
-      return pace.spend(bytes, signal);
     },
   };
 }

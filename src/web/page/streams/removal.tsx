@@ -4,6 +4,7 @@
 import type { VNode } from 'preact';
 import { describeWork } from '../../../domain/removal/erasure-work.ts';
 import type { ErasureWork } from '../../../domain/removal/erasure-work.ts';
+import { HIDDEN_NAME } from '../../../domain/removal/erasure.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { get, randomId, send } from '../core/api.ts';
 import { grouped, size } from '../core/format.ts';
@@ -116,8 +117,10 @@ function Progress({ position }: { position: number }): VNode {
     <Await on={loaded}>
       {({ done, members, archive, caveat: ofStore, ...named }) => {
         const { projectionsToReset = [], sweepingProjections = [], deletedProjections = [] } = named;
-        const until = (name: string): string =>
-          sweepingProjections.includes(name) ? 'its old states are swept' : 'you reset it';
+        const until = (name: string): string => {
+          if (sweepingProjections.includes(name)) return 'its old states are swept';
+          return name === HIDDEN_NAME ? 'an administrator resets it' : 'you reset it';
+        };
         const copies = [
           ...projectionsToReset.map(
             (name) => `Server projection "${name}" may hold derived data until ${until(name)}.`,

@@ -219,7 +219,7 @@ const MANUALS = [
   ['0.4.0', checkOutRelease('d5dd0d9f').root],
   ['0.5.0', checkOutRelease('5e7bbda1').root],
 ] as const;
-const manuals = IS_LONG_TIER ? MANUALS : MANUALS.slice(0, 2);
+const manuals = IS_LONG_TIER ? MANUALS : [MANUALS[0], MANUALS[1], MANUALS[4]];
 
 it.each(manuals)('the example application of %s compiles, passes its tests and runs', async (manual, root) => {
   const folder = join(scratch.path, `accounts-${manual}`);

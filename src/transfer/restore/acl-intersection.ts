@@ -58,6 +58,8 @@ export function commonDefaults(then: DefaultAcl, now: DefaultAcl): DefaultAcl {
       if (earlier === null || later.includes(EVERYBODY)) acl[list] = earlier;
       else acl[list] = earlier.includes(EVERYBODY) ? later : earlier.filter((one) => later.includes(one));
     }
+    // Inherited readers must stay inherited, because a view's own readers may use its groups.
+    if (haveSettings && (then.get(name)?.read ?? now.get(name)?.read ?? null) === null) acl.read = null;
     // Without settings, a view needs no entry to admit nobody.
     if (haveSettings || acl.read?.length !== 0) common.set(name, acl);
   }

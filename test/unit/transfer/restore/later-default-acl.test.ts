@@ -36,3 +36,12 @@ it.each<[Documents, Documents, string, readonly string[] | undefined, boolean]>(
   expect(listsOf(then.defaults, name).read).toEqual(expected);
   expect(found.some(({ listed }) => listed.some((one) => one.name === name))).toBe(isListed);
 });
+
+it('gives a view no readers of its own, which would open its consumer groups', () => {
+  const documents = { $settings: { $systemStreamAcl: { $r: 'ann' } }, $all: {} };
+  const then = directoryOf(documents);
+  const later = directoryOf({ ...documents, '$ce-a': { $acl: { $r: [] } } });
+  for (const { change } of restrictionsBetween(then, later)) then.fold(change);
+  expect(listsOf(then.defaults, '$all').read).toEqual(['ann']);
+  expect(then.defaults.get('$all')?.read).toBeNull();
+});

@@ -119,26 +119,10 @@ export function openAll(
   direction: ScanPlan['direction'],
   includeRemovals = false,
   needsSystem: NeedsSystem = true,
-  lookups: readonly Lookup[] = lookupsOf(filter?.filter ?? null),
-  types: TypeLookup | null = typeLookupOf(filter?.filter ?? null),
+  lookups: readonly Lookup[] = lookupsOf(filter && filter.filter),
+  types: TypeLookup | null = typeLookupOf(filter && filter.filter),
 ): Pick<ScanPlan, 'open' | 'isIndexed' | 'store'> {
-  if (includeRemovals) {
-    // Only the indexes of types and of categories find the system events.
-    const categories = lookups
-      .filter(({ source }) => source === 'category')
-      .map((lookup) => ({ ...lookup, values: [...lookup.values, ERASURES_STREAM] }));
-    const query =
-      filter?.scope === 'query' ? { items: [...filter.query.items, { types: REMOVING_TYPES, tags: [] }] } : null;
-    const withRemovals = types && { prefixes: [...types.prefixes, ...REMOVING_TYPES] };
-    const open: ScanPlan['open'] = (from) => {
-      const chunks =
-        query === null
-          ? store.readAll(from, direction, '', true, categories, withRemovals)
-          : store.readQuery(query, from, direction);
-      return chunksWithNotices(chunks, direction === 'backwards');
-    };
-    return { open, isIndexed: query !== null || categories.length > 0 || types !== null, store };
-  }
+  if (includeRemovals) return openWithNotices(store, filter, direction, lookups, types);
   if (filter?.scope === 'query') {
     return { open: (from) => store.readQuery(filter.query, from, direction, lookups), isIndexed: true, store };
   }
@@ -152,6 +136,30 @@ export function openAll(
     isIndexed: streamPrefix !== '' || lookups.length > 0 || types?.prefixes.includes('') === false,
     store,
   };
+}
+
+function openWithNotices(
+  store: StoreReads,
+  filter: CompiledFilter | null,
+  direction: ScanPlan['direction'],
+  lookups: readonly Lookup[],
+  types: TypeLookup | null,
+): ReturnType<typeof openAll> {
+  // Only the indexes of types and of categories find the system events.
+  const categories = lookups
+    .filter(({ source }) => source === 'category')
+    .map((lookup) => ({ ...lookup, values: [...lookup.values, ERASURES_STREAM] }));
+  const query =
+    filter?.scope === 'query' ? { items: [...filter.query.items, { types: REMOVING_TYPES, tags: [] }] } : null;
+  const withRemovals = types && { prefixes: [...types.prefixes, ...REMOVING_TYPES] };
+  const open: ScanPlan['open'] = (from) => {
+    const chunks =
+      query === null
+        ? store.readAll(from, direction, '', true, categories, withRemovals)
+        : store.readQuery(query, from, direction);
+    return chunksWithNotices(chunks, direction === 'backwards');
+  };
+  return { open, isIndexed: query !== null || categories.length > 0 || types !== null, store };
 }
 
 /** The first position to read. Below 0, or at least `end`, when there is none. */

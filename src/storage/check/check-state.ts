@@ -85,7 +85,7 @@ export async function checkState(keyValue: KeyValue, options: CheckStateOptions 
   const records = new RecordCheck(view, problems, eventIds ?? null, erasedThrough ?? 0);
   const { entries = checkEntries, indexes = localIndexStore(keyValue) } = options;
   const manifest = await problems.guard(() => readManifest(indexes));
-  const progress = passProgress(total, manifest?.indexes.length ?? 0, options.onProgress);
+  const progress = passProgress(total, manifest, options.onProgress);
   const complete = await eachChunk(keyValue, problems, kindRange('page'), PAGES_AT_ONCE, false, async (pages) => {
     await records.pages(pages);
     progress('records', records.counts.events / total);

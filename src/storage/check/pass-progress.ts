@@ -3,6 +3,7 @@
  *
  * Invariant: it stays below the total, which only the end of the check reports.
  */
+import type { IndexManifest } from '../indexes/index-store.ts';
 import type { KeyValueReader } from '../key-value/key-value.ts';
 import type { StateView } from '../state/state-view.ts';
 import type { Expected } from './check-entries.ts';
@@ -12,12 +13,13 @@ type Pass = 'records' | 'eventIds' | 'indexedEvents' | 'indexRuns' | 'entries';
 /** Takes the finished fraction of a pass. The passes before it count as finished. */
 export type PassProgress = (pass: Pass, fraction: number) => void;
 
-/** Scales the progress to the `total` of events. `indexes` is the number of stored indexes. */
+/** Scales the progress to the `total` of events. Without a manifest, there are no indexes. */
 export function passProgress(
   total: number,
-  indexes: number,
+  manifest: IndexManifest | null | undefined,
   report?: (checked: number, total: number) => void,
 ): PassProgress {
+  const indexes = manifest?.indexes.length ?? 0;
   // These are the passes in their order, with their relative times for events of 300 bytes.
   const weights: Record<Pass, number> = {
     records: 51,

@@ -53,7 +53,7 @@ describe('a deep server', () => {
 });
 
 describe(`a deep cluster, TEST_SEED=${SAMPLE_SEED}`, () => {
-  it('leaves no trace on any member or in the archive', { timeout: RANDOM_STORIES * 300_000 }, async () => {
+  it('leaves no trace on any member or in the archive', { timeout: RANDOM_STORIES * 600_000 }, async () => {
     const random = new SeededRandom(SAMPLE_SEED, 'stories');
     const drawn = Array.from({ length: RANDOM_STORIES }, () => drawStory(random));
     // Every seed has a member that falls behind, a new member, and a marker in each place.

@@ -86,6 +86,8 @@ export class StoredRuns {
       this.#known.delete(run.id);
       this.#deleted = { from: Math.min(this.#deleted.from, run.id), to: Math.max(this.#deleted.to, run.id + 1) };
     }
+    // Otherwise each start would delete these runs again, and compact all others.
+    await this.#save();
     return dead.length > 0;
   }
 

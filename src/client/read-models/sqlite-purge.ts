@@ -24,8 +24,15 @@ const ADD_INDEXES = `select group_concat(
 const DROP_INDEXES = `select group_concat(printf('drop index main."%w";', name), '')
   from sqlite_schema where type = 'index' and name glob 'graveyar_rowids_*'`;
 
+/** A full-text index keeps the words of deleted rows until these statements merge its segments. */
+const MERGE_FULL_TEXT = `select group_concat(
+    printf('insert into main."%w" ("%w") values (''optimize'');', name, name), '')
+  from pragma_table_list where schema = 'main' and type = 'virtual' and name in (
+    select name from sqlite_schema where lower(sql) glob '*using*fts[345][^a-z]*')`;
+
 /** Rewrites the file, and keeps all row ids. It must run outside a transaction. */
 export function vacuum(connection: SqliteConnection): void {
+  connection.exec(valueOf(connection, MERGE_FULL_TEXT));
   const limit = valueOf(connection, 'pragma journal_size_limit');
   try {
     // In some modes, the rollback journal would otherwise stay, with all the old pages.

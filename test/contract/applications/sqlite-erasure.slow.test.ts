@@ -44,7 +44,7 @@ async function guests(journal = 'wal') {
   db.exec('create table old as select * from guests; drop table old');
   const copies = (): Promise<readonly string[]> => filesWith(path, ['Ann Smith']);
   expect(await copies()).not.toEqual([]);
-  return { client, db, connect, model, copies, warnings };
+  return { client, db, connect, model, copies, warnings, path };
 }
 
 it.each(['wal', 'delete', 'persist'])('clears its files, and keeps row ids and schema: %s', async (journal) => {
@@ -56,6 +56,16 @@ it.each(['wal', 'delete', 'persist'])('clears its files, and keeps row ids and s
   expect([await copies(), warnings, schema()]).toEqual([[], [], before]);
   expect(db.prepare('select rowid, name from guests').all()).toEqual([{ rowid: 2, name: 'Ben Jones' }]);
   expect(await sqliteDatabase(db).purgeErased?.()).toBe(false);
+});
+
+it.each(['fts4', 'fts5'])('clears the words of deleted rows from a full-text index: %s', async (kind) => {
+  const { client, db, model, path, warnings } = await guests();
+  db.exec(`create virtual table "all words" using ${kind}(text)`);
+  db.exec(`insert into "all words" values ('zebedee'), ('ben'); delete from "all words" where rowid = 1; vacuum`);
+  await client.eraseStream('ann', WHY);
+  await model().run(ONCE);
+  expect([await filesWith(path, ['zebedee']), warnings]).toEqual([[], []]);
+  expect(db.prepare(`select rowid as id from "all words" where text match 'ben'`).all()).toEqual([{ id: 2 }]);
 });
 
 it('makes up for a purge that a crash has prevented', async () => {

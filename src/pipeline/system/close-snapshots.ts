@@ -15,7 +15,7 @@ import { eventsOfHandlers, namedLikeSnapshots } from './find-snapshots.ts';
 /** `change` has set the metadata of the stream. Idempotent. */
 export async function closeSnapshots(change: StreamAppend, system: CallerPipeline, signal: AbortSignal): Promise<void> {
   const [event] = change.events;
-  if (event === undefined || readDocument(event.data).acl?.read == null) return;
+  if (event === undefined || readDocument(event.data).acl === null) return;
   const subject = subjectOfPart(change);
   for await (const { streamId } of namedLikeSnapshots(subject, system, signal)) {
     const { revisions, isAll } = await eventsOfHandlers(streamId, system, signal);

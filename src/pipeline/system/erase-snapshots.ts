@@ -12,6 +12,7 @@ import type { ProposedEvent } from '../../domain/event.ts';
 import { NO_SNAPSHOT_TYPE } from '../../domain/removal/command-snapshot.ts';
 import { decodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM, mergeRanges } from '../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
+import { readDocument } from '../../domain/removal/metadata-document.ts';
 import { defined } from '../../lib/assert.ts';
 import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
 import type { StreamSummary } from '../../ports/store-reads.ts';
@@ -54,14 +55,18 @@ export async function eraseSnapshotsIn(streams: readonly StreamSummary[], eraser
   const { system, signal } = eraser;
   let hasErased = false;
   for (const { streamId: own } of streams) {
-    const { revisions, isAll } = await eventsOfHandlers(own, system, signal);
+    const { revisions, isAll, removedBelow } = await eventsOfHandlers(own, system, signal);
     const [newest] = revisions;
-    if (newest === undefined) continue;
-    hasErased = true;
-    if (!isAll) {
-      await erase(own, mergeRanges(revisions.map((revision) => [revision, revision])), eraser);
+    if (newest === undefined || !isAll) {
+      const ranges = revisions.map((revision): RevisionRange => [revision, revision]);
+      // Handlers keep one event, so any other event displaces their snapshots.
+      const mayBeDisplaced = removedBelow > 0 && (newest !== undefined || (await keepsOneEvent(own, eraser)));
+      if (mayBeDisplaced) ranges.push([0, removedBelow - 1]);
+      if (ranges.length > 0) await erase(own, mergeRanges(ranges), eraser);
+      hasErased ||= ranges.length > 0;
       continue;
     }
+    hasErased = true;
     const events = [{ ...NO_CONTENT, id: idFor(own, eraser), type: NO_SNAPSHOT_TYPE }];
     const fence = await append({ streamId: own, events }, eraser).catch((error: unknown) => {
       // A full disk refuses new snapshots too, so this failure need not stop the erasure.
@@ -72,6 +77,11 @@ export async function eraseSnapshotsIn(streams: readonly StreamSummary[], eraser
     await erase(own, [[0, fence === null ? newest : Math.max(0, fence.firstRevision - 1)]], eraser);
   }
   return hasErased;
+}
+
+async function keepsOneEvent(streamId: string, { system, signal }: Eraser): Promise<boolean> {
+  const document = await system.metadata(streamId, { kind: 'linearizable' }, signal);
+  return document !== null && readDocument(document.data).maxCount === 1;
 }
 
 function erase(streamId: string, ranges: readonly RevisionRange[], eraser: Eraser): Promise<AppendResult> {

@@ -53,12 +53,15 @@ async function hasSnapshots(system: CallerPipeline, signal: AbortSignal): Promis
   return (await Array.fromAsync(newest)).length > 0;
 }
 
-/** Returns the revisions that handlers wrote, newest first, and whether no other event is there. */
+/**
+ * Returns the revisions that handlers wrote, newest first, and whether no other event is there.
+ * The events below `removedBelow` are removed, so nobody knows who wrote them.
+ */
 export async function eventsOfHandlers(
   streamId: string,
   system: CallerPipeline,
   signal: AbortSignal,
-): Promise<{ readonly revisions: readonly number[]; readonly isAll: boolean }> {
+): Promise<{ readonly revisions: readonly number[]; readonly isAll: boolean; readonly removedBelow: number }> {
   const read = {
     streamId,
     direction: 'backwards',
@@ -68,14 +71,17 @@ export async function eventsOfHandlers(
   } as const;
   const revisions: number[] = [];
   let count = 0;
+  let oldest = 0;
   try {
     for await (const event of eventsIn(system.readStream(read, signal))) {
       count += 1;
+      oldest = event.revision;
       if (isOfHandler(event)) revisions.push(event.revision);
     }
   } catch (error) {
     // The stream may have been deleted since it was listed.
     if (!isStoreError(error) || !['STREAM_NOT_FOUND', 'STREAM_TOMBSTONED'].includes(error.code)) throw error;
   }
-  return { revisions, isAll: revisions.length === count && count < read.limit };
+  const isWhole = count < read.limit;
+  return { revisions, isAll: revisions.length === count && isWhole, removedBelow: isWhole ? oldest : 0 };
 }

@@ -224,6 +224,20 @@ describe('snapshots', () => {
     expect(await kept()).toEqual([undefined]);
   });
 
+  it('are closed to writers by an ACL without a list of readers', async () => {
+    await load();
+    await other.setStreamMetadata('a', { acl: { write: ['ann'] } });
+    expect((await other.streamMetadata(SNAPSHOTS)).metadata).toEqual({ maxCount: 1, acl: { write: ['ann'] } });
+  });
+
+  it('are erased although another event has displaced them', async () => {
+    await load();
+    const { lastRevision } = await other.append(SNAPSHOTS, [moved(1)]);
+    await other.eraseEvents('a', [1], { reason: 'r' });
+    const erased = await Array.fromAsync(other.readStream('$erasures'), (event) => event.json());
+    expect(erased[1]).toMatchObject({ streamId: SNAPSHOTS, ranges: [[0, lastRevision - 1]] });
+  });
+
   it('of all handlers are erased, among many streams, but no event with a similar name', async () => {
     for (const name of ['m', 'n', 'n-2', 'o']) await handler({ snapshots: { ...snapshots, name } }).load('a');
     const [snapshot] = (await kept()) as [{ version: number }];

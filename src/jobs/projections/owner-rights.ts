@@ -17,6 +17,11 @@ export class OwnerRights {
     this.#access = access;
   }
 
+  /** Whether the server has authentication. */
+  get areChecked(): boolean {
+    return this.#access !== null;
+  }
+
   /**
    * Rejects with PERMISSION_DENIED unless the owner may manage the projection and read its whole
    * source. Otherwise a grant that is missing for a minute would leave a silent gap in the states.

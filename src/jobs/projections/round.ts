@@ -308,6 +308,7 @@ export class Round implements Reading {
       }
       return found;
     },
+    hasOwner: () => this.#parts.rights.areChecked,
     linked: async (streamId, revision) => {
       const { store, rights, definition } = this.#parts;
       const event = isSystemStream(streamId) ? null : await eventFrom(store, streamId, revision);

@@ -165,6 +165,7 @@ it("runs with its owner's current rights", async () => {
   expect(await collected(admin, 'shop-p', 'shop-1')).toEqual([1, 2]);
   expect(await texts(admin, 'shop-out')).toEqual(['{"v":1}', '{"v":2}']);
 
+  expect((await admin.serverProjections.get('shop-p')).warnings).toEqual([]);
   await admin.access.disableUser('ann');
   expect((await inStatus(admin, 'shop-p', 'blocked')).error).toContain('is disabled');
   await admin.access.enableUser('ann');
@@ -176,6 +177,9 @@ it("runs with its owner's current rights", async () => {
   await admin.serverProjections.update('shop-p', {});
   // The partition is rebuilt for the new owner, who may follow the link.
   expect(await collected(admin, 'shop-p', 'shop-1')).toEqual(['linked', 2]);
+  expect((await admin.serverProjections.get('shop-p')).warnings).toEqual([
+    expect.stringContaining('out of its source'),
+  ]);
 });
 
 it('names the release that a server without projections lacks', async () => {

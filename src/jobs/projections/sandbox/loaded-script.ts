@@ -97,6 +97,8 @@ export class LoadedScript implements Script {
         if (this.definition.kurrentRules && this.definition.types === null) this.warnings.add('dead-link');
         continue;
       }
+      if (event !== input && host.hasOwner?.() === true && !this.#selection.has(event))
+        this.warnings.add('foreign-link');
       events.push(this.#selection.toSent(event, input, index));
       bytes += event.data.length + event.metadata.length + input.metadata.length;
     }

@@ -122,6 +122,8 @@ export interface FoldHost {
    * memory, it may return only those of the first partitions, but at least two.
    */
   states(partitions: readonly string[]): Promise<readonly (string | null)[]>;
+  /** Whether links are followed with an owner's rights, which their writers may lack. */
+  readonly hasOwner?: () => boolean;
   /** Returns the event that a link points to, or null if that event is gone. */
   linked(streamId: string, revision: number): Promise<RecordedEvent | null>;
 }

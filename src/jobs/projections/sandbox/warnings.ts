@@ -24,6 +24,8 @@ const TEXTS = {
     'a Map or Set appears as {}, and keeps its entries only in a small state without partitions; KurrentDB loses them at a restart; use an object or an array',
   'dead-link':
     'a link to a removed or unreadable event has reached no handler; KurrentDB may pass it to $any, without type and data',
+  'foreign-link':
+    "a link has led the script out of its source, with the owner's rights; whoever may append to the source can so pass it any event that the owner may read; if its readers must not see those, give it an owner with fewer rights, and reset it",
   'link-handler':
     'the handler "$>" gets only links that other links point to; every other link is replaced by its event',
   'link-streams': '$streams lacks the streams that begin with a link or a removed event, which KurrentDB lists',

@@ -100,7 +100,7 @@ export class LogCompactor {
       await driver.applier.waitForIndex(state.appliedIndex + 1, signal);
     }
     const index = Math.min(last, state.appliedIndex);
-    await state.flush();
+    if (index > state.durableIndex) await state.flush();
     await log.compact(index);
   }
 

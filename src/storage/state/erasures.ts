@@ -160,7 +160,10 @@ export class Erasures {
     return this.#round;
   }
 
-  /** Ends the round. `end`: the number of events that were applied when it began. */
+  /**
+   * Ends the round. `end`: the number of events that were applied when it began. The write needs no
+   * flush: if a crash loses it, the round is repeated.
+   */
   async finishRound(keyValue: KeyValue, end: number): Promise<void> {
     const done: Uint8Array[] = [];
     for await (const entries of entriesIn(keyValue, true)) {
@@ -170,7 +173,6 @@ export class Erasures {
       for (const key of done) batch.delete(key);
       batch.put(metaKeys.erased, encodePosition(end));
     });
-    await keyValue.flush();
     this.#endRound(end);
   }
 

@@ -106,6 +106,7 @@ export class EventState {
   #consistentEnd: number | null = null;
   /** The stored format is known to be at least this. */
   #leastFormat = 0;
+  #durableIndex = 0;
   /** The write in progress. Stays set after a failure, because nothing may be applied then. */
   #applying: Promise<void> | null = null;
 
@@ -192,8 +193,7 @@ export class EventState {
 
   /**
    * Every `$erasure` event below this position has been carried out on this member: the erased
-   * content is in no file of its data directory. Survives restarts. It is 0 after an upgrade, until
-   * the keys with the text of tags are gone.
+   * content is in no file of its data directory. It is 0 while the garbage note is missing.
    */
   get erasedThrough(): number {
     if (!this.#garbage.isNoted) return 0;
@@ -393,8 +393,15 @@ export class EventState {
    * Makes everything applied so far durable. The log may then be compacted up to the `appliedIndex`
    * from before the call.
    */
-  flush(): Promise<void> {
-    return this.#keyValue.flush();
+  async flush(): Promise<void> {
+    const { index } = this.#applied;
+    await this.#keyValue.flush();
+    this.#durableIndex = Math.max(this.#durableIndex, index);
+  }
+
+  /** The entries up to this index are known to be durable in the state. */
+  get durableIndex(): number {
+    return this.#durableIndex;
   }
 
   /** See `Store`. */

@@ -69,6 +69,9 @@ export async function pruneArchive(archive: Archive, options: PruneOptions): Pro
   await archive.io.sweep();
   const versions = rewritten === 0 ? null : await archive.target.oldVersions();
   if (versions !== null) warnings.add(versions);
+  if (archive.end < archive.reach) {
+    warnings.add(`no file has position ${archive.end}, so later events were not pruned; run "graveyar backup verify"`);
+  }
   return { position, rewritten, freedBytes: Math.max(0, bytesBefore - size()), warnings: [...warnings] };
 }
 

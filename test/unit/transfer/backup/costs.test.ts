@@ -42,6 +42,14 @@ function orders(count: number): History {
   return history;
 }
 
+it('says that a prune ends at a missing file', async () => {
+  const files = await backUp(orders(20));
+  const [, second = ''] = [...files.keys()].filter((name) => name.includes('records/')).sort();
+  files.delete(second);
+  const { warnings } = await prune(await openOrCreateArchive(memoryTarget(files), SHOP, null));
+  expect(warnings).toEqual([expect.stringContaining('backup verify')]);
+});
+
 describe('a prune with nothing to do', () => {
   it.each([null, KEY])('reads no file of records, and writes nothing (%#)', async (key) => {
     const files = await backUp(orders(20).setMetadata('log', '{"$maxCount":5}'), new Map(), key);

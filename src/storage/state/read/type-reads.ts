@@ -9,6 +9,7 @@ import type { TypeLookup } from '../../../domain/query/lookup.ts';
 import { SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
 import { dropOldest } from '../../../lib/collections/drop-oldest.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
+import { MiB } from '../../../lib/sizes.ts';
 import type { ReadDirection } from '../../../ports/store-reads.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import { readTextKey, typeKey, typePrefixRange } from '../keys.ts';
@@ -23,6 +24,8 @@ type Chunk = readonly StoredAppend[];
 export const TYPES_MAX = 2000;
 /** For fewer positions than this, a scan costs less than listing the types. */
 const POSITIONS_MIN = 1024;
+/** Such a scan changes to the index after this many bytes, because its events may be large. */
+const SCAN_BYTES_MAX = MiB;
 /** The reader can stop the listing after this many types. */
 const TYPES_AT_ONCE = 64;
 /** Appends need the engine's threads too. */
@@ -45,11 +48,12 @@ export class TypeReads {
   readonly #systemBelow = new Map<string, number>();
 
   /** Yields at least the appends that the lookup asks for, like `scan`. Chunks may be empty. */
-  async *read(read: TypeRead, from: number): AsyncGenerator<Chunk, void> {
+  async *read(read: TypeRead, start: number): AsyncGenerator<Chunk, void> {
     const { view, lookup, direction } = read;
+    const from = yield* scanIfShort(read, start);
+    if (from === null) return;
     const end = Math.min(from + 1, view.end);
-    const positions = direction === 'forwards' ? view.end - from : end;
-    const types = positions < POSITIONS_MIN ? null : yield* listTypes(view, lookup.prefixes);
+    const types = yield* listTypes(view, lookup.prefixes);
     if (types === null) return yield* read.scan(from);
     if (types.size === 0) return;
     const onlySystem = new Set([...types].filter((type) => type.startsWith(SYSTEM_PREFIX)));
@@ -91,6 +95,21 @@ export class TypeReads {
     };
     return new UnionSource(Array.from(types, sourceOf));
   }
+}
+
+/** Returns the position at which the index must go on, or null if the read is complete. */
+async function* scanIfShort({ view, direction, scan }: TypeRead, from: number): AsyncGenerator<Chunk, number | null> {
+  const isForwards = direction === 'forwards';
+  if ((isForwards ? view.end - from : Math.min(from + 1, view.end)) >= POSITIONS_MIN) return from;
+  let bytes = 0;
+  for await (const chunk of scan(from)) {
+    for (const append of chunk) bytes += append.wireLength(0, append.count);
+    const last = chunk.at(-1);
+    const next = last && (isForwards ? last.firstPosition + last.count : last.firstPosition - 1);
+    yield chunk;
+    if (bytes > SCAN_BYTES_MAX && next !== undefined && next >= 0 && next < view.end) return next;
+  }
+  return null;
 }
 
 function skipsSystem({ direction, needsSystem }: TypeRead): boolean {

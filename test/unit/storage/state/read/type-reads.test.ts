@@ -147,6 +147,19 @@ it('leaves out the neighbours of a match, and scans for too many types', async (
   expect(await streams()).toEqual(['many', 'match', 'neighbour', 'more']);
 });
 
+it.each(['forwards', 'backwards'] as const)('does not scan a few hundred large events %s', async (direction) => {
+  const { writer, keyValue, indexed, scan } = await open();
+  for (let n = 0; n < 200; n += 1) {
+    const events = [{ type: n < 15 || n >= 185 ? 'rare' : 'x', data: Buffer.alloc(150_000) }];
+    await writer.write({ streamId: 'large', events });
+  }
+  const read: AllRead = { ...ALL, direction, filter: { kind: 'type-prefix', prefix: 'r' } };
+  keyValue.entries = 0;
+  const found = await eventsOf(indexed.readAll(read, signal));
+  expect(keyValue.entries).toBeLessThan(150);
+  expect(found).toEqual(await eventsOf(scan.readAll(read, signal)));
+});
+
 it('takes only plain prefixes from a pattern', () => {
   const prefixesOf = (pattern: string) => typeLookupOf({ kind: 'type-regex', pattern })?.prefixes;
   expect(['^a', '^(a|b\\.c)$', '^(?:\\$a|b)'].map(prefixesOf)).toEqual([['a'], ['a', 'b.c'], ['$a', 'b']]);

@@ -98,7 +98,6 @@ export class EventState {
   /** For the preparation of large writes. */
   readonly #slices: WorkSlices;
   readonly #recentHeads = new RecentHeads();
-  readonly #clusterId: Uint8Array | null;
   #confState: Uint8Array | null;
   #applied: AppliedState;
   readonly #history: HistoryChecksum;
@@ -125,7 +124,6 @@ export class EventState {
     this.#garbage = garbage;
     this.#tagKeys = tagKeys;
     this.#eventIds = new EventIdIndex(keyValue, meta.eventIds.shape, meta.eventIds.progress, idFilterBytes);
-    this.#clusterId = meta.clusterId;
     this.#confState = meta.confState;
     this.#applied = meta.applied;
     this.#consistentFrom = meta.consistentFrom;
@@ -226,10 +224,6 @@ export class EventState {
   /** Whether the content of any event was ever erased, or is about to be. */
   get hasErasures(): boolean {
     return this.#erasures.any || this.#erasures.through > 0;
-  }
-
-  get clusterId(): Uint8Array | null {
-    return this.#clusterId;
   }
 
   get confState(): Uint8Array | null {

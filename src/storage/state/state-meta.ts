@@ -29,7 +29,6 @@ export const FORMAT_WITHOUT_IMPORTS = 4;
 export interface StateMeta {
   readonly format: number;
   readonly applied: AppliedState;
-  readonly clusterId: Uint8Array | null;
   readonly confState: Uint8Array | null;
   /** See `EventState.consistentFrom`. */
   readonly consistentFrom: number;
@@ -53,10 +52,10 @@ const EVERYTHING = { gte: Uint8Array.of(0), lt: Uint8Array.of(0xff) };
  */
 export async function readMeta(keyValue: KeyValue, place: string): Promise<StateMeta | null> {
   const { format: formatKey, applied: appliedKey } = metaKeys;
-  const { clusterId: clusterIdKey, confState: confStateKey, eventIds: eventIdsKey } = metaKeys;
-  const keys = [formatKey, appliedKey, clusterIdKey, confStateKey, eventIdsKey, metaKeys.consistentFrom];
+  const { confState: confStateKey, eventIds: eventIdsKey } = metaKeys;
+  const keys = [formatKey, appliedKey, confStateKey, eventIdsKey, metaKeys.consistentFrom];
   const values = await keyValue.getMany(keys);
-  const [format = null, applied = null, clusterId = null, confState = null, eventIds = null, from = null] = values;
+  const [format = null, applied = null, confState = null, eventIds = null, from = null] = values;
   if (format === null) {
     const [entry] = await keyValue.scan(EVERYTHING, { limit: 1, keysOnly: true });
     if (entry !== undefined) throw corruption(place, 'it has entries but no format version');
@@ -73,7 +72,7 @@ export async function readMeta(keyValue: KeyValue, place: string): Promise<State
   if (eventIds === null) throw corruption(place, 'the progress of its event id index is missing');
   const consistentFrom = from === null ? 0 : decodePosition(from);
   const progress = decodeProgress(eventIds);
-  return { format: found, applied: decodeApplied(applied), clusterId, confState, consistentFrom, eventIds: progress };
+  return { format: found, applied: decodeApplied(applied), confState, consistentFrom, eventIds: progress };
 }
 
 /** Reads only the format, which several layers raise. An empty store has the format 0. */
@@ -109,7 +108,6 @@ export async function writeFirstMeta(keyValue: KeyValue, shape: IndexShape): Pro
   return {
     format: FORMAT_WITHOUT_EMPTY_RUNS,
     applied: NOTHING_APPLIED,
-    clusterId: null,
     confState: null,
     consistentFrom: 0,
     eventIds,

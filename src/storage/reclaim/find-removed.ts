@@ -123,7 +123,9 @@ export class RemovedRecords {
     const forgotten = Math.min(removed, Math.max(deletedBelow, kept));
     // Forgotten records leave the stream index, so this finds hardly any of them twice.
     yield* recordsFrom(this.#view, head, 0, forgotten);
-    const next = Math.max(forgotten, await this.#revisionOf(head, covered));
+    // A search by time would take newly skipped revisions for covered ones.
+    const hasSkipped = (retention.skippedBelow ?? 0) > covered.revision;
+    const next = Math.max(forgotten, hasSkipped ? covered.revision : await this.#revisionOf(head, covered));
     if (next >= removed) return;
     const first = await recordWith(this.#view, head, next);
     yield* recordsFrom(this.#view, head, first?.firstRevision ?? next, removed);

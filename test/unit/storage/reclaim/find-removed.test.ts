@@ -4,6 +4,7 @@ import { expect, it, vi } from 'vitest';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { recordsIn } from '../../../../src/record/removed-records.ts';
 import { checkState } from '../../../../src/storage/check/check-state.ts';
+import { RemovedRecords } from '../../../../src/storage/reclaim/find-removed.ts';
 import { SURPLUS_BYTES_MIN } from '../../../../src/storage/reclaim/reclaimer.ts';
 import type { PassKind } from '../../../../src/storage/reclaim/reclaimer.ts';
 import { EventState } from '../../../../src/storage/state/event-state.ts';
@@ -105,6 +106,30 @@ it('does not read the stubs of an earlier truncation again', async () => {
   // The first document is reclaimed too.
   expect(pass).toMatchObject({ removedEvents: 4 });
   expect(pass.pages).toBeLessThan(15);
+});
+
+it('finds the records before skipped revisions in a stream that had a maximum age', async () => {
+  const twins = await Twins.open();
+  await twins.play({ kind: 'change', name: 'a', document: '{"$maxAge":2}' });
+  await append(twins, 'a', 4);
+  await twins.play({ kind: 'change', name: 'a', document: '{}' });
+  await twins.reclaimer.pass('changes', signal);
+  await twins.play({ kind: 'jump', name: 'a', skipped: 1000, leavesEmpty: false });
+  await twins.reclaimer.pass('changes', signal);
+  expect(await recordsOf(twins.reclaimed)).toEqual([6, 7]);
+});
+
+it('does not search the partitions of many skipped revisions', async () => {
+  const twins = await Twins.open();
+  await append(twins, 'a', 2);
+  await twins.play({ kind: 'jump', name: 'a', skipped: 2 ** 40, leavesEmpty: false });
+  const partitioning = { pagesMax: 1, mayJoin: () => Promise.resolve(true) };
+  const scan = vi.spyOn(twins.reclaimedKeys, 'scan');
+  const found = await Array.fromAsync(
+    new RemovedRecords({ ...twins.reclaimed.reclaimable, partitioning }).byChanges(0, 4),
+  );
+  expect(found.flat().map(({ pagePosition }) => pagePosition)).toEqual([0, 1, 2]);
+  expect(scan.mock.calls.filter(([{ gte }]) => gte[0] === keyKinds.streamIndex)).toEqual([]);
 });
 
 it('joins the empty pages of separate passes, and compacts once they add up to a tenth', async () => {

@@ -197,7 +197,12 @@ it.each(RELEASES)('imports, transactions and reads of this version work with a s
   await Promise.all(streams.map((streamId) => client.transaction([{ streamId, events: ABC }])));
   const read = await Promise.all(streams.map(async (stream) => types(await client.readStream(stream).toArray())));
   expect(read).toEqual(streams.map(() => 'abc'));
-  await expect(client.eraseMatching({ streamPrefix: 's-' }, { reason: 'r' })).rejects.toThrow('needs 0.5.0 or later');
+  const erasing = client
+    .eraseMatching({ streamPrefix: 'b' }, { reason: 'r' })
+    .then(({ events }) => `${events}`, String);
+  expect(await erasing).toMatch(
+    RELEASES.indexOf(release) >= RELEASES.indexOf('5e7bbda1') ? /^2$/ : 'needs 0.5.0 or later',
+  );
   const canSearch = RELEASES.indexOf(release) >= RELEASES.indexOf('057f8db3');
   const filter = { kind: 'search', streamPrefix: 's-', text: 'a' } as const;
   for (const events of [client.readAll({ filter }), client.subscribe({ filter })]) {

@@ -7,6 +7,8 @@
  */
 import { randomUUID } from 'node:crypto';
 import { defined } from '../../lib/assert.ts';
+import { systemClock } from '../../lib/clock.ts';
+import { Pace } from '../../lib/flow/pace.ts';
 import { EntryType } from '../../raft/messages.ts';
 import { awaitsSuccessor } from '../../storage/files/directory/create-directory.ts';
 import type { DataDirectoryPaths } from '../../storage/files/directory/create-directory.ts';
@@ -18,6 +20,7 @@ import { BULK_LIMITS } from '../../storage/state/stream-runs/stream-runs.ts';
 import type { KeyValue } from '../../storage/key-value/key-value.ts';
 import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
 import { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts';
+import { runErasureRound } from '../../storage/reclaim/erasure-round.ts';
 import { openState } from '../../storage/rocks/open-state.ts';
 import { newClusterKey } from '../../cluster/membership/cluster-secrets.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../cluster/membership/configuration.ts';
@@ -53,6 +56,7 @@ export async function openDirectoryTarget(path: string, purpose: CopyPurpose): P
     keyValue = await openState(statePath, {}, BULK_LIMITS);
     const state = await EventState.open(keyValue, statePath);
     const { clusterId, lineage } = decodeConfiguration(defined(state.confState, 'the configuration of a copy'));
+    const isResumed = state.appliedEnd > 0;
     return {
       identity: { clusterId: defined(clusterId, 'its cluster'), lineage: defined(lineage, 'its lineage') },
       groupsEndAt: GROUPS_END_AT,
@@ -65,6 +69,7 @@ export async function openDirectoryTarget(path: string, purpose: CopyPurpose): P
       flush: () => state.flush(),
       noteVerified: () => note.write(encodeNote(purpose, state.appliedEnd)),
       complete: async () => {
+        if (isResumed) await carryOutErasures(state);
         await directory.replaceIdentity({
           ...identity,
           clusterId,
@@ -79,6 +84,14 @@ export async function openDirectoryTarget(path: string, purpose: CopyPurpose): P
     await close();
     throw error;
   }
+}
+
+/** An earlier attempt may have written content that was erased since. The log has no events. */
+async function carryOutErasures({ reclaimable: state }: EventState): Promise<void> {
+  if (!state.erasures.any) return;
+  const parts = { state, clock: systemClock, forgetLog: () => Promise.resolve() };
+  const progress = { doneBytes: 0, totalBytes: 0 };
+  await runErasureRound(parts, new Pace(systemClock, Infinity), progress, new AbortController().signal);
 }
 
 /**

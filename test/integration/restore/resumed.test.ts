@@ -19,9 +19,7 @@ import { archived, dataIn, History, itemsOf, SHOP, storedIn } from '../../suppor
 import { memoryTarget } from '../../support/backup/memory-target.ts';
 import type { TargetFiles } from '../../support/backup/memory-target.ts';
 import { bytesReadBy } from '../../support/backup/metered-archive.ts';
-import { eventually } from '../../support/eventually.ts';
 import { filesWith } from '../../support/files-with.ts';
-import { startServerProcess } from '../../support/processes/server-process.ts';
 import { NEVER, openState, restoreInMemory } from '../../support/restore/archived-store.ts';
 import { runs } from '../../support/runs.ts';
 import { anyTwinStep, Twins } from '../../support/store/state-twins.ts';
@@ -123,15 +121,6 @@ describe('a restore from an archive that still has erased content', () => {
     expect(dataIn(await storedIn(archive))).toContain(`${secret}:0`);
 
     await restore(archive, path, { moment });
-    // What was applied before the archive had the erasure is left to the server.
-    if (isResumed) {
-      const server = await startServerProcess({ dataDirectory: path });
-      try {
-        await eventually('the server has erased the content', async () => (await traces()).length === 0);
-      } finally {
-        await server.stop();
-      }
-    }
     expect(await traces()).toEqual([]);
     expect(await filesWith(path, [`${kept}:1`])).not.toEqual([]);
   });

@@ -259,8 +259,10 @@ export class Reclaimer {
     const { since, expiredAt = 0 } = this.#progress;
     let end = this.#removalsEnd(archived);
     const removed = new RemovedRecords(this.#parts.state);
-    const searches = [removed.byChanges(since, end)];
-    if (kind === 'limits' && expiredAt < end) searches.push(removed.byLimits(expiredAt));
+    // The periodic pass also frees archived records whose removal is not archived yet.
+    const searchEnd = kind === 'limits' ? this.#removalsEnd(Infinity) : end;
+    const searches = [removed.byChanges(since, searchEnd)];
+    if (kind === 'limits' && expiredAt < searchEnd) searches.push(removed.byLimits(expiredAt));
     for (const search of searches) {
       for (let isOver = false; !isOver;) {
         const pages = new Set<number>();

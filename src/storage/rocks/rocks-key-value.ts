@@ -25,6 +25,7 @@ import { keepInfoLogsTrimmed, trimInfoLogs } from './info-log.ts';
 import { checkRecordFraming } from './record-framing.ts';
 import { rocksError } from './rocks-error.ts';
 import { scanRange } from './rocks-scan.ts';
+import { sharedKeys } from './shared-keys.ts';
 
 export const DEFAULT_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
 /** RocksDB's default size of the first sorted level, which a compaction may rewrite as a whole. */
@@ -210,9 +211,14 @@ export class RocksKeyValue implements KeyValue {
   }
 
   compact(range: KeyRange): Promise<void> {
-    // We hold no snapshots, so a level has one value of a key. The old value goes when the new one
-    // reaches its level, and the last level needs no compaction of its own.
-    return this.#compactions.run(() => this.#guard(() => compactRange(this.#database, range.gte, range.lt, 'skip')));
+    const compact = async (): Promise<void> => {
+      // We hold no snapshots, so an old value goes when the new one is merged into its table.
+      await compactRange(this.#database, range.gte, range.lt, 'skip');
+      for (const key of sharedKeys(await this.#database.getProperty('rocksdb.sstables'), range)) {
+        await compactRange(this.#database, key, key, 'force');
+      }
+    };
+    return this.#compactions.run(() => this.#guard(compact));
   }
 
   approximateSize(range: KeyRange): Promise<number> {

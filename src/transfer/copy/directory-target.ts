@@ -54,7 +54,8 @@ export async function openDirectoryTarget(path: string, purpose: CopyPurpose): P
     const { identity, statePath } = directory;
     const verified = verifiedIn(identity.forking && identity.clusterId === null ? await note.read() : null, purpose);
     keyValue = await openState(statePath, {}, BULK_LIMITS);
-    const state = await EventState.open(keyValue, statePath);
+    // A copy decides no appends, so it needs no filters of event ids.
+    const state = await EventState.open(keyValue, statePath, undefined, { idFilterBytes: 0 });
     const { clusterId, lineage } = decodeConfiguration(defined(state.confState, 'the configuration of a copy'));
     const isResumed = state.appliedEnd > 0;
     return {

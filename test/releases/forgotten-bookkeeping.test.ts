@@ -1,5 +1,7 @@
 // The stubs that 0.4.0 has left of old states disappear, and 0.4.0 still works on the result.
+import { credentials } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
+import { OperationsClient } from '../../src/wire/gen/bigint/kurrent/v1/operations.ts';
 import { nth } from '../support/nth.ts';
 import { startCluster } from '../support/processes/cluster-processes.ts';
 import { MAIN, runGraveyar } from '../support/processes/server-process.ts';
@@ -26,6 +28,12 @@ it('0.4.0 continues and erases a state whose earlier versions are forgotten', as
   const switchTo = async (next: string): Promise<number> => {
     await client.setStreamMetadata('first', {});
     const end = (await client.append('first', [{ type: 'noted' }])).lastPosition;
+    if (node.main === MAIN) {
+      const operations = new OperationsClient(node.address, credentials.createInsecure());
+      const error = await new Promise((resolve) => operations.startScavenge({}, resolve));
+      operations.close();
+      expect(error).toBeNull();
+    }
     const isReclaimed = (): boolean => {
       const log = node.process?.log ?? [];
       const begin = log.findIndex((line) => line['from'] === 0 && Number(line['to']) >= end);

@@ -76,7 +76,7 @@ export async function httpGet({ caFile }: SoakCluster, node: ClusterNode, path: 
   return body;
 }
 
-/** Asks a member for the pass over all events that would otherwise begin within an hour. */
+/** Asks a member for a full pass, which also frees what would otherwise wait for a later one. */
 export async function requestReclaim({ caFile }: SoakCluster, node: ClusterNode): Promise<void> {
   const tls = credentials.createSsl(readFileSync(caFile));
   const options = { 'grpc.ssl_target_name_override': 'localhost', 'grpc.enable_http_proxy': 0 };

@@ -64,10 +64,16 @@ export const ROWS: Readonly<Record<string, Row>> = {
   'type-group': group({ filter: { kind: 'query', query: { items: [{ types: ['disputed'] }] } } }),
   'prefix-group': group({ filter: { kind: 'type-prefix', prefix: 'disp' } }),
   backup: { run: backUp },
+  verify: { run: (scene) => offline(scene, 'backup', 'verify', '--from', 'archive') },
+  drill: { run: (scene) => online(scene, 'backup', 'drill', '--from', 'archive', '--scratch', '.') },
+  export: { run: (scene) => online(scene, 'export', 'exported').finally(() => remove(scene.store, 'exported')) },
+  query: { run: query },
   member: { run: addMember },
-  copy: { stopsWith: 'SIGTERM', run: copy },
+  cp: { stopsWith: 'SIGTERM', run: copyFiles },
+  copy: makeStore('copy', '--from', 'server', '--to'),
+  fork: makeStore('cluster', 'fork', 'server', '--into'),
   check: { stopsWith: 'SIGTERM', run: (scene) => offline(scene, 'check', 'server') },
-  restore: { stopsWith: 'SIGTERM', run: restore },
+  restore: makeStore('backup', 'restore', '--from', 'archive', '--into'),
   index: { run: createIndex },
   erase: { run: erase },
   'delete-one': deletion((store) => [oldOrder(store, 0.01)]),
@@ -196,7 +202,7 @@ async function addMember({ store, signal }: Scene): Promise<object> {
   }
 }
 
-async function copy({ store, signal }: Scene): Promise<object> {
+async function copyFiles({ store, signal }: Scene): Promise<object> {
   await store.run(['cp', '-a', '--reflink=never', 'server', 'copied'], signal);
   await store.run(['find', 'copied', '-type', 'f', '-exec', 'sync', '{}', '+'], signal);
   const storeMB = megabytes(store, 'copied');
@@ -204,9 +210,18 @@ async function copy({ store, signal }: Scene): Promise<object> {
   return { storeMB };
 }
 
-function restore(scene: Scene): Promise<object> {
-  const words = ['backup', 'restore', '--from', scene.store.path('archive'), '--into', 'restored'];
-  return offline(scene, ...words).finally(() => remove(scene.store, 'restored'));
+/** Runs a command whose last argument is a new data directory. */
+function makeStore(...words: string[]): Row {
+  return {
+    stopsWith: 'SIGTERM',
+    run: (scene) => offline(scene, ...words, 'made').finally(() => remove(scene.store, 'made')),
+  };
+}
+
+function query(scene: Scene): Promise<object> {
+  const script = 'fromAll().when({ $init: () => ({ count: 0 }), $any: ({ count }) => ({ count: count + 1 }) });';
+  writeFileSync(scene.store.path('count.js'), script);
+  return online(scene, 'query', 'count.js');
 }
 
 async function createIndex(scene: Scene): Promise<object> {

@@ -33,8 +33,8 @@ export function watchClock(
   };
   const compare = (): void => {
     noticeJump();
-    const { newestEventAt } = admin.status();
-    if (newestEventAt === null || newestEventAt === newest) return;
+    const { newestEventAt, snapshot = null } = admin.status();
+    if (snapshot !== null || newestEventAt === null || newestEventAt === newest) return;
     const earlierAge = ageMicros;
     newest = newestEventAt;
     ageMicros = clock.nowMicros() - newest;

@@ -13,13 +13,17 @@ it.each([
   ['a minute behind', [-60, -60, -60], []],
   ['more than a minute behind', [-61, -61, -61], [-61]],
   ['idle', [1000, 1005, 1010], []],
+  ['receiving a snapshot', [9000, 9000, 9000], []],
   ['catching up', [9000, 6000, 3000], []],
-])('a server that is %s sees events of the ages %j, and warns of %j', async (_, ages, expected) => {
+])('a server that is %s sees events of the ages %j, and warns of %j', async (state, ages, expected) => {
   const clock = new ManualClock();
   const warned: unknown[] = [];
   const logger = { ...silentLogger, warn: (_: string, fields?: LogFields) => warned.push(fields?.['aheadSeconds']) };
   const left = [...ages];
-  const admin = { status: () => ({ newestEventAt: clock.nowMicros() - 1e6 * (left.shift() ?? 0) }) } as ClusterAdmin;
+  const snapshot = state === 'receiving a snapshot' ? { received: 1, total: 9 } : null;
+  const admin = {
+    status: () => ({ snapshot, newestEventAt: clock.nowMicros() - 1e6 * (left.shift() ?? 0) }),
+  } as ClusterAdmin;
   const stopped = new AbortController();
   const watching = watchClock(admin, { clock, logger, signal: stopped.signal });
   while (left.length > 0) {

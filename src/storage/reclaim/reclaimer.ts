@@ -239,7 +239,7 @@ export class Reclaimer {
     if (this.#progress.next < this.#progress.end) return this.#progress;
     if (kind === 'full') {
       this.#isRequested = false;
-      this.#progress = { next: 0, end, since: end, expiredAt: end };
+      this.#progress = { next: 0, end, since: end, expiredAt: this.#keepsStubs ? 0 : end };
     } else this.#progress = { ...this.#progress, next: end, end };
     return this.#progress;
   }
@@ -258,6 +258,7 @@ export class Reclaimer {
   async *#removedPages(pass: PagePass, kind: PassKind, archived: number): AsyncGenerator<number> {
     const { since, expiredAt = 0 } = this.#progress;
     let end = this.#removalsEnd(archived);
+    const coversLimits = kind === 'limits' && !this.#keepsStubs;
     const removed = new RemovedRecords(this.#parts.state);
     // The periodic pass also frees archived records whose removal is not archived yet.
     const searchEnd = kind === 'limits' ? this.#removalsEnd(Infinity) : end;
@@ -288,7 +289,7 @@ export class Reclaimer {
         }
       }
     }
-    const covered = { since: Math.max(since, end), expiredAt: Math.max(expiredAt, kind === 'limits' ? end : 0) };
+    const covered = { since: Math.max(since, end), expiredAt: Math.max(expiredAt, coversLimits ? end : 0) };
     this.#progress = { ...this.#progress, ...covered };
   }
 
@@ -332,6 +333,11 @@ export class Reclaimer {
     const own = { position: first.firstPosition, from: first.createdAt };
     const earlier = this.#overrun !== null && this.#overrun.position >= archived ? this.#overrun : own;
     this.#overrun = { ...(earlier.position < own.position ? earlier : own), to: this.#parts.state.lastCreatedAt() };
+  }
+
+  /** Older members need the stubs of forgotten records, so a later pass must find them again. */
+  get #keepsStubs(): boolean {
+    return this.#parts.state.hasOlderMembers?.() === true;
   }
 
   get #isDiskFull(): boolean {

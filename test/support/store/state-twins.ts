@@ -123,7 +123,7 @@ function replay(changes: readonly Change[], batch: WriteBatch): void {
 
 /** A reclaimer that works only when it is told to. `report` receives its log lines. */
 export function reclaimerOf(
-  state: EventState,
+  state: Pick<EventState, 'reclaimable'>,
   clock: ManualClock,
   report: (message: string, fields: object) => void = () => undefined,
   isDiskFull: () => boolean = () => false,

@@ -19,11 +19,11 @@ export function isInfoLog(name: string): boolean {
 }
 
 /** Deletes all but the newest old logs in `path`, and empties large ones. Never rejects. */
-export async function trimInfoLogs(path: string, oldLogsMax: number = OLD_LOGS_MAX): Promise<void> {
+export async function trimInfoLogs(path: string): Promise<void> {
   try {
     // LOG comes first. The other names end with the time.
     const names = (await readdir(path)).filter(isInfoLog).sort();
-    for (const name of names.splice(1, names.length - 1 - oldLogsMax)) await rm(join(path, name));
+    for (const name of names.splice(1, names.length - 1 - OLD_LOGS_MAX)) await rm(join(path, name));
     for (const file of names.map((name) => join(path, name))) {
       // RocksDB goes on writing at its old offset, which leaves a hole. So the file's size does not
       // tell how much space it takes.
@@ -31,6 +31,13 @@ export async function trimInfoLogs(path: string, oldLogsMax: number = OLD_LOGS_M
     }
   } catch {
     // The next call tries again.
+  }
+}
+
+/** Deletes all old logs in `path`. Rejects if one stays. */
+export async function deleteOldInfoLogs(path: string): Promise<void> {
+  for (const name of await readdir(path)) {
+    if (isInfoLog(name) && name !== 'LOG') await rm(join(path, name), { force: true });
   }
 }
 

@@ -21,7 +21,7 @@ import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../key-va
 import type { KeyRange } from '../state/keys.ts';
 import { compactRange, openRocksDatabase } from './binding.ts';
 import type { RocksDatabase, RocksOptions } from './binding.ts';
-import { keepInfoLogsTrimmed, trimInfoLogs } from './info-log.ts';
+import { deleteOldInfoLogs, keepInfoLogsTrimmed, trimInfoLogs } from './info-log.ts';
 import { checkRecordFraming } from './record-framing.ts';
 import { rocksError } from './rocks-error.ts';
 import { scanRange } from './rocks-scan.ts';
@@ -177,7 +177,7 @@ export class RocksKeyValue implements KeyValue {
       await this.#renewing;
       this.#renewing = null;
       // The diagnostic log names the keys at which compactions stop.
-      await trimInfoLogs(this.#path, 0);
+      await this.#guard(() => deleteOldInfoLogs(this.#path));
     });
   }
 

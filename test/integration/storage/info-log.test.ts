@@ -1,6 +1,6 @@
 // RocksDB's diagnostic logs are bounded in number and size.
 import { randomBytes } from 'node:crypto';
-import { readdir, stat, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { INFO_LOG_BYTES_MAX, isInfoLog, keepInfoLogsTrimmed } from '../../../src/storage/rocks/info-log.ts';
@@ -29,4 +29,13 @@ it('a log that has grown too large is emptied, again and again', async () => {
     await eventually('the log is empty', async () => (await stat(large)).size === 0);
   }
   expect((await stat(small)).size).toBe(INFO_LOG_BYTES_MAX - 65_536);
+});
+
+it('a renewal fails if an old log stays, because that may name an erased key', async () => {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  const keyValue = await RocksKeyValue.open(path);
+  onTestFinished(() => keyValue.close());
+  await mkdir(join(path, 'LOG.old.1'));
+  await expect(keyValue.renew({ gte: Uint8Array.of(1), lt: Uint8Array.of(2) })).rejects.toThrow('LOG.old.1');
 });

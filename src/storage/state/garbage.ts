@@ -49,6 +49,11 @@ export class Garbage {
     return this.#events;
   }
 
+  /** Sets {@link events} for an engine that stores this number without the note. */
+  resumeEvents(events: number): void {
+    this.#events = events;
+  }
+
   /** Writes the first note. No file may have a key with the text of a tag. */
   begin(batch: WriteBatch): void {
     this.#isNoted = true;

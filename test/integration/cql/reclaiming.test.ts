@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { ARCHIVE_EVENT_TYPE, ARCHIVE_STREAM } from '../../../src/domain/removal/archive-checkpoint.ts';
 import type { ArchiveCheckpoint } from '../../../src/domain/removal/archive-checkpoint.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
+import { readSurplus } from '../../../src/storage/cql/removal/notes.ts';
 import type { Ask } from '../../../src/storage/cql/until-answered.ts';
 import { keyKinds } from '../../../src/storage/state/keys.ts';
 import { copyStore } from '../../../src/transfer/copy/copy-store.ts';
@@ -116,4 +117,16 @@ it('lets a copy and a backup read a keyspace that is reclaimed meanwhile', async
   expect((await Array.fromAsync(records.records(0))).flat().map(({ count }) => count)).toEqual([1, 2, 1]);
   // A restore to 4 events would lack events that were deleted only by the fifth.
   expect(records.consistentFrom()).toBe(5);
+});
+
+it('counts the surplus index entries across leaders', async () => {
+  const tables = memoryTables();
+  for (const [i, name] of ['a', 'b'].entries()) {
+    const leader = await RemovingNode.open(tables, name);
+    await leader.append(name, ['one', 'two', 'three']);
+    await leader.delete(name);
+    await untilRemoved(leader.store);
+    await leader.close();
+    expect(await readSurplus(tables.state)).toBe(3 * (i + 1));
+  }
 });

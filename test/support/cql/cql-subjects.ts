@@ -17,7 +17,7 @@ import { ManualClock } from '../manual-clock.ts';
 /** No stall of a busy machine changes the leader, or fails a call. */
 const PATIENCE_MILLIS = 200_000;
 
-/** Erasing and reclaiming begin at once, and full passes follow each other. */
+/** Erasing and reclaiming begin at once, and passes follow each other. */
 export const EAGER = { lookMillis: 10, removal: { checkMillis: 5, everythingMillis: 0 } } as const;
 
 type NodeOptions = Omit<CqlStoreOptions, 'node'>;

@@ -15,11 +15,22 @@ export const NOTES = {
   reclaim: { part: PART, row: Uint8Array.of(1) },
   /** See `older-servers.ts`. */
   sweep: { part: PART, row: Uint8Array.of(2) },
+  /** See `Garbage.events`. */
+  surplus: { part: PART, row: Uint8Array.of(3) },
 } as const satisfies Record<string, RowPlace>;
 
 /** Returns the position below which no row has the content of any erasure. */
-export async function readErased(table: StateTable): Promise<number> {
-  const [value = null] = await table.get([NOTES.erased]);
+export function readErased(table: StateTable): Promise<number> {
+  return readNumber(table, NOTES.erased);
+}
+
+/** Returns the number of reclaimed events that may still have entries in the indexes. */
+export function readSurplus(table: StateTable): Promise<number> {
+  return readNumber(table, NOTES.surplus);
+}
+
+async function readNumber(table: StateTable, note: RowPlace): Promise<number> {
+  const [value = null] = await table.get([note]);
   return value === null ? 0 : decodePosition(value);
 }
 

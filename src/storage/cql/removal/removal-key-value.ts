@@ -15,9 +15,10 @@ import { defined } from '../../../lib/assert.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../../key-value/key-value.ts';
 import { writeU32 } from '../../../lib/big-endian.ts';
 import { RECORD_LENGTH_SIZE } from '../../../record/group.ts';
+import type { Garbage } from '../../state/garbage.ts';
 import { keyKinds, keyText, kindRange, metaKeys, positionOfKey, readStreamIndexKey } from '../../state/keys.ts';
 import type { KeyRange } from '../../state/keys.ts';
-import { decodePosition } from '../../state/values.ts';
+import { decodePosition, encodePosition } from '../../state/values.ts';
 import { KeyWriter } from '../keys/key-writer.ts';
 import { placeOf } from '../keys/layout.ts';
 import { chunkPlaces } from '../log/group-rows.ts';
@@ -40,8 +41,10 @@ export class RemovalKeyValue implements KeyValue {
   readonly recoveredBytes = 0;
   readonly #parts: RemovalKeyValueParts;
   readonly #writer: KeyWriter;
+  readonly #garbage: Garbage;
 
-  constructor(parts: RemovalKeyValueParts) {
+  constructor(parts: RemovalKeyValueParts, garbage: Garbage) {
+    this.#garbage = garbage;
     this.#parts = parts;
     this.#writer = new KeyWriter({ table: parts.tables.state, ask: parts.term.ask });
   }
@@ -71,7 +74,10 @@ export class RemovalKeyValue implements KeyValue {
     const progress = changes.get(keyText(metaKeys.reclaim))?.[1] ?? null;
     // If two stamps are equal, the greater value wins, and the values of a pass ascend.
     const stamp = term.log.next;
-    if (progress !== null) await term.ask(() => tables.state.write([{ ...NOTES.reclaim, value: progress }], stamp));
+    if (progress !== null) {
+      const surplus = { ...NOTES.surplus, value: encodePosition(this.#garbage.events) };
+      await term.ask(() => tables.state.write([{ ...NOTES.reclaim, value: progress }, surplus], stamp));
+    }
     const erased = changes.get(keyText(metaKeys.erased))?.[1] ?? null;
     if (erased !== null) await this.#endErasures(decodePosition(erased));
   }

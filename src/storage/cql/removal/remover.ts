@@ -29,7 +29,7 @@ import { LogPages } from '../log/log-pages.ts';
 import type { Retries } from '../until-answered.ts';
 import type { Intent } from './intent-log.ts';
 import { danglingKeys, emptyUnused } from './leftovers.ts';
-import { readErased } from './notes.ts';
+import { readErased, readSurplus } from './notes.ts';
 import { OlderServers } from './older-servers.ts';
 import { deposed, RemovalKeyValue } from './removal-key-value.ts';
 import type { RemovalDatabase, RemovingTerm } from './removing-term.ts';
@@ -103,9 +103,9 @@ export class Remover {
         await older.untilGone();
         await this.#untilPassed(position);
       });
-    const keyValue = new RemovalKeyValue({ ...this.#removal, random: retries.random, untilWritable });
-    this.#keyValue = keyValue;
     const own = term.state.reclaimable;
+    const keyValue = new RemovalKeyValue({ ...this.#removal, random: retries.random, untilWritable }, own.garbage);
+    this.#keyValue = keyValue;
     const mayJoin = async (a: number, b: number): Promise<boolean> =>
       (await pages.bucketWith(a)) === (await pages.bucketWith(b));
     const partitioning = { pagesMax: PAGES_MAX, mayJoin };
@@ -147,13 +147,14 @@ export class Remover {
 
   /** Works until the term is over. Rejects only on a bug. */
   run(): Promise<void> {
-    const { term, clock, logger } = this.#parts;
+    const { term, tables, clock, logger } = this.#parts;
     const pauseMillis = (error: unknown): number =>
       RETRY_CHECKS[isDamage(error) ? 'damage' : 'failure'] * this.#checkMillis;
     void this.#indexBuilder.run(term.over);
     return keepTrying({ task: 'erase or reclaim', clock, logger, signal: term.over, pauseMillis }, async () => {
       try {
         await term.intentLog.recover((entry) => this.#cleanUp(entry));
+        this.#state.garbage.resumeEvents(await term.ask(() => readSurplus(tables.state)));
         await this.reclaimer.run(term.over);
       } catch (cause) {
         // A later leader deletes rows that this one looks for. That is not corruption.

@@ -1,7 +1,7 @@
 // An import derives ids from the line that it makes of a row. So that line must never change.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { Columns } from '../../src/cli/import-export/input/columns.ts';
+import { Columns } from '../../src/import-export/input/columns.ts';
 import { checkOutRelease } from '../support/releases/checkout.ts';
 
 type Released = new (mappings: readonly string[], ignoresOthers: boolean) => Columns;

@@ -6,7 +6,7 @@ import {
   persistentSubscriptionToAllSettingsFromDefaults,
 } from '@kurrent/kurrentdb-client';
 import { expect, it, onTestFinished } from 'vitest';
-import { MoveRecord } from '../../src/cli/import-export/from-store/move-record.ts';
+import { MoveRecord } from '../../src/import-export/from-store/move-record.ts';
 import { nth } from '../support/nth.ts';
 import { startCluster } from '../support/processes/cluster-processes.ts';
 import { checkOutRelease } from '../support/releases/checkout.ts';

@@ -76,11 +76,13 @@ describe('imports of', () => {
     expect(users.map(({ path }) => path)).toEqual(['src/grpc/grpc-js/library-call.ts']);
   });
 
-  it('grpc-js occur only in wire, the APIs, the SDK and the baseline of benchmarks', () => {
+  it('grpc-js occur only in wire, the APIs, the clients and the baseline of benchmarks', () => {
     const users = productSources
       .filter(({ imports }) => imports.some((to) => to.startsWith('@grpc/')))
       .map(({ path }) => path);
-    expect(users.filter((path) => !/^src\/(wire|grpc|web\/api|client|cli\/bench)\//.test(path))).toEqual([]);
+    expect(
+      users.filter((path) => !/^src\/(wire|grpc|web\/api|client|import-export\/source|cli\/bench)\//.test(path)),
+    ).toEqual([]);
   });
 });
 

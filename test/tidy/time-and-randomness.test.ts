@@ -13,7 +13,7 @@ const PORTS = new Set(['src/lib/clock.ts', 'src/lib/random.ts', 'src/web/page/ti
  */
 const WALL_CLOCK_READERS = new Set([
   // An import reports the times that are in the future.
-  'src/cli/import-export/event-times.ts',
+  'src/import-export/event-times.ts',
   // The lag of a read model is the age of an event.
   'src/client/read-models/read-model.ts',
   // A cached state also ages while the machine is suspended.
@@ -61,8 +61,8 @@ const WALL_CLOCK_READERS = new Set([
   'src/security/accounts/admin-reset.ts',
   'src/cli/access/reset-admin.ts',
   'src/cli/events/follow-until.ts',
-  'src/cli/import-export/from-store/settle-streams.ts',
-  'src/cli/import-export/from-store/stream-plan.ts',
+  'src/import-export/from-store/settle-streams.ts',
+  'src/import-export/from-store/stream-plan.ts',
   'src/security/authentication/authenticator.ts',
   'src/jobs/projections/status/status.ts',
   'src/security/open-operations.ts',

@@ -11,7 +11,7 @@ import type { Delivery } from '../../client/index.ts';
 import { formatDuration } from '../../config/duration.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { onAbort } from '../../lib/flow/abort.ts';
-import { formatEventLine } from '../events/event-line.ts';
+import { formatEventLine } from '../../import-export/event-line.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** A kill function for each running command. */

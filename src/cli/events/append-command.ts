@@ -8,14 +8,14 @@ import { GraveyarError } from '../../client/index.ts';
 import type { Expected, NewEvent } from '../../client/index.ts';
 import { listArgument } from '../../config/warnings/flag-warnings.ts';
 import { decodeText } from '../../lib/text/decode-text.ts';
-import { EventLineError, parseEventLine } from './event-line.ts';
+import { EventLineError, parseEventLine } from '../../import-export/event-line.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { readPayload, refuseBrokenJson, unmarkedJson } from './payload-argument.ts';
 import { addServerFlags, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { chunksOf, write, writeJson } from '../terminal.ts';
-import { lineId } from '../import-export/line-ids.ts';
+import { lineId } from '../../import-export/line-ids.ts';
 import type { Terminal } from '../terminal.ts';
 
 interface AppendFlags extends ServerFlags {

@@ -6,14 +6,11 @@ import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { formatEventTime } from '../../lib/text/event-time.ts';
 import { HOUR_MICROS, localOffset, localReadings } from '../../lib/text/local-time.ts';
+import { microsOf, TIME } from '../../lib/text/parse-time.ts';
+import type { TimeZone } from '../../lib/text/parse-time.ts';
 
 export { formatEventTime };
 
-/** These match RFC 3339, and the variants of it that ISO 8601 and SQL tools write. */
-const DAY = /(?<year>\d{4})(?:-(?<month>\d\d)(?:-(?<day>\d\d))?)?/.source;
-const CLOCK = /(?<hour>\d\d?):(?<minute>\d\d)(?::(?<second>\d\d)(?:[.,](?<fraction>\d+))?)?/.source;
-const ZONE = /(?<zone>Z|UTC|GMT|(?<hours>[+-]\d\d)(?::?(?<minutes>\d\d)(?::(?<seconds>[0-5]\d))?)?)/.source;
-const TIME = new RegExp(`^${DAY}(?:(?:T| +)${CLOCK} *${ZONE}?)?$`, 'i');
 /** Matches other forms in which day and month are clear: `2026/01/31`, and the output of `date`. */
 const OTHER_TIME = /^\d{4}[/-]\d\d?[/-]\d|^(?=.*\b\d{4}\b).*\b(jan|feb|ma[ry]|apr|ju[nl]|aug|sep|oct|nov|dec)/i;
 /** `date` prints each of these names for several zones. The numbers are offsets in hours. */
@@ -27,18 +24,6 @@ const SHARED_NAME = new RegExp(`(?<![a-z])(?:${Object.keys(SHARED_ZONES).join('|
 /** Matches an offset after the time of day, or an unambiguous zone name that `Date` knows. */
 const CLEAR_ZONE = /:[\d.]+(?: *[ap]m)?(?: +\d{4})? *[+-]\d|(?<![a-z])(?:Z|UTC?|GMT|[EM][SD]T|PDT)\b/i;
 const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec'];
-
-/**
- * Parses a time in a file to microseconds since the epoch. Returns null if the text is not a time
- * with a zone, or if the time is before 1970.
- */
-export function parseEventTime(text: string): number | null {
-  const parts = TIME.exec(text.trim())?.groups;
-  return parts?.['zone'] === undefined ? null : microsOf(parts);
-}
-
-/** Returns the offset from UTC at a time. Both are in microseconds. */
-export type TimeZone = (micros: number) => number;
 
 /** The zone with this name or offset. Throws a usage error that names the flag. */
 export function timeZoneOf(flag: string, name: string): TimeZone {
@@ -57,13 +42,6 @@ export function timeZoneOf(flag: string, name: string): TimeZone {
       /([+-])(\d+):(\d+)(?::(\d+))?$/.exec(format.format(micros / 1000)) ?? [];
     return (sign === '-' ? -1e6 : 1e6) * (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds));
   };
-}
-
-/** What a time without a zone may mean in this zone, ascending. Empty if the time is invalid. */
-export function readingsIn(text: string, zone: TimeZone): readonly number[] {
-  const parts = TIME.exec(text.trim())?.groups;
-  const wall = parts?.['day'] === undefined ? null : microsOf(parts);
-  return (wall === null ? [] : localReadings(wall, zone)).filter((time) => time >= 0).sort((a, b) => a - b);
 }
 
 /**
@@ -116,20 +94,4 @@ function isBeyondMonth(text: string): boolean {
   const named = MONTHS.findIndex((name) => new RegExp(`\\b${name}`, 'i').test(text)) + 1;
   const month = /^\d{4}[/-](\d+)/.exec(text)?.[1] ?? named;
   return Number(day) > new Date(Date.UTC(Number(year), Number(month), 0)).getUTCDate();
-}
-
-/**
- * A time without a zone is read as UTC. Returns null if the time does not exist, or is before 1970.
- */
-function microsOf(parts: Readonly<Record<string, string | undefined>>): number | null {
-  const { year = '', month = '01', day = '01', hour, minute = '00', second = '00', fraction = '' } = parts;
-  const { hours, minutes = '00', seconds = '00' } = parts;
-  const date = `${year}-${month}-${day}`;
-  // `Date` reads 30 February as 2 March.
-  if (new Date(date).getUTCDate() !== Number(day)) return null;
-  const offset = `${hours ?? '+00'}:${minutes}`;
-  // `Date` takes no seconds in an offset.
-  const offsetMillis = Number(seconds) * (offset.startsWith('-') ? -1000 : 1000);
-  const time = Date.parse(`${date}T${(hour ?? '').padStart(2, '0')}:${minute}:${second}${offset}`) - offsetMillis;
-  return time >= 0 ? time * 1000 + Number(fraction.padEnd(6, '0').slice(0, 6)) : null;
 }

@@ -14,8 +14,8 @@ import { isSystemEvent } from '../../domain/system-events.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
 import type { FilterSelection } from '../events/combine-filters.ts';
-import { formatEventLine } from '../events/event-line.ts';
-import type { LinkedEvent } from '../events/event-line.ts';
+import { formatEventLine } from '../../import-export/event-line.ts';
+import type { LinkedEvent } from '../../import-export/event-line.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { addSearchFlags, searchOf } from '../events/search-flags.ts';
@@ -24,18 +24,19 @@ import { addServerFlags, countArgument, serverFlagNames, withClient } from '../s
 import { warningsTo, write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { warnIfUnused } from '../unused-flags.ts';
-import { checkBackupRight } from './backup-right.ts';
-import { emptyStreams } from './empty-streams.ts';
-import { ExportNotes } from './export-notes.ts';
-import { isLateLine, lastPosition, lateMetadata } from './late-metadata.ts';
-import { findTargets } from './links/find-targets.ts';
-import { formatMetadataLine } from './metadata-line.ts';
-import type { ParquetFlags } from './parquet/export-parquet.ts';
-import { correctExport } from './resume/correct-export.ts';
-import { lastCompleteLine } from './resume/last-line.ts';
-import type { LastLine } from './resume/last-line.ts';
-import { changesSince } from './resume/later-changes.ts';
-import { digestOf, saveSelection } from './resume/selection.ts';
+import { checkBackupRight } from '../../import-export/backup-right.ts';
+import { emptyStreams } from '../../import-export/empty-streams.ts';
+import { ExportNotes } from '../../import-export/export-notes.ts';
+import { isLateLine, lastPosition, lateMetadata } from '../../import-export/late-metadata.ts';
+import { findTargets } from '../../import-export/links/find-targets.ts';
+import { formatMetadataLine } from '../../import-export/metadata-line.ts';
+import type { ParquetFlags } from './export-parquet.ts';
+import { correctExport } from '../../import-export/resume/correct-export.ts';
+import { lastCompleteLine } from '../../import-export/resume/last-line.ts';
+import type { LastLine } from '../../import-export/resume/last-line.ts';
+import { changesSince } from '../../import-export/resume/later-changes.ts';
+import { saveSelection } from '../../import-export/resume/selection.ts';
+import { digestOf } from './selection-digest.ts';
 
 interface ExportFlags extends ParquetFlags {
   readonly format: 'json' | 'parquet';
@@ -101,7 +102,7 @@ export function addExportCommand(program: Command, terminal: Terminal): void {
     if (flags.format === 'json') return runExport(file, flags, terminal);
     if (flags.keepDeleted === true) throw new CommandFailure('--keep-deleted needs --format json', EXIT.usage);
     if (flags.keepRevisions === true) throw new CommandFailure('--keep-revisions needs --format json', EXIT.usage);
-    const { exportParquet } = await import('./parquet/export-parquet.ts');
+    const { exportParquet } = await import('./export-parquet.ts');
     return exportParquet(file, flags, limitsOf(flags, terminal), terminal);
   });
 }

@@ -11,10 +11,10 @@ import { addServerFlags } from '../server-address.ts';
 import { grouped } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { describeChanges } from './event-times.ts';
-import { linesForPerson, linesOfOutcome } from './from-store/report.ts';
-import type { StoreImportFlags } from './from-store/run-store-import.ts';
-import type { ImportResult } from './import-events.ts';
+import { describeChanges } from '../../import-export/event-times.ts';
+import { linesForPerson, linesOfOutcome } from './report.ts';
+import type { StoreImportFlags } from './run-store-import.ts';
+import type { ImportResult } from '../../import-export/import-events.ts';
 import type { FileImportFlags } from './run-file-import.ts';
 
 interface ImportFlags extends StoreImportFlags, FileImportFlags {
@@ -119,7 +119,7 @@ export function addImportCommand(program: Command, terminal: Terminal): void {
 
 async function importFromStore(from: string, flags: ImportFlags, terminal: Terminal): Promise<void> {
   // Loads the code of the other protocol, which no other client command needs.
-  const { runStoreImport } = await import('./from-store/run-store-import.ts');
+  const { runStoreImport } = await import('./run-store-import.ts');
   const result = await runStoreImport(from, flags, terminal);
   await report(
     result,

@@ -12,12 +12,12 @@ import { withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { chunksOf } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { importEvents } from './import-events.ts';
-import type { ImportResult } from './import-events.ts';
-import { Columns } from './input/columns.ts';
-import type { ColumnFlags, InputOptions } from './input/columns.ts';
-import { openInput } from './input/input-format.ts';
-import { LineParser } from './input/line-parser.ts';
+import { importEvents } from '../../import-export/import-events.ts';
+import type { ImportResult } from '../../import-export/import-events.ts';
+import { Columns } from '../../import-export/input/columns.ts';
+import type { ColumnFlags, InputOptions } from '../../import-export/input/columns.ts';
+import { openInput } from '../../import-export/input/input-format.ts';
+import { LineParser } from '../../import-export/input/line-parser.ts';
 
 /** The flags, as commander passes them. */
 export interface FileImportFlags extends ServerFlags, ColumnFlags {

@@ -13,11 +13,11 @@ import { counted } from '../../lib/text/quantities.ts';
 import type { ExtractedStream } from '../../transfer/restore/extract-stream.ts';
 import { addArchiveFlags, withArchive } from '../backup/archive-flags.ts';
 import type { ArchiveFlags } from '../backup/archive-flags.ts';
-import { formatEventLine } from '../events/event-line.ts';
+import { formatEventLine } from '../../import-export/event-line.ts';
 import { formatEventTime } from '../events/event-time.ts';
 import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { portableMetadata } from '../import-export/metadata-line.ts';
+import { portableMetadata } from '../../import-export/metadata-line.ts';
 import { addMomentFlags, MOMENT_HELP, momentOf } from './moment-flags.ts';
 
 const HELP = `

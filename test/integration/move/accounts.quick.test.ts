@@ -1,12 +1,14 @@
 // The take-over of users, default ACLs and persistent subscriptions, from a source in memory.
 import { describe, expect, it, vi } from 'vitest';
-import { MoveRecord } from '../../../src/cli/import-export/from-store/move-record.ts';
-import type { TakeOverContext } from '../../../src/cli/import-export/from-store/take-over/context.ts';
-import { takeOverSubscriptions } from '../../../src/cli/import-export/from-store/take-over/subscriptions.ts';
-import { aclNamesOf, takeOverUsers } from '../../../src/cli/import-export/from-store/take-over/users.ts';
+import { MoveRecord } from '../../../src/import-export/from-store/move-record.ts';
+import type { TakeOverContext } from '../../../src/import-export/from-store/take-over/context.ts';
+import { takeOverSubscriptions } from '../../../src/import-export/from-store/take-over/subscriptions.ts';
+import { aclNamesOf, takeOverUsers } from '../../../src/import-export/from-store/take-over/users.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
-import type { SourceEvent } from '../../../src/grpc/kurrent/source/source-store.ts';
+import type { SourceEvent } from '../../../src/import-export/source/source-store.ts';
 import { SubscriptionInfo } from '../../../src/wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
+import { Findings } from '../../../src/import-export/from-store/findings.ts';
+import { EMPTY_CHECKPOINT } from '../../../src/import-export/from-store/move-checkpoint.ts';
 import { kurrentPassword } from '../../support/security/kurrent-password.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
 
@@ -57,9 +59,9 @@ async function contextOf(
     streams: (prefix) => Object.keys(streams).filter((name) => name.startsWith(prefix)),
     streamName: (name) => name,
     copyMetadata: () => Promise.resolve(),
-    report: (_, message, needsPerson) => {
+    findings: new Findings(({ message, needsPerson }) => {
       if (needsPerson) warnings.push(message);
-    },
+    }),
     progress: () => undefined,
   };
 }
@@ -197,7 +199,7 @@ describe('a persistent subscription', () => {
       sourcePosition: { commit: at, prepare: at },
     }));
     await client.transaction([{ streamId: 's-1', events, firstRevision: 0 }], { sequence: true });
-    await record.save({ checkpoint: {}, end: { commit: 600, prepare: 600 }, notes: [], links: [] });
+    await record.save({ checkpoint: EMPTY_CHECKPOINT, end: { commit: 600, prepare: 600 }, notes: [], links: [] });
     const $persistentSubscriptionConfig = [[{ entries: entries.map((entry) => ({ ...ENTRY, ...entry })) }]] as const;
     const links = positions.map((at) => ['', { $c: at, $p: at }] as const);
     const context = await contextOf(client, { $persistentSubscriptionConfig, '$ce-s': links, ...streams }, info);

@@ -2,12 +2,13 @@
  * Moves a small source into a store by hand, and reads it as KurrentDB's clients do.
  */
 import type { Metadata } from '@grpc/grpc-js';
-import { MoveRecord } from '../../../src/cli/import-export/from-store/move-record.ts';
-import type { ViewLink } from '../../../src/cli/import-export/from-store/move-record.ts';
+import { MoveRecord } from '../../../src/import-export/from-store/move-record.ts';
+import type { ViewLink } from '../../../src/import-export/from-store/move-record.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import type { SourcePosition } from '../../../src/domain/event.ts';
 import { twice, wirePosition } from '../../../src/grpc/kurrent/values/position.ts';
 import type { ReadReq_Options as Options, ReadResp } from '../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
+import { EMPTY_CHECKPOINT } from '../../../src/import-export/from-store/move-checkpoint.ts';
 import { headers, streamsClient } from './raw-streams.ts';
 
 /** The events `c` and `d` are an explicit transaction. The source's own events go on to 900. */
@@ -43,7 +44,12 @@ export async function moveInto(client: GraveyarClient, hasLinks = true): Promise
     await importEvent(client, event);
     const isLinked = hasLinks && event.streamId.startsWith('order-');
     const links: ViewLink[] = isLinked ? [{ view: '$ce-order', revision: revision++, target: event.at }] : [];
-    await record.save({ checkpoint: {}, end: event.type === 'e' ? twice(900) : event.at, notes: [], links });
+    await record.save({
+      checkpoint: EMPTY_CHECKPOINT,
+      end: event.type === 'e' ? twice(900) : event.at,
+      notes: [],
+      links,
+    });
   }
   return record;
 }

@@ -3,6 +3,7 @@ import { expect, it } from 'vitest';
 import { comparePositions } from '../../../../src/domain/move/source-places.ts';
 import { Positions, twice } from '../../../../src/grpc/kurrent/values/position.ts';
 import type { MoveState } from '../../../../src/domain/move/record.ts';
+import { EMPTY_CHECKPOINT } from '../../../../src/import-export/from-store/move-checkpoint.ts';
 import {
   BACKWARDS,
   idOf,
@@ -89,7 +90,7 @@ it.each([999_999_999, 1_000_000_000])(
     const { own, record, types, events } = await scene();
     await record.begin();
     const links = [{ view: '$ce-order', revision, target: twice(500) }];
-    await record.save({ checkpoint: {}, end: twice(900), notes: [], links });
+    await record.save({ checkpoint: EMPTY_CHECKPOINT, end: twice(900), notes: [], links });
     await record.complete();
     await own.append('order-1', [{ type: 'n' }]);
     expect([await types(inView(revision), SUBSCRIBE), await types(inView(revision + 1))]).toEqual(['n', 'n']);

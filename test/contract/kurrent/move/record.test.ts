@@ -1,15 +1,16 @@
 // The record of a move: what it keeps, who may write it, and whom a move keeps out of the store.
 import { expect, it } from 'vitest';
-import { MoveRecord } from '../../../../src/cli/import-export/from-store/move-record.ts';
+import { MoveRecord } from '../../../../src/import-export/from-store/move-record.ts';
 import { kurrentMethods } from '../../../../src/grpc/kurrent/methods.ts';
 import { twice } from '../../../../src/grpc/kurrent/values/position.ts';
+import { EMPTY_CHECKPOINT } from '../../../../src/import-export/from-store/move-checkpoint.ts';
 import { importEvent, inAll, moveInto, readerOf, SOURCE, SOURCE_TIME } from '../../../support/kurrent/moved-store.ts';
 import { login } from '../../../support/kurrent/raw-streams.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { startSecured } from '../../../support/security/secured-service.ts';
 import { forkedService } from '../../../support/store/forked-service.ts';
 
-const NOTHING = { checkpoint: {}, end: twice(900), notes: [], links: [] };
+const NOTHING = { checkpoint: EMPTY_CHECKPOINT, end: twice(900), notes: [], links: [] };
 const CLOSED = 'a move from another store is not complete';
 const DENIED = { code: 'PERMISSION_DENIED' };
 const PASSWORD = 'password 1';
@@ -28,9 +29,9 @@ it('gives a later run the checkpoint and the notes, and keeps the time of the st
   const client = (await forkedService()).client();
   const first = await moveInto(client);
   const notes = ['x'.repeat(70_000), 'ü\n"', 'last'];
-  await first.save({ ...NOTHING, checkpoint: { events: 5 }, notes });
+  await first.save({ ...NOTHING, checkpoint: { ...EMPTY_CHECKPOINT, events: 5 }, notes });
   const second = await MoveRecord.open(client);
-  expect([second.state, second.checkpoint]).toEqual(['begun', { events: 5 }]);
+  expect([second.state, second.checkpoint]).toEqual(['begun', { ...EMPTY_CHECKPOINT, events: 5 }]);
   expect(await Array.fromAsync(second.notes())).toEqual(notes);
   await second.save(NOTHING);
   await expect(first.save(NOTHING)).rejects.toThrow('another import');

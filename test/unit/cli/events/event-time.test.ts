@@ -1,7 +1,8 @@
 // The text of event times.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { eventTimeOf, formatEventTime, parseEventTime } from '../../../../src/cli/events/event-time.ts';
+import { eventTimeOf, formatEventTime } from '../../../../src/cli/events/event-time.ts';
+import { parseEventTime } from '../../../../src/lib/text/parse-time.ts';
 
 it('round-trips to the microsecond', () => {
   fc.assert(

@@ -1,0 +1,56 @@
+/**
+ * Finds the streams that cannot tell whether an import has appended an event before. A repeated
+ * import would append old events there again, and a maximum count would then remove newer ones.
+ */
+import { GraveyarError } from '../client/index.ts';
+import type { GraveyarClient } from '../client/index.ts';
+import { forEachStream, readEdge } from './read-streams.ts';
+
+/**
+ * The check ignores errors with these codes. The append reports them itself, or succeeds despite
+ * them.
+ */
+const LEFT_TO_APPEND = new Set(['STREAM_TOMBSTONED', 'PERMISSION_DENIED', 'INVALID_ARGUMENT', 'UNIMPLEMENTED']);
+/**
+ * At most this many checked streams are remembered. Further streams are checked again for each
+ * batch.
+ */
+const CHECKED_MAX = 200_000;
+
+export class ForgottenIds {
+  readonly #client: GraveyarClient;
+  readonly #checked = new Set<string>();
+  #wasEmpty: boolean | undefined;
+
+  constructor(client: GraveyarClient) {
+    this.#client = client;
+  }
+
+  /** Returns the streams with `forgetRemovedIds` and removed events, as far as the user may see. */
+  async among(streams: readonly string[]): Promise<ReadonlySet<string>> {
+    const found = new Set<string>();
+    // An import into a new store saves the call for each stream.
+    this.#wasEmpty ??= await this.#isEmpty().catch(unlessLeftToAppend);
+    if (this.#wasEmpty) return found;
+    await forEachStream(new Set(streams.filter((stream) => !this.#checked.has(stream))), async (stream) => {
+      if (this.#checked.size < CHECKED_MAX) this.#checked.add(stream);
+      if (await this.#hasForgotten(stream).catch(unlessLeftToAppend)) found.add(stream);
+    });
+    return found;
+  }
+
+  async #isEmpty(): Promise<boolean> {
+    return (await this.#client.readAll({ direction: 'backwards', limit: 1 }).toArray()).length === 0;
+  }
+
+  async #hasForgotten(stream: string): Promise<boolean> {
+    if ((await this.#client.streamMetadata(stream)).metadata.forgetRemovedIds !== true) return false;
+    const { state, event } = await readEdge(this.#client, stream, 'forwards');
+    return state === 'found' && event?.revision !== 0;
+  }
+}
+
+function unlessLeftToAppend(error: unknown): boolean {
+  if (error instanceof GraveyarError && LEFT_TO_APPEND.has(error.code)) return false;
+  throw error;
+}

@@ -1,0 +1,121 @@
+/**
+ * The work of an import that falls into the downtime: metadata, deletions and the take-over.
+ */
+import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import { stopIfInterrupted } from '../../exit/failure.ts';
+import { counted } from '../../lib/text/quantities.ts';
+import { parseObject } from '../../lib/text/raw-members.ts';
+import { readEdge } from '../read-streams.ts';
+import { ImportFindings } from './findings.ts';
+import { fitName } from './fit-event.ts';
+import type { MoveContext } from './move.ts';
+import { settleStreams, unlessHidden } from './settle-streams.ts';
+import type { SettledStreams } from './settle-streams.ts';
+import { planStream } from './stream-plan.ts';
+import type { TakeOverContext } from './take-over/context.ts';
+import { takeOverProjections } from './take-over/projections.ts';
+import type { ImportedProjection } from './take-over/projections.ts';
+import { takeOverSubscriptions } from './take-over/subscriptions.ts';
+import { aclNamesOf, takeOverUsers } from './take-over/users.ts';
+
+export interface LastStep extends Readonly<SettledStreams> {
+  /** The numbers of users and persistent subscriptions in the source. */
+  readonly users: number;
+  readonly subscriptions: number;
+  readonly projections: readonly ImportedProjection[];
+  /** How long the step took. A dry run estimates it. */
+  readonly lastStepSeconds: number;
+  readonly findings: ImportFindings;
+}
+
+/**
+ * The factor by which a real last step is estimated to be slower than a dry run, which makes no
+ * calls to the target.
+ */
+const REAL_TO_DRY = 2;
+
+/** The result of an import that leaves the last step to a later one. */
+export function skippedStep(): LastStep {
+  const settled = { streams: 0, differences: 0, renumbered: [] };
+  return {
+    ...settled,
+    users: 0,
+    subscriptions: 0,
+    projections: [],
+    lastStepSeconds: 0,
+    findings: new ImportFindings(),
+  };
+}
+
+/** Safe to repeat. `isInUse` says that applications have appended to the target. */
+export async function lastStep(
+  move: MoveContext,
+  { setsMetadata, isInUse }: { readonly setsMetadata: boolean; readonly isInUse: boolean },
+): Promise<LastStep> {
+  const { client, source, record, ledger, exclude, takeOver, dryRun, clock } = move;
+  const startedAt = clock.monotonicMillis();
+  const findings = new ImportFindings();
+  const finished = record.checkpoint?.finished;
+  let items = 0;
+  // A repetition must not bring back what the users of this store have deleted.
+  const isOver = isInUse && !setsMetadata && finished?.tookOver === true;
+  if (isOver)
+    findings.needsAttention(
+      'in-use',
+      'the take-over is complete and this store is in use, so this run changes nothing',
+    );
+  const context: TakeOverContext = {
+    client,
+    source,
+    dryRun: dryRun || isOver,
+    isInUse,
+    tookOverAt: finished?.tookOver === true ? finished.at : null,
+    places: record,
+    takesOver: takeOver,
+    findings,
+    streams: (prefix) => ledger.entries('system', prefix),
+    streamName: (name) => (exclude.has(name) ? null : fitName(name)),
+    copyMetadata: async (stream) => {
+      const { metadata } = await planStream({ ...move, aclNames, findings }, stream);
+      if (metadata !== null && !dryRun) await client.setStreamMetadata(stream, metadata);
+    },
+    progress: () => {
+      stopIfInterrupted(move.interrupted);
+      move.onStatus(`users, subscriptions and projections: ${counted(++items, 'item')}`);
+    },
+  };
+  const aclNames = await aclNamesOf(context);
+  const settled = await settleStreams({ ...move, aclNames, findings }, setsMetadata);
+  const users = await takeOverUsers(context);
+  const subscriptions = await takeOverSubscriptions(context);
+  const projections = await takeOverProjections(context);
+  if (takeOver && projections.length > 0) await checkErasures(context);
+  if (takeOver && users + subscriptions + projections.length === 0) {
+    const found = '--take-over found no user, persistent subscription or projection in the source';
+    const limit = 'it cannot read those of a graveyar_db, so restore a backup of such a source';
+    findings.needsAttention('take-over', `${found}; ${limit}`);
+  }
+  await checkCategories(context);
+  const lastStepSeconds = ((clock.monotonicMillis() - startedAt) / 1000) * (dryRun ? REAL_TO_DRY : 1);
+  return { ...settled, users, subscriptions, projections, lastStepSeconds, findings };
+}
+
+/** An erasure does not reach states that arrive after it. Only administrators see erasures. */
+async function checkErasures({ client, findings }: TakeOverContext): Promise<void> {
+  const erasures = await unlessHidden(readEdge(client, ERASURES_STREAM), () => null);
+  if (erasures?.state !== 'found') return;
+  const risk = 'the states that projections get from the source may hold their content';
+  findings.needsAttention(
+    'erasure',
+    `events were erased in this store, and ${risk}; reset such projections, and erase again`,
+  );
+}
+
+/** The source can end a category at another character, or at the last one. */
+async function checkCategories({ source, findings }: TakeOverContext): Promise<void> {
+  const definition = await source.last('$projections-$by_category');
+  const query = parseObject(Buffer.from(definition?.data ?? []).toString())?.['query'];
+  if (typeof query !== 'string' || /^\s*first\s+-\s*$/iu.test(query)) return;
+  const here = 'here, $ce-NAME always has the streams that begin with NAME-';
+  findings.needsAttention('category', `$by_category has the setting ${JSON.stringify(query)} in the source; ${here}`);
+}

@@ -1,0 +1,153 @@
+/**
+ * Takes over the users of KurrentDB. Their groups become roles without grants, which ACLs name.
+ *
+ * Invariants: no name of the source gets the rights of one of our roles, except `$admins`; a user
+ * that was created, changed or removed in this store stays as it is.
+ */
+import { hash } from 'node:crypto';
+import { z } from 'zod';
+import { isAfter } from '../../source/source-store.ts';
+import type { SourceEvent } from '../../source/source-store.ts';
+import { parseObject } from '../../../lib/text/raw-members.ts';
+import { checkUserChange, NAME } from '../../../security/accounts/accounts.ts';
+import { kurrentHash, matchesKurrentHash } from '../../../security/authentication/kurrent-hash.ts';
+import { EVERYBODY } from '../../../security/default-acl.ts';
+import { ADMINISTRATOR, ALL_STREAMS } from '../../../security/role.ts';
+import type { TakeOverContext } from './context.ts';
+import { takeOverDefaultAcl, usesPolicies } from './default-acl.ts';
+import { unlessRefused } from './refusals.ts';
+
+const USER_PREFIX = '$user-';
+const ADMINS = '$admins';
+const OPS = '$ops';
+/** The role that stands for `$ops`. */
+const OPS_ROLE = 'kurrentdb-ops';
+/**
+ * The prefix of every name that the import changes. A name that has this prefix in the source is
+ * changed too.
+ */
+const RENAMED = 'imported-';
+const DEFAULT_PASSWORD = 'changeit';
+
+const USER = z.object({
+  groups: z.array(z.string()).nullish(),
+  disabled: z.boolean().default(false),
+  salt: z.base64(),
+  hash: z.base64(),
+});
+
+/** Returns what a name in one of the source's ACLs becomes here. */
+export async function aclNamesOf(context: TakeOverContext): Promise<(name: string) => readonly string[]> {
+  if (!context.takesOver) return (name) => [name];
+  // With stream policies, the source ignores its ACLs. So the ACLs may admit users whom the
+  // policies deny.
+  if (await usesPolicies(context)) return () => [];
+  const rename = await renaming(context);
+  return (name) => [name === EVERYBODY || name === ADMINS ? name : rename(name)];
+}
+
+/** Takes over the users and the default ACL. Returns how many users the source has. */
+export async function takeOverUsers(context: TakeOverContext): Promise<number> {
+  const found = new Map<string, SourceEvent | null>();
+  for (const stream of context.streams(USER_PREFIX)) {
+    context.progress();
+    found.set(stream.slice(USER_PREFIX.length), await context.source.last(stream));
+  }
+  const count = [...found.values()].filter((record) => record !== null).length;
+  if (!context.takesOver) return count;
+  if (count > 0) await storeUsers(context, found);
+  await takeOverDefaultAcl(context, await aclNamesOf(context), count > 0);
+  return count;
+}
+
+/** `found` has the record of each user of the source, or null if the user was deleted. */
+async function storeUsers(context: TakeOverContext, found: ReadonlyMap<string, SourceEvent | null>): Promise<void> {
+  const { client, findings } = context;
+  const { users, authenticationOff } = await client.access.listing();
+  const existing = new Map(users.map((user) => [user.name, user]));
+  if (authenticationOff === true) {
+    const first = existing.has('admin')
+      ? ''
+      : ' Before that, create the user "admin" with graveyar users set, because a store with users creates none.';
+    findings.needsAttention(
+      'authentication',
+      `This store ignores users and ACLs, so every client may read and change everything. Start its servers with --authentication.${first}`,
+    );
+  }
+  const rename = await renaming(context);
+  for (const [name, record] of found) {
+    const known = existing.get(name);
+    await unlessRefused(context, 'user', `User "${name}"`, async () => {
+      if (name === 'admin' || (known !== undefined && (known.imported !== true || context.isInUse))) {
+        if (record === null) return;
+        const message = `User "${name}" keeps the password and the roles that it has in this store.`;
+        if (name === 'admin' || context.isInUse) findings.note('user', message);
+        else findings.needsAttention('user', message);
+      } else if (record === null) {
+        if (known !== undefined && !context.dryRun) await client.access.removeUser(name);
+      } else if (known === undefined && !isAfter(record.sourcePosition, context.tookOverAt)) {
+        findings.needsAttention(
+          'user',
+          `User "${name}" was removed here or refused by the last take-over, and is left out.`,
+        );
+      } else await storeUser(context, name, record.data, rename);
+    });
+  }
+}
+
+async function storeUser(
+  context: TakeOverContext,
+  name: string,
+  data: Uint8Array,
+  rename: (name: string) => string,
+): Promise<void> {
+  const { client, findings } = context;
+  const user = USER.parse(parseObject(new TextDecoder().decode(data)));
+  const groups = new Set(user.groups?.filter((group) => group !== EVERYBODY));
+  // ACLs have the changed name, so a role must connect the user with that name.
+  if (rename(name) !== name) groups.add(name);
+  const roles = [...groups].map((group) => (group === ADMINS ? ADMINISTRATOR : rename(group)));
+  checkUserChange({ name, roles, password: undefined }, 0);
+  const hasDefault = matchesKurrentHash(DEFAULT_PASSWORD, kurrentHash(user.salt, user.hash));
+  if (hasDefault && !user.disabled) {
+    findings.needsAttention(
+      'user',
+      `User "${name}" arrives disabled, because it has KurrentDB's default password. To use it, set a password and enable it.`,
+    );
+  }
+  for (const group of groups) {
+    if (group === ADMINS) findings.note('user', `User "${name}" is an administrator, as in the source.`);
+    else if (group === OPS) {
+      findings.note(
+        'user',
+        `User "${name}" gets the role "${OPS_ROLE}" for ${OPS}. It grants only cluster-read, and no right to manage subscriptions or projections.`,
+      );
+    } else if (rename(group) !== group) {
+      findings.needsAttention(
+        'user',
+        `User "${name}" gets the role "${rename(group)}", because "${group}" is reserved or invalid here. Imported ACLs have the new name, and new ACLs must use it.`,
+      );
+    }
+  }
+  if (context.dryRun) return;
+  if (groups.has(OPS) && !(await client.access.roles()).some((role) => role.name === OPS_ROLE)) {
+    await client.access.setRole(OPS_ROLE, [{ actions: ['cluster-read'], streams: ALL_STREAMS }]);
+  }
+  await client.access.importUser(name, roles, { ...user, disabled: user.disabled || hasDefault });
+}
+
+/** Returns the role for a name of the source. Different names get different roles. */
+async function renaming({ client }: TakeOverContext): Promise<(name: string) => string> {
+  const { users } = await client.access.listing();
+  // Somebody may have added grants to a group of an earlier run, which must keep its name.
+  const imported = new Set(users.flatMap((user) => (user.imported === true ? user.roles : [])));
+  const roles = (await client.access.roles()).filter(({ name, builtIn }) => builtIn || !imported.has(name));
+  const reserved = new Set([OPS_ROLE, ...roles.map(({ name }) => name)]);
+  const isFree = (name: string): boolean => NAME.test(name) && !reserved.has(name);
+  return (name) => {
+    if (name === OPS) return OPS_ROLE;
+    if (isFree(name) && !name.startsWith(RENAMED)) return name;
+    if (NAME.test(name) && isFree(RENAMED + name)) return RENAMED + name;
+    return `${RENAMED}${name.replaceAll(/[^\w.@-]/gu, '_').slice(0, 64)}-${hash('sha256', name).slice(0, 12)}`;
+  };
+}

@@ -1,0 +1,359 @@
+/**
+ * Imports the lines of a file in their order, or reports in a dry run what that would do.
+ *
+ * Invariants:
+ * - A line that is invalid or refused stops the import. No event of a later line is in the store.
+ * - An import can be repeated, because the store skips the events whose ids it has.
+ * - Memory does not grow with the number of events.
+ */
+import { crc32 } from 'node:zlib';
+import { StreamNotFoundError, StreamTombstonedError } from '../client/index.ts';
+import type { GraveyarClient } from '../client/index.ts';
+import { EXIT } from '../exit/exit-code.ts';
+import { CommandFailure, describeFailure, stopIfInterrupted } from '../exit/failure.ts';
+import type { Clock } from '../lib/clock.ts';
+import { counted } from '../lib/text/quantities.ts';
+import { EventLineError } from './event-line.ts';
+import type { EmptyStream } from './empty-streams.ts';
+import { ErasedFlags } from './erased-flags.ts';
+import { describeChanges, EventTimes, NeedsNewStore, tooOld, withOriginalTime } from './event-times.ts';
+import type { TimeChanges } from './event-times.ts';
+import { FirstReleaseIds } from './first-release-ids.ts';
+import { ForgottenIds } from './forgotten-ids.ts';
+import { GarbledLineError } from './input/copy-text.ts';
+import type { LineParser, ParsedEvent } from './input/line-parser.ts';
+import type { LineBatch } from './input/line-source.ts';
+import { KeptRevisions } from './kept-revisions.ts';
+import { FileLinks } from './links/file-links.ts';
+import type { MetadataLine } from './metadata-line.ts';
+import { isTemporary, OrderedWriter, StoreReplaced } from './ordered-writer.ts';
+import type { ImportedEvent } from './ordered-writer.ts';
+import { newestTime, probe, probeEach } from './probes.ts';
+import { failureAt, Refusals } from './refusals.ts';
+
+export interface ImportOptions {
+  readonly parser: LineParser;
+  readonly keepTimes: boolean;
+  readonly keepRevisions: boolean;
+  readonly originalTimes: boolean;
+  readonly dryRun: boolean;
+  readonly clock: Clock;
+  /** Gets the number of imported events, and the bytes of the source that have been read. */
+  readonly onProgress: (events: number, bytes: number) => void;
+  readonly interrupted: AbortSignal;
+}
+
+/** What an import has done, or would do. */
+export interface ImportResult extends TimeChanges {
+  readonly events: number;
+  /** Events that already existed. */
+  readonly duplicates: number;
+  /** The number of refusals in a dry run. */
+  readonly refused: number;
+  /** The messages of the first refusals. */
+  readonly refusals: readonly string[];
+  readonly notes: readonly string[];
+}
+
+interface Line extends ImportedEvent, Pick<ParsedEvent, 'revision' | 'linkTarget'> {
+  readonly number: number;
+  /** The text of a line without an id, while the import looks for ids of the first release. */
+  readonly text: string | null;
+}
+
+/**
+ * To bound memory, the input is handled in windows of at most this many events. Repeated ids are
+ * detected within a window, and only its last metadata of each stream is set.
+ */
+const WINDOW_EVENTS = 200_000;
+const WINDOW_CHARACTERS = 64 * 1024 * 1024;
+const AGAIN = 'import the file again to continue: no event is appended twice';
+const UNCHANGED = ", if the file's name and the imported lines stay exactly as they are";
+const TIMES_IGNORED =
+  'the times in the file are ignored, and the events get the time of the import; see --keep-times and --original-times';
+const EMPTY_IGNORED = 'the empty streams in the file are ignored; see --keep-revisions';
+const FORGOTTEN =
+  'its stream has forgotten the ids of removed events, so the import could repeat them; if the events are new, run `graveyar stream set --no-forget-removed-ids` on the stream first';
+const UNFLAGGED =
+  'erased events have no content here, but lack the flag "erased": this user may not read or erase them';
+
+/**
+ * Imports all lines. Rejects when a line or an append fails. The message names the line and says
+ * how many events are in the store.
+ */
+export function importEvents(
+  source: AsyncIterable<LineBatch>,
+  client: GraveyarClient,
+  options: ImportOptions,
+): Promise<ImportResult> {
+  return new Import(client, options).run(source);
+}
+
+class Import {
+  readonly #client: GraveyarClient;
+  readonly #options: ImportOptions;
+  readonly #writer: OrderedWriter<Line>;
+  readonly #times: EventTimes;
+  readonly #links: FileLinks;
+  readonly #revisions: KeptRevisions | null;
+  readonly #empty: { readonly number: number; readonly line: EmptyStream }[] = [];
+  readonly #erased = new ErasedFlags();
+  readonly #forgotten: ForgottenIds;
+  readonly #firstRelease: FirstReleaseIds;
+  readonly #notes = new Set<string>();
+  readonly #done = { events: 0, duplicates: 0 };
+  readonly #refusals = new Refusals();
+  /** By stream: its last metadata. Earlier limits must not remove the events of later lines. */
+  readonly #metadata = new Map<string, { readonly number: number; readonly line: MetadataLine }>();
+  /** By id and stream: the lines of the window that bring their own id. */
+  readonly #ids = new Map<string, { readonly number: number; readonly checksum: number }>();
+  #window = { events: 0, characters: 0 };
+  #bytesRead = 0;
+  #hasDerivedIds = false;
+  /** The time of the store's newest event before the import, if the times are kept. */
+  #newest = 0;
+
+  constructor(client: GraveyarClient, options: ImportOptions) {
+    this.#client = client;
+    this.#forgotten = new ForgottenIds(client);
+    this.#firstRelease = new FirstReleaseIds(client);
+    this.#options = options;
+    this.#times = new EventTimes(options.clock);
+    this.#links = new FileLinks(client);
+    this.#revisions = options.keepRevisions ? new KeptRevisions(client, options.dryRun) : null;
+    this.#writer = new OrderedWriter<Line>(client, {
+      interrupted: options.interrupted,
+      select: (lines) => this.#select(lines),
+      ...(options.keepRevisions ? {} : { divide: (lines: readonly Line[]) => this.#links.translate(lines) }),
+      stored: (line, { revision, duplicate }) => {
+        if ('erased' in line.event) this.#erased.note(line.stream, revision);
+        this.#links.stored(line, revision);
+        this.#count(duplicate);
+      },
+      refused: ({ number }, cause) => this.#failureAt(number, cause),
+    });
+  }
+
+  async run(source: AsyncIterable<LineBatch>): Promise<ImportResult> {
+    const { keepTimes, dryRun, parser, interrupted } = this.#options;
+    try {
+      await this.#revisions?.checkServer();
+      if (keepTimes) this.#newest = await newestTime(this.#client);
+      await this.#read(source).catch((error: unknown) => this.#stopAt(error));
+      await this.#setMetadata();
+      const denied = await this.#erased.apply(this.#client, interrupted);
+      if (denied > 0) this.#notes.add(`${UNFLAGGED}; streams concerned: ${denied}`);
+    } catch (error) {
+      throw dryRun ? error : this.#explained(error);
+    }
+    return {
+      ...this.#done,
+      ...this.#refusals.summary,
+      ...this.#times.changes,
+      notes: [...this.#notes, ...parser.notes, ...this.#links.notes],
+    };
+  }
+
+  async #read(source: AsyncIterable<LineBatch>): Promise<void> {
+    const { parser, keepTimes, onProgress, interrupted } = this.#options;
+    for await (const batch of source) {
+      for (const at of batch.lines.keys()) {
+        let line: Line | null = null;
+        try {
+          const parsed = parser.take(batch, at);
+          if (parsed === null) continue;
+          if (this.#revisions !== null && !('nextRevision' in parsed)) await this.#revisions.take(parsed);
+          line = this.#take(parsed, batch.lines[at] ?? '');
+        } catch (error) {
+          if (!(error instanceof EventLineError)) throw error;
+          this.#refuse(parser.number, error);
+        }
+        if (line !== null) await this.#writer.write(line);
+        if (this.#window.events < WINDOW_EVENTS && this.#window.characters < WINDOW_CHARACTERS) continue;
+        this.#window = { events: 0, characters: 0 };
+        this.#ids.clear();
+        // Metadata gets the current time, so with kept times it must wait for the last event.
+        if (!keepTimes) await this.#setMetadata();
+      }
+      if (batch.note !== undefined) this.#notes.add(batch.note);
+      this.#bytesRead = batch.bytesRead;
+      onProgress(this.#done.events, batch.bytesRead);
+      stopIfInterrupted(interrupted);
+    }
+  }
+
+  /** Imports the lines before a failure. If that fails too, the error about them comes first. */
+  async #stopAt(error: unknown): Promise<void> {
+    const { keepTimes, dryRun, interrupted } = this.#options;
+    if (isCausedBy(error, GarbledLineError) && !dryRun) this.#writer.discard();
+    await this.#writer.drain();
+    if (!(error instanceof CommandFailure) || interrupted.aborted) throw error;
+    if (dryRun) {
+      this.#refusals.add(`${error.message}\nthe rest of the input cannot be checked`);
+      return;
+    }
+    if (!keepTimes && !isCausedBy(error, GarbledLineError)) await this.#setMetadata();
+    throw error;
+  }
+
+  /** Returns the event to append, if the line has one. Throws EventLineError. */
+  #take(parsed: ParsedEvent | MetadataLine | EmptyStream, text: string): Line | null {
+    const { parser, keepTimes, originalTimes } = this.#options;
+    const { number } = parser;
+    const { stream } = parsed;
+    if ('nextRevision' in parsed) {
+      if (this.#revisions === null) this.#notes.add(EMPTY_IGNORED);
+      else this.#empty.push({ number, line: parsed });
+      return null;
+    }
+    if ('metadata' in parsed) {
+      this.#metadata.set(stream, { number, line: parsed });
+      this.#window.characters += text.length;
+      return null;
+    }
+    if (parsed.isDerived) this.#hasDerivedIds = true;
+    else if (this.#isRepeated(parsed, number)) return null;
+    this.#window.events += 1;
+    this.#window.characters += text.length;
+    let { event } = parsed;
+    let createdAt: number | undefined;
+    if (keepTimes || originalTimes) {
+      const time = parser.timeOf(parsed);
+      if (originalTimes) event = withOriginalTime(event, time);
+      if (keepTimes) createdAt = this.#times.next(time, parser.place(number));
+    } else if (parsed.createdAt !== undefined) this.#notes.add(TIMES_IGNORED);
+    const { revision, linkTarget } = parsed;
+    const needsText = parsed.isDerived && this.#firstRelease.mayExist;
+    const firstRevision = this.#revisions === null ? undefined : revision;
+    return { stream, event, createdAt, firstRevision, revision, linkTarget, number, text: needsText ? text : null };
+  }
+
+  /** Throws if an earlier line has the id for another event, which the store would skip. */
+  #isRepeated({ stream, event }: ParsedEvent, number: number): boolean {
+    const { id, type, contentType, tags, data, metadata } = event;
+    const checksum = crc32([type, contentType, crc32(data), crc32(metadata), ...tags].join('\0'));
+    const earlier = this.#ids.get(id + stream);
+    if (earlier === undefined) this.#ids.set(id + stream, { number, checksum });
+    else if (earlier.checksum === checksum) this.#count(true);
+    else {
+      const place = this.#options.parser.place(earlier.number);
+      throw new EventLineError(`${place} has a different event with the same "id" in the same stream`);
+    }
+    return earlier !== undefined;
+  }
+
+  async #select(batch: readonly Line[]): Promise<readonly Line[]> {
+    const { keepTimes, dryRun, interrupted } = this.#options;
+    stopIfInterrupted(interrupted);
+    const lines = keepTimes ? batch : await this.#firstRelease.withoutImported(batch, () => this.#count(true));
+    if (keepTimes) await this.#checkTimes(lines);
+    else if (this.#revisions === null) await this.#checkForgotten(lines);
+    if (!dryRun) return lines;
+    for (const [at, { exists, refusal }] of (await probeEach(this.#client, lines)).entries()) {
+      if (refusal === undefined) this.#count(exists);
+      else this.#refuse(lines[at]?.number ?? 0, refusal);
+    }
+    return [];
+  }
+
+  async #checkForgotten(lines: readonly Line[]): Promise<void> {
+    const forgotten = await this.#forgotten.among(lines.map(({ stream }) => stream));
+    const line = lines.find(({ stream }) => forgotten.has(stream));
+    if (line !== undefined) this.#refuse(line.number, new EventLineError(FORGOTTEN));
+  }
+
+  /** The events that are older than the newest one of the store must be there already. */
+  async #checkTimes(lines: readonly Line[]): Promise<void> {
+    const older = lines.filter(({ createdAt = 0 }) => createdAt < this.#newest);
+    // The server refuses a missing event among existing ones, so only a dry run must ask for all.
+    if (!this.#options.dryRun && (await probeEach(this.#client, older.slice(-1))).every(({ exists }) => exists)) return;
+    const answers = await probeEach(this.#client, older);
+    const missing = older[answers.findIndex(({ exists, refusal }) => !exists && refusal === undefined)];
+    if (missing === undefined) return;
+    this.#refuse(missing.number, new NeedsNewStore(tooOld(missing.createdAt ?? 0, this.#newest)));
+    // A dry run says this only once.
+    this.#newest = 0;
+  }
+
+  /** Sets the metadata after the events, so that a retention applies to all of them. */
+  async #setMetadata(): Promise<void> {
+    await this.#writer.drain();
+    for (const { number, line } of [...this.#empty.splice(0), ...this.#metadata.values()]) {
+      stopIfInterrupted(this.#options.interrupted);
+      const applying =
+        'metadata' in line
+          ? applyMetadata(this.#client, line, this.#options.dryRun)
+          : this.#revisions?.leaveEmpty(line);
+      await applying?.catch((error: unknown) => {
+        if (isTemporary(error)) throw error;
+        this.#refuse(number, error);
+      });
+    }
+    this.#metadata.clear();
+  }
+
+  #count(duplicate: boolean): void {
+    this.#done.events += 1;
+    if (duplicate) this.#done.duplicates += 1;
+    this.#options.onProgress(this.#done.events, this.#bytesRead);
+  }
+
+  /** Throws, except in a dry run. */
+  #refuse(number: number, cause: unknown): void {
+    const failure = this.#failureAt(number, cause);
+    if (!this.#options.dryRun) throw failure;
+    this.#refusals.add(failure.message);
+  }
+
+  #failureAt(number: number, cause: unknown): CommandFailure {
+    return failureAt(this.#options.parser.place(number), cause);
+  }
+
+  #explained(error: unknown): CommandFailure {
+    if (error instanceof StoreReplaced) return error;
+    const { lines, exitCode } = describeFailure(error);
+    const { events } = this.#done;
+    const message = lines.join('\n');
+    let advice = `; ${AGAIN}${this.#hasDerivedIds ? UNCHANGED : ''}`;
+    if (isCausedBy(error, GarbledLineError))
+      advice = '; their text may be garbled, so delete their streams or start with a new store';
+    if (events === 0 || isCausedBy(error, NeedsNewStore)) advice = '';
+    const stored = `${counted(events, 'event is', 'events are')} in the store${advice}`;
+    const changes = events === 0 ? [] : describeChanges(this.#times.changes, false);
+    const isOpen = events > 0 && [...this.#metadata.values()].some(({ line }) => line.metadata.acl !== undefined);
+    const open = isOpen ? ['the imported streams may lack their ACLs until the import is complete'] : [];
+    return new CommandFailure([message, stored, ...open, ...changes].join('\n'), exitCode, { cause: error });
+  }
+}
+
+/** Whether the error is of this class, or only adds the place in the input to such an error. */
+function isCausedBy(error: unknown, kind: new (message: string) => Error): boolean {
+  return error instanceof Error && [error, error.cause].some((one) => one instanceof kind);
+}
+
+/** Sets the metadata of a line. Idempotent. A tombstone never destroys events of this store. */
+async function applyMetadata(client: GraveyarClient, line: MetadataLine, isDryRun: boolean): Promise<void> {
+  const { stream, id, metadata, tombstone } = line;
+  if (tombstone) {
+    const found = await client
+      .readStream(stream, { limit: 1 })
+      .toArray()
+      .catch((error: unknown) => error);
+    if (found instanceof StreamTombstonedError) return;
+    if (Array.isArray(found)) {
+      const advice = 'to close it, use `graveyar stream delete --tombstone`; to keep it, delete the line';
+      throw new CommandFailure(
+        `stream "${stream}" is tombstoned in the file, but exists here; ${advice}`,
+        EXIT.conflict,
+      );
+    }
+    if (!(found instanceof StreamNotFoundError)) throw found;
+  }
+  if (isDryRun) {
+    const { refusal } = await probe(client, stream, [id]);
+    if (refusal instanceof StreamTombstonedError) throw refusal;
+    return;
+  }
+  if (!tombstone || metadata.acl !== undefined) await client.setStreamMetadata(stream, metadata, { id });
+  if (tombstone) await client.deleteStream(stream, { tombstone, expectedVersion: 'no-stream' });
+}

@@ -1,0 +1,236 @@
+/**
+ * Turns a row of a table into a line of our own format. Values pass as text, so no number or
+ * whitespace changes. It does no I/O.
+ *
+ * Invariant: ids are derived from the result, so the result for a row must never change.
+ */
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import { parseObject, rawChildren } from '../../lib/text/raw-members.ts';
+import { EventLineError, parseLineObject } from '../event-line.ts';
+import { derivedId } from '../line-ids.ts';
+import { DOUBLED_BACKSLASHES, GarbledLineError, unescapeCopy } from './copy-text.ts';
+import { nestedValue } from './nested-value.ts';
+
+/** What the user has said about the input. */
+export interface InputOptions {
+  readonly format: 'csv' | 'copy-text' | undefined;
+  readonly columns: Columns;
+}
+
+/** The flags that describe a table, as commander passes them. */
+export interface ColumnFlags {
+  /** Each mapping is `field=column`. */
+  readonly column?: readonly string[];
+  readonly ignoreOtherColumns?: boolean;
+  readonly allowShortRows?: boolean;
+  readonly dataFrom?: 'others' | 'row';
+  /** The type of all events, for a table without such a column. */
+  readonly type?: string;
+}
+
+/** Where a row has its fields. */
+interface Layout {
+  /** By field: the index of its column, and the whole path if the value is nested there. */
+  readonly fields: ReadonlyMap<string, { readonly at: number; readonly path?: string }>;
+  /** The indexes of the columns that a field takes as a whole. */
+  readonly taken: ReadonlySet<number>;
+}
+
+const PAYLOADS = ['data', 'metadata'].flatMap((name) => [name, `${name}Text`, `${name}Base64`, `${name}Hex`]);
+const FIELDS = ['stream', 'type', 'id', 'createdAt', ...PAYLOADS, 'contentType', 'tags', 'erased'];
+/** Every event needs these fields, and no erasure removes them. */
+const NAMES = ['stream', 'type'];
+/** An export writes these fields, but an import of a table ignores them. */
+const IGNORED = ['revision', 'position', 'linkTarget'];
+const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
+const BYTEA = /^\\x[\da-f]*$/i;
+
+/** The flags that make the input a table, as text for a message. */
+export const TABLE_FLAGS = '--column, --data-from or --ignore-other-columns';
+
+const isEmpty = (raw: string): boolean => raw === 'null' || raw === '""';
+const quoted = (text: string): string => JSON.stringify(text);
+/**
+ * Returns the part of an event that a field fills. For example, `dataText` and `dataBase64` both
+ * fill `data`.
+ */
+const partOf = (field: string): string => field.replace(/Text|Base64|Hex/, '');
+
+export class Columns {
+  /** Whether the user has said that the input is a table. */
+  readonly isGiven: boolean;
+  /** Whether the columns that no field takes go into the data, so that none can be overlooked. */
+  readonly keepsAll: boolean;
+  /** The user must allow short rows, because a footer or a row that was cut off looks the same. */
+  readonly allowsShortRows: boolean;
+  /** The columns that were left out, as text for a message. */
+  ignored = '';
+  /** Whether a payload was a JSON string that itself holds a JSON object. */
+  hasJsonInText = false;
+  /** Whether a stream id or a type looks like JSON. */
+  hasJsonAsName = false;
+  /** By field: the name of its column. */
+  readonly #mapped = new Map<string, string>();
+  readonly #flags: ColumnFlags;
+  /** The last result of {@link layoutOf}, because all rows of a table have the same columns. */
+  #last: (Layout & { readonly key: string }) | null = null;
+
+  /** Throws a usage error. */
+  constructor(flags: ColumnFlags) {
+    const { column: mappings = [], ignoreOtherColumns, dataFrom, type } = flags;
+    this.isGiven = mappings.length > 0 || (ignoreOtherColumns ?? dataFrom ?? type) !== undefined;
+    this.keepsAll = dataFrom !== undefined;
+    this.allowsShortRows = flags.allowShortRows === true;
+    this.#flags = flags;
+    for (const mapping of mappings) {
+      const [, field = '', column = ''] = /^(\w+)=(.+)$/.exec(mapping) ?? [];
+      if (!FIELDS.includes(field) || (this.#mapped.get(field) ?? column) !== column) {
+        const rule = `write field=column, once for a field; the fields are ${FIELDS.join(', ')}`;
+        throw new CommandFailure(`--column ${mapping}: ${rule}`, EXIT.usage);
+      }
+      if (this.#isSetByFlag(field)) {
+        const flag = field === 'type' ? '--type' : '--data-from';
+        throw new CommandFailure(`--column ${mapping}: ${flag} already fills this field`, EXIT.usage);
+      }
+      this.#mapped.set(field, column);
+    }
+  }
+
+  /** Throws EventLineError, with `hint` if a column is missing. */
+  layoutOf(names: readonly string[], hint = ''): Layout {
+    const key = names.join('\0');
+    if (this.#last?.key === key) return this.#last;
+    const fields = this.#fieldsOf(names, hint);
+    const places = [...fields.values()];
+    const taken = new Set(places.flatMap(({ at, path }) => (path === undefined ? at : [])));
+    const { keepsAll } = this;
+    const used = keepsAll ? names : places.map(({ at }) => names[at] ?? '');
+    const twice = used.find((name) => names.indexOf(name) !== names.lastIndexOf(name));
+    if (twice !== undefined) throw new EventLineError(`two columns are named ${quoted(twice)}`);
+    const others = names.filter((name, at) => !keepsAll && !taken.has(at) && !IGNORED.includes(name));
+    if (others.length > 0 && this.#flags.ignoreOtherColumns !== true) {
+      throw new EventLineError(`no field takes ${others.map(quoted).join(', ')}; use ${TABLE_FLAGS}`);
+    }
+    if (others.length > 0) this.ignored = others.map(quoted).join(', ');
+    this.#last = { key, fields, taken };
+    return this.#last;
+  }
+
+  /** `row` is a JSON object. With `isText`, its values come from CSV. Throws EventLineError. */
+  toLine(row: string, isText: boolean): string {
+    if (!isText) parseLineObject(row);
+    const { dataFrom, type } = this.#flags;
+    const cells = rawChildren(row, Infinity);
+    const { fields, taken } = this.layoutOf(cells.map(([name]) => JSON.parse(name ?? '') as string));
+    const members = new Map<string, string>(type === undefined ? [] : [['type', quoted(type)]]);
+    if (dataFrom !== undefined) {
+      const kept = cells.filter(([, raw], at) => (dataFrom === 'row' || !taken.has(at)) && !(isText && isEmpty(raw)));
+      this.#add(members, 'data', `{${kept.map((cell) => cell.join(':')).join(',')}}`, false);
+    }
+    for (const [field, { at, path }] of fields) {
+      const cell = cells[at]?.[1] ?? 'null';
+      if (path === undefined) this.#add(members, field, cell, isText);
+      else if (!isEmpty(cell)) this.#add(members, field, nestedValue(cell, path), false);
+    }
+    return `{${Array.from(members, ([field, value]) => `"${field}":${value}`).join(',')}}`;
+  }
+
+  #isSetByFlag(field: string): boolean {
+    const { dataFrom, type } = this.#flags;
+    return field === 'type' ? type !== undefined : partOf(field) === 'data' && dataFrom !== undefined;
+  }
+
+  #fieldsOf(names: readonly string[], hint: string): Layout['fields'] {
+    // PostgreSQL turns unquoted names into lower case.
+    const lower = names.map((name) => name.toLowerCase());
+    const find = (name: string): number =>
+      names.includes(name) ? names.indexOf(name) : lower.indexOf(name.toLowerCase());
+    const taken = [...this.#mapped.values()].map(find);
+    const filled = [...this.#mapped.keys()].map(partOf);
+    // In a file that was not made for us, a column such as "id" or "tags" has its own meaning.
+    const byName = (this.keepsAll ? NAMES : FIELDS).filter(
+      (field) => !taken.includes(find(field)) && !filled.includes(partOf(field)),
+    );
+    const fields = new Map<string, { at: number; path?: string }>();
+    for (const field of FIELDS.filter((one) => !this.#isSetByFlag(one))) {
+      const column = this.#mapped.get(field);
+      const at = find(column ?? field);
+      const outer = find(column?.split('.')[0] ?? field);
+      if (at >= 0 && (column !== undefined || byName.includes(field))) fields.set(field, { at });
+      else if (column !== undefined && outer >= 0) fields.set(field, { at: outer, path: column });
+      else if (column !== undefined || NAMES.includes(field)) {
+        const found = names.map(quoted).join(', ').slice(0, 500);
+        const advice = `name it with --column ${field}=NAME${field === 'type' ? ', or give --type' : ''}${hint}`;
+        throw new EventLineError(`no column "${column ?? field}" among ${found}; ${advice}`);
+      }
+    }
+    return fields;
+  }
+
+  #add(members: Map<string, string>, field: string, raw: string, isText: boolean): void {
+    // Some tools quote every cell, also an empty one.
+    if (raw === 'null' || (raw === '""' && (isText || field === 'id') && partOf(field) === field)) return;
+    const text = raw.startsWith('"') ? (JSON.parse(raw) as string) : raw;
+    if (NAMES.includes(field)) this.#checkName(field, raw);
+    if (field === 'id') {
+      members.set(field, quoted(UUID.test(text) ? text : derivedId(`id\n${members.get('stream') ?? ''}\n${text}`)));
+    } else if (field === 'tags') members.set(field, tagsOf(text));
+    else if (field === 'erased') members.set(field, String(/^t(rue)?$/i.test(text)));
+    else if (!PAYLOADS.includes(field)) members.set(field, quoted(text));
+    else this.#addPayload(members, field, text, isText ? text : raw);
+  }
+
+  #addPayload(members: Map<string, string>, field: string, text: string, json: string): void {
+    const [form, value] = payloadOf(field, text, json);
+    this.hasJsonInText ||= field === partOf(field) && text !== json && parseObject(text) !== null;
+    if (members.has(form)) throw new EventLineError(`two columns have a value for "${partOf(field)}"`);
+    members.set(form, quoted(value));
+    if (field === 'data') members.set('contentType', '"application/json"');
+  }
+
+  /** An array may be a composite key, and a text may be meant as it is, so both get only a note. */
+  #checkName(field: string, raw: string): void {
+    this.hasJsonAsName ||= /^(\[|"[[{]+\\")/.test(raw);
+    if (!raw.startsWith('{')) return;
+    const example = `--column ${field}=${this.#mapped.get(field) ?? field}.KEY`;
+    throw new EventLineError(`"${field}" must be text or a number, but is an object; choose a key with ${example}`);
+  }
+}
+
+/** JSON becomes text too, which keeps the whitespace around it. */
+function payloadOf(field: string, text: string, json: string): readonly [form: string, value: string] {
+  const part = partOf(field);
+  if (field.endsWith('Text')) return [field, text];
+  // PostgreSQL breaks base64 into lines.
+  if (field.endsWith('Base64')) return [field, text.replaceAll(/\r?\n/g, '')];
+  if (field.endsWith('Hex')) {
+    if (BYTEA.test(text) && text.length % 2 === 0)
+      return [`${part}Base64`, Buffer.from(text.slice(2), 'hex').toString('base64')];
+    const problem = `"${field}" must be \\x and pairs of hexadecimal digits, as PostgreSQL writes bytea`;
+    if (BYTEA.test(unescapeCopy(text))) throw new GarbledLineError(`${problem}; ${DOUBLED_BACKSLASHES}`);
+    throw new EventLineError(problem);
+  }
+  if (BYTEA.test(text)) throw new EventLineError(`"${field}" is binary; use --column ${field}Hex=NAME`);
+  try {
+    JSON.parse(json);
+  } catch (error) {
+    throw new EventLineError(
+      `"${field}" is not JSON: ${(error as Error).message}; for text, use --column ${field}Text=NAME`,
+    );
+  }
+  return [`${part}Text`, json];
+}
+
+/** Takes an array of JSON, or of PostgreSQL such as `{a,"b c"}`, and returns JSON. */
+function tagsOf(text: string): string {
+  const items = text.slice(1, -1).match(/"(?:\\[^]|[^"\\])*"|[^,"{}]+/g) ?? [];
+  if (text === `{${items.join(',')}}`) {
+    return JSON.stringify(items.map((item) => (item === 'NULL' ? null : item.replaceAll(/\\([^])|"/g, '$1'))));
+  }
+  try {
+    return JSON.stringify(JSON.parse(text));
+  } catch {
+    throw new EventLineError('"tags" must be an array like {a,b} or ["a","b"]');
+  }
+}

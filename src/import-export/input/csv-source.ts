@@ -1,0 +1,168 @@
+/**
+ * Reads a table with a header: CSV, or the text format of COPY. Each row becomes a JSON object of
+ * texts and nulls. Memory is bounded by a chunk and the longest row.
+ */
+import { isUtf8 } from 'node:buffer';
+import { CsvError, parse } from 'csv-parse';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
+import { counted } from '../../lib/text/quantities.ts';
+import { EventLineError } from '../event-line.ts';
+import type { InputOptions } from './columns.ts';
+import { DOUBLED_BACKSLASHES, GarbledLineError, unescapeCopy } from './copy-text.ts';
+import { LINE_BYTES_MAX } from './line-source.ts';
+import type { LineBatch } from './line-source.ts';
+
+/** The cells are in Latin-1, so that invalid UTF-8 is found and not replaced. */
+type Row = readonly (string | null)[];
+
+const NO_HEADER = 'the first row must name the columns: delete any title above it, or export with HEADER';
+const QUOTES = 'a value with a quote must be enclosed in quotes, and its own quotes must be doubled';
+const MAY_BE_CUT =
+  'the last row has no line end; if the input was cut off, its last value is incomplete, and a second import does not correct it';
+const QUOTE = 0x22;
+const END_OF_COPY = '\\.';
+
+/**
+ * `head` is the beginning of the source. `declared` is the delimiter, if the first line names it.
+ * Throws where the rows can no longer be told apart.
+ */
+export async function* readTable(
+  source: AsyncIterable<Uint8Array>,
+  { head, declared }: { readonly head: string; readonly declared: string | undefined },
+  options: InputOptions,
+): AsyncGenerator<LineBatch, void, undefined> {
+  const isCopy = options.format === 'copy-text';
+  const delimiter = declared ?? /[,;\t|]/.exec(head.replaceAll(/"[^"]*"/g, ''))?.[0] ?? ',';
+  const mayBeCopy = delimiter === '\t' && (options.format ?? declared) === undefined;
+  const table = new Table(options, mayBeCopy, declared !== undefined);
+  const rows: Row[] = [];
+  let hasQuotes = false;
+  const parser = parse({
+    delimiter,
+    encoding: 'latin1',
+    quote: isCopy ? null : '"',
+    record_delimiter: ['\r\n', '\n', '\r'],
+    relax_column_count: true,
+    max_record_size: LINE_BYTES_MAX,
+    // PostgreSQL writes NULL as nothing, and an empty text as two quotes.
+    cast: (value, { quoting }) => (value === (isCopy ? '\\N' : '') && !quoting ? null : value),
+    // The stream would drop the rows before an error.
+    on_record: (row) => void rows.push(row),
+  });
+  // The callbacks below get the same error.
+  parser.on('error', () => undefined);
+  let bytesRead = 0;
+  let endsWithinRow = false;
+  function* taken(error: unknown): Generator<LineBatch, void, undefined> {
+    yield table.take(rows.splice(0), bytesRead);
+    if (!(error instanceof Error)) return;
+    const isLong = error instanceof CsvError && error.code === 'CSV_MAX_RECORD_SIZE';
+    const problem = isLong ? `longer than ${LINE_BYTES_MAX} bytes` : `not valid CSV: ${QUOTES}`;
+    const cause = mayBeCopy ? new GarbledLineError(`${problem}; ${DOUBLED_BACKSLASHES}`) : new EventLineError(problem);
+    throw new CommandFailure(`line ${table.line}: ${cause.message}`, EXIT.failed, { cause });
+  }
+  for await (const chunk of source) {
+    const hasMark = bytesRead === 0 && Buffer.from('\ufeff').equals(chunk.subarray(0, 3));
+    bytesRead += chunk.length;
+    hasQuotes ||= chunk.includes(QUOTE);
+    if (chunk.length > 0) endsWithinRow = !Buffer.from('\r\n').includes(chunk.at(-1) ?? 0);
+    yield* taken(await new Promise((resolve) => void parser.write(chunk.subarray(hasMark ? 3 : 0), resolve)));
+  }
+  yield* taken(await new Promise((resolve) => void parser.end((error?: unknown) => resolve(error))));
+  // CSV with other delimiters than tabs is common and may have backslashes, so it is not refused.
+  if (options.format === undefined && !hasQuotes && typeof table.escapedAt === 'number') {
+    yield {
+      lines: [],
+      bytesRead,
+      note: `escapes are stored as they are written, as in line ${table.escapedAt}: ${DOUBLED_BACKSLASHES}`,
+    };
+  }
+  // PostgreSQL ends every row, but valid CSV need not, so this is no reason to refuse the row.
+  if (endsWithinRow) yield { lines: [], bytesRead, note: MAY_BE_CUT };
+}
+
+class Table {
+  readonly #options: InputOptions;
+  readonly #mayBeCopy: boolean;
+  /** Whether the next row is the line that names the delimiter. */
+  #skipsRow: boolean;
+  #header: readonly string[] | null = null;
+  /** The line on which the next row begins. */
+  line = 1;
+  /** The first line with an escape of COPY. False after a backslash that COPY would not write. */
+  escapedAt: number | null | false = null;
+
+  constructor(options: InputOptions, mayBeCopy: boolean, skipsRow: boolean) {
+    this.#skipsRow = skipsRow;
+    this.#options = options;
+    this.#mayBeCopy = mayBeCopy;
+  }
+
+  take(rows: readonly Row[], bytesRead: number): LineBatch {
+    const numbers: number[] = [];
+    const problems = new Map<number, EventLineError>();
+    const lines = rows.map((row, at) => {
+      numbers.push(this.line);
+      const all = row.join(' ');
+      if (all.includes('\\') && all !== END_OF_COPY) {
+        const isEscaped = !all.replaceAll(/\\[bfnrtvN\\]/g, '').includes('\\');
+        this.escapedAt = isEscaped && (this.escapedAt ?? this.line);
+      }
+      this.line += all.split('\n').length;
+      try {
+        return /^[ \t]*$/.test(all) || all === END_OF_COPY ? '' : this.#convert(row.map(this.#decode));
+      } catch (error) {
+        if (!(error instanceof EventLineError)) throw error;
+        if (this.#header === null) throw new CommandFailure(`line ${numbers[at] ?? 1}: ${error.message}`);
+        problems.set(at, error);
+        return '';
+      }
+    });
+    return { lines, numbers, problems, bytesRead, cells: 'text' };
+  }
+
+  #convert(cells: Row): string {
+    if (this.#skipsRow) {
+      this.#skipsRow = false;
+      return '';
+    }
+    const header = this.#header;
+    if (header === null) {
+      const names = cells.map((name) => name ?? '');
+      const padded = names.find((name) => name !== name.trim());
+      if (padded !== undefined && !this.#options.columns.keepsAll) {
+        throw new EventLineError(
+          `"${padded}" has spaces around it, which count in CSV: remove them in all rows; ${NO_HEADER}`,
+        );
+      }
+      this.#options.columns.layoutOf(names.filter(Boolean), `; ${NO_HEADER}`);
+      this.#header = names;
+      return '';
+    }
+    // Spreadsheets add empty cells. In the text format, such a cell follows an escaped delimiter.
+    const hasMore = cells.slice(header.length).some((cell) => Boolean(cell) || this.#options.format === 'copy-text');
+    const hasFewer = cells.length <= header.findLastIndex(Boolean) && !this.#options.columns.allowsShortRows;
+    if (hasFewer || hasMore) {
+      const advice = hasFewer ? '; if the file leaves out empty cells at the end, use --allow-short-rows' : '';
+      throw new EventLineError(
+        `the row has ${counted(cells.length, 'column')}, but the header has ${header.length}${advice}`,
+      );
+    }
+    if (header.every((name, at) => name === (cells[at] ?? ''))) throw new EventLineError('the row repeats the header');
+    const members = header.map((name, at) => [name, cells[at] ?? null]).filter((member) => member.some(Boolean));
+    // An object would reorder columns that are named by numbers, and merge those without a name.
+    return `{${members.map((member) => member.map((text) => JSON.stringify(text)).join(':')).join(',')}}`;
+  }
+
+  readonly #decode = (cell: string | null): string | null => {
+    if (cell === null) return null;
+    // A cell that has a quote and has passed the parser was written as CSV.
+    if (this.#mayBeCopy && cell.includes('\\') && !cell.includes('"')) {
+      throw new GarbledLineError(`${DOUBLED_BACKSLASHES}; otherwise add --format csv`);
+    }
+    const bytes = Buffer.from(this.#options.format === 'copy-text' ? unescapeCopy(cell) : cell, 'latin1');
+    if (!isUtf8(bytes)) throw new EventLineError('not valid UTF-8; save the file in that encoding');
+    return bytes.toString();
+  };
+}

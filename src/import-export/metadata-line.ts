@@ -1,0 +1,124 @@
+/**
+ * Converts between the metadata of a stream and one line of JSON, in the files of `export` and
+ * `import`. `"tombstone":true` beside it closes the stream for good. Does no I/O.
+ *
+ * {"stream":"sensor-7","id":"…","streamMetadata":{"maxCount":1000,"custom":{"owner":"ann"}}}
+ *
+ * A truncation is not part of it: the file lacks the removed events.
+ */
+import { InvalidArgumentError } from '../client/index.ts';
+import { metadataMessage } from '../client/stream-metadata.ts';
+import { isStoreError } from '../domain/errors.ts';
+import type { RecordedEvent } from '../domain/event.ts';
+import { ACL_LISTS, readDocument, writeDocument } from '../domain/removal/metadata-document.ts';
+import type { StreamAcl } from '../domain/removal/metadata-document.ts';
+import { decodeRetention } from '../domain/removal/retention.ts';
+import { isSystemStream, METADATA_EVENT_TYPE, subjectOf } from '../domain/removal/stream-metadata.ts';
+import { validateEventId, validateUserStreamId } from '../domain/validate/validate-text.ts';
+import { parseExactJson } from '../lib/text/exact-json.ts';
+import { parseObject } from '../lib/text/raw-members.ts';
+import { EventLineError } from './event-line.ts';
+import type { IdOfLine } from './event-line.ts';
+
+/** The metadata that a line sets. */
+export interface MetadataLine {
+  readonly stream: string;
+  /** Makes a repeated import set it once. */
+  readonly id: string;
+  readonly metadata: LineMetadata;
+  readonly tombstone: boolean;
+}
+
+interface LineMetadata {
+  readonly maxCount?: number;
+  readonly maxAgeSeconds?: number;
+  readonly forgetRemovedIds?: boolean;
+  readonly acl?: { readonly [List in keyof StreamAcl]?: readonly string[] };
+  readonly custom?: Readonly<Record<string, unknown>>;
+}
+
+const KEYS = new Set(['stream', 'id', 'revision', 'position', 'createdAt', 'streamMetadata', 'tombstone']);
+const METADATA_KEYS = new Set(['maxCount', 'maxAgeSeconds', 'forgetRemovedIds', 'acl', 'custom']);
+
+/**
+ * The line for an event of a metadata stream, without a newline. Null when there is nothing to
+ * import: the stream is a system stream, or its only metadata so far has just removed events. A
+ * `late` line has no position, and no tombstone, because the file may have events of the stream.
+ */
+export function formatMetadataLine(event: RecordedEvent, { late = false } = {}): string | null {
+  const stream = subjectOf(event.streamId);
+  if (stream === null || isSystemStream(stream) || event.type !== METADATA_EVENT_TYPE) return null;
+  const tombstone = decodeRetention(event.metadata).state === 'tombstoned';
+  const all = portableMetadata(event.data);
+  // Of a tombstoned stream, only the ACL has an effect: it still hides the stream.
+  const streamMetadata = tombstone ? { acl: all.acl } : all;
+  // Empty metadata lifts what an earlier export had.
+  if (!tombstone && event.revision === 0 && Object.keys(all).length === 0) return null;
+  const { revision, position, id } = event;
+  const createdAt = new Date(event.createdAt / 1000).toISOString();
+  return JSON.stringify({
+    stream,
+    revision,
+    ...(late ? {} : { position }),
+    createdAt,
+    id,
+    streamMetadata,
+    ...(tombstone && !late ? { tombstone } : {}),
+  });
+}
+
+/** The members of a document that mean the same in another store: all but the truncation. */
+export function portableMetadata(document: Uint8Array): LineMetadata {
+  const { maxCount, maxAgeSeconds, forgetRemovedIds, acl, custom } = readDocument(document);
+  const lists = ACL_LISTS.flatMap((key) => (acl?.[key] == null ? [] : [[key, acl[key]] as const]));
+  return {
+    ...(maxCount === null ? {} : { maxCount }),
+    ...(maxAgeSeconds === null ? {} : { maxAgeSeconds }),
+    ...(forgetRemovedIds === true ? { forgetRemovedIds } : {}),
+    ...(acl === null ? {} : { acl: Object.fromEntries(lists) }),
+    ...(custom === '' ? {} : { custom: parseExactJson(custom) as Record<string, unknown> }),
+  };
+}
+
+/**
+ * Parses a line, and validates it like the SDK and the server do. Null: it is not about metadata.
+ * Throws {@link EventLineError}.
+ */
+export function parseMetadataLine(line: string, idOfLine: IdOfLine): MetadataLine | null {
+  // Nearly all lines are events, which are parsed elsewhere.
+  if (!line.includes('"streamMetadata"')) return null;
+  const members = parseObject(line);
+  if (members?.['streamMetadata'] === undefined) return null;
+  const { stream, id, streamMetadata, tombstone = false } = parseExactJson(line) as typeof members;
+  refuseUnknown(members, KEYS);
+  if (typeof stream !== 'string') throw new EventLineError('"stream" must be text');
+  if (typeof tombstone !== 'boolean') throw new EventLineError('"tombstone" must be true or false');
+  if (typeof streamMetadata !== 'object' || streamMetadata === null || Array.isArray(streamMetadata)) {
+    throw new EventLineError('"streamMetadata" must be an object');
+  }
+  refuseUnknown(streamMetadata, METADATA_KEYS);
+  const metadata = streamMetadata as LineMetadata;
+  const { maxCount = null, maxAgeSeconds = null, forgetRemovedIds, acl = null, custom } = metadata;
+  try {
+    validateUserStreamId(stream, () => '"stream"');
+    metadataMessage(metadata);
+    const lists = acl === null ? null : { ...NO_LISTS, ...acl };
+    const text = custom === undefined ? '' : JSON.stringify(custom);
+    writeDocument({ maxCount, maxAgeSeconds, truncateBefore: null, forgetRemovedIds, acl: lists, custom: text });
+    const given =
+      id === undefined ? idOfLine(stream, line) : validateEventId(typeof id === 'string' ? id : '', () => '"id"');
+    return { stream, id: given, metadata, tombstone };
+  } catch (error) {
+    if (isStoreError(error) || error instanceof InvalidArgumentError) throw new EventLineError(error.message);
+    throw error;
+  }
+}
+
+const NO_LISTS: StreamAcl = { read: null, write: null, delete: null, metadataRead: null, metadataWrite: null };
+
+function refuseUnknown(members: object, known: ReadonlySet<string>): void {
+  const unknown = Object.keys(members).find((key) => !known.has(key));
+  if (unknown !== undefined) {
+    throw new EventLineError(`unknown field "${unknown}"; allowed: ${[...known].join(', ')}`);
+  }
+}

@@ -1,0 +1,216 @@
+/**
+ * Appends the events of an import in their order, in batches. The caller fills the next batch while
+ * the server stores the previous one.
+ *
+ * Invariant: one call is in flight, and the server ends it at the first refused event. So after any
+ * failure, the store has all events up to some point, and no later one.
+ */
+import { InvalidArgumentError, PermissionDeniedError, StreamNotFoundError } from '../client/index.ts';
+import type { AppendResult, AppendSession, GraveyarClient } from '../client/index.ts';
+import type { ProposedEvent } from '../domain/event.ts';
+import { limits } from '../domain/limits.ts';
+import { EXIT } from '../exit/exit-code.ts';
+import { CommandFailure, stopIfInterrupted } from '../exit/failure.ts';
+import { defined } from '../lib/assert.ts';
+import { yieldToEventLoop } from '../lib/clock.ts';
+import { NeedsNewStore } from './event-times.ts';
+
+/** An event on its way into the store. */
+export interface ImportedEvent {
+  readonly stream: string;
+  readonly event: ProposedEvent;
+  /** Microseconds since the epoch. Undefined: the event gets the current time. */
+  readonly createdAt: number | undefined;
+  /** The revision that the event must get. Undefined: it gets the next one of its stream. */
+  readonly firstRevision?: number | undefined;
+}
+
+/** The place of an event in the store. */
+export interface Stored {
+  readonly revision: number;
+  readonly position: number;
+  readonly duplicate: boolean;
+}
+
+/** What a writer asks and tells its owner. If a method throws, the writer fails. */
+export interface WriterHooks<T> {
+  /** Stops the writer before its next call. */
+  readonly interrupted: AbortSignal;
+  /** Returns those events of a batch that must be appended. */
+  select(batch: readonly T[]): Promise<readonly T[]>;
+  /** Divides the selected events into parts. Each part is stored before the next is made. */
+  divide?(items: readonly T[]): AsyncIterable<readonly T[]>;
+  stored(item: T, place: Stored): void;
+  /** Returns the events to append in place of a refused one, or null if the import must stop. */
+  replace?(item: T, cause: unknown): readonly T[] | null;
+  /** Returns the error for an event that the server has refused. */
+  refused(item: T, cause: unknown): Error;
+}
+
+/** Consecutive events of one stream and time. */
+interface Part {
+  readonly streamId: string;
+  readonly events: ProposedEvent[];
+  readonly createdAt: number | undefined;
+  readonly firstRevision: number | undefined;
+}
+
+/** The store has given out a position for the second time. */
+export class StoreReplaced extends CommandFailure {
+  constructor() {
+    super(
+      'the store was restored or replaced during the import, and now has later events without earlier ones; import into a new store',
+      EXIT.conflict,
+    );
+  }
+}
+
+/** A batch of this size meets its deadline over a slow link too. A larger event goes alone. */
+const BATCH_BYTES = 1024 * 1024;
+/** The call in flight advances only when the event loop turns, which parsing alone prevents. */
+const EVENTS_PER_TURN = 100;
+
+export class OrderedWriter<T extends ImportedEvent> {
+  readonly #client: GraveyarClient;
+  readonly #hooks: WriterHooks<T>;
+  #batch: T[] = [];
+  #bytes = 0;
+  #sending: Promise<void> = Promise.resolve();
+  /**
+   * This session is only for servers before 0.3.0, which accept no event times in a transaction.
+   */
+  #session: AppendSession | null = null;
+  #nextPosition: number | null = null;
+  #highestPosition = -1;
+
+  constructor(client: GraveyarClient, hooks: WriterHooks<T>) {
+    this.#client = client;
+    this.#hooks = hooks;
+  }
+
+  /** Takes the next event. Rejects if an earlier one has failed. */
+  async write(item: T): Promise<void> {
+    const bytes = item.event.data.length + item.event.metadata.length;
+    if (this.#batch.length === limits.appendsPerSequence || this.#bytes + bytes > BATCH_BYTES) await this.#flush();
+    this.#bytes += bytes;
+    if (this.#batch.push(item) % EVENTS_PER_TURN === 1) await yieldToEventLoop();
+  }
+
+  /** Forgets the events that are not sent yet. */
+  discard(): void {
+    this.#batch = [];
+    this.#bytes = 0;
+  }
+
+  /** Resolves when all events are stored. Rejects with the first failure, at every call. */
+  async drain(): Promise<void> {
+    await this.#flush();
+    await this.#sending;
+  }
+
+  async #flush(): Promise<void> {
+    await this.#sending;
+    this.#sending = this.#send(this.#batch).finally(async () => {
+      await this.#session?.close();
+      this.#session = null;
+    });
+    // The next flush reports the failure.
+    this.#sending.catch(() => undefined);
+    this.discard();
+  }
+
+  async #send(batch: readonly T[]): Promise<void> {
+    const selected = await this.#hooks.select(batch);
+    for await (const items of this.#hooks.divide?.(selected) ?? [selected]) await this.#store(items);
+  }
+
+  /**
+   * Stores a batch. After a refusal, it tries half as many events. Halving finds the refused event,
+   * separates existing events from new ones, and reaches the smaller transaction limit of servers
+   * before 0.3.0.
+   */
+  async #store(given: readonly T[]): Promise<void> {
+    const items = [...given];
+    let size = items.length;
+    for (let at = 0; at < items.length;) {
+      stopIfInterrupted(this.#hooks.interrupted);
+      const sent = items.slice(at, at + size);
+      const results = await this.#append(partsOf(sent)).catch((error: unknown) => {
+        if (isTemporary(error)) throw error;
+        if (sent.length > 1 && !(error instanceof CommandFailure)) return [];
+        const item = defined(sent[0], 'an event');
+        const others = this.#hooks.replace?.(item, error) ?? null;
+        if (others === null) throw this.#hooks.refused(item, error);
+        items.splice(at, 1, ...others);
+        return [];
+      });
+      size = results.length === 0 ? Math.ceil(sent.length / 2) : sent.length * 2;
+      for (const { firstRevision, lastRevision, firstPosition, duplicate } of results) {
+        for (let revision = firstRevision; revision <= lastRevision; revision++) {
+          const position = firstPosition + revision - firstRevision;
+          if (!duplicate && position <= this.#highestPosition) throw new StoreReplaced();
+          this.#highestPosition = Math.max(this.#highestPosition, position);
+          this.#hooks.stored(defined(items[at++], 'an event for each revision'), { revision, position, duplicate });
+        }
+      }
+    }
+  }
+
+  /** Appends some of the first parts, and resolves with their results. */
+  async #append(parts: readonly Part[]): Promise<readonly AppendResult[]> {
+    const first = defined(parts[0], 'a part');
+    const results = await this.#call(first, parts);
+    const { duplicate, firstPosition, firstRevision } = defined(results[0], 'a result');
+    if (!duplicate && firstPosition !== this.#nextPosition) await this.#assertTimeKept(first, firstRevision);
+    this.#nextPosition = (results.at(-1)?.lastPosition ?? 0) + 1;
+    return results;
+  }
+
+  async #call({ streamId, events, createdAt = 0 }: Part, parts: readonly Part[]): Promise<readonly AppendResult[]> {
+    try {
+      if (this.#session === null) return await this.#client.transaction(parts, { sequence: true });
+    } catch (error) {
+      if (!(error instanceof InvalidArgumentError)) throw error;
+      if (error.field === 'created_at') {
+        // Released servers tell a time that is too old from one that is ahead only in the text.
+        throw error.message.includes('newest') ? new NeedsNewStore(error.message) : new CommandFailure(error.message);
+      }
+      if (error.field !== 'appends[0].created_at') throw error;
+    }
+    this.#session ??= this.#client.session();
+    return [await this.#session.append(streamId, events, { createdAt })];
+  }
+
+  /**
+   * Checks that an event has kept its time. Servers before 0.3.0 silently change a time that is
+   * older than their newest event, and 0.1.0 ignores all times.
+   */
+  async #assertTimeKept({ streamId, createdAt }: Part, from: number): Promise<void> {
+    if (createdAt === undefined) return;
+    try {
+      const [event] = await this.#client.readStream(streamId, { from, limit: 1 }).toArray();
+      if (event?.revision !== from || event.createdAt <= createdAt) return;
+    } catch (error) {
+      if (error instanceof PermissionDeniedError || error instanceof StreamNotFoundError) return;
+      throw error;
+    }
+    throw new NeedsNewStore('the server did not keep the time; update the server');
+  }
+}
+
+function partsOf(items: readonly ImportedEvent[]): Part[] {
+  const parts: Part[] = [];
+  for (const { stream, event, createdAt, firstRevision } of items) {
+    const last = parts.at(-1);
+    const next = last?.firstRevision === undefined ? undefined : last.firstRevision + last.events.length;
+    if (last?.streamId === stream && last.createdAt === createdAt && firstRevision === next) last.events.push(event);
+    else parts.push({ streamId: stream, events: [event], createdAt, firstRevision });
+  }
+  return parts;
+}
+
+/** Whether the error concerns no event, but the server or the connection. */
+export function isTemporary(error: unknown): boolean {
+  const { code, retryable } = error as { code?: unknown; retryable?: unknown };
+  return retryable === true || code === 'DEADLINE_EXCEEDED' || code === 'CLOSED' || code === 'UNAUTHENTICATED';
+}

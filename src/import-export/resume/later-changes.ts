@@ -1,0 +1,54 @@
+/**
+ * What has changed in a store since a part of it was exported. Lines that were written before may
+ * hold events that are now removed or erased, and metadata that was replaced.
+ */
+import type { GraveyarClient, ReadLimits } from '../../client/index.ts';
+import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import type { RevisionRange } from '../../domain/removal/erasure.ts';
+import { decodeRetention } from '../../domain/removal/retention.ts';
+import { REMOVING_TYPES } from '../../domain/removal/removal-notice.ts';
+import type { NoticeData } from '../../domain/removal/removal-notice.ts';
+import { isSystemStream, subjectOf } from '../../domain/removal/stream-metadata.ts';
+import { isSystemEvent } from '../../domain/system-events.ts';
+
+interface Change {
+  /** Whether the stream has new metadata. */
+  hasMetadata: boolean;
+  /** The events below this revision, or before this time, are removed. */
+  removedBelow: number;
+  removedBefore: number;
+  readonly erased: RevisionRange[];
+}
+
+/** By stream. */
+export type Changes = Map<string, Change>;
+
+/** The changes in the system events from the position `from` on, as far as the user sees them. */
+export async function changesSince(client: GraveyarClient, from: number, limits: ReadLimits): Promise<Changes> {
+  const changes = new Map<string, Change>();
+  const filter = { kind: 'query', query: { items: [{ types: REMOVING_TYPES, tags: [] }] } } as const;
+  for await (const event of client.readAll({ from, filter, includeSystem: true, ...limits })) {
+    if (!isSystemEvent(event)) continue;
+    const erasure = event.streamId === ERASURES_STREAM ? decodeErasure(event.data) : null;
+    const stream = erasure?.streamId ?? subjectOf(event.streamId);
+    if (stream === null || isSystemStream(stream)) continue;
+    if (erasure === null) {
+      const { removedBelow, removedBefore } = decodeRetention(event.metadata);
+      Object.assign(changeOf(changes, stream), { hasMetadata: true, removedBelow, removedBefore });
+    } else addRemoval(changes, { ...erasure, kind: 'erased' });
+  }
+  return changes;
+}
+
+/** Adds what a removal notice says. */
+export function addRemoval(changes: Changes, { kind, streamId, ranges }: NoticeData): void {
+  const change = changeOf(changes, streamId);
+  if (kind === 'erased') change.erased.push(...ranges);
+  else change.removedBelow = Math.max(change.removedBelow, ...ranges.map(([, last]) => last + 1));
+}
+
+function changeOf(changes: Changes, stream: string): Change {
+  const change = changes.get(stream) ?? { hasMetadata: false, removedBelow: 0, removedBefore: 0, erased: [] };
+  changes.set(stream, change);
+  return change;
+}

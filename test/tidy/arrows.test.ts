@@ -82,6 +82,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
     'jobs/consumer-groups',
     'jobs/projections',
     'security',
+    'wire',
     'domain',
     'lib',
   ],

@@ -35,13 +35,19 @@ export interface PlanContext extends Pick<MoveContext, 'source' | 'clock'> {
 export const CLOCK_SLACK_MICROS = 60_000_000;
 /** All five lists of an ACL fit into the metadata, even if each has this size. */
 const ACL_LIST_BYTES_MAX = limits.streamMetadataBytes / 6;
+/** Before version 4, EventStoreDB deleted a stream with this `$tb`. */
+const OLD_DELETION = 2 ** 31 - 1;
 
-/** Reads the stream and its metadata in the source. */
-export async function planStream(context: PlanContext, stream: string): Promise<StreamPlan> {
+/**
+ * Reads the stream and its metadata in the source. If only the stream's last event is copied, pass
+ * that event as `only`.
+ */
+export async function planStream(context: PlanContext, stream: string, only?: SourceEvent): Promise<StreamPlan> {
   const { source, findings, aclNames, clock } = context;
   const about = findings.about('metadata', `stream "${stream}"`);
-  const [end, event] = await Promise.all([source.endOf(stream), source.last(metadataStreamOf(stream))]);
-  const first = end.last === null || end.last.revision === 0 ? end.last : await source.first(stream);
+  const known: StreamEnd | undefined = only && { state: 'found', last: only, lastRevision: only.revision };
+  const [end, event] = await Promise.all([known ?? source.endOf(stream), source.last(metadataStreamOf(stream))]);
+  const first = end.last === null || end.last.revision === 0 ? end.last : (only ?? (await source.first(stream)));
   if (end.state === 'unreadable')
     about.needsAttention('cannot be read in the source, so it keeps all events of $all, unverified');
   if (event === null || end.state === 'tombstoned') return { ...end, first, metadata: null, deletes: false };
@@ -50,10 +56,11 @@ export async function planStream(context: PlanContext, stream: string): Promise<
     if (isClosed) about.needsAttention(`has metadata that ${problem}; only administrators have access here`);
     else about.note(`has metadata that ${problem}; it sets no limit and no ACL here`);
   }
-  const { deletes } = readMetadataRules(document);
+  const written = readMetadataRules(document);
+  const deletes = written.deletes || (written.truncateBefore === OLD_DELETION && end.state === 'missing');
   const given = readDocument(document);
   const kept = withoutLosses(given, { ...end, first }, clock.nowMicros(), about);
-  const rules = { ...kept, acl: fitAcl(given.acl, aclNames, about), custom: '' };
+  const rules = { ...kept, truncateBefore: null, acl: fitAcl(given.acl, aclNames, about), custom: '' };
   const room = limits.streamMetadataBytes - writeDocument({ ...rules, truncateBefore: Number.MAX_SAFE_INTEGER }).length;
   const custom = Buffer.byteLength(given.custom) <= room ? given.custom : smallestMembers(given.custom, room);
   if (custom !== given.custom) {

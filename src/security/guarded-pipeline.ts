@@ -268,9 +268,9 @@ export class GuardedPipeline implements CallerPipeline {
     return this.#parts.pipeline.metadata(streamId, consistency, signal);
   }
 
-  /** Rejects with PERMISSION_DENIED unless the caller may append to the stream. */
-  checkWritable(streamId: string): Promise<void> {
-    return this.#check(NEEDS.append, streamId);
+  /** Rejects with PERMISSION_DENIED unless the caller may do this to the stream. */
+  checkStream(need: StreamNeed, streamId: string): Promise<void> {
+    return this.#check(need, streamId);
   }
 
   /**

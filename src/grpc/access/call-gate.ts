@@ -9,8 +9,10 @@ import { assert } from '../../lib/assert.ts';
 import type { Selection } from '../../pipeline/erase/find-targets.ts';
 import type { CallerPipeline, Visibility } from '../../pipeline/event-pipeline.ts';
 import type { AccessControl, CallInfo, ProjectionGuard } from '../../security/access-control.ts';
+import { AuditedPipeline } from '../../security/audit/audited-pipeline.ts';
 import type { Caller } from '../../security/caller.ts';
 import type { ConsumerGroupGuard } from '../../security/consumer-group-guard.ts';
+import type { StreamNeed } from '../../security/decide.ts';
 import { GuardedPipeline } from '../../security/guarded-pipeline.ts';
 import type { AccessAction, MethodAction } from '../../security/role.ts';
 import type { ClientConnection } from '../../security/user-limits.ts';
@@ -87,6 +89,14 @@ export class AdmittedCall {
     const { pipeline } = this;
     assert(pipeline instanceof GuardedPipeline, 'a method that erases is audited as a whole');
     return pipeline.checkSelection(selection, signal);
+  }
+
+  /** Rejects with PERMISSION_DENIED unless the caller may do this to the stream. */
+  checkStream(need: StreamNeed, streamId: string): Promise<void> {
+    const { pipeline } = this;
+    const guarded = pipeline instanceof AuditedPipeline ? pipeline.inner : pipeline;
+    assert(guarded instanceof GuardedPipeline, "a caller's pipeline is guarded");
+    return guarded.checkStream(need, streamId);
   }
 
   /** Consumer groups with the caller's rights. Throws UNAUTHENTICATED if there is no caller. */

@@ -8,8 +8,10 @@ import { isStoreError } from '../../domain/errors.ts';
 import type { StoreError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { APPEND_BYTES_LIMIT, EVENT_BYTES_LIMIT } from '../../domain/validate/validate-append.ts';
+import { countText, invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { ErrorStatus } from '../calls/identified-call.ts';
 import { parseHostPort } from '../../net/host-port.ts';
+import { NO_CREDENTIALS } from '../../security/authentication/authenticator.ts';
 import { clip } from '../../wire/error-details.ts';
 import type { CallStatus } from '../../wire/status.ts';
 import { CompatibleError } from './compatible-error.ts';
@@ -19,6 +21,8 @@ import { splitName } from './consumer-groups/group-target.ts';
 
 /** The field of an INVALID_ARGUMENT error for an event without type or content type. */
 export const REQUIRED_METADATA = 'metadata';
+
+const APPEND_LIMITS = `${countText(limits.eventsPerAppend)} events, and ${APPEND_BYTES_LIMIT}`;
 
 type KnownError = Pick<CompatibleError, 'code' | 'message' | 'trailers'>;
 
@@ -36,8 +40,7 @@ function knownError(error: StoreError): KnownError | null {
     const { streamId } = error.details;
     return new CompatibleError(Code.NOT_FOUND, error.message, 'stream-not-found', { 'stream-name': streamId });
   }
-  if (error.is('PERMISSION_DENIED'))
-    return new CompatibleError(Code.PERMISSION_DENIED, error.message, 'access-denied', {});
+  if (isDenied(error)) return new CompatibleError(Code.PERMISSION_DENIED, error.message, 'access-denied', {});
   if (error.is('GROUP_EXISTS')) return groupExists(splitName(error.details.group));
   if (error.is('GROUP_NOT_FOUND')) return groupNotFound(splitName(error.details.group));
   if (error.is('INVALID_ARGUMENT') && error.details.field === REQUIRED_METADATA) {
@@ -50,11 +53,22 @@ function knownError(error: StoreError): KnownError | null {
   return new CompatibleError(Code.INVALID_ARGUMENT, error.message, 'maximum-append-size-exceeded', trailers);
 }
 
+/** KurrentDB denies access to a call without credentials. Only wrong ones are unauthenticated. */
+export function isDenied(error: StoreError): boolean {
+  return error.is('PERMISSION_DENIED') || (error.is('UNAUTHENTICATED') && error.details.reason === NO_CREDENTIALS);
+}
+
+/** Returns the error for an append that exceeds a limit while its messages arrive. */
+export function appendTooLarge(field: string, events: number): StoreError {
+  return invalidArgument(field, `the append is too large after ${countText(events)} events`, APPEND_LIMITS);
+}
+
 /** The limit in bytes, if the error is about an oversized append or event. Otherwise null. */
 export function exceededSize(error: StoreError): number | null {
   if (!error.is('INVALID_ARGUMENT')) return null;
-  if (error.details.limit === EVENT_BYTES_LIMIT) return limits.eventBytes;
-  return error.details.limit === APPEND_BYTES_LIMIT ? limits.appendBytes : null;
+  const { limit } = error.details;
+  if (limit === EVENT_BYTES_LIMIT) return limits.eventBytes;
+  return limit === APPEND_BYTES_LIMIT || limit === APPEND_LIMITS ? limits.appendBytes : null;
 }
 
 /** Clients search the message for "is deleted". */

@@ -4,7 +4,7 @@
 import type { GroupSource } from '../../domain/consumer-group.ts';
 import { permissionDenied } from '../../domain/errors.ts';
 import type { OwnerAccess } from '../../security/access-control.ts';
-import { mayTouchSource, mayUseProjection } from '../../security/decide.ts';
+import { mayTouchSource, mayUseProjection, NEEDS } from '../../security/decide.ts';
 import type { ScriptDefinition } from './sandbox/script.ts';
 
 export class OwnerRights {
@@ -48,6 +48,6 @@ export class OwnerRights {
 
   /** Rejects with PERMISSION_DENIED unless the owner may append to the stream. */
   async checkAppend(streamId: string): Promise<void> {
-    await this.#access?.pipeline.checkWritable(streamId);
+    await this.#access?.pipeline.checkStream(NEEDS.append, streamId);
   }
 }

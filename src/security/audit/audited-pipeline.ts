@@ -39,6 +39,11 @@ export class AuditedPipeline implements CallerPipeline {
     this.#record = record;
   }
 
+  /** The pipeline whose use is recorded. */
+  get inner(): CallerPipeline {
+    return this.#pipeline;
+  }
+
   get identity(): StoreIdentity | null {
     return this.#pipeline.identity;
   }

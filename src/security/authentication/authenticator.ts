@@ -15,6 +15,9 @@ import type { PasswordHasher } from './password-hasher.ts';
 import { PasswordLogins } from './password-logins.ts';
 import type { Login } from './password-logins.ts';
 
+/** The reason of UNAUTHENTICATED for a call with neither an authorization nor a certificate. */
+export const NO_CREDENTIALS = 'the call has no credentials: a user and password, or a token';
+
 /** Lets people and secret scanners recognise a token. */
 export const TOKEN_PREFIX = 'graveyar-token-';
 /** The longest header that is examined. JWTs with many claims are long. */
@@ -88,7 +91,7 @@ export class Authenticator {
       this.#refuseDisabled(user);
       return { user, by: 'certificate', proof: '', expiresAt: Infinity, address };
     }
-    if (names.length === 0) throw unauthenticated('the call has no credentials: a user and password, or a token');
+    if (names.length === 0) throw unauthenticated(NO_CREDENTIALS);
     const reasons = [
       'no name in the client certificate is a user, and the call has no other credentials',
       ...(ignoredNames?.() ?? []),

@@ -62,7 +62,7 @@ it.each([
     const { code, answers } = await call(user, method, requests);
     const outcome = Buffer.concat(answers).includes('AccessDenied') ? Code.PERMISSION_DENIED : code;
     const hidden = method.endsWith('List') ? Code.NOT_FOUND : Code.PERMISSION_DENIED;
-    const refusal = user === null ? Code.UNAUTHENTICATED : hidden;
+    const refusal = user === null ? Code.PERMISSION_DENIED : hidden;
     expect(outcome, method).toBe(allowed.test(method) || OPEN.test(method) ? Code.OK : refusal);
     if (outcome !== Code.OK) expect((await call(ADMIN, method, requests)).code, method).toBe(Code.OK);
   }

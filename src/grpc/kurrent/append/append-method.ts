@@ -3,7 +3,7 @@
  */
 import { limits } from '../../../domain/limits.ts';
 import type { ProposedEvent } from '../../../domain/event.ts';
-import { invalidArgument, validateCount } from '../../../domain/validate/validate-text.ts';
+import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import type { CallFactory } from '../../calls/unary-call.ts';
 import { AppendReq, AppendResp } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
@@ -16,6 +16,7 @@ import { PREFIX_BYTES } from '../../../wire/message-prefix.ts';
 import { decodeRequest, withLargeNumbers } from '../../../wire/request-reader.ts';
 import { collecting } from '../collecting-call.ts';
 import type { Collector } from '../collecting-call.ts';
+import { appendTooLarge } from '../error-status.ts';
 import { NO_STREAM_REVISION, readExpectedVersion } from '../values/expected-version.ts';
 import { checkLeader } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
@@ -49,7 +50,7 @@ class AppendCollector implements Collector {
     }
     if (content === undefined) throw invalidArgument('content', 'has no field set', 'options or proposed_message');
     this.#events.push(readProposedEvent(content.proposedMessage));
-    validateCount(this.#events.length, 0, limits.eventsPerAppend, 'events', () => 'proposed_message');
+    if (this.#events.length > limits.eventsPerAppend) throw appendTooLarge('proposed_message', this.#events.length);
     return 1;
   }
 

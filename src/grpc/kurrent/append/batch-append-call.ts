@@ -25,6 +25,7 @@ import type { CancelTimer, Clock } from '../../../lib/clock.ts';
 import { describeDuration } from '../../../lib/text/quantities.ts';
 import { UUID } from '../../../wire/gen/bigint/kurrent/v1/shared.ts';
 import { DECODED_EVENT_BYTES } from '../collecting-call.ts';
+import { appendTooLarge } from '../error-status.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
 import type { CallStatus } from '../../../wire/status.ts';
 import { readExpectedVersion } from '../values/expected-version.ts';
@@ -59,11 +60,15 @@ const OVERHEAD_BYTES = 512;
 /** An append of which a part has arrived. */
 interface OpenAppend extends BatchedAppend, Due {
   readonly events: ProposedEvent[];
+  /** The length of its first message. */
+  readonly firstLength: number;
   /** Total length of its messages, with what was counted for their decoded events. */
   length: number;
   /** Its estimated memory. */
   bytes: number;
-  /** Why one of its events is invalid. Undefined: none is. */
+  /** The bytes of data and metadata in its events. */
+  payload: number;
+  /** Why it will be refused. Its further messages are then dropped. Undefined: it is valid. */
   invalid: StoreError | undefined;
   /** Set if it has had to wait for its last message. */
   cancelTimer?: CancelTimer;
@@ -127,19 +132,23 @@ class BatchAppendCall extends ServerCall {
     // Most appends have one message, and need no key.
     const isAlone = isFinal && this.#open.size === 0;
     const key = isAlone ? '' : readUuid(decodeRequest(UUID, correlationId), 'correlation_id').toLowerCase();
-    const append = this.#open.get(key) ?? begin(correlationId, options, this.context.clock);
+    const append = this.#open.get(key) ?? begin(correlationId, options, message.length, this.context.clock);
     const bytes = message.length + OVERHEAD_BYTES * (1 + events.length);
     const decoded = DECODED_EVENT_BYTES * events.length;
     this.requests.collectDecoded(decoded);
     append.length += message.length + decoded;
     append.bytes += bytes;
     this.#bytes += bytes;
+    for (const event of events) {
+      append.events.push(event);
+      append.payload += event.data.length + event.metadata.length;
+    }
+    append.invalid ??= invalid ?? excessOf(append);
+    if (append.invalid !== undefined) this.#dropEvents(append);
     if (this.#inFlight === 0 && this.#bytes > limits.requestBytes) {
       const rule = `${countText(limits.requestBytes)} bytes in appends without a final message`;
       throw invalidArgument('proposed_messages', 'are too large in total', rule);
     }
-    for (const event of events) append.events.push(event);
-    append.invalid ??= invalid;
     if (isFinal) {
       this.#open.delete(key);
       if (this.#open.size === 0) this.requests.stopKeeping();
@@ -152,6 +161,16 @@ class BatchAppendCall extends ServerCall {
       validateCount(this.#open.size, 0, IN_FLIGHT_MAX, 'appends without a final message', () => 'request');
       append.cancelTimer ??= this.context.clock.setTimer(this.context.unaryMillisMax, this.#timeOut);
     }
+  }
+
+  /** A refused append keeps only its first message, to which its id and its options refer. */
+  #dropEvents(append: OpenAppend): void {
+    const { firstLength } = append;
+    this.requests.letGoCollected(append.length - firstLength);
+    this.#bytes -= append.bytes - firstLength;
+    append.length = firstLength;
+    append.bytes = firstLength;
+    append.events.length = 0;
   }
 
   readonly #timeOut = (): void => {
@@ -282,10 +301,30 @@ class BatchAppendCall extends ServerCall {
   }
 }
 
-function begin(correlationId: Uint8Array, options: BatchOptions | undefined, clock: Clock): OpenAppend {
+function begin(
+  correlationId: Uint8Array,
+  options: BatchOptions | undefined,
+  firstLength: number,
+  clock: Clock,
+): OpenAppend {
   if (options === undefined) throw invalidArgument('options', 'must be set in the first message of an append');
   const dueAt = dueAtOf(options, clock);
-  return { correlationId, options, dueAt, events: [], length: 0, bytes: 0, invalid: undefined };
+  return {
+    correlationId,
+    options,
+    dueAt,
+    firstLength,
+    events: [],
+    length: 0,
+    bytes: 0,
+    payload: 0,
+    invalid: undefined,
+  };
+}
+
+function excessOf({ events, payload, bytes }: OpenAppend): StoreError | undefined {
+  const fits = events.length <= limits.eventsPerAppend && payload <= limits.appendBytes && bytes <= limits.requestBytes;
+  return fits ? undefined : appendTooLarge('proposed_messages', events.length);
 }
 
 function deadlinePassed(): StoreError {

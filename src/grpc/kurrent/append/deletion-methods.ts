@@ -6,7 +6,7 @@
 import type { Append } from '../../../domain/append.ts';
 import { isStoreError, StoreError, streamTombstoned } from '../../../domain/errors.ts';
 import { decodeRetention } from '../../../domain/removal/retention.ts';
-import { metadataStreamOf } from '../../../domain/removal/stream-metadata.ts';
+import { metadataStreamOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
 import { lastEvent } from '../../../jobs/consumer-groups/state/stream-reads.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import { deletionOf } from '../../native/metadata-request.ts';
@@ -48,7 +48,6 @@ export function deletionMethod(parts: StoreParts, tombstone: boolean): CallFacto
 function readDeletion(message: Uint8Array, tombstone: boolean): DeletionRequest {
   const { options } = decodeRequest(withLargeNumbers(tombstone ? TombstoneReq : DeleteReq), message);
   const streamId = readStreamName(options?.streamIdentifier);
-  refuseSystemName(streamId, 'stream_id');
   return {
     streamId,
     expectedVersion: readExpectedVersion(options?.expectedStreamRevision),
@@ -67,6 +66,7 @@ async function runDeletion(
 ): Promise<number> {
   checkLeader(parts, call);
   const { streamId, expectedVersion, expected, tombstone } = deletion;
+  if (streamId.startsWith(SYSTEM_PREFIX)) await refuseSystemName(call, 'delete', streamId, 'stream_id');
   const append: Append = { streams: [{ ...deletionOf(deletion, ''), clearsMetadata: !tombstone }], condition: null };
   try {
     const results = await parts.pipelineOf(call).append(append, signal);

@@ -15,7 +15,7 @@ import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { warnOfIgnoredWrites } from '../compatibility-warnings.ts';
 import { appendDefaultAcl, setsDefaultAcl } from './default-acl-append.ts';
-import { streamPart } from './stream-part.ts';
+import { refusalOfName, streamPart } from './stream-part.ts';
 
 /**
  * Revision and position, as clients see it, are those of the append's last event; null when it had
@@ -45,6 +45,8 @@ export async function runAppend(
   // learn from a wrong expected version.
   const last = (): Promise<number | null> => headRevision(parts.pipeline, streamId, signal);
   if (events.length === 0) return checkOnly(parts, parts.pipelineOf(call), { streamId, expectedVersion }, signal);
+  const refusal = refusalOfName(call, streamId);
+  if (refusal !== null) return refusal;
   try {
     const part = streamPart(streamId, expectedVersion, events);
     const results = await appendPart(parts, part, signal, call);

@@ -3,10 +3,13 @@
  * stream that it describes.
  */
 import type { ExpectedVersion, StreamAppend } from '../../../domain/append.ts';
+import { StoreError } from '../../../domain/errors.ts';
 import type { ProposedEvent } from '../../../domain/event.ts';
 import { validateMetadataAppend, validateStreamAppend } from '../../../domain/validate/validate-append.ts';
 import { subjectOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
-import { invalidArgument } from '../../../domain/validate/validate-text.ts';
+import { invalidArgument, validateStreamId } from '../../../domain/validate/validate-text.ts';
+import { NEEDS } from '../../../security/decide.ts';
+import type { ServedCall } from '../../calls/identified-call.ts';
 import { setsDefaultAcl } from './default-acl-append.ts';
 
 /**
@@ -16,12 +19,29 @@ import { setsDefaultAcl } from './default-acl-append.ts';
 const WITHOUT_METADATA = /^\$(?:settings$|idx-|persistentsubscription-)/u;
 
 /**
- * Throws INVALID_ARGUMENT for a name that begins with `$`. Clients of this API expect such streams
- * to have an effect, as `$ce-` streams do, which ordinary ones would not have.
+ * Rejects the use of a name that begins with `$`. Clients of this API expect such streams to have
+ * an effect, as `$ce-` streams do, which ordinary ones would not have. As in KurrentDB, the error
+ * is PERMISSION_DENIED if the caller lacks the right, which every user does for `$all`.
  */
-export function refuseSystemName(streamId: string, field: string): void {
-  if (!streamId.startsWith(SYSTEM_PREFIX)) return;
-  throw invalidArgument(field, 'stream names that begin with $ are reserved');
+export async function refuseSystemName(
+  { admitted }: ServedCall,
+  need: keyof typeof NEEDS,
+  streamId: string,
+  field: string,
+): Promise<never> {
+  const reason = 'stream names that begin with $ are reserved';
+  validateStreamId(streamId, () => field);
+  await admitted?.checkStream(NEEDS[need], streamId);
+  if (admitted === null || streamId !== '$all') throw invalidArgument(field, reason);
+  throw new StoreError('PERMISSION_DENIED', reason, { action: NEEDS[need].action, target: 'stream "$all"' });
+}
+
+/** Returns a rejection if clients cannot append to a stream of this name, and otherwise null. */
+export function refusalOfName(call: ServedCall, streamId: string): Promise<never> | null {
+  if (!streamId.startsWith(SYSTEM_PREFIX) || setsDefaultAcl(streamId)) return null;
+  const subject = subjectOf(streamId);
+  if (subject === null) return refuseSystemName(call, 'append', streamId, 'stream_id');
+  return WITHOUT_METADATA.test(subject) ? refuseSystemName(call, 'changeMetadata', subject, 'stream_id') : null;
 }
 
 /** Throws INVALID_ARGUMENT. */
@@ -30,10 +50,7 @@ export function streamPart(
   expectedVersion: ExpectedVersion,
   events: readonly ProposedEvent[],
 ): StreamAppend {
-  const subject = subjectOf(streamId);
-  const isReserved = subject === null ? !setsDefaultAcl(streamId) : WITHOUT_METADATA.test(subject);
-  if (isReserved) refuseSystemName(subject ?? streamId, 'stream_id');
   const part = { streamId, expectedVersion, events };
-  if (subject === null) return validateStreamAppend(part);
+  if (subjectOf(streamId) === null) return validateStreamAppend(part);
   return { ...validateMetadataAppend(part), mayBeWrittenBack: true };
 }

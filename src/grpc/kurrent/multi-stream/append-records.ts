@@ -11,6 +11,7 @@ import { ChecksFailed } from '../../../domain/stream-checks.ts';
 import type { FailedCheck } from '../../../domain/stream-checks.ts';
 import { validateExpectedVersion, validateTransaction } from '../../../domain/validate/validate-append.ts';
 import { invalidArgument, validateCount, validateUserStreamId } from '../../../domain/validate/validate-text.ts';
+import { SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
 import { refuseSystemName } from '../append/stream-part.ts';
 import { wholeStreams } from '../../../domain/whole-streams.ts';
 import { unary } from '../../calls/unary-call.ts';
@@ -33,8 +34,16 @@ const ANY = { kind: 'any' } as const;
 export function appendRecordsMethod(parts: StoreParts): CallFactory {
   const { pipeline, pipelineOf } = parts;
   return unary({
-    read: readAppend,
-    run: async (append, signal, call) => {
+    read: (message) => decodeRequest(AppendRecordsRequest, message),
+    run: async (request, signal, call) => {
+      for (const [at, { stream }] of request.records.entries()) {
+        if (stream.startsWith(SYSTEM_PREFIX)) await refuseSystemName(call, 'append', stream, `records[${at}].stream`);
+      }
+      for (const [at, { type }] of request.checks.entries()) {
+        const stream = type?.streamState.stream ?? '';
+        if (stream.startsWith(SYSTEM_PREFIX)) await refuseSystemName(call, 'read', stream, `checks[${at}].stream`);
+      }
+      const append = toAppend(request);
       const results = await pipelineOf(call)
         .append(append, signal)
         .catch((error: unknown) => {
@@ -52,13 +61,11 @@ export function appendRecordsMethod(parts: StoreParts): CallFactory {
   });
 }
 
-function readAppend(message: Uint8Array): Append {
-  const { records, checks } = decodeRequest(AppendRecordsRequest, message);
+function toAppend({ records, checks }: AppendRecordsRequest): Append {
   validateCount(records.length, 1, limits.eventsPerAppend, 'events', () => 'records');
   validateCount(checks.length, 0, limits.streamsPerTransaction, 'checks', () => 'checks');
   const toEvent = recordConverter();
   const byStream = [...Map.groupBy(records, ({ stream }) => stream)];
-  for (const [at, [streamId]] of byStream.entries()) refuseSystemName(streamId, `appends[${at}].stream_id`);
   const parts = byStream.map(([streamId, own]) => ({
     streamId,
     events: own.map((record) => toEvent(record, streamId)),
@@ -85,7 +92,6 @@ function toCheck({ type }: ConsistencyCheck, index: number): StreamCheck {
   if (type === undefined) throw invalidArgument(`checks[${index}]`, 'has no field set', 'stream_state');
   const { stream, expectedState } = type.streamState;
   const expectedVersion = toExpectedVersion(expectedState);
-  refuseSystemName(stream, `checks[${index}].stream`);
   validateUserStreamId(stream, () => `checks[${index}].stream`);
   validateExpectedVersion(expectedVersion, () => `checks[${index}].expected_state`);
   return { streamId: stream, expectedVersion };

@@ -4,7 +4,8 @@
 import type { Append, AppendResult, StreamAppend } from '../../../domain/append.ts';
 import { limits } from '../../../domain/limits.ts';
 import { validateTransaction } from '../../../domain/validate/validate-append.ts';
-import { validateCount, validateUserStreamId } from '../../../domain/validate/validate-text.ts';
+import { validateCount, validateStreamId } from '../../../domain/validate/validate-text.ts';
+import { SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
 import { refuseSystemName } from '../append/stream-part.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import type { CallFactory } from '../../calls/unary-call.ts';
@@ -40,8 +41,7 @@ class SessionCollector implements Collector {
     this.#records += records.length;
     validateCount(this.#records, 0, limits.eventsPerAppend, 'events in total', () => 'records');
     validateCount(this.#streams.size + 1, 1, limits.streamsPerTransaction, 'streams', () => 'stream');
-    refuseSystemName(stream, 'stream');
-    validateUserStreamId(stream, () => 'stream');
+    validateStreamId(stream, () => 'stream');
     if (this.#streams.has(stream)) throw streamRepeated(stream);
     const expectedVersion = toExpectedVersion(expectedRevision);
     const events = records.map((record) => this.#toEvent(record, stream));
@@ -50,6 +50,8 @@ class SessionCollector implements Collector {
   }
 
   async run(signal: AbortSignal, call: ServedCall): Promise<Uint8Array> {
+    const reserved = [...this.#streams.keys()].find((stream) => stream.startsWith(SYSTEM_PREFIX));
+    if (reserved !== undefined) await refuseSystemName(call, 'append', reserved, 'stream');
     const append: Append = validateTransaction({ streams: [...this.#streams.values()], condition: null });
     const results = await this.#parts.pipelineOf(call).append(append, signal);
     for (const [at, part] of append.streams.entries()) {

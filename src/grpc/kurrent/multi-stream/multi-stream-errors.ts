@@ -26,7 +26,7 @@ import {
 import { AccessDeniedErrorDetails, NotLeaderNodeErrorDetails } from '../../../wire/gen/bigint/kurrent/v2/errors.ts';
 import { STATUS_DETAILS } from '../../../wire/headers.ts';
 import { ProtocolError } from '../../../wire/status.ts';
-import { errorStatus } from '../error-status.ts';
+import { errorStatus, isDenied } from '../error-status.ts';
 import { delimitedTag } from '../message-buffer.ts';
 import { versionNumber } from '../values/expected-version.ts';
 
@@ -123,8 +123,8 @@ function detailedError(error: StoreError): DetailedError | null {
   if (error.is('EVENT_ID_CONFLICT')) {
     return revisionConflict(message, error.details.streamId, ANY, error.details.revision);
   }
-  if (error.is('PERMISSION_DENIED')) {
-    const { action, target } = error.details;
+  if (isDenied(error)) {
+    const { action, target } = error.is('PERMISSION_DENIED') ? error.details : { action: 'append', target: 'streams' };
     const value = AccessDeniedErrorDetails.encode({ operation: target, permission: action, username: undefined });
     return new DetailedError(Code.PERMISSION_DENIED, message, 'server', 'AccessDenied', value.finish());
   }

@@ -250,7 +250,10 @@ export class Directory implements JobInstance {
     return script.definition;
   }
 
-  /** Loads and checks the script, and passes it to `use`. It is closed again if anything fails. */
+  /**
+   * Checks the script, and passes it to `use`. Unless the projection runs that script already, it
+   * is loaded, and closed again if anything fails.
+   */
   async #withScript(definition: Definition, use: (script: Script) => Promise<void>): Promise<void> {
     const { name, owner, script: text, kurrentRules = false } = definition;
     validateProjectionName(name, kurrentRules);
@@ -258,13 +261,16 @@ export class Directory implements JobInstance {
     if (isReserved && SYSTEM_SCRIPTS.get(name) !== text && KURRENT_SCRIPTS.get(name) !== text) {
       throw invalidArgument('name', 'is reserved for a built-in script', 'a name that does not begin with "$"');
     }
-    const script = await this.parts.sandbox.load(text, this.#runners.has(name) ? 0 : SPARE_SCRIPTS, kurrentRules);
+    const runner = this.#runners.get(name);
+    const current = runner?.isGone === false && runner.definition.script === text ? runner.feed?.script : undefined;
+    const isLoaded = current?.definition.kurrentRules === kurrentRules;
+    const script = isLoaded ? current : await this.parts.sandbox.load(text, runner ? 0 : SPARE_SCRIPTS, kurrentRules);
     try {
       this.#checkStreams(definition, script.definition);
       await new OwnerRights(name, this.parts.access.actingFor(owner)).checkSource(script.definition);
       await use(script);
     } catch (error) {
-      script.close();
+      if (!isLoaded) script.close();
       throw error;
     }
   }

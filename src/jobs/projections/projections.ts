@@ -22,6 +22,7 @@ import type { ProjectionAction } from '../../security/role.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { LeaderJob } from '../leader-job.ts';
 import type { Leadership } from '../leader-job.ts';
+import { untilCaughtUp } from './catching-up.ts';
 import { Directory } from './directory.ts';
 import type { ErasureReach } from './directory.ts';
 import { Sweeps } from './erasing/sweeps.ts';
@@ -36,6 +37,7 @@ import type { SandboxOptions } from './sandbox/sandbox.ts';
 import { ErasedState, StateCache } from './states.ts';
 import { LagMeter } from './status/lag-meter.ts';
 import { describe } from './status/status.ts';
+import { Turns } from './turns.ts';
 
 export interface ProjectionsOptions extends Pick<SandboxOptions, 'memoryFor'> {
   readonly pipeline: Pick<EventPipeline, 'append'>;
@@ -143,11 +145,18 @@ export class Projections {
       checkImportable(runner);
     }
     const change = { ...(reset && RESET), ...(emitFrom !== undefined && { emitFrom }) };
-    // Loading the script again would take most of the time of a take-over.
+    // Storing the same definition again would double the transactions of a take-over.
     const onlyImports = imported !== undefined && isDeepStrictEqual(revise(runner.definition), runner.definition);
     if (!onlyImports) await directory.update(runner, revise, change);
     if (imported !== undefined) await runner.import(imported, change);
     if (reset) await this.#untilCleared(directory, runner, call);
+  }
+
+  /** Follows a creation or update, which has checked the rights. See {@link untilCaughtUp}. */
+  async awaitCatchUp(name: string, deadline: number): Promise<void> {
+    const { store, clock } = this.#options;
+    const runner = this.#started?.runners.find(({ definition }) => definition.name === name);
+    if (runner !== undefined) await untilCaughtUp(runner, store.appliedEnd, deadline, clock);
   }
 
   /** A faulted projection tries its event again. */
@@ -263,7 +272,7 @@ export class Projections {
       sandbox: this.#sandbox,
       cache: new StateCache((3 * memory) / 8),
       recent: new RecentAppends(memory / 8),
-      turns: new ConcurrencyLimit(Math.max(2, Math.floor(memory / 2 / STEP_BYTES))),
+      turns: new Turns(Math.max(2, Math.floor(memory / 2 / STEP_BYTES)), parts.clock),
       refuseEvents: () => store.refuseAppend(0, 'events'),
       mayTruncate: () => store.refusalAtLevel(LEVEL_0_5) === null,
       refuseClearing: () => store.refuseErasure(CLEARING_SHARE),

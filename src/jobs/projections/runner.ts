@@ -43,6 +43,8 @@ import type { Script } from './sandbox/script.ts';
 import { ErasedState, States } from './states.ts';
 import type { StateCache } from './states.ts';
 import type { Transaction } from './transaction.ts';
+import { roundTimer } from './turns.ts';
+import type { Turn, Turns } from './turns.ts';
 
 /** What the runners of one instance share. */
 export interface RunnerParts extends WriteParts, FeedParts {
@@ -52,8 +54,7 @@ export interface RunnerParts extends WriteParts, FeedParts {
   readonly sandbox: Sandbox;
   readonly cache: StateCache;
   readonly sweeps: Sweeps;
-  /** Bounds the steps in progress, and so their memory. */
-  readonly turns: ConcurrencyLimit;
+  readonly turns: Turns;
   /** Returns why the disks have no room for new events, or null. */
   readonly refuseEvents: () => StoreError | null;
   /** Returns why a reset or deletion must wait for its earlier erasures, or null. */
@@ -70,12 +71,6 @@ export interface Change {
   readonly redefined?: { readonly definition: Definition; readonly script: Script };
 }
 
-/**
- * A round ends after about this time. The longer it lasts, the fewer states it stores per event.
- */
-const ROUND_MILLIS = 1000;
-/** A round ends after about this time if a change, an erasure or another projection waits. */
-const CONTENDED_ROUND_MILLIS = 100;
 /** After a round with this many events, the next round begins at once. */
 const BUSY_EVENTS = 50;
 /**
@@ -115,9 +110,15 @@ export class Runner {
   #failures = 0;
   #hasFailedAtErasures = false;
   #resumedAt = 0;
+  /** When the projection last had an effect, or was begun or changed. */
+  #busyAt: number;
+  #turn: Turn | null = null;
+  /** The newest round of the running step. */
+  #round: Round | null = null;
 
   constructor(parts: RunnerParts, stored: StoredProjection, script: Script | null) {
     this.#parts = parts;
+    this.#busyAt = parts.clock.monotonicMillis();
     this.#progress = new Progress(parts, stored);
     this.definition = stored.definition;
     this.relevantErasuresEnd = parts.erasuresEnd();
@@ -128,6 +129,11 @@ export class Runner {
 
   get checkpoint(): Checkpoint {
     return this.#progress.current;
+  }
+
+  /** The script has got the events below this position. Their effects may not be stored yet. */
+  get foldedEnd(): number {
+    return this.#round?.end ?? completeEnd(this.checkpoint);
   }
 
   get status(): ServerProjectionStatus {
@@ -177,7 +183,8 @@ export class Runner {
       try {
         await this.changes.until(() => this.#hasWork() || null, signal);
         const began = clock.monotonicMillis();
-        await turns.run(() => this.#mutex.run(() => this.#step()));
+        const isErasing = this.checkpoint.clearing !== null || this.hasErasureWork;
+        await turns.run(isErasing ? began : this.#busyAt, (turn) => this.#mutex.run(() => this.#step(turn)));
         this.lastError = null;
         this.#failures = 0;
         this.#failureLog.succeeded();
@@ -186,6 +193,7 @@ export class Runner {
         this.#failed(error);
         pauseMillis = this.#failures * RETRY_MILLIS;
       }
+      this.#round = null;
       this.changes.changed();
       // Only the end of the instance rejects the delay, and that also ends the loop.
       if (pauseMillis > 0) await delay(clock, pauseMillis, signal).catch(() => undefined);
@@ -211,10 +219,11 @@ export class Runner {
         level,
       );
       if (redefined !== undefined) {
-        this.feed?.script.close();
+        if (this.feed?.script !== redefined.script) this.feed?.script.close();
         this.definition = redefined.definition;
         this.feed = new Feed(name, redefined.script, this.#parts);
       }
+      this.#busyAt = this.#parts.clock.monotonicMillis();
       this.#removals = null;
       this.fault = null;
       this.lastError = null;
@@ -255,9 +264,8 @@ export class Runner {
 
   /** Whether a change, an erasure or another projection waits for the end of this step. */
   get #isContended(): boolean {
-    return (
-      this.#mutex.isAwaited || this.#parts.turns.isAwaited || this.checkpoint.exposure.end < this.relevantErasuresEnd
-    );
+    if (this.#mutex.isAwaited || this.#turn?.isAwaited() === true) return true;
+    return this.checkpoint.exposure.end < this.relevantErasuresEnd;
   }
 
   #hasWork(): boolean {
@@ -266,7 +274,8 @@ export class Runner {
     return this.hasErasureWork || (this.#isActive && completeEnd(this.checkpoint) < this.#parts.store.appliedEnd);
   }
 
-  async #step(): Promise<void> {
+  async #step(turn: Turn): Promise<void> {
+    this.#turn = turn;
     const { signal } = this.#parts;
     const { clearing } = this.checkpoint;
     signal.throwIfAborted();
@@ -358,7 +367,9 @@ export class Runner {
       needsResetAfterErasure: this.checkpoint.needsResetAfterErasure || round.needsResetAfterErasure,
       upstream: withUpstream(this.checkpoint.upstream, round.upstream, round.readAt),
     };
+    this.#turn?.overlap();
     const parts = await transaction.parts(this.definition, this.states, this.#parts.store);
+    if (parts.length > 0) this.#busyAt = this.#parts.turns.noteEffect();
     await this.#progress.commit({ ...change, ...origins }, parts, () => {
       for (const [partition, state] of transaction.states) this.states.remember(partition, state);
     });
@@ -456,13 +467,12 @@ export class Runner {
     const rights = new OwnerRights(definition.name, access.actingFor(definition.owner));
     const tombstoned = this.#tombstoned;
     const parts = { definition, checkpoint, liveFrom, feed, states, store, rights, tombstoned, signal };
-    return new Round(parts, from, committing);
+    this.#round = new Round(parts, from, committing);
+    return this.#round;
   }
 
   #timer(): () => boolean {
-    const { clock } = this.#parts;
-    const began = clock.monotonicMillis();
-    return () => clock.monotonicMillis() - began >= (this.#isContended ? CONTENDED_ROUND_MILLIS : ROUND_MILLIS);
+    return roundTimer(this.#parts.clock, () => this.#isContended);
   }
 
   #failed(error: unknown): void {

@@ -44,11 +44,15 @@ export function projectionMethods(
       return wire.StateResp.encode({ state: JSON.parse(json) as unknown }).finish();
     });
   return {
-    create: method(readCreate, (projection, call) => create(job, projection, call)),
-    update: method(optionsOf(wire.UpdateReq), ({ name, query, emitOption }, call) => {
+    create: method(readCreate, async (projection, call, deadline) => {
+      await create(job, projection, call);
+      await job.awaitCatchUp(projection.name, deadline);
+    }),
+    update: method(optionsOf(wire.UpdateReq), async ({ name, query, emitOption }, call, deadline) => {
       refuseAmong(SYSTEM_NAMES, name, 'configured');
       const emit = emitOption?.$case === 'emitEnabled' ? emitOption.emitEnabled : undefined;
-      return job.update(name, { script: query, emit }, call);
+      await job.update(name, { script: query, emit }, call);
+      await job.awaitCatchUp(name, deadline);
     }),
     delete: method(optionsOf(wire.DeleteReq), async ({ name, deleteEmittedStreams }, call) => {
       refuseAmong(SYSTEM_NAMES, name, 'deleted');
@@ -87,12 +91,12 @@ export function projectionMethods(
 /** The response has no fields, unless `run` returns its bytes. */
 function method<Options extends { readonly name: string }>(
   read: (message: Uint8Array) => Options,
-  run: (options: Options, call: ProjectionCall) => Promise<unknown>,
+  run: (options: Options, call: ProjectionCall, deadline: number) => Promise<unknown>,
 ): CallFactory {
   return unary({
     read,
     target: ({ name }) => clip(name),
-    run: async (options, signal, call) => run(options, projectionCall(signal, call)),
+    run: async (options, signal, call) => run(options, projectionCall(signal, call), call.deadline),
     encode: (response) => (response instanceof Uint8Array ? response : NO_FIELDS),
   });
 }

@@ -2,6 +2,7 @@
  * The entry point of the thread that runs all scripts. It answers each request within about one
  * time slice, so that scripts take turns.
  */
+import { measureMemory } from 'node:vm';
 import { parentPort, workerData } from 'node:worker_threads';
 import { defined } from '../../../lib/assert.ts';
 import { systemClock } from '../../../lib/clock.ts';
@@ -20,7 +21,7 @@ const SLICE_MS = 20;
 const SLICE_BYTES = 2 * MiB;
 /** The memory of an instance whose script needs little. Less than half of it is resident. */
 const INSTANCE_BYTES = 2 * MiB;
-/** Only the end of the thread surely frees what instances have grown by, or have left behind. */
+/** Bounds what instances have grown by, together with the dropped instances that still exist. */
 const EXTRA_BYTES_MAX = 32 * MiB;
 
 type Outcome = Omit<Answer, 'needsRestart'>;
@@ -29,17 +30,28 @@ const port = defined(parentPort, 'a parent thread');
 const { wasm, current } = workerData as ThreadData;
 const engine = new WebAssembly.Module(wasm);
 const machines = new Map<number, Machine>();
-let droppedBytes = 0;
+/** An instance refers to its machine, so the instance is freed if the machine is. */
+let dropped: { readonly machine: WeakRef<Machine>; readonly bytes: number }[] = [];
 
 function drop(scriptId: number): void {
-  droppedBytes += machines.get(scriptId)?.memoryBytes ?? 0;
+  const machine = machines.get(scriptId);
+  if (machine !== undefined) dropped.push({ machine: new WeakRef(machine), bytes: machine.memoryBytes });
   machines.delete(scriptId);
 }
 
-function needsRestart(): boolean {
-  let bytes = droppedBytes;
+function holdsTooMuch(): boolean {
+  let bytes = dropped.reduce((sum, one) => sum + one.bytes, 0);
   for (const { memoryBytes } of machines.values()) bytes += Math.max(0, memoryBytes - INSTANCE_BYTES);
   return bytes > EXTRA_BYTES_MAX;
+}
+
+/** A new thread must load every script again, so a garbage collection is tried first. */
+async function needsRestart(): Promise<boolean> {
+  if (!holdsTooMuch()) return false;
+  // An eager measurement is Node's documented way to start a collection without a flag of V8.
+  await measureMemory({ execution: 'eager' });
+  dropped = dropped.filter(({ machine }) => machine.deref() !== undefined);
+  return holdsTooMuch();
 }
 
 async function run({ task, scriptId, code, kurrentRules, sharedPartition, events, states }: Request): Promise<Outcome> {
@@ -98,8 +110,8 @@ port.on('message', (request: Request | number) => {
     drop(request);
     return;
   }
-  void (request.task === 'load' ? load(request) : run(request)).then((outcome) => {
-    port.postMessage({ ...outcome, needsRestart: needsRestart() } satisfies Answer);
+  void (request.task === 'load' ? load(request) : run(request)).then(async (outcome) => {
+    port.postMessage({ ...outcome, needsRestart: await needsRestart() } satisfies Answer);
   });
 });
 port.postMessage('ready');

@@ -102,7 +102,7 @@ export class ScriptThread {
       eval: typeof entry === 'string',
       workerData: { wasm, current: this.#current } satisfies ThreadData,
       env: {},
-      // Node calls its parser of TypeScript experimental.
+      // Node calls its parser of TypeScript, and `measureMemory`, experimental.
       execArgv: ['--disable-warning=ExperimentalWarning'],
       resourceLimits: { maxYoungGenerationSizeMb: 6, maxOldGenerationSizeMb: this.#heapMiB },
     });

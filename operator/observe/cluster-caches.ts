@@ -111,6 +111,11 @@ export class ClusterCaches {
     return [...this.#clusters.caches.values()].flatMap((cache) => cache.all().map((object) => keyOf(refOf(object))));
   }
 
+  /** Returns whether a cluster has volume claims, which may outlast the cluster. */
+  hasClaims(ref: ObjectRef): boolean {
+    return this.#claims.ofCluster(ref).length > 0;
+  }
+
   /** Returns the cached objects of a cluster, or null if the cluster does not exist. */
   objectsOf(ref: ObjectRef): ClusterObjects | null {
     const [cluster] = this.#clusters.ofCluster(ref);

@@ -65,10 +65,12 @@ export function allows(
 ): boolean {
   const name = place.host.replace(/\.$/, '');
   const known = isIP(name) === 0 ? address : name;
+  // An entry that ends in .svc also names the same Services by their full names.
+  const names = [name, name.replace(/\.svc\.cluster\.local$/, '.svc')];
   return list.some(({ hosts, port }) => {
     if (port !== null && port !== place.port) return false;
     if (typeof hosts !== 'string') return known === null || hosts.check(known, familyOf(known));
-    const isNamed = hosts.startsWith('*') ? name.endsWith(hosts.slice(1)) : name === hosts;
+    const isNamed = names.some((one) => (hosts.startsWith('*') ? one.endsWith(hosts.slice(1)) : one === hosts));
     if (!isNamed || known === null) return isNamed;
     const isIn = (ranges: BlockList): boolean => ranges.check(known, familyOf(known));
     return !isIn(NOT_PUBLIC) || (isService(hosts) && !isAlias && isIn(IN_CLUSTER) && !isIn(METADATA));

@@ -8,8 +8,8 @@ import type { V1Container, V1Volume } from '@kubernetes/client-node';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { archiveAccess } from './archive-access.ts';
 import type { Plain } from './built-object.ts';
-import { MOUNT, ownerOf, RESTRICTED, textResources, VOLUME } from './member-container.ts';
-import { DATA_VOLUME, INIT_CONTAINER } from './names.ts';
+import { ALL_INTERFACES, MOUNT, ownerOf, RESTRICTED, textResources, VOLUME } from './member-container.ts';
+import { DATA_VOLUME, INIT_CONTAINER, PORTS } from './names.ts';
 
 const COPIES = '/copies';
 
@@ -81,7 +81,8 @@ function restore({ spec }: GraveyarCluster, into: readonly string[]): Task | nul
   return {
     name: INIT_CONTAINER.restore,
     args: ['backup', 'restore', `--from=${access.url}`, ...flags, ...into, '--if-empty'],
-    env: [...access.env],
+    // Images before 0.6.0 ignore this variable, but would refuse a flag.
+    env: [...access.env, { name: 'GRAVEYAR_RESTORE_METRICS', value: `[${ALL_INTERFACES}]:${PORTS.metrics}` }],
     volumeMounts: [...access.mounts],
   };
 }

@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
 import { peersServiceName } from '../../operator/resources/names.ts';
+import { RestoreMetrics } from '../../src/cli/restore/restore-metrics.ts';
+import { systemClock } from '../../src/lib/clock.ts';
 import { ERROR_CODES } from '../../src/web/history.ts';
 import { anchors } from '../docs/markdown.ts';
 import { eventually } from '../support/eventually.ts';
@@ -61,6 +63,7 @@ const CASES: readonly (readonly [alert: string, series: string, sound: string, f
 
 /** A series that fires an alert, and another with values that excuse it, and that do not. */
 const LONG_TASKS = [
+  ['NoLeader', 'store_raft_leading', '0x90', 'restore_advancing', '1x90', '1x70 0x20'],
   ['ReclaimingBehind', 'store_reclaim_lag_seconds', '43201x90', 'store_reclaim_worked_bytes_total', '0+1x90', '9x90'],
   ['ReclaimingBehind', 'store_reclaim_lag_seconds', '43201x90', 'snapshot_advancing', '1x90', '0x90'],
   ['DiskFillingUp', 'disk_free_bytes', '1000-1x90', 'snapshot_advancing', '1x90', '1x5 0x85'],
@@ -195,10 +198,13 @@ describe('a Prometheus that scrapes a cluster', () => {
       expect(await hasData(/^label_values\((.*), \w+\)$/.exec(query)?.[1] ?? ''), query).toBe(true);
     }
     const known = await ask<object>('metadata');
+    const ofRestore = (await new RestoreMetrics(systemClock).print()).split(/\s/);
     for (const { expr } of rules) {
       await hasData(expr);
       const names = expr.match(/graveyar_\w+/g) ?? [];
-      expect(names.filter((name) => !(name in known) && !name.includes('_cql_'))).toEqual([]);
+      expect(names.filter((name) => !(name in known) && !ofRestore.includes(name) && !name.includes('_cql_'))).toEqual(
+        [],
+      );
     }
     for (const url of urls) promtool(['check', 'metrics'], await (await fetch(url)).text());
 

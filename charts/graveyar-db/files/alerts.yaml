@@ -4,7 +4,7 @@ groups:
   - name: graveyar-db
     rules:
       - alert: GraveyarNoLeader
-        expr: absent(graveyar_store_raft_leading{job="graveyar"} == 1 or graveyar_store_cql_leading{job="graveyar"} == 1)
+        expr: absent(graveyar_store_raft_leading{job="graveyar"} == 1 or graveyar_store_cql_leading{job="graveyar"} == 1 or graveyar_restore_advancing{job="graveyar"} == 1)
         for: 1m
         labels: { severity: critical }
         annotations:

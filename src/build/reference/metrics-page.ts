@@ -10,6 +10,7 @@ import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { OperatorMetrics } from '../../../operator/operator-metrics.ts';
+import { RestoreMetrics } from '../../cli/restore/restore-metrics.ts';
 import { loadSettings } from '../../config/load-settings.ts';
 import { keepProcessAlive, systemClock } from '../../lib/clock.ts';
 import { startServer } from '../../server/start-server.ts';
@@ -145,6 +146,8 @@ export async function metricsPage(): Promise<string> {
     '## Server with `--storage cql`',
     'Only the leader has the metrics of reclaiming and of the filters of event ids. Instead of the metrics of RocksDB, Raft and the log, every server has these:',
     cqlGauges(),
+    '## Restore with `GRAVEYAR_RESTORE_METRICS`',
+    list(await new RestoreMetrics(systemClock).print()),
     '## Operator',
     list(await operator.print()),
   );

@@ -30,6 +30,8 @@ Events that were erased later stay erased. Tokens, roles, grants and passwords t
 streams that an ACL closed later stay closed. The store keeps the cluster id and gets a new lineage. Subscribers resume if
 the store has their last event, and are refused otherwise.
 
+If GRAVEYAR_RESTORE_METRICS is set to host:port, /metrics there tells Prometheus whether the restore advances.
+
 Examples:
   graveyar backup restore --from /mnt/backups --into ./restored
   graveyar backup restore --from s3://backups/orders --into ./restored --to-time 2026-01-31T13:44:59Z`;
@@ -139,15 +141,20 @@ export async function restoreInto(
   archive: Archive,
   into: StorePlace,
   options: Omit<RestoreOptions, 'signal' | 'onProgress'> & { readonly salvage?: boolean },
-  { clock, stderr, interrupted: signal }: Terminal,
+  { clock, stderr, environment, interrupted: signal }: Terminal,
 ): Promise<RestoreReport> {
   const { useTarget } = await import('../copy/copy-places.ts');
   const { restoreStore } = await import('../../transfer/restore/restore-store.ts');
   const { salvageStore } = await import('../../transfer/restore/salvage-store.ts');
+  const { RestoreMetrics } = await import('./restore-metrics.ts');
+  const metrics = new RestoreMetrics(clock);
+  const { GRAVEYAR_RESTORE_METRICS: address = '' } = environment;
+  const server = address === '' ? null : await metrics.serve(address);
   const run = options.salvage === true ? salvageStore : restoreStore;
   let shown = options.salvage === true ? 'verified' : 'restored';
   let progress = new CommandProgress({ clock, stream: stderr, unit: `events ${shown}` });
   const onProgress = (done: number, total: number, pass = 'restored'): void => {
+    if (done > 0) metrics.advanced();
     // Each pass has its own rate and time left.
     if (pass !== shown) {
       progress.finish();
@@ -164,5 +171,6 @@ export async function restoreInto(
     throw new ArchiveDamage(`${error.message}; ${advice}`, error.file);
   } finally {
     progress.finish();
+    await server?.stop();
   }
 }

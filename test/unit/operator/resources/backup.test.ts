@@ -96,6 +96,11 @@ describe('spec.bootstrap', () => {
     expect(secretAt(pod, 'restore', keyFile)).toBe('old-key/key');
   });
 
+  it('answers Prometheus at the port of the server while it restores', () => {
+    const { spec } = podOf(forking(cluster), MEMBER);
+    expect(spec.initContainers?.[0]?.env).toContainEqual({ name: 'GRAVEYAR_RESTORE_METRICS', value: '[::]:4001' });
+  });
+
   it.each([true, false])('salvages only if it is told to: %s', (salvage) => {
     const { spec } = podOf(forking(clusterWith({ bootstrap: { fromBackup: { target: TARGET, salvage } } })), MEMBER);
     expect(spec.initContainers?.[0]?.args?.includes('--salvage')).toBe(salvage);

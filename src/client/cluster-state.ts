@@ -56,6 +56,8 @@ export interface ClusterMember {
    * or a value of a later version. Null when it is not stuck.
    */
   readonly stuck?: string | null;
+  /** Why the answering member's last new connection to this member failed, for people. */
+  readonly connectionError?: string | undefined;
   /**
    * The member's priority for leadership. It is null until the member has reported its priority.
    */

@@ -140,6 +140,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
   }));
   const admin = new RaftAdmin({
     reclaim: () => parts.reclaimer.request(),
+    contacts: parts.contacts,
     driver,
     records,
     featureLevel,

@@ -64,6 +64,8 @@ export interface MemberStatus extends MemberInfo {
   readonly version?: string | undefined;
   /** Why the member is stuck, by its own report; see `STUCK_CAUSES`. */
   readonly stuck?: string | null;
+  /** Why the answering member's last new connection to this member failed. */
+  readonly connectionError?: string;
   /** The member's priority for leadership, by its own report. */
   readonly priority?: number | undefined;
   /** The progress of the snapshot that the member receives, by its own report. */

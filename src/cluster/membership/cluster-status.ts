@@ -14,6 +14,7 @@ import { ProgressState } from '../../raft/status.ts';
 import type { ClusterStatus, ErasureStatus, MemberStatus } from '../../ports/cluster-admin.ts';
 import type { MemberReports } from './member-report.ts';
 import type { Quarantine } from '../quarantine.ts';
+import type { MemberContacts } from '../rollback-detection/member-contacts.ts';
 import { memberIds } from './configuration.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 
@@ -29,10 +30,12 @@ export interface StatusParts {
   readonly driver: RaftDriver;
   readonly reports: MemberReports;
   readonly quarantine: Quarantine;
+  /** Without it, the status has no errors of connections. */
+  readonly contacts?: MemberContacts;
 }
 
 /** @param removed This member has found out that it was removed. */
-export function clusterStatus({ driver, reports, quarantine }: StatusParts, removed: boolean): ClusterStatus {
+export function clusterStatus({ driver, reports, quarantine, contacts }: StatusParts, removed: boolean): ClusterStatus {
   const { clusterId, lineage, confState, members } = driver.configuration;
   const status = driver.status();
   const progress = new Map(status.progress.map((one) => [one.id, one]));
@@ -43,6 +46,7 @@ export function clusterStatus({ driver, reports, quarantine }: StatusParts, remo
     const active = seen === undefined ? null : driver.isActive(member.id, status.progress);
     const caughtUp = seen === undefined ? null : self || hasCaughtUp(seen, status.lastIndex);
     const reported = reportedStatus(reports.of(member.id));
+    const contact = contacts?.of(member.id);
     const role = member.id === driver.leaderId ? 'leader' : voting.has(member.id) ? 'voter' : 'learner';
     return {
       ...member,
@@ -53,6 +57,7 @@ export function clusterStatus({ driver, reports, quarantine }: StatusParts, remo
       snapshotting: seen === undefined ? null : seen.state === ProgressState.Snapshot,
       caughtUp,
       ...reported,
+      ...(contact?.kind === 'failed' && { connectionError: contact.reason }),
       healthy: active && caughtUp === true && reported.quarantine === null && reported.stuck === null,
     };
   });

@@ -50,6 +50,7 @@ export function memberMessage(member: MemberStatus): ClusterMember {
     disk: disk ?? undefined,
     version,
     stuck: faultOf(member.stuck),
+    connectionError: member.connectionError,
     priority: member.priority,
     snapshot: member.snapshot ?? undefined,
     cannotRun: [...(member.cannotRun ?? [])],

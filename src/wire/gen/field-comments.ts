@@ -310,6 +310,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "ClusterMember.snapshot": "The snapshot that it receives. Not set when there is none.",
   "ClusterMember.cannotRun": "The features that its version lacks, for people, such as \"webhooks\".",
   "ClusterMember.reclaimSecondsLeft": "An estimate of the time for reclaim_remaining. Not set unless that work advances.",
+  "ClusterMember.connectionError": "Why the answering member's last new connection to it failed, for people. Older connections may still work. Not set after a success, and before 0.6.0.",
   "ReceivedSnapshot.received": "The number of events that the member has.",
   "ReceivedSnapshot.total": "The number of events at the end of the snapshot.",
   "ReceivedSnapshot.secondsLeft": "An estimate of the time until the end. Not set unless the transfer advances.",

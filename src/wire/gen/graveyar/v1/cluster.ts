@@ -142,7 +142,14 @@ export interface ClusterMember {
   /** The features that its version lacks, for people, such as "webhooks". */
   cannotRun: string[];
   /** An estimate of the time for reclaim_remaining. Not set unless that work advances. */
-  reclaimSecondsLeft?: number | undefined;
+  reclaimSecondsLeft?:
+    | number
+    | undefined;
+  /**
+   * Why the answering member's last new connection to it failed, for people. Older connections may
+   * still work. Not set after a success, and before 0.6.0.
+   */
+  connectionError?: string | undefined;
 }
 
 /** The progress of a snapshot. */
@@ -613,6 +620,7 @@ function createBaseClusterMember(): ClusterMember {
     snapshot: undefined,
     cannotRun: [],
     reclaimSecondsLeft: undefined,
+    connectionError: undefined,
   };
 }
 
@@ -677,6 +685,9 @@ export const ClusterMember: MessageFns<ClusterMember> = {
     }
     if (message.reclaimSecondsLeft !== undefined) {
       writer.uint32(168).uint64(message.reclaimSecondsLeft);
+    }
+    if (message.connectionError !== undefined) {
+      writer.uint32(178).string(message.connectionError);
     }
     return writer;
   },
@@ -852,6 +863,14 @@ export const ClusterMember: MessageFns<ClusterMember> = {
             }
 
             message.reclaimSecondsLeft = longToNumber(reader.uint64());
+            continue;
+          }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.connectionError = reader.string();
             continue;
           }
         }

@@ -137,12 +137,17 @@ export const clusterStatus = z
       .describe('The values of spec.peerDomain that members may still use. The certificates cover all of them.')
       .exactOptional(),
     leader: z.string().max(63).describe('Name of the leader.').exactOptional(),
-    replicas: z.int().nonnegative().meta({ format: 'int32' }).describe('Number of voting members.').exactOptional(),
+    replicas: z
+      .int()
+      .nonnegative()
+      .meta({ format: 'int32' })
+      .describe('Number of voting members. A standby counts its only member.')
+      .exactOptional(),
     readyReplicas: z
       .int()
       .nonnegative()
       .meta({ format: 'int32' })
-      .describe('Number of voting members whose pods are ready.')
+      .describe('Number of these members whose pods are ready.')
       .exactOptional(),
     selector: z.string().max(253).describe('Label selector of the pods.').exactOptional(),
     volumeSize: z

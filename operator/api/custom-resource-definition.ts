@@ -50,8 +50,8 @@ const OBJECT_RULES = [
 ];
 
 const COLUMNS = [
-  { name: 'Members', type: 'integer', jsonPath: '.status.replicas', description: 'Voting members.' },
-  { name: 'Ready', type: 'integer', jsonPath: '.status.readyReplicas', description: 'Voting members that are ready.' },
+  { name: 'Members', type: 'integer', jsonPath: '.status.replicas', description: 'Voters, or the standby.' },
+  { name: 'Ready', type: 'integer', jsonPath: '.status.readyReplicas', description: 'Members that are ready.' },
   { name: 'Leader', type: 'string', jsonPath: '.status.leader', description: 'Name of the leader.' },
   {
     name: 'Available',
@@ -63,7 +63,7 @@ const COLUMNS = [
     name: 'Status',
     type: 'string',
     jsonPath: '.status.conditions[?(@.type=="Ready")].reason',
-    description: 'Settled, or why the cluster is not ready.',
+    description: 'Settled, Standby, Hibernated, or why the cluster is not ready.',
   },
   {
     name: 'Archiving',

@@ -47,9 +47,13 @@ export async function findUnlabelled(
     if (unlabelled === null || !isUnlabelled(cluster, member, unlabelled)) return [];
     return [{ object, member, uid: unlabelled.metadata?.uid ?? '' }];
   };
+  // Hibernating members have no StatefulSets, and their claims must not be reported as lost.
+  const asleep = cluster.spec.hibernate === true ? (cluster.status?.members ?? []).map(({ name }) => name) : [];
+  const claims = memberClaims(known.claims);
+  const unclaimed = new Set([...without(claims), ...asleep.filter((name) => !claims.map(memberOf).includes(name))]);
   const searches = [
     ...without(memberPods(pods)).map((member) => lookUp('pod', member)),
-    ...(all === null ? without(memberClaims(known.claims)).map((member) => lookUp('claim', member)) : []),
+    ...(all === null ? [...unclaimed].map((member) => lookUp('claim', member)) : []),
   ];
   const found = (await Promise.all(searches)).flat();
   if (all === null) return { objects: known, unlabelled: found, strayClaims: [] };

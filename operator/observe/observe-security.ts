@@ -3,6 +3,7 @@
  * certificates members get next. Pure.
  */
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
+import type { TlsStatus } from '../api/security.ts';
 import type { Problem } from '../plan/action.ts';
 import type { Observed } from '../plan/observed.ts';
 import { lacksSecrets, secretTasks } from '../plan/secrets.ts';
@@ -32,7 +33,7 @@ export function observeSecurity(
   cluster: GraveyarCluster,
   objects: ClusterObjects,
   { secrets, authorities = new Map(), now }: ReadSecrets,
-): Pick<Observed, 'secretTasks' | 'lacksSecrets' | 'secretProblem' | 'certificates'> {
+): Pick<Observed, 'secretTasks' | 'lacksSecrets' | 'secretProblem' | 'certificates' | 'hasNewAuthority'> {
   const { status = {} } = cluster;
   const hosts = issuesCertificates(cluster) ? certificateHosts(cluster) : null;
   const refusal = secrets === null ? null : refusalOf(cluster, objects, secrets);
@@ -46,12 +47,20 @@ export function observeSecurity(
   const message = `members keep their certificates: ${next.error ?? ''}`;
   const usesTls = Object.keys(wanted).length > 0;
   return {
+    hasNewAuthority: hasNewAuthority(cluster, secrets, next.tls),
     secretTasks:
       secrets === null || refusal?.reason === 'SecretConflict' ? [] : secretTasks(secrets, hosts, Date.parse(now)),
     lacksSecrets: lacks,
     secretProblem: refusal ?? (next.error === null ? null : { reason: 'SecretUnusable', message }),
     certificates: usesTls ? { status: next.tls, pending: describeMove(status.tls, next) } : null,
   };
+}
+
+function hasNewAuthority({ metadata }: GraveyarCluster, own: ObservedSecrets | null, tls: TlsStatus): boolean {
+  const { peers } = tls.secrets;
+  if (tls.move !== undefined && tls.move.to.peers !== peers) return true;
+  if (own === null || peers !== secretNames(metadata.name).certificate) return false;
+  return own.trusted.some(({ id }) => id !== own.authority?.id);
 }
 
 /** Returns why no pod may start with the Secrets, or null if pods may start. */

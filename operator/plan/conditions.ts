@@ -149,14 +149,16 @@ function degraded(view: ClusterView | null, decision: Decision | null, problems:
   return { status: 'False', reason: 'NotBootstrapped', message };
 }
 
-/** Returns the Events for changes of Available, Degraded and Archiving. */
+/** Returns the Events for changes of Available, Degraded and Archiving, and of a site's trust. */
 export function transitionEvents(
   before: readonly ClusterCondition[] | undefined,
   after: readonly ClusterCondition[],
 ): PlannedEvent[] {
   return after.flatMap(({ type, status, reason, message }): PlannedEvent[] => {
-    if (!['Available', 'Degraded', 'Archiving'].includes(type)) return [];
     const was = (before ?? []).find((one) => one.type === type);
+    const isAboutTrust = type === 'Replicating' && ['NewAuthority', 'HandshakeFailed'].includes(reason);
+    if (isAboutTrust && was?.reason !== reason) return [{ type: 'Warning', reason, message }];
+    if (!['Available', 'Degraded', 'Archiving'].includes(type)) return [];
     if (type === 'Degraded') {
       if (status === 'True' && was?.reason !== reason) return [{ type: 'Warning', reason, message }];
       return was?.status === 'True' && status === 'False' ? [{ type: 'Normal', reason, message }] : [];

@@ -213,6 +213,8 @@ export interface ConfiguredMember {
   readonly disk: { readonly level: string; readonly freeBytes: number; readonly reserveBytes: number } | null;
   /** Why the member is stuck, as it has told the answering member. */
   readonly stuck?: string | null;
+  /** Why the answering member's last new connection to the member failed, for messages only. */
+  readonly connectionError?: string | undefined;
   /**
    * Whether the member responds to the leader and has caught up. Null means that the answering
    * member does not lead.
@@ -387,6 +389,8 @@ export interface Observed {
    * TLS.
    */
   readonly certificates: { readonly status: TlsStatus; readonly pending: string | null } | null;
+  /** Whether the peer port has a new authority, and still trusts the previous one. */
+  readonly hasNewAuthority?: boolean;
   /**
    * Why a Secret that is needed to query members cannot be read, or null if all are readable. After
    * such an error, unreachable members may well be healthy.

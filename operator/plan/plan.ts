@@ -22,9 +22,10 @@ import { releaseLostVolumes, replaceLost } from './steps/lost-volume.ts';
 import { awaitConfChange, createMissing } from './steps/missing-stateful-sets.ts';
 import type { Observed } from './observed.ts';
 import { inactivePlan } from './report/inactive-plan.ts';
+import { lostVolumes } from './report/quorum-lost.ts';
 import { reconcileStandby, localView } from './standby/primary.ts';
 import { discardStandby, stopStandby } from './standby/promotion.ts';
-import { isFollowing, planStandby } from './standby/standby-plan.ts';
+import { isFollowing, lostStandbyVolume, planStandby } from './standby/standby-plan.ts';
 import { hibernate, HIBERNATED, whileResuming } from './steps/hibernation.ts';
 import { instancesOf, standbyInstance } from './instance.ts';
 import { podsStuckTerminating, problemsOf } from './problem.ts';
@@ -100,7 +101,7 @@ function planHibernation({ observed, instances, rules }: ReconcileState): Plan {
     status: statusOf(state, null, null, [], null),
     decision: hibernate(state) ?? awaitMaintenance(state),
     maintenance: dueMaintenance(state, null),
-    problems: [podsStuckTerminating(observed.pods)],
+    problems: [lostVolumes(state), lostStandbyVolume(observed), podsStuckTerminating(observed.pods)],
   });
 }
 

@@ -44,7 +44,7 @@ it('keeps the events of its primary and its own', { timeout: 15 * 60_000 }, asyn
   const secrets = `/api/v1/namespaces/${NAMESPACE}/secrets`;
   await api.create(secrets, { ...(await api.find(`${secrets}/foo-authority`)), metadata: { name: 'bar-authority' } });
   await standby.create(1, { ...COMMON, standby: FOLLOWS });
-  await reaches(standby, 'Ready', 'Settled');
+  await reaches(standby, 'Ready', 'Standby');
   await reaches(primary, 'Replicating', 'StandbyCurrent');
 
   await primary.change({ hibernate: true });

@@ -125,6 +125,18 @@ function observedArchive(archive: ArchiveState, { lineage = '', events }: Cluste
 }
 
 function configuredMember(member: ClusterMember): ConfiguredMember {
-  const { id, name, peerAddress, role, outgoing, active, matchIndex, disk, healthy, stuck = null } = member;
-  return { id, name, peerAddress, role, outgoing, active, matchIndex, disk, healthy, stuck };
+  const {
+    id,
+    name,
+    peerAddress,
+    role,
+    outgoing,
+    active,
+    matchIndex,
+    disk,
+    healthy,
+    stuck = null,
+    connectionError,
+  } = member;
+  return { id, name, peerAddress, role, outgoing, active, matchIndex, disk, healthy, stuck, connectionError };
 }

@@ -42,11 +42,12 @@ export function inactivePlan(observed: InactiveObserved, parts: InactivePlanPart
   const pending = decision && { reason: decision.progress, message: decision.message };
   const off: ConditionState = { status: 'False', ...state };
   const progress: ConditionState = pending === null ? off : { status: 'True', ...pending };
+  const available: ConditionState = { status: 'True', ...state };
   const conditions = withTransitionTimes(observed, [
     ['Available', off],
     ['Progressing', paused ? { ...progress, status: 'False', reason: 'Paused' } : progress],
-    ['Degraded', summary === null ? off : { status: 'True', ...summary }],
-    ...readinessConditions(observed, { available: { status: 'True', ...state }, pending, advances: false, problems }),
+    ['Degraded', summary === null ? { ...off, reason: 'Healthy' } : { status: 'True', ...summary }],
+    ...readinessConditions(observed, { available, pending, advances: false, problems, readyReason: state.reason }),
     ...(archives ? [['Archiving', off] as const] : []),
     ...extraConditions,
   ]);

@@ -29,6 +29,17 @@ export function quorumLost(state: ReconcileState, clusterId: string): Problem {
   return { reason, message, persistent: all.some(isFailing) || lacksVolumes(state, clusterId) };
 }
 
+/** Reports the voters of a hibernating cluster whose volumes are gone. No pod protects them. */
+export function lostVolumes(state: ReconcileState): Problem | null {
+  const { clusterId = '' } = state.observed.resource.status;
+  const claims = votersOf(state, clusterId).flatMap(({ name, lost }) => (lost ? claimName(name) : []));
+  if (claims.length === 0) return null;
+  const remedy = lacksVolumes(state, clusterId)
+    ? advice(state, clusterId)
+    : '. End the hibernation, so that the operator replaces them from the other volumes';
+  return { reason: 'VolumeLost', persistent: true, message: `volumes are lost: ${claims.join(', ')}${remedy}` };
+}
+
 /** Returns whether so many volumes are lost that no majority can return. */
 export function lacksVolumes(state: ReconcileState, clusterId: string): boolean {
   const voters = votersOf(state, clusterId);

@@ -30,6 +30,8 @@ export interface ReadinessInput {
   /** Whether the operator takes a step that has not failed. */
   readonly advances: boolean;
   readonly problems: readonly Problem[];
+  /** The reason of Ready if it is true. The default is Settled. */
+  readonly readyReason?: string;
 }
 
 type Observation = Pick<Observed, 'now' | 'resource'>;
@@ -51,10 +53,10 @@ export function summaryOf(problems: readonly Problem[]): Problem | null {
 
 /** Returns the conditions Ready, Reconciling and Stalled. */
 export function readinessConditions(observed: Observation, input: ReadinessInput): ConditionEntries {
-  const { available, pending, problems } = input;
+  const { available, pending, problems, readyReason = 'Settled' } = input;
   const blocker = summaryOf(problems) ?? pending ?? (available.status === 'True' ? null : available);
   if (blocker === null)
-    return summaryConditions({ reason: 'Settled', message: available.message }, 'True', 'False', 'False');
+    return summaryConditions({ reason: readyReason, message: available.message }, 'True', 'False', 'False');
   if (observed.resource.paused) {
     const message = `paused by the annotation graveyar.dev/paused: ${blocker.message}`;
     return summaryConditions({ reason: 'Paused', message }, 'False', 'False', 'False');

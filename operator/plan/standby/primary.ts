@@ -12,6 +12,7 @@ import type { ClusterView } from '../cluster-view.ts';
 import type { Subreconciler } from '../subreconciler.ts';
 import { doStep } from '../subreconciler.ts';
 import type { ConfiguredMember, Observed } from '../observed.ts';
+import { handshakeFailure, isHandshakeError, trustAdvice } from './trust.ts';
 
 /** Returns the view without the learners of other sites. */
 export function localView({ resource }: Observed, view: ClusterView | null): ClusterView | null {
@@ -43,16 +44,36 @@ export const reconcileStandby: Subreconciler = ({ observed, view }) => {
   const isComplete = view.voters.filter(({ healthy }) => healthy).length === observed.resource.replicas;
   if (host === undefined || learners.length > 0 || !isComplete) return null;
   const step = { kind: 'add-standby', leader, member: host } as const;
-  return doStep('ChangingMembers', step, 'AddingStandby', `adding the standby at ${host}`);
+  const adding = doStep('ChangingMembers', step, 'AddingStandby', `adding the standby at ${host}`);
+  const failure = observed.lastFailures.find(({ action }) => action === step.kind)?.message;
+  if (failure === undefined) return adding;
+  const message = `${adding.message}: ${failure}. ${addingAdvice(observed, failure)}. To go on without a standby, remove spec.standbyHost`;
+  return { ...adding, problem: { reason: 'StepFailed', message } };
 };
+
+function addingAdvice(observed: Observed, failure: string): string {
+  if (isHandshakeError(failure)) return `If the sites have different CAs, ${trustAdvice(observed)}`;
+  return failure.includes('another cluster')
+    ? "The standby may have the last copy of that cluster: to keep its events, promote it. To give them up, delete the standby's volume claim and then its pod"
+    : 'Check that the standby runs, and that this site reaches it';
+}
 
 /** Returns the condition Replicating of a primary. It has no effect on Ready. */
 export function primaryConditions(observed: Observed, view: ClusterView | null): ConditionEntries {
   const { standbyHost: host } = observed.resource;
   if (host === undefined) return [];
-  const condition = (status: ConditionState['status'], reason: string, finding: string): ConditionEntries => [
-    ['Replicating', { status, reason, message: `the standby at ${host} ${finding}` }],
-  ];
+  const found = replicatingOf(observed, view, host);
+  if (observed.hasNewAuthority !== true || found.reason === 'HandshakeFailed') return [['Replicating', found]];
+  // Members present the new certificate only after some minutes, so no handshake has failed yet.
+  const message = `${found.message}. This site has a new CA certificate, without which the standby will be cut off. Unless you have done so, ${trustAdvice(observed)}`;
+  const reason = found.status === 'True' ? 'NewAuthority' : found.reason;
+  return [['Replicating', { ...found, reason, message }]];
+}
+
+function replicatingOf(observed: Observed, view: ClusterView | null, host: string): ConditionState {
+  const condition = (status: ConditionState['status'], reason: string, finding: string): ConditionState => {
+    return { status, reason, message: `the standby at ${host} ${finding}` };
+  };
   if (view === null) return condition('Unknown', 'NoLeader', 'is only known to a leader');
   const standby = remoteLearners(observed, view).find((learner) => isAt(host, learner));
   if (standby === undefined) return condition('False', 'StandbyMissing', 'has not been added');
@@ -60,6 +81,8 @@ export function primaryConditions(observed: Observed, view: ClusterView | null):
     const advice = 'correct spec.standbyHost, or remove it to drop that learner';
     return condition('False', 'StandbyElsewhere', `is known as ${standby.peerAddress ?? ''}: ${advice}`);
   }
+  const refused = handshakeFailure(observed, [standby]);
+  if (refused !== null) return refused;
   if (standby.active !== true) return condition('False', 'StandbyUnreachable', 'does not answer the leader');
   return standby.healthy === true
     ? condition('True', 'StandbyCurrent', 'has caught up')

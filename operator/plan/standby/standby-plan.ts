@@ -17,11 +17,13 @@ import { hiddenClaims } from '../rules.ts';
 import type { Instance } from '../instance.ts';
 import { isFailing, isSeeding, needsRestart, standbyInstance, unavailableReason } from '../instance.ts';
 import { statusOf } from '../status.ts';
+import type { StatusPatch } from '../steps/bootstrap.ts';
 import { updateNext } from '../steps/rolling-update.ts';
 import { recreateWithClass, releaseClaim } from '../steps/storage-class.ts';
 import { awaitSecrets, awaitMaintenance, maintenanceOf } from '../maintenance.ts';
 import { recreateOversized } from '../volume-size.ts';
 import { beginPromotion, promotionRefusal } from './promotion.ts';
+import { handshakeFailure } from './trust.ts';
 
 /** The lag above which a standby counts as behind. The normal lag is a second or two. */
 export const LAG_SECONDS_MAX = 60;
@@ -38,34 +40,98 @@ export function isFollowing({ observed, instances }: ReconcileState): boolean {
   return standby.promote === undefined || status.standby !== undefined || instances.size === 0;
 }
 
+/**
+ * The phases of a standby, of which the first that applies counts:
+ * - `refused`: volumes of members exist, so the standby does not start.
+ * - `promoting`: the promotion is asked for and allowed, and begins with this plan.
+ * - `following`: the standby is current.
+ * - `setting-up`: see {@link isSettingUp}.
+ * - `broken`: the standby is down, cut off, behind or unusable.
+ */
+type Phase = 'refused' | 'promoting' | 'following' | 'setting-up' | 'broken';
+
+/** What is known of a standby. */
+interface Standby {
+  readonly instance: Instance;
+  /** The next `status.standby`. An object that was created with `promote` never gets one. */
+  readonly record: StandbyStatus | undefined;
+  readonly replicating: ConditionState;
+  /** The claims of members, which may hold a cluster. */
+  readonly otherClaims: readonly string[];
+  /** Why a requested promotion does not begin. */
+  readonly refusal: Problem | null;
+}
+
 /** Returns the plan while {@link isFollowing}. */
 export function planStandby(whole: ReconcileState): Plan {
   const { observed } = whole;
-  const { standby, paused, status: before } = observed.resource;
-  const instance = standbyInstance(observed);
+  const standby = standbyOf(whole);
+  const { instance, record, replicating, refusal } = standby;
   const state = { ...whole, instances: new Map([[instance.name, instance]]) };
-  const isAsked = standby?.promote !== undefined;
-  const record = isAsked && before.standby === undefined ? undefined : recordOf(observed, instance);
-  const occupied = otherVolumes(whole);
-  const refusal = isAsked ? promotionRefusal(instance, record) : null;
-  const begins = isAsked && !paused && occupied === null && refusal === null;
-  const promotion = begins ? beginPromotion(observed, record) : null;
-  const replicating = replicatingOf(observed, instance);
-  const isBroken = replicating.status !== 'True' && !isSettingUp(instance, record);
-  const waiting = replicating.status === 'True' || isBroken ? null : block('Starting', replicating.message);
+  const { decision, statusPatch, problem = null } = planPhase(phaseOf(observed, standby), state, standby);
+  const counts = { replicas: Number(instance.claim !== null), readyReplicas: Number(instance.pod?.state === 'ready') };
   return inactivePlan(observed, {
     state: STANDBY,
-    status: { ...statusOf(state, null, null, [], null), ...(record && { standby: record }), ...promotion?.statusPatch },
-    decision: promotion?.decision ?? occupied ?? keepRunning(state, instance) ?? waiting,
+    status: { ...statusOf(state, null, null, [], null), ...counts, ...(record && { standby: record }), ...statusPatch },
+    decision,
     maintenance: maintenanceOf(state, null, null),
-    problems: [
-      refusal,
-      podsStuckTerminating(observed.pods),
-      secretUnreadable(state),
-      isBroken ? { ...replicating, persistent: isFailing(instance), isMending: isSeeding(instance) } : null,
-    ],
+    problems: [refusal, podsStuckTerminating(observed.pods), secretUnreadable(state), problem],
     extraConditions: [['Replicating', replicating]],
   });
+}
+
+/** Reports a hibernating standby that has lost the volume with its copy. */
+export function lostStandbyVolume(observed: Observed): Problem | null {
+  const { standby, clusterId } = observed.resource.status;
+  const { name, claim } = standbyInstance(observed);
+  if (standby?.claimUid === undefined || clusterId !== undefined) return null;
+  const isHidden = observed.unlabelled.some(({ uid }) => uid === standby.claimUid);
+  if (isHidden || (claim?.uid === standby.claimUid && claim.phase !== 'Lost')) return null;
+  const message = `the volume ${claimName(name)} is lost, so the standby cannot be promoted. End the hibernation to copy the primary again`;
+  return { reason: 'VolumeLost', persistent: true, message };
+}
+
+function standbyOf({ observed, instances }: ReconcileState): Standby {
+  const { standby, status } = observed.resource;
+  const instance = standbyInstance(observed);
+  const isAsked = standby?.promote !== undefined;
+  const record = isAsked && status.standby === undefined ? undefined : recordOf(observed, instance);
+  return {
+    instance,
+    record,
+    replicating: replicatingOf(observed, instance),
+    otherClaims: [...[...instances.keys()].map(claimName), ...hiddenClaims(observed)],
+    refusal: isAsked ? promotionRefusal(instance, record) : null,
+  };
+}
+
+function phaseOf({ resource }: Observed, { instance, record, replicating, otherClaims, refusal }: Standby): Phase {
+  if (otherClaims.length > 0) return 'refused';
+  if (resource.standby?.promote !== undefined && refusal === null && !resource.paused) return 'promoting';
+  if (replicating.status === 'True') return 'following';
+  return isSettingUp(instance, record) ? 'setting-up' : 'broken';
+}
+
+function planPhase(
+  phase: Phase,
+  state: ReconcileState,
+  { instance, record, replicating, otherClaims }: Standby,
+): { readonly decision: Decision | null; readonly statusPatch?: StatusPatch | null; readonly problem?: Problem } {
+  switch (phase) {
+    case 'refused':
+      return { decision: refuseBeside(otherClaims) };
+    case 'promoting':
+      return beginPromotion(state.observed, record);
+    case 'following':
+      return { decision: keepRunning(state, instance) };
+    case 'setting-up':
+      return { decision: keepRunning(state, instance) ?? block('Starting', replicating.message) };
+    case 'broken':
+      return {
+        decision: keepRunning(state, instance),
+        problem: { ...replicating, persistent: isFailing(instance), isMending: isSeeding(instance) },
+      };
+  }
 }
 
 /**
@@ -79,9 +145,7 @@ function isSettingUp(instance: Instance, record: StandbyStatus | undefined): boo
   return answer.kind === 'waiting' || !(isFailing(instance) || typeof pod?.error === 'string' || pod?.overdue === true);
 }
 
-function otherVolumes({ observed, instances }: ReconcileState): Decision | null {
-  const claims = [...[...instances.keys()].map(claimName), ...hiddenClaims(observed)];
-  if (claims.length === 0) return null;
+function refuseBeside(claims: readonly string[]): Decision {
   const message = `a standby does not start beside volumes that may hold a cluster: ${claims.join(', ')}. To continue with their data, create the GraveyarCluster again without spec.standby. To give up their data, delete the claims`;
   const problem: Problem = { reason: 'StandbyRefused', message, persistent: true };
   return { ...block('Starting', message), problem };
@@ -107,7 +171,15 @@ function keepRunning(state: ReconcileState, instance: Instance): Decision | null
     return block('Starting', `the claim of ${member} is being deleted: to give up its volume, delete the pod`);
   }
   const update = needsRestart(instance, state.observed.templateHash) ? updateNext(state, instance) : null;
-  return update ?? recreateOversized(state) ?? recreateWithClass(state) ?? awaitMaintenance(state);
+  return (
+    update ?? recreateOversized(state) ?? recreateWithClass(state) ?? awaitNextPod(instance) ?? awaitMaintenance(state)
+  );
+}
+
+/** A pod that is ending still replicates, but proves nothing about the pod that follows it. */
+function awaitNextPod({ name, statefulSet, pod }: Instance): Decision | null {
+  const isEnding = pod?.deleting === true || statefulSet?.deleting === true;
+  return isEnding ? block('RollingUpdate', `${name} is restarting`) : null;
 }
 
 /**
@@ -129,7 +201,8 @@ function recordOf({ now, resource }: Observed, { claim, pod, answer }: Instance)
   return { lagSeconds, completeUntil: isNewer ? until : known.completeUntil, claimUid: claim.uid };
 }
 
-function replicatingOf({ resource }: Observed, instance: Instance): ConditionState {
+function replicatingOf(observed: Observed, instance: Instance): ConditionState {
+  const { resource } = observed;
   const { name, answer, pod } = instance;
   const no = (reason: string, message: string): ConditionState => ({ status: 'False', reason, message });
   const cause = `${name}: ${unavailableReason(instance)}`;
@@ -144,6 +217,9 @@ function replicatingOf({ resource }: Observed, instance: Instance): ConditionSta
     const renew = `delete the claim ${claimName(name)} and the pod ${podName(name)}`;
     return no('StandbyUnusable', `${finding}. If the primary is healthy, ${renew}, and ${add}`);
   }
+  const possibleLeaders = answer.members.filter(({ id }) => id === (answer.leaderId ?? id));
+  const refused = handshakeFailure(observed, possibleLeaders);
+  if (refused !== null) return refused;
   if (answer.leaderId === null) return no('PrimaryUnreachable', `${cause}. The primary may still be serving`);
   if (pod?.state !== 'ready') return no('StandbyBehind', cause);
   if (answer.lagSeconds === undefined) return no('StandbyUnusable', `${name} must be a learner of 0.5.0 or later`);

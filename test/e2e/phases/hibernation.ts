@@ -16,7 +16,7 @@ export async function hibernate(scene: Scene): Promise<void> {
   const { length } = await cluster.members();
   await store.upgrade('hibernate=true');
   await store.reaches('Progressing', 'Hibernated');
-  await store.reaches('Ready', 'Settled');
+  await store.reaches('Ready', 'Hibernated');
   assert.deepEqual(await cluster.members(), []);
   await store.upgrade('hibernate=false');
   await cluster.settled(length);

@@ -28,7 +28,7 @@ export async function promoteStandby(scene: Scene): Promise<void> {
   await east.reaches('Available', 'LeaderServes');
   const load = await startLoad(scene, east);
   await east.reaches('Replicating', 'StandbyCurrent');
-  await west.reaches('Ready', 'Settled');
+  await west.reaches('Ready', 'Standby');
   assert.equal(typeof (await west.resource())?.status?.standby?.lagSeconds, 'number');
   await assert.rejects(patchStandby(cluster, west, null), /cannot be removed/);
 

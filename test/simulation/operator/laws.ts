@@ -64,6 +64,7 @@ export function checkStep(world: World, step: Step, observed: Observed, truth: T
 export function checkPlan(world: World, { status, maintenance }: Plan, observed: Observed, truth: Truth): void {
   const { voters, healthy, ids, leader } = truth;
   const told = JSON.stringify(status.conditions);
+  checkReady(world, status, observed);
   const ready = observed.pods.filter(({ member, state }) => state === 'ready' && healthy.has(ids.get(member) ?? 0));
   // The operator can only count the voters that it has heard of.
   const known = observed.resource.status.members?.filter(({ role }) => role === 'leader' || role === 'voter') ?? [];
@@ -77,6 +78,31 @@ export function checkPlan(world: World, { status, maintenance }: Plan, observed:
     if (action.kind !== 'flag-pod' || action.flag !== 'evictable' || !action.isSet) continue;
     const isNeeded = healthy.has(ids.get(action.member) ?? 0) && healthy.size === most(voters.length);
     if (isNeeded) world.violate(`lets a drain evict ${action.member}: the others are no majority`);
+  }
+}
+
+/** A cluster is Ready for a generation only after that generation was seen to work. */
+function checkReady(world: World, status: Plan['status'], { answers }: Observed): void {
+  const ready = status.conditions?.find(({ type }) => type === 'Ready');
+  const { resource, pods, claims } = world.api;
+  if (ready?.status !== 'True' || ready.observedGeneration !== resource.generation) return;
+  const isStandby = resource.standby !== undefined && status.clusterId === undefined;
+  const voters = (status.members ?? []).filter(({ role }) => role === 'leader' || role === 'voter');
+  const needed = isStandby ? [STANDBY] : voters.map(({ name }) => name);
+  const demand = (holds: boolean, what: string): void => {
+    if (!holds) world.violate(`is Ready for generation ${resource.generation}, but ${what}`);
+  };
+  if (resource.hibernate === true) {
+    if (isStandby && status.standby?.completeUntil === undefined) return;
+    for (const name of needed) demand(claims.get(name)?.lost === false, `${name} has no volume`);
+    return;
+  }
+  demand(isStandby || needed.length === resource.replicas, `it has ${needed.length} voters`);
+  for (const name of needed) {
+    const pod = pods.get(name);
+    demand(pod?.templateHash === resource.templateHash, `${name} does not run its template`);
+    demand(pod?.state === 'ready' && pod.leavingIn === null, `the pod of ${name} is not ready, or is ending`);
+    demand(answers.get(name)?.kind === 'member', `${name} has not answered`);
   }
 }
 

@@ -88,7 +88,9 @@ it('hibernates and resumes at any moment, and keeps or drops a silent standby', 
       left.every(({ member }) => claims.get(member)?.deleting === true),
       'a member still runs',
     );
-    check(world, isReady === (left.length === 0), 'Ready is wrong');
+    const voters = world.api.resource.status.members?.filter(({ role }) => role === 'voter') ?? [];
+    const hasVolumes = voters.every(({ name }) => claims.get(name)?.lost === false);
+    check(world, isReady === (left.length === 0 && hasVolumes), 'Ready is wrong');
     edit(world, { hibernate: false });
     check(world, life.calm() !== null, deviations(world).join('; '));
     expect(world.bootstraps).toBe(1);

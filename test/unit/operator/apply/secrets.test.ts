@@ -110,10 +110,12 @@ describe('the Secrets', () => {
     const old = certificate();
     api.objects.delete('shop/orders-authority');
     await write(NOW + DAY);
+    expect(await observe()).toMatchObject({ hasNewAuthority: true });
     expect(trusted()).toHaveLength(2);
     expect(isTrusted(old)).toBe(true);
     expect(isTrusted(certificate(), trusted().slice(0, 1))).toBe(true);
     await write(NOW + 2 * DAY);
+    expect(await observe()).toMatchObject({ hasNewAuthority: false });
     expect(trusted()).toHaveLength(1);
     expect(isTrusted(old)).toBe(false);
     expect(isTrusted(certificate())).toBe(true);

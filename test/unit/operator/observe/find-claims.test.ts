@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import type { ObjectMeta } from '../../../../operator/kubernetes/object.ts';
 import { findClaims, classifyClaims } from '../../../../operator/observe/find-claims.ts';
 import type { FoundClaims } from '../../../../operator/observe/find-claims.ts';
+import { findUnlabelled } from '../../../../operator/observe/find-unlabelled.ts';
 import type { Claim, StatefulSet } from '../../../../operator/observe/kinds.ts';
 import { memberStatefulSet } from '../../../../operator/resources/member-stateful-set.ts';
 import { memberSelector } from '../../../../operator/resources/names.ts';
@@ -77,4 +78,14 @@ describe('a volume claim', () => {
       stray: ['data-orders-3-1'],
     });
   });
+});
+
+it('finds the unlabelled claim of a hibernating member, which has no StatefulSet', async () => {
+  const api = new ScriptedApi();
+  api.lists = [{ items: [claim('data-orders-2-0')], resourceVersion: '1', continueToken: null }];
+  const members = [{ name: 'orders-2', id: '2', role: 'voter', healthy: false } as const];
+  const asleep = { ...clusterWith({ hibernate: true }), status: { members } };
+  const known = { cluster: {}, statefulSets: [], pods: [], claims: [], shared: [] };
+  const { unlabelled } = await findUnlabelled(api, asleep, known, { signal: new AbortController().signal });
+  expect(unlabelled).toMatchObject([{ object: 'claim', member: 'orders-2' }]);
 });

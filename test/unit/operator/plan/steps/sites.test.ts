@@ -1,7 +1,7 @@
 // The refusals and reports of hibernation, of a standby and of its primary.
 import { describe, expect, it } from 'vitest';
 import type { ClusterStatus } from '../../../../../operator/api/cluster-status.ts';
-import type { MemberAnswer } from '../../../../../operator/plan/observed.ts';
+import type { MemberAnswer, Observed } from '../../../../../operator/plan/observed.ts';
 import { RESUME_MILLIS } from '../../../../../operator/plan/steps/hibernation.ts';
 import { certificateHosts } from '../../../../../operator/resources/security.ts';
 import { member, planned, silent, stepOf, three } from '../../../../simulation/operator/plan-rows.ts';
@@ -27,8 +27,25 @@ const promoting = (status: ClusterStatus, ...members: SceneMember[]): Scene => (
 });
 const reasonOf = (scene: Scene, type: string): string | undefined =>
   planned(scene).status.conditions?.find((one) => one.type === type)?.reason;
+const told = (scene: Scene, type: string): string => {
+  const found = planned(scene).status.conditions?.find((one) => one.type === type);
+  return [found?.status, found?.reason, found?.message].join(' ');
+};
 
 describe('a standby', () => {
+  it('shows one healthy member', () => {
+    const scene = following(standby());
+    expect(planned(scene).status).toMatchObject({ replicas: 1, readyReplicas: 1 });
+    expect([reasonOf(scene, 'Ready'), reasonOf(scene, 'Degraded')]).toEqual(['Standby', 'Healthy']);
+  });
+
+  it.each<Partial<SceneMember>>([
+    { pod: { templateHash: 'old', deleting: true } },
+    { pod: { templateHash: 'old' }, statefulSet: { deleting: true } },
+  ])('is not Ready while its old pod still replicates: %j', (more) => {
+    expect(told(following(standby({}, more)), 'Ready')).toMatch(/^False RollingUpdate/);
+  });
+
   it.each<[string, SceneMember]>([
     ['StandbyCurrent', standby({ lagSeconds: 60 })],
     ['StandbyBehind', standby({ lagSeconds: 61 })],
@@ -117,4 +134,75 @@ it('warns of nothing in a hibernation, and advises no recovery while the members
     return reasonOf({ members, status, observed: { now } }, 'Degraded');
   };
   expect([after(RESUME_MILLIS - 1), after(RESUME_MILLIS)]).toEqual(['Resuming', 'QuorumLost']);
+});
+
+describe('a hibernating cluster', () => {
+  const { status } = planned({ members: three });
+  const gone = { ...STOPPED, claim: null };
+
+  it.each<[Partial<SceneMember>[], RegExp]>([
+    [[STOPPED, STOPPED, STOPPED], /^True Hibernated/],
+    [[STOPPED, STOPPED, { ...STOPPED, claim: { phase: 'Lost' } }], /^False VolumeLost .*data-foo-3-0. End the hib/],
+    [[STOPPED, gone, gone], /^False VolumeLost .*fromVolumes: \[data-foo-1-0\]/],
+    [[gone, gone, gone], /^False VolumeLost .*fromBackup/],
+  ])('reports lost volumes, with the remedy that fits: %#', (all, expected) => {
+    const members = all.map((one, index) => member(index + 1, one));
+    expect(told({ members, status, resource: { hibernate: true } }, 'Ready')).toMatch(expected);
+  });
+
+  it.each([
+    ['Hibernated', STOPPED],
+    ['VolumeLost', gone],
+  ])('that is a standby reports %s', (reason, one) => {
+    const resource = { hibernate: true, standby: FOLLOWS };
+    expect(reasonOf({ members: [member(0, one)], status: COMPLETE, resource }, 'Ready')).toBe(reason);
+  });
+});
+
+describe('the trust between the sites', () => {
+  const HANDSHAKE = 'the TLS handshake with the member failed: certificate signature failure';
+  const resource = { standbyHost: FOLLOWS.host };
+
+  /** Returns the answer of a member of both sites whose new connections fail. */
+  function failing(name: string, connectionError: string | undefined): MemberAnswer {
+    const { answers } = observedScene({ members: [member(1), member(0, { role: 'learner' })] });
+    const answer = answers.get(name) as MemberAnswer;
+    const peerAddress = `${FOLLOWS.host}:4002`;
+    return { ...answer, members: answer.members.map((one) => ({ ...one, peerAddress, connectionError })) };
+  }
+
+  function primary(error: string | undefined, observed: Partial<Observed> = {}): Scene {
+    return { members: [member(1, { answers: failing('foo-1', error) })], resource, observed };
+  }
+
+  it.each([
+    ['True NewAuthority', primary(undefined, { hasNewAuthority: true })],
+    ['False HandshakeFailed', primary(HANDSHAKE)],
+  ])('is reported by a primary that still replicates as %s, with one Warning', (start, scene) => {
+    expect(told(scene, 'Replicating')).toMatch(new RegExp(`^${start} .*copy .* of the Secret foo-authority`));
+    expect(reasonOf(scene, 'Ready')).toBe('Settled');
+    const { events, status } = planned(scene);
+    expect(events.filter(({ type }) => type === 'Warning')).toHaveLength(1);
+    expect(planned({ ...scene, status }).events).toEqual([]);
+  });
+
+  it.each([100, null])('is reported by a standby with the leader %s', (leaderId) => {
+    const scene = { ...following(standby({ ...failing('foo-0', HANDSHAKE), leaderId })), status: COMPLETE };
+    expect(told(scene, 'Degraded')).toMatch(/^True HandshakeFailed .*signature failure.* to the Secret foo-authority/);
+  });
+
+  it('is not blamed for other errors', () => {
+    expect(reasonOf(primary('connection refused'), 'Replicating')).toBe('StandbyCurrent');
+  });
+
+  it.each([
+    [HANDSHAKE, 'copy tls.crt'],
+    ['foo-0 belongs to another cluster, old', 'to keep its events, promote it'],
+    ['connection refused', 'Check that the standby runs'],
+  ])('has a remedy for a standby that cannot be added: %s', (message, remedy) => {
+    const lastFailures = [{ action: 'add-standby', member: FOLLOWS.host, message }];
+    const text = told({ members: three, resource, observed: { lastFailures } }, 'Ready');
+    expect(text).toContain(remedy);
+    expect(text.split(message)).toHaveLength(2);
+  });
 });

@@ -65,6 +65,13 @@ describe('a query of all members', () => {
     const notReady: unknown = expect.stringContaining('reaches no majority');
     await expect.poll(async () => [...(await ask()).values()].at(-1), { timeout: 30_000 }).toMatchObject({ notReady });
   });
+
+  it('returns why the new connections of a member fail', async () => {
+    await Promise.all(cluster.nodes.slice(0, -1).map((node) => node.kill()));
+    const failed = { connectionError: expect.any(String) as unknown };
+    const members = [failed, failed, { connectionError: undefined }];
+    await expect.poll(async () => [...(await ask()).values()].at(-1), { timeout: 30_000 }).toMatchObject({ members });
+  });
 });
 
 describe('a status', () => {

@@ -97,7 +97,8 @@ class ConsumerCall extends ConsumingCall {
 
   /** The retry count of the held events rises even if the client ends its call cleanly. */
   override onReceiveHalfClose(): void {
-    this.consumer?.leave(false);
+    // If the client is gone, the consumer leaves when the call is cancelled, which follows.
+    if (!this.isCallerGone) this.consumer?.leave(false);
     super.onReceiveHalfClose();
   }
 

@@ -25,8 +25,19 @@ export function comparePositions(one: SourcePosition, other: SourcePosition): nu
   return one.commit - other.commit || one.prepare - other.prepare;
 }
 
+/** Both positions of an imported event. */
+interface Imported {
+  readonly position: number;
+  readonly source: SourcePosition;
+}
+
 export class SourcePlaces {
   readonly #reads: MoveReads;
+  /**
+   * No event after `before` and up to `end` is imported. A take-over leaves such a gap with an event
+   * for each partition, which searches would otherwise read again and again.
+   */
+  #gap: { readonly before: Imported; readonly end: number } | null = null;
 
   constructor(reads: MoveReads) {
     this.#reads = reads;
@@ -109,13 +120,21 @@ export class SourcePlaces {
   }
 
   /** Returns both positions of the last imported event up to our position. */
-  async lastImported(upTo = Number.MAX_SAFE_INTEGER): Promise<{ position: number; source: SourcePosition } | null> {
-    const last = await this.lastEvent(upTo);
-    if (last === null) return null;
+  async lastImported(upTo = Number.MAX_SAFE_INTEGER): Promise<Imported | null> {
+    const gap = this.#gap;
+    const known = (at: number): Imported | null =>
+      gap && gap.before.position <= at && at <= gap.end ? gap.before : null;
+    const last = known(upTo) === null ? await this.lastEvent(upTo) : null;
+    if (last === null) return known(upTo);
+    if (last.sourcePosition !== undefined) return { position: last.position, source: last.sourcePosition };
+    if (known(last.position) !== null) return known(last.position);
     // The long read is needed only behind events that were written here during the move.
-    const candidates = last.sourcePosition === undefined ? this.#reads.backwards(last.position) : [last];
-    for await (const { position, sourcePosition: source } of candidates) {
-      if (source !== undefined) return { position, source };
+    for await (const { position, sourcePosition: source } of this.#reads.backwards(last.position)) {
+      const before = source === undefined ? known(position) : { position, source };
+      if (before === null) continue;
+      const isWider = gap === null || last.position - before.position > gap.end - gap.before.position;
+      if (isWider) this.#gap = { before, end: last.position };
+      return before;
     }
     return null;
   }

@@ -99,6 +99,8 @@ class SubscriptionAnswers {
   /** The last revision that was sent. */
   #revision: number | null = null;
   #isLive = false;
+  /** The client's position in the last checkpoint, and our position when it was first sent. */
+  #repeated: { readonly place: ClientPosition; readonly since: number } | null = null;
 
   constructor(parts: StoreParts, request: SubscriptionRequest, events: EventAnswers, signal: AbortSignal) {
     this.#parts = parts;
@@ -146,14 +148,21 @@ class SubscriptionAnswers {
   /** Among imported events, a checkpoint needs a read. So the intervals of a batch share one. */
   async #checkpoint(position: number | null): Promise<Uint8Array[]> {
     if (position === null || position - this.#reported < (this.#interval ?? Infinity)) return [];
-    if (position < this.#request.positions.importedEnd) return this.#checkpointAt(position);
-    return [Buffer.concat(this.#checkpointsUpTo(position).map(answer))];
+    if (position >= this.#request.positions.importedEnd)
+      return [Buffer.concat(this.#checkpointsUpTo(position).map(answer))];
+    // Within the states of a take-over, each checkpoint reads back to the same imported event. So
+    // the distance between such checkpoints doubles.
+    const repeatedFor = this.#reported - (this.#repeated?.since ?? Infinity);
+    return position - this.#reported < repeatedFor ? [] : this.#checkpointAt(position);
   }
 
   async #checkpointAt(position: number | null): Promise<Uint8Array[]> {
     if (this.#interval === undefined || position === null || position <= this.#reported) return [];
     this.#reported = position;
-    return [answer(checkpointOf(await this.#upTo(position), this.#now))];
+    const place = await this.#upTo(position);
+    if (this.#repeated === null || comparePositions(place, this.#repeated.place) !== 0)
+      this.#repeated = { place, since: position };
+    return [answer(checkpointOf(place, this.#now))];
   }
 
   /** The client's start may lie behind the last imported event, and the client must not go back. */

@@ -48,6 +48,11 @@ export class CommandProgress {
     return (this.#options.clock.monotonicMillis() - this.#startedAt) / 1000;
   }
 
+  /** Makes room on a terminal for another line. */
+  clear(): void {
+    this.#status.clear();
+  }
+
   /** Shows the final state and stops. */
   finish(): void {
     this.#status.finish();

@@ -77,6 +77,10 @@ export async function runStoreImport(
       caughtUpAt = at;
       options.onStatus('');
     },
+    onWarning: (text) => {
+      progress.clear();
+      warningsTo(terminal)(printable(text));
+    },
     onStatus: (text) => {
       status = text;
       progress.update(copied, null);

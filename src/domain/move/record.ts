@@ -55,9 +55,12 @@ export function linksStreamOf(view: string): string | null {
   return isTooLong || /\p{Cc}/u.test(view) ? null : streamId;
 }
 
-/** Whether the take-over writes to the stream. Late events of the source may follow its events. */
+/**
+ * Whether the take-over or a standard projection writes to the stream. Late events of the source
+ * may follow its events.
+ */
 export function isTakenOver(streamId: string): boolean {
-  return streamId.startsWith('$projections-');
+  return /^\$(?:projections-|streams$|category-|bc-)/u.test(streamId);
 }
 
 /** Returns the members of the JSON object in an event of the record, or none. */

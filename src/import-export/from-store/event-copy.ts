@@ -9,6 +9,7 @@ import { GraveyarError } from '../../client/index.ts';
 import type { RecordedEvent, SourcePosition } from '../../domain/event.ts';
 import { isTakenOver } from '../../domain/move/record.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { ancestorsOf } from '../../jobs/projections/output.ts';
 import { SourceError } from '../source/source-calls.ts';
 import { isAfter } from '../source/source-store.ts';
 import type { SourceEvent } from '../source/source-store.ts';
@@ -139,8 +140,11 @@ export class EventCopy implements EventSink {
     return end;
   }
 
-  #sourcePositionOf({ sourcePosition, streamId }: RecordedEvent): SourcePosition | null {
-    if (sourcePosition !== undefined || isTakenOver(streamId)) return sourcePosition ?? null;
+  /** Projections that were started after an earlier take-over respond to late events at once. */
+  #sourcePositionOf(event: RecordedEvent): SourcePosition | null {
+    const { sourcePosition, streamId } = event;
+    if (sourcePosition !== undefined) return sourcePosition;
+    if (isTakenOver(streamId) || ancestorsOf(event).length > 0) return null;
     throw new CommandFailure(
       `another client has written to the stream "${streamId}" of this store; ${NEW_STORE_ADVICE}`,
     );

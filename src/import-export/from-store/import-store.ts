@@ -126,7 +126,7 @@ async function finish(move: MoveContext, follower: SourceFollower): Promise<Last
   const { finished } = follower.checkpoint;
   const isDone = record.state === 'complete' && (finished?.tookOver === true || !takeOver);
   if (follower.mayWrite && !isDone) return complete(move, follower);
-  const step = await lastStep(move, { setsMetadata: false, isInUse: follower.isInUse });
+  const step = await lastStep(move, follower, { setsMetadata: false });
   for (const finding of finished?.examples ?? []) step.findings.add(finding);
   return { ...step, differences: finished?.differences ?? 0 };
 }
@@ -142,7 +142,7 @@ async function complete(move: MoveContext, follower: SourceFollower): Promise<La
     if (changed === null) {
       await follower.save({ isFinishing: true });
       const at = follower.checkpoint.seen?.sourcePosition ?? null;
-      const step = await lastStep(move, { setsMetadata: true, isInUse: follower.isInUse });
+      const step = await lastStep(move, follower, { setsMetadata: true });
       changed = await follower.catchUp();
       if (changed === null) {
         const examples = step.findings.listed.filter(({ kind }) => kind === 'difference').slice(0, EXAMPLES_MAX);
@@ -156,6 +156,8 @@ async function complete(move: MoveContext, follower: SourceFollower): Promise<La
         return step;
       }
     }
+    if (attempt < LATE_WRITES_MAX)
+      move.onWarning(`${wrote(changed)}; stop its writer now, while the import tries again`);
     late = changed;
     await follower.save();
     if (attempt < LATE_WRITES_MAX) continue;

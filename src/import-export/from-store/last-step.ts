@@ -3,18 +3,21 @@
  */
 import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { stopIfInterrupted } from '../../exit/failure.ts';
+import { originOf } from '../../jobs/projections/erasing/clearing.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
-import { readEdge } from '../read-streams.ts';
+import { isKnown } from '../source/source-store.ts';
 import { ImportFindings } from './findings.ts';
 import { fitName } from './fit-event.ts';
 import type { MoveContext } from './move.ts';
 import { settleStreams, unlessHidden } from './settle-streams.ts';
 import type { SettledStreams } from './settle-streams.ts';
 import { planStream } from './stream-plan.ts';
+import type { SourceFollower } from './source-follower.ts';
 import type { TakeOverContext } from './take-over/context.ts';
 import { takeOverProjections } from './take-over/projections.ts';
 import type { ImportedProjection } from './take-over/projections.ts';
+import { existing } from './take-over/subscription-start.ts';
 import { takeOverSubscriptions } from './take-over/subscriptions.ts';
 import { aclNamesOf, takeOverUsers } from './take-over/users.ts';
 
@@ -47,12 +50,13 @@ export function skippedStep(): LastStep {
   };
 }
 
-/** Safe to repeat. `isInUse` says that applications have appended to the target. */
+/** Safe to repeat. The follower must have saved its checkpoint. */
 export async function lastStep(
   move: MoveContext,
-  { setsMetadata, isInUse }: { readonly setsMetadata: boolean; readonly isInUse: boolean },
+  { isInUse, checkpoint: { output, events } }: SourceFollower,
+  { setsMetadata }: { readonly setsMetadata: boolean },
 ): Promise<LastStep> {
-  const { client, source, record, ledger, exclude, takeOver, dryRun, clock } = move;
+  const { client, record, ledger, exclude, takeOver, dryRun, clock } = move;
   const startedAt = clock.monotonicMillis();
   const findings = new ImportFindings();
   const finished = record.checkpoint?.finished;
@@ -66,7 +70,8 @@ export async function lastStep(
     );
   const context: TakeOverContext = {
     client,
-    source,
+    source: withUserPositions(move),
+    output: output?.events === events ? output : undefined,
     dryRun: dryRun || isOver,
     isInUse,
     tookOverAt: finished?.tookOver === true ? finished.at : null,
@@ -75,9 +80,9 @@ export async function lastStep(
     findings,
     streams: (prefix) => ledger.entries('system', prefix),
     streamName: (name) => (exclude.has(name) ? null : fitName(name)),
-    copyMetadata: async (stream) => {
-      const { metadata } = await planStream({ ...move, aclNames, findings }, stream);
-      if (metadata !== null && !dryRun) await client.setStreamMetadata(stream, metadata);
+    copyMetadata: async (last) => {
+      const { metadata } = await planStream({ ...move, aclNames, findings }, last.streamId, last);
+      if (metadata !== null && !dryRun) await client.setStreamMetadata(last.streamId, metadata);
     },
     progress: () => {
       stopIfInterrupted(move.interrupted);
@@ -95,17 +100,46 @@ export async function lastStep(
     const limit = 'it cannot read those of a graveyar_db, so restore a backup of such a source';
     findings.needsAttention('take-over', `${found}; ${limit}`);
   }
+  const saved = record.checkpoint?.events ?? 0;
+  if (dryRun && projections.length > 0 && (!context.output || saved > (record.checkpoint?.output?.events ?? 0))) {
+    const cause = 'release 0.5.0 has copied events, or the projections have too many inputs';
+    const search = 'the last step reads this store back to the checkpoint of each projection that emits';
+    if (events > 0) findings.needsAttention('estimate', `${search}, because ${cause}; the estimate lacks that time`);
+  }
   await checkCategories(context);
   const lastStepSeconds = ((clock.monotonicMillis() - startedAt) / 1000) * (dryRun ? REAL_TO_DRY : 1);
   return { ...settled, users, subscriptions, projections, lastStepSeconds, findings };
 }
 
+/** Adds the positions that an old source leaves out of the events of its users. */
+function withUserPositions({ source, ledger }: MoveContext): TakeOverContext['source'] {
+  return {
+    read: source.read.bind(source),
+    endOf: source.endOf.bind(source),
+    subscription: source.subscription.bind(source),
+    projectionStatus: source.projectionStatus.bind(source),
+    async last(stream) {
+      const event = await source.last(stream);
+      if (event === null || isKnown(event.sourcePosition) || !stream.startsWith('$user-')) return event;
+      // Release 0.5.0 noted no positions, so what it has read counts as old.
+      const [entry = ''] = ledger.entries('user', event.id);
+      const [, commit = 0, prepare = 0] = entry.split(' ').map(Number);
+      return { ...event, sourcePosition: { commit, prepare } };
+    },
+  };
+}
+
+/** Ignores the erasures by which projections drop their own states. */
+async function hasErasures({ client }: TakeOverContext): Promise<boolean> {
+  for await (const erasure of existing(client.readStream(ERASURES_STREAM))) if (originOf(erasure) === null) return true;
+  return false;
+}
+
 /** An erasure does not reach states that arrive after it. Only administrators see erasures. */
-async function checkErasures({ client, findings }: TakeOverContext): Promise<void> {
-  const erasures = await unlessHidden(readEdge(client, ERASURES_STREAM), () => null);
-  if (erasures?.state !== 'found') return;
+async function checkErasures(context: TakeOverContext): Promise<void> {
+  if ((await unlessHidden(hasErasures(context), () => null)) !== true) return;
   const risk = 'the states that projections get from the source may hold their content';
-  findings.needsAttention(
+  context.findings.needsAttention(
     'erasure',
     `events were erased in this store, and ${risk}; reset such projections, and erase again`,
   );

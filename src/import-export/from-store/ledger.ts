@@ -14,10 +14,11 @@ import { Findings } from './findings.ts';
  * - `metadata`: streams that have metadata or a tombstone.
  * - `suspect`: streams that must be compared event by event.
  * - `system`: the source's own streams that a take-over reads.
+ * - `user`: the id and the two positions of each event of a user's stream.
  * - `left-out`: other streams that begin with `$`.
  * - `finding`: lines of the report, as JSON.
  */
-export type LedgerList = 'metadata' | 'suspect' | 'system' | 'left-out' | 'finding';
+export type LedgerList = 'metadata' | 'suspect' | 'system' | 'user' | 'left-out' | 'finding';
 
 /** Opens a database that spills to a temporary file, with the given tables. */
 export function scratchDatabase(tables: string): DatabaseSync {

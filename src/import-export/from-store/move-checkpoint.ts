@@ -25,6 +25,8 @@ export const MOVE_CHECKPOINT = z.object({
   events: z.number(),
   /** The number of comparisons of stream reads while the events were copied. */
   sampled: z.number(),
+  /** The furthest tags of the projections' output among the first `events` events. */
+  output: z.object({ events: z.number(), tags: z.array(z.looseObject({ $v: z.string() })) }).optional(),
   times: z.custom<TimeChanges>(),
   exclude: z.array(z.string()),
   originalTimes: z.boolean(),

@@ -30,6 +30,8 @@ export interface StoreImportOptions {
   readonly onCaughtUp: (at: number) => void;
   /** Gets a few words on what the import does now. */
   readonly onStatus: (status: string) => void;
+  /** Gets a problem that cannot wait for the report. It may contain any text of the source. */
+  readonly onWarning: (warning: string) => void;
 }
 
 export interface MoveContext extends StoreImportOptions {

@@ -23,6 +23,7 @@ import type { ViewLink } from './move-record.ts';
 import { NEW_STORE_ADVICE, asCannotMove } from './move.ts';
 import type { MoveContext } from './move.ts';
 import type { Anchor, MoveCheckpoint } from './move-checkpoint.ts';
+import { OutputTags } from './take-over/output-tags.ts';
 
 /** A checkpoint is saved after this many events of the source. That bounds the memory. */
 const WINDOW_EVENTS = 50_000;
@@ -31,6 +32,7 @@ export class SourceFollower {
   readonly #move: MoveContext;
   readonly #sink: EventSink;
   readonly #times: EventTimes;
+  readonly #output: OutputTags;
   readonly #newest: RecordedEvent | null;
   /** The checkpoint of the last run. A dry run begins before it. */
   readonly #saved: MoveCheckpoint | null;
@@ -61,6 +63,7 @@ export class SourceFollower {
     this.events = checkpoint.events;
     this.existing = checkpoint.events;
     this.#times = new EventTimes(move.clock, checkpoint.times);
+    this.#output = new OutputTags(checkpoint);
     this.#saved = move.record.checkpoint;
     const [saved, appended] = [this.#saved?.seen?.sourcePosition ?? null, newest?.sourcePosition];
     this.#lastStored = appended !== undefined && isAfter(appended, saved) ? appended : saved;
@@ -112,7 +115,8 @@ export class SourceFollower {
     await this.#begin();
     const verified = await this.#sink.verify(this.#checkpoint);
     const [seen, copied] = [anchorOf(this.#seen), anchorOf(this.#copied)];
-    const reached = { seen, copied, events: this.events, times: this.#times.changes };
+    const output = this.#output.toSave(this.events);
+    const reached = { seen, copied, output, events: this.events, times: this.#times.changes };
     this.#checkpoint = { ...this.#checkpoint, ...verified, ...reached, ...change };
     await this.#store(this.#move.ledger.takeUnsaved(), this.#links.splice(0));
     this.#unsaved = 0;
@@ -154,6 +158,8 @@ export class SourceFollower {
     }
     if (meaning.list === 'metadata') this.#checkTargetTakes(event);
     this.#move.ledger.add(meaning.list, meaning.stream);
+    const { commit, prepare } = event.sourcePosition;
+    if (event.streamId.startsWith('$user-')) this.#move.ledger.add('user', `${event.id} ${commit} ${prepare}`);
     return meaning.list !== 'left-out';
   }
 
@@ -163,6 +169,7 @@ export class SourceFollower {
     if (!isAfter(event.sourcePosition, this.#lastStored)) this.existing += 1;
     else if (this.events === this.existing) await this.#prepareFor(event);
     await this.#sink.add(event, original.streamId, this.#times.next(event.createdAt, placeOf(event)));
+    this.#output.add(original);
     this.#copied = original;
     this.events += 1;
   }

@@ -46,6 +46,14 @@ export function isAfter(one: SourcePosition, other: SourcePosition | null): bool
   return other === null || comparePositions(one, other) > 0;
 }
 
+/**
+ * Whether the store has told the position. Reads of streams have 2^64 - 1 instead: before 22.6 for
+ * all events, and since then for the events of explicit transactions.
+ */
+export function isKnown({ commit }: SourcePosition): boolean {
+  return Number.isSafeInteger(commit);
+}
+
 export class SourceStore {
   readonly #calls: SourceCalls;
 

@@ -54,7 +54,7 @@ it('does not succeed while a writer runs, and completes once it has stopped', as
   expect(await run()).toMatchObject({
     code: 1,
     stdout: '',
-    stderr: expect.stringContaining('stop all writers') as string,
+    stderr: expect.stringMatching(/"s".*stop its writer now.*stop all writers/s) as string,
   });
   source.calls.removeAllListeners();
   expect(await move()).toMatchObject({ isComplete: true, findings: [] });

@@ -146,6 +146,15 @@ it('names an aborted and a one-time projection in a dry run', async () => {
   expect(await source.moveTo(client, { dryRun: true })).toContain('"p" is inexact');
 });
 
+it('tells a projection without input from one that has failed, or was reset', async () => {
+  const { client } = await begin();
+  const source = new Source(COPYING, { epoch: 2 });
+  expect(await source.moveTo(client, { dryRun: true })).toContain('"p" has no states yet');
+  source.status = 'Faulted';
+  expect(await source.moveTo(client, { dryRun: true })).toContain('"p" is inexact');
+  expect(await source.checkpoint([], at(0)).moveTo(client, { dryRun: true })).toContain('"p" was reset');
+});
+
 it('brings a shared state', async () => {
   const { client, projections } = await begin();
   const tag = at(await add(client, 'a', 1, 2));

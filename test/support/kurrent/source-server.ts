@@ -33,6 +33,7 @@ export type Shown = number | 'deleted' | 'tombstoned' | 'error';
 
 type Call = ServerWritableStream<ReadReq, ReadResp>;
 
+const NO_POSITION = 2n ** 64n - 1n;
 export const DELETION = '{"$tb":9223372036854775807}';
 
 export class SourceServer {
@@ -43,6 +44,8 @@ export class SourceServer {
   readonly calls = new EventEmitter();
   /** The number of events that reads of `$all` have returned. */
   sent = 0;
+  /** Before 22.6, reads of streams have no positions. */
+  isOld = false;
   #count = 0;
 
   append(stream: string, event: Partial<Written> = {}): Written {
@@ -82,6 +85,18 @@ export class SourceServer {
     this.shown.set(stream, 'tombstoned');
   }
 
+  /**
+   * Creates a disabled projection. The returned function appends an event of that projection, which
+   * has handled its inputs up to the given revisions.
+   */
+  project(name: string, query: string, settings: object = {}) {
+    const { revision: id } = this.append('$projections-$all', { type: '$ProjectionCreated', data: name });
+    const definition = JSON.stringify({ query, emitEnabled: true, ...settings });
+    this.append(`$projections-${name}`, { type: '$ProjectionUpdated', data: definition });
+    return (stream: string, type: string, data: unknown, $s: Record<string, number>): Written =>
+      this.append(stream, { type, data: JSON.stringify(data), metadata: JSON.stringify({ $v: `${id}:-1:0:4`, $s }) });
+  }
+
   /** Drops these revisions of the stream. */
   scavenge(stream: string, ...revisions: number[]): void {
     const stays = (event: Written): boolean => event.stream !== stream || !revisions.includes(event.revision);
@@ -90,7 +105,14 @@ export class SourceServer {
   }
 
   /** Starts a member that serves these events until the test ends. */
-  async listen(
+  async listen(port?: number, credentials?: ServerCredentials): ReturnType<SourceServer['serve']> {
+    const member = await this.serve(port, credentials);
+    onTestFinished(member.stop);
+    return member;
+  }
+
+  /** Starts a member that the caller must stop. */
+  async serve(
     port = 0,
     credentials = ServerCredentials.createInsecure(),
   ): Promise<{ port: number; url: string; stop: () => void }> {
@@ -98,7 +120,6 @@ export class SourceServer {
     server.addService({ read: StreamsService.read }, { read: (call: Call) => void this.#read(call) });
     const bound = await promisify(server.bindAsync.bind(server))(`127.0.0.1:${port}`, credentials);
     const stop = (): void => server.forceShutdown();
-    onTestFinished(stop);
     return { port: bound, url: `esdb://127.0.0.1:${bound}?tls=false`, stop };
   }
 
@@ -117,20 +138,21 @@ export class SourceServer {
       subscribe(call, list, this.calls);
       return;
     }
-    const found = list.filter((event) => event.revision >= shown && isFrom(event, streamOption));
-    if (readDirection === Direction.Backwards) found.reverse();
+    const isBackwards = readDirection === Direction.Backwards;
+    const found = list.filter((event) => event.revision >= shown && isFrom(event, streamOption, isBackwards));
+    if (isBackwards) found.reverse();
     for (const event of found.slice(0, Number(countOption.count))) {
       if (call.cancelled) return;
-      if (!call.write(answerOf(event))) await once(call, 'drain');
+      if (!call.write(answerOf(event, this.isOld && stream !== null))) await once(call, 'drain');
       if (stream === null) this.calls.emit('sent', ++this.sent);
     }
     call.end();
   }
 }
 
-function isFrom({ revision, commit }: Written, option: Options['streamOption']): boolean {
+function isFrom({ revision, commit }: Written, option: Options['streamOption'], isBackwards: boolean): boolean {
   const start = option?.$case === 'stream' ? option.stream.revisionOption : option?.all.allOption;
-  if (start?.$case === 'revision') return revision >= start.revision;
+  if (start?.$case === 'revision') return isBackwards ? revision <= start.revision : revision >= start.revision;
   return start?.$case !== 'position' || commit >= start.position.commitPosition;
 }
 
@@ -157,13 +179,13 @@ function refuse(call: Call, why: Exclude<Shown, number>): void {
   }
 }
 
-function answerOf(written: Written): ReadResp {
+function answerOf(written: Written, lacksPosition = false): ReadResp {
   const event = {
     id: { value: { $case: 'string', string: written.id } } as const,
     streamIdentifier: { streamName: Buffer.from(written.stream) },
     streamRevision: BigInt(written.revision),
-    commitPosition: BigInt(written.commit),
-    preparePosition: BigInt(written.prepare),
+    commitPosition: lacksPosition ? NO_POSITION : BigInt(written.commit),
+    preparePosition: lacksPosition ? NO_POSITION : BigInt(written.prepare),
     metadata: { type: written.type, 'content-type': written.contentType, created: `${written.createdAt}0` },
     customMetadata: Buffer.from(written.metadata),
     data: Buffer.from(written.data),

@@ -4,7 +4,8 @@
  */
 import type { GraveyarClient } from '../../../client/index.ts';
 import type { SourcePosition } from '../../../domain/event.ts';
-import type { SourceStore } from '../../source/source-store.ts';
+import type { SourceEvent, SourceStore } from '../../source/source-store.ts';
+import type { MoveCheckpoint } from '../move-checkpoint.ts';
 import type { MoveRecord } from '../move-record.ts';
 import type { Findings } from '../findings.ts';
 
@@ -21,6 +22,8 @@ export interface TakeOverContext {
   readonly isInUse: boolean;
   /** The position of the source up to which an earlier take-over is complete, or null. */
   readonly tookOverAt: SourcePosition | null;
+  /** How far the output of the projections goes. Without it, this store is searched. */
+  readonly output?: MoveCheckpoint['output'];
   /**
    * Lists the source's streams with this prefix. It knows those that begin with `$user-` or
    * `$projections-`, and the metadata streams of `$all`, `$ce-` and `$et-`.
@@ -28,8 +31,8 @@ export interface TakeOverContext {
   readonly streams: (prefix: string) => Iterable<string>;
   /** Returns the name that a stream of the source has here, or null if it is excluded. */
   readonly streamName: (name: string) => string | null;
-  /** Gives a stream whose events the import does not copy the metadata and ACL of the source. */
-  readonly copyMetadata: (stream: string) => Promise<void>;
+  /** Gives a stream of which only this event is copied the metadata and ACL of the source. */
+  readonly copyMetadata: (last: SourceEvent) => Promise<void>;
   readonly findings: Findings;
   /** Counts one item of work. Throws if the user has interrupted the command. */
   readonly progress: () => void;

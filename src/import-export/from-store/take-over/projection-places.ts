@@ -3,16 +3,17 @@
  *
  * Invariant: it never guesses a position. Where none fits, it throws {@link NotPortable}.
  */
-import { StreamNotFoundError, StreamTombstonedError } from '../../../client/index.ts';
-import type { SourcePosition } from '../../../domain/event.ts';
+import type { RecordedEvent, SourcePosition } from '../../../domain/event.ts';
 import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import { SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
-import { isAfter } from '../../source/source-store.ts';
+import { isAfter, isKnown } from '../../source/source-store.ts';
 import { RESULTS_PREFIX } from '../../../jobs/projections/output.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
+import type { SourceEvent } from '../../source/source-store.ts';
 import type { TakeOverContext } from './context.ts';
-import { isAhead, NotPortable, positionOf, tagOf, textOf } from './projection-records.ts';
+import { isAhead, NotPortable, positionOf, tagIn, tagOf, textOf } from './projection-records.ts';
 import type { SourceProjection, CheckpointTag } from './projection-records.ts';
+import { existing } from './subscription-start.ts';
 
 export interface SourceProgress {
   /** Null if the projection has no checkpoint. */
@@ -24,6 +25,8 @@ export interface SourceProgress {
   ahead: CheckpointTag | null;
   /** Whether KurrentDB's engine V2 has written the checkpoint. */
   readonly isSecondEngine: boolean;
+  /** Whether the newest checkpoint is from before a reset. */
+  readonly wasReset?: boolean;
 }
 
 /**
@@ -32,7 +35,7 @@ export interface SourceProgress {
  */
 const DISORDER = 10_000;
 
-/** Reads the checkpoint. A dry run finds no output, because this store does not have it yet. */
+/** Reads the checkpoint, and finds the output that is ahead of it. */
 export async function readProgress(
   context: TakeOverContext,
   projection: SourceProjection,
@@ -48,12 +51,15 @@ export async function readProgress(
   if (projection.id === null || (event !== null && event.type !== '$ProjectionCheckpoint')) {
     throw new NotPortable('the source keeps its position in an unknown format');
   }
-  const progress: SourceProgress = {
-    checkpoint: event && tagOf(projection, event),
-    ahead: null,
-    isSecondEngine: false,
-  };
-  if (writes && !context.dryRun) await searchOutput(context, projection, progress, event?.sourcePosition);
+  const checkpoint = event && tagOf(projection, event);
+  const progress = { checkpoint, ahead: null, isSecondEngine: false, wasReset: event !== null && checkpoint === null };
+  if (!writes) return progress;
+  if (context.output === undefined && !context.dryRun)
+    await searchOutput(context, projection, progress, event?.sourcePosition);
+  for (const members of context.output?.tags ?? []) {
+    const tag = tagIn(projection, members);
+    if (tag !== null) noteOutput(progress, tag);
+  }
   return progress;
 }
 
@@ -92,29 +98,50 @@ export async function checkPlace(context: TakeOverContext, tag: CheckpointTag | 
   const [lost] = derived.find(([stream]) => !context.takesOver || !/^\$projections-.*-result$/su.test(stream)) ?? [];
   if (lost !== undefined) throw new NotPortable(`it reads "${lost}", whose events are not copied`);
   if (inputs.length === 1 && derived.length === 0) return;
-  const handled: SourcePosition[] = [];
-  const waiting: SourcePosition[] = [];
+  const handled: SourceEvent[] = [];
+  const waiting: SourceEvent[] = [];
   for (const [stream, revision] of inputs) {
-    if (revision >= 0) handled.push(...(await sourcePositions(context, stream, revision, true)));
-    waiting.push(...(await sourcePositions(context, stream, revision + 1, false)));
+    if (revision >= 0) handled.push(...(await nearest(context, stream, revision, true)));
+    waiting.push(...(await nearest(context, stream, revision + 1, false)));
   }
   // Imported results lie after all events, so nothing may wait for their reader.
-  if (waiting.some((next) => derived.length > 0 || handled.some((last) => isAfter(last, next)))) {
-    throw new NotPortable('it is behind in some of its input streams, and must first catch up in the source');
-  }
+  const behind = waiting.find((next) => derived.length > 0 || handled.some((last) => isLater(last, next)));
+  if (behind === undefined) return;
+  throw new NotPortable(
+    `it is behind in its input "${behind.streamId}"; let it catch up in the source, and import again`,
+  );
 }
 
-/** Returns the position of the nearest event, if any. In a view, that is a link's target. */
-function sourcePositions(
-  { source }: TakeOverContext,
+/** A dry run against an old source has no positions, so it goes by the times. */
+function isLater(one: SourceEvent, other: SourceEvent): boolean {
+  if (isKnown(one.sourcePosition) && isKnown(other.sourcePosition))
+    return isAfter(one.sourcePosition, other.sourcePosition);
+  return one.streamId !== other.streamId && one.createdAt >= other.createdAt;
+}
+
+/** Returns the nearest event, if any. A link of a view gets the position of its target. */
+function nearest(context: TakeOverContext, stream: string, from: number, backwards: boolean): Promise<SourceEvent[]> {
+  return Array.fromAsync(context.source.read(stream, { from, backwards, count: 1 }), async (event) => {
+    const { $c, $p } = (derivedFilter(stream) && parseObject(textOf(event.metadata))) ?? {};
+    const told = positionOf($c, $p) ?? event.sourcePosition;
+    const copy =
+      isKnown(told) || stream.startsWith(SYSTEM_PREFIX) ? null : await lastCopy(context, stream, event.revision);
+    return { ...event, sourcePosition: (copy?.revision === event.revision ? copy.sourcePosition : null) ?? told };
+  });
+}
+
+/** Returns the last event that this store has of the source's stream, up to a revision. */
+async function lastCopy(
+  { client, streamName }: TakeOverContext,
   stream: string,
   from: number,
-  backwards: boolean,
-): Promise<SourcePosition[]> {
-  return Array.fromAsync(source.read(stream, { from, backwards, count: 1 }), ({ metadata, sourcePosition }) => {
-    const { $c, $p } = (derivedFilter(stream) && parseObject(textOf(metadata))) ?? {};
-    return positionOf($c, $p) ?? sourcePosition;
-  });
+): Promise<RecordedEvent | null> {
+  const name = streamName(stream);
+  if (name === null) return null;
+  const [last = null] = await Array.fromAsync(
+    existing(client.readStream(name, { direction: 'backwards', from, limit: 1 })),
+  );
+  return last;
 }
 
 /** Returns our position after the events that a tag includes. */
@@ -129,19 +156,9 @@ export async function placeAfter(context: TakeOverContext, tag: CheckpointTag | 
 }
 
 async function afterRevision(context: TakeOverContext, stream: string, revision: number): Promise<number | null> {
-  const { client, places } = context;
-  if (derivedFilter(stream) !== null) {
-    // The source has links that are too old for this store, unless the view is truncated there.
-    const [target] = await sourcePositions(context, stream, revision, true);
-    return target === undefined ? places.positionAfterLink(stream, revision) : places.positionAfter(target);
-  }
-  const name = context.streamName(stream);
-  if (name === null) return 0;
-  try {
-    const [last] = await client.readStream(name, { direction: 'backwards', from: revision, limit: 1 }).toArray();
-    return last === undefined ? 0 : last.position + 1;
-  } catch (error) {
-    if (error instanceof StreamNotFoundError || error instanceof StreamTombstonedError) return 0;
-    throw error;
-  }
+  const { places } = context;
+  if (derivedFilter(stream) === null) return ((await lastCopy(context, stream, revision))?.position ?? -1) + 1;
+  // The source has links that are too old for this store, unless the view is truncated there.
+  const [link] = await nearest(context, stream, revision, true);
+  return link === undefined ? places.positionAfterLink(stream, revision) : places.positionAfter(link.sourcePosition);
 }

@@ -2,6 +2,7 @@
  * Reads what KurrentDB stores of its projections: definitions, checkpoints, states and results. Its
  * gRPC API returns no scripts, and lists no partitions.
  */
+import { z } from 'zod';
 import type { RecordedEvent, SourcePosition } from '../../../domain/event.ts';
 import type { ServerProjectionImport } from '../../../domain/server-projection.ts';
 import { isAfter } from '../../source/source-store.ts';
@@ -10,11 +11,15 @@ import { isJsonText } from '../../../lib/text/json-scanner.ts';
 import { parseObject, rawChildren } from '../../../lib/text/raw-members.ts';
 import type { TakeOverContext } from './context.ts';
 
+type Members = Readonly<Record<string, unknown>>;
+
 export interface SourceProjection {
   readonly name: string;
   /** The revision of its creation in the list of projections. Null if the list lacks it. */
   readonly id: number | null;
-  readonly settings: Readonly<Record<string, unknown>>;
+  readonly settings: Members;
+  /** The streams that its present script reads, including those of categories. */
+  readonly inputs: readonly string[];
   /** Where the settings were written, as when the projection was disabled. */
   readonly changedAt: SourcePosition;
 }
@@ -28,6 +33,13 @@ export interface CheckpointTag {
 /** The states or the position of a projection cannot be carried over. The message says why. */
 export class NotPortable extends Error {}
 
+/** Stands for 2^63 - 1, the revision of a tombstoned input. */
+const REVISION_MAX = Number.MAX_SAFE_INTEGER - 1;
+const NAMES = z.array(z.string()).catch([]);
+const INPUTS = z
+  .object({ streams: NAMES, categories: NAMES })
+  .transform(({ streams, categories }) => [...streams, ...categories.map((category) => `$ce-${category}`)])
+  .catch([]);
 const NO_DEFINITION = /-(?:checkpoint|result|state|order|partitions|emittedstreams|\$all)$/u;
 
 /** Returns the bytes as text. */
@@ -62,7 +74,14 @@ export async function readDefinitions({
         'one-time',
         `the projection "${name}" stays behind with its result, because it is not continuous`,
       );
-    } else found.push({ name, id, settings, changedAt: event.sourcePosition });
+    } else
+      found.push({
+        name,
+        id,
+        settings,
+        inputs: INPUTS.parse(settings['sourceDefinition']),
+        changedAt: event.sourcePosition,
+      });
   }
   return found;
 }
@@ -72,19 +91,36 @@ export function positionOf(commit: unknown, prepare: unknown): SourcePosition | 
   return typeof commit === 'number' && typeof prepare === 'number' ? { commit, prepare } : null;
 }
 
+/** Returns the members of an event's metadata, or none if they cannot be a tag. */
+export function tagMembers({ metadata }: RecordedEvent): Members {
+  const text = metadata.length === 0 ? '' : textOf(metadata);
+  return (text.includes('"$v"') ? parseObject(text) : null) ?? {};
+}
+
+/** Returns null if the tag has an unknown format. */
+export function parseTag({ $c, $p, $s }: Members): CheckpointTag | null {
+  const position = positionOf($c ?? $p, $p);
+  const revisions = (position === null ? Object.entries($s ?? {}) : []) as [string, number][];
+  if (position === null && (revisions.length === 0 || !revisions.every(([, one]) => Number.isInteger(one))))
+    return null;
+  return { position, revisions: new Map(revisions.map(([stream, one]) => [stream, Math.min(one, REVISION_MAX)])) };
+}
+
 /** Returns the tag of an event that the projection has written since its last reset, or null. */
-export function tagOf({ id, settings }: SourceProjection, { metadata }: RecordedEvent): CheckpointTag | null {
-  const text = textOf(metadata);
-  if (!text.includes('"$v"')) return null;
-  const { $v, $c, $p, $s } = parseObject(text) ?? {};
+export function tagOf(projection: SourceProjection, event: RecordedEvent): CheckpointTag | null {
+  return tagIn(projection, tagMembers(event));
+}
+
+/** Like {@link tagOf}, for the members of the event's metadata. */
+export function tagIn({ id, settings, inputs }: SourceProjection, members: Members): CheckpointTag | null {
+  const { $v } = members;
   const [writer, , version = 0] = typeof $v === 'string' ? $v.split(':').map(Number) : [];
   if (writer !== id || version < Number(settings['epoch'] ?? 0)) return null;
-  const position = positionOf($c ?? $p, $p);
-  const revisions = position === null ? Object.entries($s ?? {}) : [];
-  if (position === null && (revisions.length === 0 || !revisions.every(([, one]) => Number.isSafeInteger(one)))) {
-    throw new NotPortable('its position has an unknown format');
-  }
-  return { position, revisions: new Map(revisions as [string, number][]) };
+  const tag = parseTag(members);
+  if (tag === null) throw new NotPortable('its position has an unknown format');
+  if (tag.position !== null) return tag;
+  // KurrentDB reads an input that was added after this tag from its beginning.
+  return { ...tag, revisions: new Map([...inputs.map((stream) => [stream, -1] as const), ...tag.revisions]) };
 }
 
 /** Returns whether the first tag includes an event that the second lacks. Null includes none. */
@@ -110,6 +146,14 @@ export function* partitionStreams(
   yield ['', PREFIX + name + ending];
 }
 
+/** The newest event nearly always suffices, and cancelling a longer read costs more than a call. */
+async function* newestFirst(source: TakeOverContext['source'], stream: string): AsyncGenerator<RecordedEvent> {
+  const last = await source.last(stream);
+  if (last === null) return;
+  yield last;
+  yield* source.read(stream, { backwards: true, from: last.revision - 1 });
+}
+
 /** Returns a partition's state at the checkpoint. A state from before a reset counts as none. */
 export async function readState(
   { source }: TakeOverContext,
@@ -118,7 +162,7 @@ export async function readState(
   checkpoint: CheckpointTag | null,
 ): Promise<Omit<ServerProjectionImport['states'][number], 'partition'>> {
   // KurrentDB writes the states before the checkpoint, so the newest state may be ahead of it.
-  for await (const event of source.read(stream, { backwards: true })) {
+  for await (const event of newestFirst(source, stream)) {
     const tag = tagOf(projection, event);
     if (tag === null) break;
     if (isAhead(tag, checkpoint)) continue;

@@ -57,7 +57,7 @@ export async function copyStates(
     noteOutput(progress, tag);
     // A result under another name would lack its ACL.
     if (context.streamName(stream) !== stream) return;
-    await context.copyMetadata(stream);
+    await context.copyMetadata(event);
     await add({ partition, revision: event.revision, type: event.type, text: textOf(event.data) }, stream);
   });
   await send();

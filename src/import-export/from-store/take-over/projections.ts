@@ -11,6 +11,7 @@ import type { ScriptDefinition } from '../../../jobs/projections/sandbox/script.
 import { KURRENT_SCRIPTS, SYSTEM_NAMES, SYSTEM_SCRIPTS } from '../../../jobs/projections/sandbox/system-scripts.ts';
 import { warningText } from '../../../jobs/projections/sandbox/warnings.ts';
 import type { TakeOverContext } from './context.ts';
+import { removeProjections } from './leftovers.ts';
 import { checkPlace, placeAfter, readProgress } from './projection-places.ts';
 import type { SourceProgress } from './projection-places.ts';
 import { NotPortable, readDefinitions } from './projection-records.ts';
@@ -47,6 +48,7 @@ const DEFAULT_QUERIES = ['', 'first-', '{"correlationIdProperty":"$correlationId
 /** Returns the projections of the source's users, and reports what becomes of each. */
 export async function takeOverProjections(context: TakeOverContext): Promise<ImportedProjection[]> {
   const all = await readDefinitions(context);
+  if (context.takesOver) await removeProjections(context, new Set(all.map(({ name }) => name)));
   const system = all.filter(({ name }) => SYSTEM_NAMES.includes(name));
   const { outcomes, arrivals } = await createAll(
     context,
@@ -62,6 +64,11 @@ export async function takeOverProjections(context: TakeOverContext): Promise<Imp
   // A projection may read the results of another, so positions come after all results.
   for (const [one, progress] of copied)
     await place(context, one, progress).catch((error: unknown) => giveUp(context, one, error));
+  const enabled = arrivals.filter(({ settings }) => settings['enabled'] === true).map(({ name }) => `"${name}"`);
+  if (context.takesOver && context.dryRun && enabled.length > 0) {
+    const advice = 'disable these projections in the source before the last import, or they arrive inexact';
+    context.findings.needsAttention('projection', `${advice}: ${enabled.join(', ')}`);
+  }
   for (const one of system) {
     const loss = one.settings['enabled'] === true ? await takeOverSystem(context, one) : null;
     if (loss !== null) about(context, one.name).needsAttention(loss);
@@ -184,7 +191,8 @@ async function place(context: TakeOverContext, one: PendingProjection, progress:
   const imported = progress.isSecondEngine ? undefined : { states: [], results: [], resumeAt };
   if (!dryRun) await client.serverProjections.update(one.name, { emitFrom, imported });
   if (imported === undefined) throw new NotPortable("the states of KurrentDB's projection engine V2 cannot be read");
-  await reportDifferences(context, one, progress);
+  await reportExactness(context, one, progress);
+  reportDifferences(context, one);
 }
 
 function adviseEmitFrom(
@@ -199,25 +207,35 @@ function adviseEmitFrom(
   else about(context, name).note('is stopped');
 }
 
-async function reportDifferences(
+async function reportExactness(
   context: TakeOverContext,
-  { name, settings, declared }: PendingProjection,
-  { checkpoint, ahead }: SourceProgress,
+  { name, settings, outcome }: PendingProjection,
+  { checkpoint, ahead, wasReset }: SourceProgress,
 ): Promise<void> {
   const isEnabled = settings['enabled'] === true;
+  // That is normal during a rehearsal, so one line names all such projections.
+  if (isEnabled && context.dryRun) return;
   // Aborting stores the same settings as disabling, but no checkpoint.
-  const isAborted = (await context.source.projectionStatus(name))?.startsWith('Abort') === true;
-  if (isEnabled || isAborted || checkpoint === null || ahead !== null) {
+  const status = (await context.source.projectionStatus(name)) ?? '';
+  const hadNoInput = status === 'Stopped' && settings['checkpointsDisabled'] !== true;
+  if (wasReset === true && ahead === null && outcome.emit) {
+    const advice = 'to remove that output, let it catch up in the source before the last import';
+    about(context, name).needsAttention(`was reset in the source, and emits again after its old output; ${advice}`);
+  } else if (isEnabled || status.startsWith('Abort') || (checkpoint === null && !hadNoInput) || ahead !== null) {
     const start = checkpoint === null ? 'the first event' : 'its last checkpoint';
     const cause = isEnabled ? 'is enabled in the source' : 'has stopped without a final checkpoint';
     const advice = `${isEnabled ? '' : 'enable it, '}let it catch up and disable it in the source before the last import`;
     about(context, name).needsAttention(
       `is inexact, because it ${cause}: it goes on from ${start}, without events that were removed since; ${advice}`,
     );
-  } else about(context, name).note('keeps its states and its position');
+  } else if (checkpoint === null) about(context, name).note('has no states yet, and begins at the first event');
+  else about(context, name).note('keeps its states and its position');
+}
+
+function reportDifferences(context: TakeOverContext, { name, settings, declared }: PendingProjection): void {
   if (declared.handlesDeleted)
     about(context, name).needsAttention(
-      'gets no $deleted for streams that were deleted in the source after its checkpoint',
+      'gets no $deleted for streams that were deleted in the source after its checkpoint; later tombstones reach $deleted here, also under fromCategory',
     );
   if (declared.outputsResults && (declared.resultStream === null || declared.partitioning !== 'none')) {
     const access = 'streams that it creates here follow the default ACL';
@@ -225,7 +243,8 @@ async function reportDifferences(
       `keeps only the newest event of each result stream that begins with $projections-; ${access}`,
     );
   }
-  if (!JSON.stringify(settings['runAs'] ?? '$admins').includes('$admins')) {
+  // A source without authentication runs all projections as `$system`.
+  if (!/\$admins|"\$system"/u.test(JSON.stringify(settings['runAs'] ?? '$admins'))) {
     about(context, name).needsAttention(
       'ran without the rights of an administrator, and runs with yours here; its owner should update it',
     );

@@ -31,6 +31,8 @@ export interface SourceSubscription extends GroupTarget {
 /** How many checkpoints of a filtered subscription are searched for a reliable one. */
 const CHECKPOINTS_MAX = 1_000;
 const ADVICE = 'To avoid that, let its consumers catch up before the move.';
+const OLD_SOURCE_ADVICE =
+  'The source has no statistics for it, which need 21.10.1. Upgrade the source first, or let the consumers catch up and create the subscription anew here, at the end.';
 
 /**
  * Reads the source, and reports doubts. The returned function needs the imported events, and finds
@@ -69,7 +71,9 @@ export async function planStart(
     );
     return () => afterNewest(context, source, (_, index) => index === waiting);
   }
-  about.needsAttention(`has no reliable checkpoint, and may repeat all its events. ${ADVICE}`);
+  about.needsAttention(
+    `has no reliable checkpoint, and may repeat all its events. ${info === null ? OLD_SOURCE_ADVICE : ADVICE}`,
+  );
   const findStart = await planAfter(context, subscription, beforeStart);
   if (checkpoint === undefined || !isFiltered) return findStart;
   // A checkpoint at an event that the filter matches was written after that event was settled.

@@ -19,6 +19,7 @@ import { ALL, checkTarget, nameOf } from '../../../grpc/kurrent/consumer-groups/
 import { readFilter } from '../../../grpc/kurrent/read/read-filter.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import type { TakeOverContext } from './context.ts';
+import { removeGroups } from './leftovers.ts';
 import { placeParked, readParked } from './parked-links.ts';
 import { unlessRefused } from './refusals.ts';
 import { planStart } from './subscription-start.ts';
@@ -64,6 +65,8 @@ export async function takeOverSubscriptions(context: TakeOverContext): Promise<n
       `No persistent subscription can be taken over, because ${CONFIG} is invalid.`,
     );
   if (entries === undefined || !context.takesOver) return entries?.length ?? 0;
+  const names = entries.map(({ stream, group }) => nameOf({ stream: context.streamName(stream) ?? stream, group }));
+  await removeGroups(context, new Set(names));
   const kept = new Set(context.isInUse ? await Array.fromAsync(context.client.groups.list(), ({ name }) => name) : []);
   for (const entry of entries) {
     const subject = `Persistent subscription "${nameOf(entry)}"`;

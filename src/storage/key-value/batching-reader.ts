@@ -26,6 +26,7 @@ interface Lookup {
 const KEYS_MAX = 256;
 
 export class BatchingReader implements KeyValueReader {
+  readonly givesOwnPages: boolean;
   readonly #inner: KeyValueReader;
   readonly #waiting = new Fifo<Lookup>();
   readonly #schedule = oncePerTurn(() => {
@@ -36,6 +37,7 @@ export class BatchingReader implements KeyValueReader {
   /** Runs at most `batchesMax` multi-gets at once. The callers bound the number of lookups. */
   constructor(inner: KeyValueReader, batchesMax: number) {
     this.#inner = inner;
+    this.givesOwnPages = inner.givesOwnPages === true;
     this.#free = batchesMax;
   }
 

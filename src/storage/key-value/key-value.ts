@@ -28,6 +28,12 @@ export interface ScanOptions {
 /** Reads of one state. Each call sees at least all writes that settled before it. */
 export interface KeyValueReader {
   /**
+   * True if each page that it returns is a whole buffer that nothing else refers to, even if a
+   * key is asked for twice. The caller may then free it.
+   */
+  readonly givesOwnPages?: boolean;
+
+  /**
    * Returns the values of the keys, in the same order; null for a missing key. `packed` saves
    * scans: an entry of the stream index may then have the following ones in its value, and their
    * keys may be missing.

@@ -12,6 +12,7 @@ import type { KeyValueEntry, KeyValueReader, ScanOptions } from './key-value.ts'
 const READS_AT_ONCE = 3;
 
 export class LimitedReader implements KeyValueReader {
+  readonly givesOwnPages: boolean;
   readonly #inner: KeyValueReader;
   readonly #limit = new ConcurrencyLimit(READS_AT_ONCE);
   readonly #running: PendingWork;
@@ -20,6 +21,7 @@ export class LimitedReader implements KeyValueReader {
   constructor(inner: KeyValueReader, running: PendingWork) {
     this.#running = running;
     this.#inner = inner;
+    this.givesOwnPages = inner.givesOwnPages === true;
   }
 
   getMany(keys: readonly Uint8Array[], form?: 'packed'): Promise<(Uint8Array | null)[]> {

@@ -81,6 +81,7 @@ type WrapBatch = (batch: WriteBatch) => WriteBatch;
 
 export class RocksKeyValue implements KeyValue {
   readonly recoveredBytes: number;
+  readonly givesOwnPages = true;
   readonly #path: string;
   readonly #options: RocksOptions;
   readonly #wrap: WrapBatch;

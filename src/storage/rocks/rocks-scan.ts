@@ -34,10 +34,8 @@ export async function scanRange(database: Iterators, range: KeyRange, options: S
 async function iterate(database: Iterators, range: KeyRange, options: ScanOptions): Promise<KeyValueEntry[]> {
   const { limit, reverse = false, keysOnly = false } = options;
   const entries: KeyValueEntry[] = [];
-  const iterator = database.iterator({ ...range, reverse, values: !keysOnly, limit, capacity: limit });
-  for await (const { key, value } of iterator) {
-    entries.push({ key, value: value ?? NOTHING });
-    if (entries.length === limit) break;
-  }
+  // With room to spare, the iterator ends by itself. Leaving it early would construct an error.
+  const iterator = database.iterator({ ...range, reverse, values: !keysOnly, limit, capacity: limit + 1 });
+  for await (const { key, value } of iterator) entries.push({ key, value: value ?? NOTHING });
   return entries;
 }

@@ -14,10 +14,12 @@ import type { KeyRange } from '../keys.ts';
 export class BudgetedPages implements KeyValueReader {
   /** Without a budget, nothing waits. */
   budget: ByteBudget | null = null;
+  readonly givesOwnPages: boolean;
   readonly #inner: KeyValueReader;
 
   constructor(inner: KeyValueReader) {
     this.#inner = inner;
+    this.givesOwnPages = inner.givesOwnPages === true;
   }
 
   /** The keys must be all pages, or none. */

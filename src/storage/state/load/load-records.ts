@@ -5,6 +5,7 @@
  * It handles only the common case. A large record, a page that is being reclaimed, and damage give
  * null: the reads in `../read` tell them apart.
  */
+import { freeBuffer } from '../../../lib/free-buffer.ts';
 import { itemOfPage, isPageAt } from '../../../record/page.ts';
 import type { StoredRecord } from '../../../record/record.ts';
 import { RemovedRange } from '../../../record/removed-records.ts';
@@ -81,6 +82,7 @@ export class RecordLoader {
 
   /**
    * Returns what the prefilter selects from the pages, in their order, or null beyond `bytesMax`.
+   * The prefilter must return copies.
    */
   async ofPages(
     positions: readonly number[],
@@ -96,23 +98,25 @@ export class RecordLoader {
       if (bytes > bytesMax) return null;
     }
     const missing = positions.filter((_, i) => cached[i] === null);
-    const pages = missing.length === 0 ? [] : (await this.#reader.getMany(missing.map(pageKey))).reverse();
-    if (pages.includes(null)) this.#cache?.dropLists();
-    const records: StoredRecord[] = [];
-    for (const [i, position] of positions.entries()) {
-      let selected = cached[i] ?? null;
-      if (selected === null) {
-        const page = pages.pop() ?? null;
-        if (page === null || page.length === 0 || !isPageAt(page, position)) return null;
-        selected = prefilter.select(page);
-        bytes += bytesOf(selected);
-        if (bytes > bytesMax) return null;
-        this.#cache?.offer(this.#fillBudget, position, page);
+    return this.#withPages(missing, (pages) => {
+      let next = 0;
+      if (pages.includes(null)) this.#cache?.dropLists();
+      const records: StoredRecord[] = [];
+      for (const [i, position] of positions.entries()) {
+        let selected = cached[i] ?? null;
+        if (selected === null) {
+          const page = pages[next++] ?? null;
+          if (page === null || page.length === 0 || !isPageAt(page, position)) return null;
+          selected = prefilter.select(page);
+          bytes += bytesOf(selected);
+          if (bytes > bytesMax) return null;
+          this.#cache?.offer(this.#fillBudget, position, page);
+        }
+        for (const record of selected) records.push(record);
       }
-      for (const record of selected) records.push(record);
-    }
-    this.count(positions.length - missing.length, missing.length);
-    return records;
+      this.count(positions.length - missing.length, missing.length);
+      return records;
+    });
   }
 
   /** See `IndexView`. */
@@ -124,31 +128,43 @@ export class RecordLoader {
     return list;
   };
 
-  async #fetch(
-    streamNumber: number,
-    places: readonly RecordLocation[],
-    bytesMax: number,
-  ): Promise<StreamItem[] | null> {
+  /**
+   * Fetches pages, and frees them when `use` returns, so it must copy what it keeps. A page is many
+   * times as large as the record that a read needs, and that much garbage causes full collections.
+   */
+  async #withPages<T>(positions: readonly number[], use: (pages: readonly (Uint8Array | null)[]) => T): Promise<T> {
+    const pages = positions.length === 0 ? [] : await this.#reader.getMany(positions.map(pageKey));
+    const result = use(pages);
+    for (const page of pages) this.#free(page);
+    return result;
+  }
+
+  #free(page: Uint8Array | null): void {
+    if (page !== null && this.#reader.givesOwnPages === true) freeBuffer(page);
+  }
+
+  #fetch(streamNumber: number, places: readonly RecordLocation[], bytesMax: number): Promise<StreamItem[] | null> {
     const positions = places.map(({ pagePosition }) => pagePosition).filter((one, i, all) => one !== all[i - 1]);
-    const pages = await this.#reader.getMany(positions.map(pageKey));
-    const items: StreamItem[] = [];
-    const offers: [position: number, page: Uint8Array, items: StreamItem[]][] = [];
-    for (const [i, position] of positions.entries()) {
-      const page = pages[i] ?? null;
-      if (page === null) return null;
-      const before = items.length;
-      for (let place = places[before]; place?.pagePosition === position; place = places[items.length]) {
-        const item = itemOfPage(page, place.firstPosition);
-        if (!isOfStream(item, streamNumber)) return null;
-        items.push(item);
+    return this.#withPages(positions, (pages) => {
+      const items: StreamItem[] = [];
+      const offers: [position: number, page: Uint8Array, items: StreamItem[]][] = [];
+      for (const [i, position] of positions.entries()) {
+        const page = pages[i] ?? null;
+        if (page === null) return null;
+        const before = items.length;
+        for (let place = places[before]; place?.pagePosition === position; place = places[items.length]) {
+          const item = itemOfPage(page, place.firstPosition);
+          if (!isOfStream(item, streamNumber)) return null;
+          items.push(item);
+        }
+        offers.push([position, page, items.slice(before)]);
       }
-      offers.push([position, page, items.slice(before)]);
-    }
-    // An oversized result is not offered to the cache, which would mistake the next fetch for
-    // reuse.
-    if (bytesOf(items) > bytesMax) return null;
-    for (const offer of offers) this.#cache?.offer(this.#fillBudget, ...offer);
-    return items;
+      // An oversized result is not offered to the cache, which would mistake the next fetch for
+      // reuse.
+      if (bytesOf(items) > bytesMax) return null;
+      for (const offer of offers) this.#cache?.offer(this.#fillBudget, ...offer);
+      return items;
+    });
   }
 
   /** The head has the position of the last event, so its page is found without the index. */
@@ -157,9 +173,11 @@ export class RecordLoader {
     const [page] = await this.#reader.scan(range, { limit: 1, reverse: true });
     if (page === undefined || page.value.length === 0) return null;
     const position = positionOfKey(page.key);
-    const item = itemsAt(position, page.value).find((one) => one.firstPosition + one.count === head.lastPosition + 1);
+    const found = itemsAt(position, page.value).find((one) => one.firstPosition + one.count === head.lastPosition + 1);
+    const item = found === undefined ? null : itemOfPage(page.value, found.firstPosition);
     if (!isOfStream(item, head.streamNumber)) return null;
     this.#cache?.offer(this.#fillBudget, position, page.value, [item]);
+    this.#free(page.value);
     this.count(0, 1);
     return [item];
   }

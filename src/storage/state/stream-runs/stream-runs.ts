@@ -60,6 +60,7 @@ type Change = readonly [key: Uint8Array, value: Uint8Array | null];
  */
 export class StreamRuns implements KeyValue {
   readonly recoveredBytes: number;
+  readonly givesOwnPages: boolean;
   readonly #engine: KeyValue;
   readonly #limits: RunLimits;
   readonly #packs: StoredPacks;
@@ -70,6 +71,7 @@ export class StreamRuns implements KeyValue {
   private constructor(engine: KeyValue, limits: RunLimits, run: OpenRun) {
     this.recoveredBytes = engine.recoveredBytes;
     this.#engine = engine;
+    this.givesOwnPages = engine.givesOwnPages === true;
     this.#limits = limits;
     this.#packs = new StoredPacks(engine);
     this.#run = run;

@@ -223,7 +223,7 @@ export const settings = {
     { min: 256 * MiB, max: 1024 * GiB },
   ),
   eventCacheSize: optionalSizeSetting(
-    'memory for the cache of events; if not set, what the other parts leave of the memory limit, or at most 128MiB without a limit',
+    'memory for the cache of events; if not set, what the other parts leave of the memory limit or do not use at the moment, or at most 128MiB without a limit',
     { min: 64 * KiB, max: 512 * GiB },
   ),
   workers: integerOrAutoSetting(

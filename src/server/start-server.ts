@@ -47,6 +47,7 @@ import type { Stoppable } from './lifecycle.ts';
 import { watchOlderMembers } from './older-members.ts';
 import { openFilesMax, planDescriptors } from './resources/descriptor-plan.ts';
 import type { DescriptorPlan } from './resources/descriptor-plan.ts';
+import { lendToCache } from './resources/cache-loan.ts';
 import { collectBuffers } from './resources/collect-buffers.ts';
 import { watchStalls } from '../telemetry/stall-watch.ts';
 import { memoryForScripts, openMemoryAccounts, reportMemory } from './resources/memory-accounts.ts';
@@ -116,7 +117,11 @@ export async function startServer(settings: Settings, context: ServerContext): P
   const risks = reportRisks(settings, registry, logger);
   const operatorToken = openOperatorToken(settings, context);
   const tls = openServerTls(settings, registry, context);
-  const started: StartedParts = { tls, stopCollecting: collectBuffers(memory.garbage, clock) };
+  const started: StartedParts = {
+    tls,
+    stopCollecting: collectBuffers(memory.garbage, clock, () => accounts.eventCache.used),
+    stopLending: lendToCache(memory, accounts, clock),
+  };
   try {
     const http = await startMonitoring(settings, { logger, clock, registry, readiness, descriptors, tls });
     started.http = http;
@@ -352,7 +357,8 @@ function shareMemory(settings: Settings): MemoryPlan {
   const real = Math.min(total, Math.max(availableMemory(), MEMORY_LIMIT_MIN));
   const usual = planMemory(real, ...others, memoryLimit !== null || isMemoryLimited(null) ? 'rest' : 'modest');
   const plan = planMemory(total, ...others, eventCacheSize ?? usual.eventCache);
-  if (eventCacheSize === null || plan.eventCache === eventCacheSize) return plan;
+  if (eventCacheSize === null) return { ...plan, cacheLoan: usual.cacheLoan, residentMax: usual.residentMax };
+  if (plan.eventCache === eventCacheSize) return plan;
   const largest = formatSize(Math.floor(plan.eventCache / MiB) * MiB);
   const problem = `${formatSize(eventCacheSize)} leaves too little memory to the rest of the server`;
   throw new CommandFailure(`--event-cache-size: ${problem}; use at most ${largest}, or more memory`, EXIT.usage);

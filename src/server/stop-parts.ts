@@ -18,6 +18,7 @@ import type { ServedBackups } from './open-backups.ts';
 /** The parts that have been started. */
 export interface StartedParts {
   stopCollecting?: () => void;
+  stopLending?: () => void;
   stopWatching?: () => void;
   stopMarking?: () => void;
   stopTruncatingAudit?: () => void;
@@ -55,6 +56,7 @@ export async function stopParts(
   const end = clock.monotonicMillis() + graceMillis;
   const left = (): number => Math.max(0, end - clock.monotonicMillis());
   parts.stopCollecting?.();
+  parts.stopLending?.();
   parts.stopWatching?.();
   parts.stopMarking?.();
   parts.stopTruncatingAudit?.();

@@ -27,7 +27,7 @@ export class ByteBudget {
   readonly #waiters = new Set<Waiter>();
   #used = 0;
   #setAside = 0;
-  #changed: (() => void) | null = null;
+  #listeners: readonly (() => void)[] = [];
 
   constructor(name: string, limit: number, observer: BudgetObserver | null = null) {
     assert(limit > 0, () => `the budget "${name}" needs a limit above 0`);
@@ -75,18 +75,17 @@ export class ByteBudget {
   /** Takes the bytes even beyond the limit, for memory that is already in use. */
   charge(bytes: number): void {
     this.#used += bytes;
-    this.#changed?.();
+    this.#changed();
   }
 
   /**
    * Calls `changed` after each change of `used`, `capacity` or `waiting`, until the returned
-   * function is called. A budget has at most one such listener.
+   * function is called.
    */
   watch(changed: () => void): () => void {
-    assert(this.#changed === null, () => `the budget "${this.name}" is watched already`);
-    this.#changed = changed;
+    this.#listeners = [...this.#listeners, changed];
     return () => {
-      this.#changed = null;
+      this.#listeners = this.#listeners.filter((listener) => listener !== changed);
     };
   }
 
@@ -97,10 +96,10 @@ export class ByteBudget {
   wait(bytes: number, granted: () => void): () => void {
     const waiter: Waiter = { bytes, granted };
     this.#waiters.add(waiter);
-    this.#changed?.();
+    this.#changed();
     return () => {
       if (this.#waiters.delete(waiter)) this.#grant();
-      this.#changed?.();
+      this.#changed();
     };
   }
 
@@ -109,7 +108,11 @@ export class ByteBudget {
     this.#used -= bytes;
     assert(this.#used >= 0, () => `the budget "${this.name}" got back more than was taken`);
     if (this.#waiters.size > 0) this.#grant();
-    this.#changed?.();
+    this.#changed();
+  }
+
+  #changed(): void {
+    for (const listener of this.#listeners) listener();
   }
 
   #fits(bytes: number): boolean {

@@ -12,6 +12,8 @@ import { runInNewContext } from 'node:vm';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 
 const CHECK_MILLIS = 100;
+/** A young collection is enough if it leaves at most this fraction of the allowed growth. */
+const LEFT_PART_MAX = 3 / 4;
 /** An idle server collects garbage at most this often. */
 const IDLE_MILLIS = 10_000;
 /**
@@ -22,9 +24,12 @@ const IDLE_CHANGE = 32 * 1024 * 1024;
 /** A server is idle when its event loop is busy for less than this share of the time. */
 const IDLE_UTILIZATION = 0.05;
 
-/** Starts the periodic checks and returns a function that stops them. `growthMax` is in bytes. */
-export function collectBuffers(growthMax: number, clock: Clock): CancelTimer {
-  const collector = new BufferCollector(growthMax, clock);
+/**
+ * Starts the periodic checks and returns a function that stops them. `growthMax` is in bytes.
+ * `cachedBytes` do not count: a cache that grows is no garbage, and one that shrinks must hide none.
+ */
+export function collectBuffers(growthMax: number, clock: Clock, cachedBytes = (): number => 0): CancelTimer {
+  const collector = new BufferCollector(growthMax, clock, () => getHeapStatistics().external_memory - cachedBytes());
   return () => {
     collector.stop();
   };
@@ -33,9 +38,10 @@ export function collectBuffers(growthMax: number, clock: Clock): CancelTimer {
 class BufferCollector {
   readonly #growthMax: number;
   readonly #clock: Clock;
+  readonly #bufferBytes: () => number;
   readonly #collect = exposedCollector();
   /** The smallest size of the buffers since the last collection, in bytes. */
-  #least = bufferBytes();
+  #least: number;
   #leastWhenIdle = 0;
   /** Why the last check collected the heap; null if it did not. */
   #collected: 'idle' | 'grown' | null = null;
@@ -43,7 +49,9 @@ class BufferCollector {
   #utilization = performance.eventLoopUtilization();
   #cancel: CancelTimer;
 
-  constructor(growthMax: number, clock: Clock) {
+  constructor(growthMax: number, clock: Clock, bufferBytes: () => number) {
+    this.#bufferBytes = bufferBytes;
+    this.#least = bufferBytes();
     this.#growthMax = growthMax;
     this.#clock = clock;
     this.#idleCheckedAt = clock.monotonicMillis();
@@ -70,12 +78,23 @@ class BufferCollector {
       this.#collected = null;
       this.#least = Infinity;
     }
-    const bytes = bufferBytes();
+    const bytes = this.#bufferBytes();
     this.#least = Math.min(this.#least, bytes);
     if (afterIdle) this.#leastWhenIdle = bytes;
     else if (this.#isIdle() && Math.abs(bytes - this.#leastWhenIdle) > IDLE_CHANGE) this.#collected = 'idle';
-    else if (bytes - this.#least > this.#growthMax) this.#collected = 'grown';
+    else if (bytes - this.#least > this.#growthMax && !this.#collectYoung()) this.#collected = 'grown';
     if (this.#collected !== null) this.#collect({ type: 'major' });
+  }
+
+  /**
+   * Collects the young generation, which is far cheaper than the whole heap. Returns whether that
+   * has made enough room, so that the next check is unlikely to collect again.
+   */
+  #collectYoung(): boolean {
+    this.#collect({ type: 'minor' });
+    // The second collection updates the statistics.
+    this.#collect({ type: 'minor' });
+    return this.#bufferBytes() - this.#least <= this.#growthMax * LEFT_PART_MAX;
   }
 
   /** True once per interval, if the event loop was idle in that interval. */
@@ -87,10 +106,6 @@ class BufferCollector {
     this.#utilization = performance.eventLoopUtilization();
     return performance.eventLoopUtilization(this.#utilization, before).utilization < IDLE_UTILIZATION;
   }
-}
-
-function bufferBytes(): number {
-  return getHeapStatistics().external_memory;
 }
 
 type Collect = (options: { readonly type: 'minor' | 'major' }) => void;

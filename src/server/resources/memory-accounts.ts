@@ -17,6 +17,7 @@ import type { MemoryPlan } from './memory-plan.ts';
 export interface MemoryAccounts {
   readonly requests: ByteBudget;
   readonly responses: ByteBudget;
+  /** Its limit includes the largest loan, and `lendToCache` sets aside what is not idle. */
   readonly eventCache: ByteBudget;
   readonly loads: ByteBudget;
   readonly snapshots: ByteBudget;
@@ -81,7 +82,7 @@ export function memoryForScripts(bytes: number, total: number, planFor: (total: 
 
 /** Creates the accounts. */
 export function openMemoryAccounts(
-  plan: Pick<MemoryPlan, 'requests' | 'responses' | 'eventCache' | 'loads' | 'snapshots' | 'consumerGroups'>,
+  plan: MemoryPlan,
   { logger, clock }: { readonly logger: Logger; readonly clock: Clock },
 ): MemoryAccounts {
   const loggedAt = new Map<string, number>();
@@ -103,7 +104,7 @@ export function openMemoryAccounts(
     responses,
     projections,
     // Dashboards know the account by this name.
-    eventCache: new ByteBudget('hot-streams', plan.eventCache),
+    eventCache: new ByteBudget('hot-streams', plan.eventCache + plan.cacheLoan),
     loads: new ByteBudget('loads', plan.loads),
     snapshots: new ByteBudget('snapshots', plan.snapshots),
     consumerGroups: new ByteBudget('consumer-groups', plan.consumerGroups),

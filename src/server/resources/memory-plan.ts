@@ -44,8 +44,12 @@ export interface MemoryPlan {
    * Data held by reads and catching-up subscriptions, and responses that clients have not yet read.
    */
   readonly responses: number;
-  /** The cache of events. */
+  /** The share of the cache of events, which no other part can take. */
   readonly eventCache: number;
+  /** What the cache may borrow from `requests` and `responses` while they do not use it. */
+  readonly cacheLoan: number;
+  /** The cache borrows only as much as keeps the resident memory below this size. */
+  readonly residentMax: number;
   /** Pages that loads are fetching from the engine. */
   readonly loads: number;
   /** Data that clients with a wide HTTP/2 window have sent, and that no call has read yet. */
@@ -110,6 +114,11 @@ const SEMI_SPACE_MAX = 64 * MiB;
 const UNPLANNED_PART = 0.05;
 /** The event cache's largest fraction of the memory. The page cache needs room for the indexes. */
 const CACHE_PART_MAX = 1 / 2;
+/**
+ * The event cache borrows nothing beyond this fraction of the memory. The rest is for the page
+ * cache, for the archiver's process, and for what a burst allocates before the loan is checked.
+ */
+const RESIDENT_PART = 3 / 4;
 /** A busy server needs this much memory beside the event cache, however small its accounts are. */
 const WITHOUT_CACHE = 512 * MiB;
 
@@ -128,9 +137,9 @@ export function isMemoryLimited(setting: number | null): boolean {
 
 /**
  * Divides `total` bytes. From about 4 GiB on, most parts have as much as they can use. The event
- * cache gets a modest share, or all unused memory, or a given size. If that size exceeds the unused
- * memory, the other parts shrink. If they would get too little, the cache is smaller than
- * requested.
+ * cache gets a modest share, or all unused memory and a loan, or a given size. If that size exceeds
+ * the unused memory, the other parts shrink. If they would get too little, the cache is smaller
+ * than requested.
  */
 export function planMemory(
   total: number,
@@ -146,8 +155,12 @@ export function planMemory(
   const plan = divide(free, { total, workers, archive });
   if (cache === 'modest') return plan;
   const room = roomForCache(plan, free);
+  if (cache === 'rest') {
+    const cacheLoan = Math.min(plan.requests + plan.responses, Math.floor(total * CACHE_PART_MAX) - room);
+    return { ...plan, eventCache: room, cacheLoan };
+  }
   const largest = Math.max(room, Math.floor((AT_REST + free - WITHOUT_CACHE) * CACHE_PART_MAX));
-  const eventCache = cache === 'rest' ? room : Math.min(cache, largest);
+  const eventCache = Math.min(cache, largest);
   return { ...(eventCache <= room ? plan : divide(free - eventCache * (1 + YOUNG_PART), plan)), eventCache };
 }
 
@@ -167,6 +180,8 @@ function divide(
     requests: share(21, 2_048 * MiB),
     responses: share(11, 1_024 * MiB),
     eventCache: share(2, 128 * MiB),
+    cacheLoan: 0,
+    residentMax: Math.floor(total * RESIDENT_PART),
     loads: share(1, 32 * MiB),
     windows: share(2, 192 * MiB),
     appends: share(8, 256 * MiB),

@@ -7,10 +7,13 @@
  * load that happened twice a second and took a third of the CPU time.
  */
 import { setFlagsFromString } from 'node:v8';
+import { MiB } from '../../lib/sizes.ts';
+import { planMemory } from './memory-plan.ts';
 
-/** With at least this much memory, the heap may grow to this many times the size that is in use. */
-const PLENTY_BYTES = 4 * 1024 ** 3;
-const GROWTH_PERCENT = 300;
+/** The heap that a busy server uses. It may grow by the memory plan's share for garbage. */
+const BUSY_HEAP_BYTES = 64 * MiB;
+/** Below the minimum, a fixed proportion is no larger than V8's own. */
+const GROWTH_PERCENT = { min: 50, max: 300 };
 
 /**
  * V8's default is 3,000, and it counts a call that runs half of a function as half. Code that runs
@@ -35,10 +38,11 @@ export function tuneV8(memoryBytes: number): void {
  * collects garbage when heap and buffers have grown in proportion to that. Memory stays bounded by
  * the maximum heap size, which Node derives from the memory of the machine or container.
  *
- * The proportion is fixed where there is plenty of memory. V8's own becomes so small after a
+ * The proportion is fixed unless there is little memory. V8's own becomes so small after a
  * collection in a quiet moment that the next load marks the heap several times a second.
  */
 function collectByHeapSize(memoryBytes: number): void {
   setFlagsFromString('--external-memory-accounted-in-global-limit');
-  if (memoryBytes >= PLENTY_BYTES) setFlagsFromString(`--heap-growing-percent=${GROWTH_PERCENT}`);
+  const percent = Math.min(GROWTH_PERCENT.max, Math.floor((100 * planMemory(memoryBytes).garbage) / BUSY_HEAP_BYTES));
+  if (percent >= GROWTH_PERCENT.min) setFlagsFromString(`--heap-growing-percent=${percent}`);
 }

@@ -11,6 +11,7 @@
 import { Buffer } from 'node:buffer';
 import { readU32, readU64, writeU64 } from '../../../lib/big-endian.ts';
 import type { ByteBudget } from '../../../lib/flow/byte-budget.ts';
+import { KiB, MiB } from '../../../lib/sizes.ts';
 import type { CacheCounts } from '../../../ports/store.ts';
 import { checksum } from '../../../record/checksum.ts';
 import { RECORD_LENGTH_SIZE } from '../../../record/group.ts';
@@ -27,6 +28,14 @@ import { LastPositionByTerm } from './last-position-by-term.ts';
 
 /** The bytes of cache capacity for each slot of each hash table. */
 const BYTES_PER = { record: 256, page: 1024, list: 4096, admission: 2048, term: 4096 };
+/** The ring has about this many segments, unless they would be too small or too large. */
+const SEGMENTS = 64;
+const SEGMENT_BYTES = { min: 256 * KiB, max: 64 * MiB };
+/**
+ * Hash tables serve capacities between these multiples of the one that they were made for. Beyond
+ * that, they would take too much of the memory or forget too many keys, and the cache starts anew.
+ */
+const TABLE_RANGE = { min: 1 / 4, max: 3 / 2 };
 /** A record is found by its first revision, and by those that are multiples of this. */
 const STRIDE = 16;
 /**
@@ -61,33 +70,38 @@ export class EventCache implements CacheCounts {
   misses = 0;
   readonly #budget: ByteBudget;
   readonly #erasures: Erasures;
-  readonly #ring: Ring;
-  readonly #records: Offsets;
-  readonly #pages: Offsets;
-  readonly #lists: Offsets;
+  #ring = new Ring(1);
+  #records = new Offsets(0);
+  #pages = new Offsets(0);
+  #lists = new Offsets(0);
+  /** The budget's capacity when the cache last adjusted to it. */
+  #capacity = 0;
+  /** The capacity that the hash tables were made for. */
+  #tablesCapacity = 0;
   readonly #lastPositions: LastPositionByTerm;
   /** This number is part of the key of each list, so raising it invalidates all lists. */
   #listsVersion = 0;
   /** The admission filter: the recent misses, and the streams whose new appends are cached. */
   readonly #admission: RecentKeys;
 
-  /** The cache must be the only user of the budget. `end` is the number of events so far. */
+  /**
+   * The cache must be the only user of the budget, and follows each change of its capacity at once.
+   * `end` is the number of events so far.
+   */
   constructor(budget: ByteBudget, erasures: Erasures, end: number) {
     this.#budget = budget;
     this.#erasures = erasures;
-    this.#records = new Offsets(budget.limit / BYTES_PER.record);
-    this.#pages = new Offsets(budget.limit / BYTES_PER.page);
     this.#admission = new RecentKeys(budget.limit / BYTES_PER.admission);
-    this.#lists = new Offsets(budget.limit / BYTES_PER.list);
     this.#lastPositions = new LastPositionByTerm(budget.limit / BYTES_PER.term, end);
-    for (const { bytes } of [this.#records, this.#pages, this.#lists, this.#admission, this.#lastPositions])
-      budget.charge(bytes);
-    this.#ring = new Ring(Math.max(0, budget.limit - budget.used));
+    this.#resize();
+    budget.watch(() => {
+      if (budget.capacity !== this.#capacity) this.#resize();
+    });
   }
 
   /** Returns the fill budget of a read. Call it before the read fetches anything. */
   fillBudget(mayEvict: boolean): FillBudget {
-    return { epoch: this.#erasures.through, mayEvict, bytes: this.#budget.limit * READ_PART };
+    return { epoch: this.#erasures.through, mayEvict, bytes: this.#capacity * READ_PART };
   }
 
   /**
@@ -190,6 +204,35 @@ export class EventCache implements CacheCounts {
       if (bytes.length > INLINE_PAGE_BYTES || !this.#admission.has(streamNumber, followedKey(firstRevision))) continue;
       this.#addItem(bytes, this.#erasures.through);
     }
+  }
+
+  #resize(): void {
+    this.#capacity = this.#budget.capacity;
+    const ratio = this.#capacity / this.#tablesCapacity;
+    if (ratio < TABLE_RANGE.min || ratio > TABLE_RANGE.max) this.#startAnew();
+    this.#ring.resize(this.#capacity - this.#tableBytes());
+    this.#budget.release(this.#budget.used);
+    this.#budget.charge(this.#tableBytes() + this.#ring.usedBytes);
+  }
+
+  /** Replaces the ring together with the tables, because its offsets begin at 0 again. */
+  #startAnew(): void {
+    this.#ring.resize(0);
+    for (const table of [this.#records, this.#pages, this.#lists]) table.free();
+    let capacity = this.#budget.limit;
+    while (capacity * TABLE_RANGE.min > this.#capacity) capacity *= TABLE_RANGE.min;
+    this.#tablesCapacity = capacity;
+    this.#records = new Offsets(capacity / BYTES_PER.record);
+    this.#pages = new Offsets(capacity / BYTES_PER.page);
+    this.#lists = new Offsets(capacity / BYTES_PER.list);
+    const bytes = Math.max(1, capacity - this.#tableBytes());
+    const wanted = Math.min(SEGMENT_BYTES.max, Math.max(SEGMENT_BYTES.min, bytes / SEGMENTS));
+    this.#ring = new Ring(Math.floor(bytes / Math.ceil(bytes / wanted)));
+  }
+
+  #tableBytes(): number {
+    const tables = [this.#records, this.#pages, this.#lists, this.#admission, this.#lastPositions];
+    return tables.reduce((sum, { bytes }) => sum + bytes, 0);
   }
 
   /**

@@ -2,6 +2,7 @@
  * Hash tables of a fixed size, in typed arrays. A key is two safe integers. The tables forget keys,
  * and may mistake one key for another, so their answers are only hints.
  */
+import { freeBuffer } from '../../../lib/free-buffer.ts';
 import { hashNumbers } from '../../../record/event-id-hash.ts';
 
 /** The fingerprints of a bucket fill one line of the processor's cache. */
@@ -58,6 +59,12 @@ export class Offsets {
 
   get bytes(): number {
     return this.#fingerprints.byteLength + this.#values.byteLength;
+  }
+
+  /** Frees the memory at once. The table must not be used afterwards. */
+  free(): void {
+    freeBuffer(this.#fingerprints);
+    freeBuffer(this.#values);
   }
 
   /** Returns the slot of the key, or -1. */

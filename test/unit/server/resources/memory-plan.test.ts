@@ -21,8 +21,9 @@ describe('the memory plan', () => {
 
   it.each(SIZES)('shrinks no part of %i MiB for the cache', (size) => {
     const [modest, grown] = [planMemory(size * MiB), planMemory(size * MiB, 0, null, 'rest')];
-    expect({ ...grown, eventCache: 0 }).toEqual({ ...modest, eventCache: 0 });
+    expect({ ...grown, eventCache: 0, cacheLoan: 0 }).toEqual({ ...modest, eventCache: 0 });
     expect(grown.eventCache).toBeGreaterThanOrEqual(size < 8_192 ? modest.eventCache : grown.total / 6);
+    expect(grown.eventCache + grown.cacheLoan).toBeLessThanOrEqual(grown.total / 2);
     expect(modest.eventCache).toBeLessThanOrEqual(128 * MiB);
   });
 

@@ -1,4 +1,5 @@
 // What the cache of events takes, what it keeps, and what reads still ask of the engine.
+import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 import { ByteBudget } from '../../../../src/lib/flow/byte-budget.ts';
 import { KiB, MiB } from '../../../../src/lib/sizes.ts';
@@ -131,12 +132,63 @@ it('takes all of a hot stream into a full cache', async () => {
 });
 
 it('the ring has an entry until its first byte is overwritten, across segments', () => {
-  const ring = new Ring(66 * MiB);
-  const entry = new Uint8Array(11 * MiB - 4);
+  const ring = new Ring(33 * KiB);
+  ring.resize(66 * KiB);
+  const entry = new Uint8Array(11 * KiB - 4);
   const offsets = [1, 2, 3, 4, 5, 6].map((mark) => ring.add(entry.fill(mark, -1)) ?? NaN);
   const marks = () => offsets.map((offset) => ring.get(offset)?.at(-1));
   expect(marks()).toEqual([1, 2, 3, 4, 5, 6]);
   ring.add(new Uint8Array(1));
   expect(marks()).toEqual([undefined, 2, 3, 4, 5, 6]);
-  expect([6, 7].map((length) => new Ring(10).add(new Uint8Array(length)))).toEqual([4, null]);
+  expect([4, 3].map((less) => ring.add(new Uint8Array(33 * KiB - less)))).toEqual([99 * KiB + 4, null]);
+});
+
+it('the ring frees its oldest segments at once, and keeps the others', () => {
+  const ring = new Ring(10);
+  ring.resize(30);
+  const views = [1, 2, 3].map((mark) => ring.get(ring.add(new Uint8Array(6).fill(mark)) ?? NaN));
+  ring.resize(29);
+  expect(views.map((view) => view?.buffer.byteLength)).toEqual([0, 10, 10]);
+  expect([4, 14, 24].map((offset) => ring.get(offset)?.[0])).toEqual([undefined, 2, 3]);
+});
+
+it('the ring never returns other bytes, however it grows and shrinks', () => {
+  const step = fc.record({
+    bytes: fc.option(fc.nat(100), { freq: 2 }),
+    lengths: fc.array(fc.integer({ min: 1, max: 16 })),
+  });
+  fc.assert(
+    fc.property(fc.array(step), (steps) => {
+      const ring = new Ring(20);
+      const added = new Map<number, Buffer>();
+      let capacity = 0;
+      for (const { bytes, lengths } of steps) {
+        capacity = bytes ?? capacity;
+        ring.resize(capacity);
+        for (const length of lengths) {
+          const entry = Buffer.alloc(length, added.size);
+          const offset = ring.add(entry);
+          expect(offset !== null && ring.get(offset) !== null).toBe(capacity >= 20);
+          if (offset !== null) added.set(offset, entry);
+        }
+        expect(ring.usedBytes).toBeLessThanOrEqual(capacity);
+        expect([...added].filter(([offset, entry]) => !entry.equals(ring.get(offset) ?? entry))).toEqual([]);
+      }
+    }),
+  );
+});
+
+it('follows its capacity down to a sixteenth and up again, and serves reads at each size', async () => {
+  const { budget, load } = await open(8 * MiB);
+  for (const id of ORDERS) await load(id);
+  budget.setAside(6 * MiB);
+  expect(await load('order-7')).toEqual([]);
+  for (const capacity of [2 * MiB - 1, MiB / 2, 8 * MiB]) {
+    budget.setAside(budget.limit - capacity);
+    expect(budget.used).toBeLessThanOrEqual(capacity);
+    for (const id of [...ORDERS, 'order-7', 'order-7', 'order-7']) await load(id);
+    expect(await load('order-7')).toEqual([]);
+    expect(budget.used).toBeLessThanOrEqual(capacity);
+  }
+  for (const id of ORDERS) expect(await load(id)).toEqual([]);
 });

@@ -72,6 +72,8 @@ export interface GuardedCaller {
 }
 
 const NONE: ReadonlySet<string> = new Set();
+/** A read loads this many ACLs at once, because each load waits for the thread pool. */
+const ACL_LOADS_MAX = 16;
 
 export class GuardedPipeline implements CallerPipeline {
   readonly #parts: GuardParts;
@@ -293,9 +295,16 @@ export class GuardedPipeline implements CallerPipeline {
     hidden: async (streamIds) => {
       if (isAdministrator(this.#caller.rights())) return NONE;
       const hidden = new Set<string>();
-      for (const streamId of streamIds()) {
-        const isVisible = this.#may(NEEDS.read, streamId);
-        if (!(typeof isVisible === 'boolean' ? isVisible : await isVisible)) hidden.add(streamId);
+      const loads: Promise<unknown>[] = [];
+      try {
+        for (const streamId of streamIds()) {
+          const isVisible = this.#may(NEEDS.read, streamId);
+          if (isVisible === false) hidden.add(streamId);
+          else if (isVisible !== true) loads.push(isVisible.then((may) => may || hidden.add(streamId)));
+          if (loads.length === ACL_LOADS_MAX) await Promise.all(loads.splice(0));
+        }
+      } finally {
+        if (loads.length > 0) await Promise.all(loads);
       }
       return hidden;
     },
@@ -307,7 +316,8 @@ export class GuardedPipeline implements CallerPipeline {
   #may(need: StreamNeed, streamId: string): boolean | Promise<boolean> {
     const rights = this.#caller.rights();
     if (isAdministrator(rights)) return true;
-    const acl = this.#parts.acls.of(streamId);
+    // No ACL applies to a system stream, and each partition of a projection has two such streams.
+    const acl = isSystemStream(streamId) ? null : this.#parts.acls.of(streamId);
     if (acl instanceof Promise) return acl.then((loaded) => mayTouch(rights, need, streamId, loaded));
     return mayTouch(rights, need, streamId, acl);
   }

@@ -1,5 +1,7 @@
 // Where the clients of a persistent subscription are treated as KurrentDB treats them, and not as
 // the consumers of our own API.
+import { connect, constants } from 'node:http2';
+import { createConnection } from 'node:net';
 import { status as Code } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
 import { ConsumerGroups } from '../../../../src/jobs/consumer-groups/consumer-groups.ts';
@@ -9,7 +11,7 @@ import { compatibleService } from '../../../support/kurrent/compatible-service.t
 import { streamSettings } from '../../../support/kurrent/node-groups.ts';
 import type { SdkGroups } from '../../../support/kurrent/node-groups.ts';
 import { headers } from '../../../support/kurrent/raw-streams.ts';
-import { callMethod, encodeFields } from '../../../support/kurrent/sample-calls.ts';
+import { callMethod, encodeFields, pathOf } from '../../../support/kurrent/sample-calls.ts';
 import { collect, connectSdk, placed, sdk, securedSdk } from '../../../support/kurrent/subscribers.ts';
 import { MemoryStore } from '../../../support/store/memory-store.ts';
 
@@ -45,6 +47,24 @@ it('leaving raises the retry count, and only a refusal parks the event', async (
   expect(got).toMatchObject([{ retryCount: 2 }]);
   await consumer.nack('retry', 'failed', ...got);
   await expect.poll(async () => (await info()).stats['parkedMessageCount']).toBe(1n);
+});
+
+it.each(['cancels', 'exits'])('a client that %s causes no error in the log', async (ending) => {
+  const { service } = await scene();
+  const socket = createConnection(service.port, '127.0.0.1');
+  const session = connect(`http://${service.address}`, { createConnection: () => socket }).on('error', () => undefined);
+  const path = pathOf('PersistentSubscriptions/Read');
+  const call = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' });
+  const join = encodeFields({ 1: { 1: { 3: 's' }, 2: 'g', 3: 1 } });
+  call.on('error', () => undefined).write(Buffer.concat([Buffer.of(0, 0, 0, 0, join.length), join]));
+  const client = service.client();
+  const consumers = async (): Promise<number> => (await client.groups.get('s::g')).consumers.length;
+  await eventually('the consumer', async () => (await consumers()) === 1);
+  if (ending === 'exits') socket.destroy();
+  else call.close(constants.NGHTTP2_CANCEL);
+  await eventually('its end', async () => (await consumers()) === 0);
+  session.destroy();
+  expect(service.errors).toEqual([]);
 });
 
 it('a replay succeeds although the last consumer leaves meanwhile', async () => {

@@ -183,7 +183,7 @@ describe('BatchAppend', () => {
 
   it.each([
     ['MaximumAppendSizeExceeded', '67,108,864 bytes', 's', 5, 13 * 2 ** 20],
-    ['BadRequest', '10,000 events', 's', 10_001, 1],
+    ['MaximumAppendSizeExceeded', '10,000 events', 's', 10_001, 1],
     ['BadRequest', 'do not set metadata', '$$s', 1, 1],
   ])('answers %s with "%s"', async (type, text, stream, length, bytes) => {
     const client = streamsClient((await compatibleService()).address);

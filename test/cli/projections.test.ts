@@ -113,7 +113,7 @@ it('publishes a result again that a restore has lost to a later erasure, and sho
 
 it('advises the memory that a projection needs', async () => {
   const { path, remove } = await temporaryDirectory();
-  const server = await startServerProcess({ dataDirectory: path, flags: ['--memory-limit=736MiB', '--workers=0'] });
+  const server = await startServerProcess({ dataDirectory: path, flags: ['--memory-limit=640MiB', '--workers=0'] });
   onTestFinished(() => server.stop().then(remove));
   await writeFile(`${path}/p.js`, 'fromAll()');
   const { stderr } = await runInProcess(['projections', 'create', 'p', `${path}/p.js`], [], {

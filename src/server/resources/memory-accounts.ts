@@ -62,7 +62,7 @@ export function reportMemory(
 
 const LOG_PAUSE_MILLIS = 60_000;
 /** Projections may borrow at most this fraction of the memory of requests and responses. */
-const PROJECTIONS_PART = 3 / 4;
+const PROJECTIONS_PART = 9 / 10;
 
 const ADVICE_STEP = 32 * MiB;
 /**

@@ -13,10 +13,10 @@ const open = () => openMemoryAccounts(plan, { logger: silentLogger, clock: syste
 it('takes the memory in proportion, and gives it back to those that wait', () => {
   const { requests, responses, projections } = open();
   projections.charge(projections.limit);
-  expect([requests.capacity, responses.capacity]).toEqual([75, 25]);
-  expect([requests.take(74), requests.take(1), requests.take(1)]).toEqual([true, true, false]);
+  expect([requests.capacity, responses.capacity]).toEqual([30, 10]);
+  expect([requests.take(29), requests.take(1), requests.take(1)]).toEqual([true, true, false]);
   const granted = vi.fn();
-  requests.wait(225, granted);
+  requests.wait(270, granted);
   projections.release(projections.limit);
   expect(granted).toHaveBeenCalledOnce();
 });
@@ -31,5 +31,5 @@ it('takes it from worker threads too', () => {
   const { requests, projections } = open();
   const worker = new BorrowedBudget(new BudgetLender(requests).shared, { call: () => undefined });
   projections.charge(projections.limit);
-  expect([worker.take(74), worker.take(1), worker.take(1)]).toEqual([true, true, false]);
+  expect([worker.take(29), worker.take(1), worker.take(1)]).toEqual([true, true, false]);
 });

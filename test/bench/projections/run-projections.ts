@@ -2,7 +2,7 @@
  * `npm run bench -- projections`: a real server folds events of 256 bytes into partitions. It
  * measures the catch-up beside the bare sandbox, the delay under steady appends, and a reset.
  * `--events 1000000 --partitions 1000000 --memory-limit 768MiB` shows the memory of many
- * partitions.
+ * partitions. Before that, `many-projections.ts` checks its goal; `--only-many` ends there.
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -16,6 +16,7 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { pause } from '../../support/within.ts';
 import { treeCpuMillis } from '../child-usage.ts';
 import { pace } from '../peers/clients.ts';
+import { measureMany } from './many-projections.ts';
 
 const { values } = parseArgs({
   options: {
@@ -24,8 +25,12 @@ const { values } = parseArgs({
     rate: { type: 'string', default: '5000' },
     seconds: { type: 'string', default: '30' },
     'memory-limit': { type: 'string', default: '2GiB' },
+    'only-many': { type: 'boolean', default: false },
   },
 });
+await measureMany();
+if (values['only-many']) process.exit();
+
 const [events, partitions] = [Number(values.events), Number(values.partitions)];
 const rate = Number(values.rate);
 const WARM_UP_SECONDS = Number(values.seconds) / 3;

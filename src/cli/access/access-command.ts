@@ -16,6 +16,7 @@ export interface AccessFlags extends ServerFlags {
   readonly roles?: readonly string[];
   readonly passwordFile?: string;
   readonly grant?: readonly Grant[];
+  readonly giveTo?: readonly string[];
   readonly view?: string;
   readonly description?: string;
   readonly valid?: number;

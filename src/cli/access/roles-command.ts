@@ -4,6 +4,9 @@
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import type { DefaultAclList, Grant, GraveyarClient, Role } from '../../client/index.ts';
+import { listArgument } from '../../config/warnings/flag-warnings.ts';
+import { EXIT } from '../../exit/exit-code.ts';
+import { CommandFailure } from '../../exit/failure.ts';
 import { CLUSTER_ACTIONS } from '../../security/role.ts';
 import { SETTINGS } from '../../security/default-acl.ts';
 import { warningsTo } from '../terminal.ts';
@@ -53,13 +56,16 @@ export function addRolesCommand(program: Command, terminal: Terminal): void {
   const set = roles
     .command('set <role>')
     .description('create a role, or replace what it grants')
-    .option(
-      '--grant <grant>',
-      'what the role allows, for example "read,append on orders-*"; repeatable',
-      grantArgument,
-    );
-  runsAccess(set, terminal, async (client, name, { grant = [] }) => {
+    .option('--grant <grant>', 'what the role allows, for example "read,append on orders-*"; repeatable', grantArgument)
+    .option('--give-to <user>', 'also add the role to the roles of this user; repeatable', listArgument);
+  runsAccess(set, terminal, async (client, name, { grant = [], giveTo = [] }) => {
+    const users = giveTo.length === 0 ? [] : (await client.access.users()).filter((user) => giveTo.includes(user.name));
+    const unknown = giveTo.find((given) => !users.some((user) => user.name === given));
+    if (unknown !== undefined) throw new CommandFailure(`--give-to: there is no user "${unknown}"`, EXIT.usage);
     await client.access.setRole(name, grant);
+    for (const user of users.filter(({ roles: held }) => !held.includes(name))) {
+      await client.access.setUser(user.name, { roles: [...user.roles, name] });
+    }
     for (const { actions, streams } of grant.filter((one) => one.streams !== '*')) {
       for (const action of CLUSTER_ACTIONS.filter((one) => actions.includes(one))) {
         warningsTo(terminal)(`--grant: "on ${streams}" does not limit ${action}, which applies to the whole cluster`);

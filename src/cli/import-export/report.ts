@@ -4,6 +4,7 @@
  */
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
+import { LOST_ACCESS } from '../../import-export/from-store/findings.ts';
 import type { Finding } from '../../import-export/from-store/findings.ts';
 import type { StoreImportResult } from '../../import-export/from-store/import-store.ts';
 import type { StoreImportFlags } from './run-store-import.ts';
@@ -14,7 +15,8 @@ const NAMES_MAX = 10;
 /** Returns the lines that come before the count of events. */
 export function linesForPerson(result: StoreImportResult, { takeOver = false }: StoreImportFlags): string[] {
   const { findings, leftOut, users, subscriptions, projections } = result;
-  const lines = linesOf(findings.filter(({ needsPerson }) => needsPerson));
+  const rank = ({ kind }: Finding): number => (kind === LOST_ACCESS ? 0 : 1);
+  const lines = linesOf(findings.filter(({ needsPerson }) => needsPerson).sort((a, b) => rank(a) - rank(b)));
   if (!takeOver && !result.isPlainCopy && users + subscriptions + projections.length > 0) {
     const objects = `${counted(users, 'user')}, ${counted(subscriptions, 'persistent subscription')}`;
     const states = `the states of ${counted(projections.length, 'projection')}`;

@@ -9,6 +9,7 @@ import type { RestoreReport } from '../../transfer/restore/restore-store.ts';
 import type { Restriction } from '../../transfer/restore/restrictions.ts';
 import type { StorePlace } from '../copy/store-place.ts';
 import { formatEventTime } from '../events/event-time.ts';
+import { shellQuoted } from '../../lib/text/shell-quoted.ts';
 
 type Member = NonNullable<CopyPurpose['member']>;
 
@@ -46,7 +47,7 @@ export function restoreText(report: RestoreReport, into: StorePlace, member: Mem
 
 function nextSteps({ administrators }: RestoreReport, into: StorePlace, { name, owner }: Member): readonly string[] {
   const secured = administrators === null ? '' : ' --authentication';
-  const directory = into.kind === 'directory' ? quoted(into.path) : 'DIRECTORY --cql';
+  const directory = into.kind === 'directory' ? shellQuoted(into.path) : 'DIRECTORY --cql';
   const reset = `graveyar users reset-admin ${directory} --password-file FILE`;
   const who =
     administrators?.length === 0
@@ -55,19 +56,14 @@ function nextSteps({ administrators }: RestoreReport, into: StorePlace, { name, 
   const signIn = administrators === null ? [] : [`  ${who}`, `    ${reset}`];
   if (into.kind === 'cql')
     return ['  Start as many servers as before:', `    graveyar serve --storage cql${secured} …`, ...signIn];
-  const owned = owner === null ? '' : ` --owner ${quoted(owner)}`;
+  const owned = owner === null ? '' : ` --owner ${shellQuoted(owner)}`;
   return [
     '  Start it, as a cluster of one:',
-    `    graveyar serve --data-directory ${directory} --name ${quoted(name)}${owned} --peer-port 4002${secured}`,
+    `    graveyar serve --data-directory ${directory} --name ${shellQuoted(name)}${owned} --peer-port 4002${secured}`,
     ...signIn,
     '  For a cluster of three, add two members with empty directories. For each:',
     '    graveyar cluster invite > token.txt',
     `    graveyar serve --name NAME --join FIRST-HOST:4002 --join-token-file token.txt${secured}`,
     '    graveyar cluster promote NAME',
   ];
-}
-
-/** Quotes the text for a shell, if that is needed. */
-function quoted(text: string): string {
-  return /^[\w./:@=+-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`;
 }

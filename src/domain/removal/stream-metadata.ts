@@ -9,7 +9,10 @@ import { parseObject, rawMembers } from '../../lib/text/raw-members.ts';
 export const SYSTEM_PREFIX = '$';
 const METADATA_PREFIX = '$$';
 /** A new system stream must begin with `$graveyar-`: applications may use any other name. */
-const SYSTEM_NAME = /^\$(?:\$|group-|graveyar-|(?:audit|erasures|groups|roles|time|tokens|users)$)/u;
+const STORE_STATE = 'group-|graveyar-|(?:audit|erasures|groups|roles|time|tokens|users)$';
+const SYSTEM_NAME = new RegExp(String.raw`^\$(?:\$|${STORE_STATE})`, 'u');
+/** A filter's pattern for the streams that are no system streams, and for their metadata. */
+export const WITHOUT_STORE_STATE = String.raw`^(?!(?:\$\$)?\$(?:${STORE_STATE})|\$\$\$\$)`;
 
 /** The event type of metadata streams. */
 export const METADATA_EVENT_TYPE = '$metadata';

@@ -9,6 +9,9 @@ export interface Finding {
   readonly needsPerson: boolean;
 }
 
+/** The kind of the findings with which the report begins. */
+export const LOST_ACCESS = 'access';
+
 /** Takes the findings about one object. A predicate follows the name of that object. */
 export interface FindingsAbout {
   needsAttention(predicate: string): void;

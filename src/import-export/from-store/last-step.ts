@@ -10,6 +10,7 @@ import { isKnown } from '../source/source-store.ts';
 import { ImportFindings } from './findings.ts';
 import { fitName } from './fit-event.ts';
 import type { MoveContext } from './move.ts';
+import { MovedRights } from './rights/moved-rights.ts';
 import { settleStreams, unlessHidden } from './settle-streams.ts';
 import type { SettledStreams } from './settle-streams.ts';
 import { planStream } from './stream-plan.ts';
@@ -19,7 +20,7 @@ import { takeOverProjections } from './take-over/projections.ts';
 import type { ImportedProjection } from './take-over/projections.ts';
 import { existing } from './take-over/subscription-start.ts';
 import { takeOverSubscriptions } from './take-over/subscriptions.ts';
-import { aclNamesOf, takeOverUsers } from './take-over/users.ts';
+import { aclNamesOf } from './take-over/users.ts';
 
 export interface LastStep extends Readonly<SettledStreams> {
   /** The numbers of users and persistent subscriptions in the source. */
@@ -81,7 +82,7 @@ export async function lastStep(
     streams: (prefix) => ledger.entries('system', prefix),
     streamName: (name) => (exclude.has(name) ? null : fitName(name)),
     copyMetadata: async (last) => {
-      const { metadata } = await planStream({ ...move, aclNames, findings }, last.streamId, last);
+      const { metadata } = await planStream({ ...move, aclNames, findings, rights }, last.streamId, last);
       if (metadata !== null && !dryRun) await client.setStreamMetadata(last.streamId, metadata);
     },
     progress: () => {
@@ -90,10 +91,12 @@ export async function lastStep(
     },
   };
   const aclNames = await aclNamesOf(context);
-  const settled = await settleStreams({ ...move, aclNames, findings }, setsMetadata);
-  const users = await takeOverUsers(context);
-  const subscriptions = await takeOverSubscriptions(context);
+  using rights = new MovedRights(context);
+  await rights.begin(aclNames);
+  const settled = await settleStreams({ ...move, aclNames, findings, rights }, setsMetadata);
+  const subscriptions = await takeOverSubscriptions(context, (group) => rights.addGroup(group));
   const projections = await takeOverProjections(context);
+  const users = await rights.finish(projections);
   if (takeOver && projections.length > 0) await checkErasures(context);
   if (takeOver && users + subscriptions + projections.length === 0) {
     const found = '--take-over found no user, persistent subscription or projection in the source';

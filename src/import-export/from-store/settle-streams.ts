@@ -30,10 +30,12 @@ export interface SettledStreams {
 export async function settleStreams(move: MoveContext & PlanContext, writes: boolean): Promise<SettledStreams> {
   const { ledger, findings, interrupted, onStatus } = move;
   const settled: SettledStreams = { streams: 0, differences: 0, renumbered: [] };
+  let deleted = 0;
   const settle = async (stream: string): Promise<void> => {
     stopIfInterrupted(interrupted);
     const plan = await planStream(move, stream);
     onStatus(`metadata of ${counted(++settled.streams, 'stream')}`);
+    if (plan.deletes || plan.state === 'tombstoned') deleted += 1;
     const { truncateBefore = 0 } = plan.metadata ?? {};
     if (plan.last === null && truncateBefore > (plan.lastRevision ?? Infinity) + 1) {
       findings.needsAttention(
@@ -70,6 +72,10 @@ export async function settleStreams(move: MoveContext & PlanContext, writes: boo
   await forEachStream(ledger.entries('suspect'), async (stream) => {
     if (!ledger.has('metadata', stream)) await settle(stream);
   });
+  if (deleted > 0) {
+    const loss = '$ce- has no notice of deletions here, so its readers do not learn of them';
+    findings.needsAttention('deletion', `the source has ${counted(deleted, 'deleted stream')}; ${loss}`);
+  }
   return settled;
 }
 

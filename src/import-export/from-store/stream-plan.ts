@@ -12,10 +12,11 @@ import type { StreamAcl, StreamMetadata as Document } from '../../domain/removal
 import { metadataStreamOf, readMetadataRules } from '../../domain/removal/stream-metadata.ts';
 import type { SourceEvent, StreamEnd } from '../source/source-store.ts';
 import { portableMetadata } from '../metadata-line.ts';
-import { smallestMembers } from './fit-event.ts';
+import { fitName, smallestMembers } from './fit-event.ts';
 import type { Findings, FindingsAbout } from './findings.ts';
 import type { MoveContext } from './move.ts';
 import { readSourceMetadata } from './source-metadata.ts';
+import type { MovedRights } from './rights/moved-rights.ts';
 
 /** What reads of a stream return in the source, and what it needs here for the same answers. */
 export interface StreamPlan extends StreamEnd {
@@ -27,6 +28,7 @@ export interface StreamPlan extends StreamEnd {
 
 export interface PlanContext extends Pick<MoveContext, 'source' | 'clock'> {
   readonly findings: Findings;
+  readonly rights: MovedRights;
   /** Returns the names here for a name in an ACL of the source. */
   readonly aclNames: (name: string) => readonly string[];
 }
@@ -43,7 +45,7 @@ const OLD_DELETION = 2 ** 31 - 1;
  * that event as `only`.
  */
 export async function planStream(context: PlanContext, stream: string, only?: SourceEvent): Promise<StreamPlan> {
-  const { source, findings, aclNames, clock } = context;
+  const { source, findings, aclNames, rights, clock } = context;
   const about = findings.about('metadata', `stream "${stream}"`);
   const known: StreamEnd | undefined = only && { state: 'found', last: only, lastRevision: only.revision };
   const [end, event] = await Promise.all([known ?? source.endOf(stream), source.last(metadataStreamOf(stream))]);
@@ -60,7 +62,9 @@ export async function planStream(context: PlanContext, stream: string, only?: So
   const deletes = written.deletes || (written.truncateBefore === OLD_DELETION && end.state === 'missing');
   const given = readDocument(document);
   const kept = withoutLosses(given, { ...end, first }, clock.nowMicros(), about);
-  const rules = { ...kept, truncateBefore: null, acl: fitAcl(given.acl, aclNames, about), custom: '' };
+  const acl = fitAcl(given.acl, aclNames, rights.metadataReaders(stream), about);
+  rights.addStream(fitName(stream), { there: given.acl?.read?.flatMap(aclNames) ?? null, here: acl?.read ?? null });
+  const rules = { ...kept, truncateBefore: null, acl, custom: '' };
   const room = limits.streamMetadataBytes - writeDocument({ ...rules, truncateBefore: Number.MAX_SAFE_INTEGER }).length;
   const custom = Buffer.byteLength(given.custom) <= room ? given.custom : smallestMembers(given.custom, room);
   if (custom !== given.custom) {
@@ -103,12 +107,19 @@ function withoutLosses(
 }
 
 /** Drops the names that exceed a limit, which can only close access. */
-function fitAcl(acl: StreamAcl | null, aclNames: PlanContext['aclNames'], about: FindingsAbout): StreamAcl | null {
+function fitAcl(
+  acl: StreamAcl | null,
+  aclNames: PlanContext['aclNames'],
+  metadataReaders: readonly string[] | undefined,
+  about: FindingsAbout,
+): StreamAcl | null {
   if (acl === null) return null;
   const fitted = { ...acl };
   for (const list of ACL_LISTS) {
+    // Here a missing `$mr` would follow `$r`, but in KurrentDB it follows the settings.
+    const fallback = list === 'metadataRead' && acl.read !== null ? metadataReaders : undefined;
     // An empty name matches nobody.
-    const names = acl[list]?.filter((name) => name !== '').flatMap(aclNames);
+    const names = acl[list]?.filter((name) => name !== '').flatMap(aclNames) ?? fallback;
     if (names === undefined) continue;
     const valid = names.filter((name) => name.isWellFormed() && Buffer.byteLength(name) <= limits.aclNameBytes);
     const kept = [...new Set(valid)].slice(0, limits.aclNames);

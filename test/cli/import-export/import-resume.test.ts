@@ -132,7 +132,7 @@ it.each(['$all', 's'])('repeats a read of %s that fails once with an unknown err
   const shown = source.shown.get(failing) ?? 0;
   let reads = 0;
   source.calls.on('read', (name) => name === failing && source.shown.set(failing, reads++ === 0 ? 'error' : shown));
-  expect((await move()).findings).toEqual([]);
+  expect((await move()).findings).toMatchObject([{ kind: 'deletion' }]);
   expect(await revisions('s')).toBe('STREAM_NOT_FOUND');
 });
 

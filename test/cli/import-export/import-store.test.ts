@@ -35,7 +35,13 @@ describe('an import from KurrentDB', () => {
     source.append('again');
     source.setMetadata('gone', DELETION, 'deleted');
     source.tombstone('closed');
-    expect(await move()).toMatchObject({ events: 24, duplicates: 23, renumbered: [], findings: [], isComplete: true });
+    expect(await move()).toMatchObject({
+      events: 24,
+      duplicates: 23,
+      renumbered: [],
+      findings: [{ kind: 'deletion' }],
+      isComplete: true,
+    });
     const expected = [[2, 3], [3], [], [1, 2, 3], [4], 'STREAM_NOT_FOUND', 'STREAM_TOMBSTONED'];
     expect(await Promise.all(streams.map(revisions))).toEqual(expected);
     expect((await client.readStream('$$cut').toArray()).at(-1)?.text()).toBe(

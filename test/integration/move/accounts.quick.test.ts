@@ -9,6 +9,8 @@ import type { SourceEvent } from '../../../src/import-export/source/source-store
 import { SubscriptionInfo } from '../../../src/wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import { Findings } from '../../../src/import-export/from-store/findings.ts';
 import { EMPTY_CHECKPOINT } from '../../../src/import-export/from-store/move-checkpoint.ts';
+import { AccessPlan } from '../../../src/import-export/from-store/rights/access-plan.ts';
+import { grantProjections } from '../../../src/import-export/from-store/rights/projection-roles.ts';
 import { kurrentPassword } from '../../support/security/kurrent-password.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
 
@@ -127,6 +129,22 @@ describe('users', () => {
     expect(await client.access.users()).toEqual(before);
     await takeOverUsers(later);
     expect((await client.access.users()).map(({ roles }) => roles)).toEqual([['admin'], ['x'], ['monitor']]);
+  });
+
+  it.each([
+    [100, ['kurrentdb-projections']],
+    [101, ['kurrentdb-projections', 'kurrentdb-projections-2']],
+  ])('get enough roles for %i projections, if they have room', async (length, roles) => {
+    const client = (await startSecured()).as();
+    const names = Array.from({ length }, (_, at) => `p${at}`);
+    const full = names.slice(0, 100);
+    const context = await contextOf(client, { '$user-ann': user([]), '$user-bob': user(full) });
+    const plan = new AccessPlan();
+    await grantProjections(context, plan, names, new Set());
+    await takeOverUsers(context, plan);
+    expect(await client.access.users()).toMatchObject([{}, { roles }, { roles: full }]);
+    const grants = (await client.access.roles()).flatMap((role) => (role.builtIn ? [] : role.grants));
+    expect(grants).toEqual(names.map((streams) => ({ actions: ['projection-read'], streams })));
   });
 
   it('are reported as ignored without authentication', async () => {

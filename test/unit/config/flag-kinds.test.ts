@@ -12,7 +12,8 @@ const names = (text: string): string[] => text.trim().split(/\s+/);
 /** `command:flag` classes the flag of one command, where its name alone is in the other class. */
 const LISTS = names(`
   refusals webhook-allow
-  acl-delete acl-metadata-read acl-metadata-write acl-read acl-write client column cql-contact-points exclude grant id
+  acl-delete acl-metadata-read acl-metadata-write acl-read acl-write client column cql-contact-points exclude give-to
+  grant id
   initial-members join jwt-roles lineage member namespaces prefix revisions roles stream-prefix stream-regex tag trust
   trusted-proxies type type-prefix type-regex web-hosts workload
   export:metadata query:metadata read:metadata tail:metadata text

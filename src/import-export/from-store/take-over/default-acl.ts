@@ -11,10 +11,20 @@ import { metadataStreamOf, subjectOf } from '../../../domain/removal/stream-meta
 import { validateCount } from '../../../domain/validate/validate-text.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import { readDefaultAcl } from '../../../security/accounts/default-acl-document.ts';
-import { DOLLAR_STREAMS, EVERYBODY, isView, SETTINGS, USER_STREAMS } from '../../../security/default-acl.ts';
+import {
+  changedDefaults,
+  DOLLAR_STREAMS,
+  EVERYBODY,
+  isView,
+  SETTINGS,
+  USER_STREAMS,
+} from '../../../security/default-acl.ts';
+import type { DefaultAclChange } from '../../../security/default-acl.ts';
 import { readSourceMetadata } from '../source-metadata.ts';
 import type { TakeOverContext } from './context.ts';
 import { unlessRefused } from './refusals.ts';
+import type { AccessPlan } from '../rights/access-plan.ts';
+import { Findings } from '../findings.ts';
 
 type Names = (name: string) => readonly string[];
 
@@ -32,19 +42,50 @@ export async function usesPolicies({ source }: TakeOverContext): Promise<boolean
 }
 
 /** `names` translates the names in ACLs. `hasUsers` is false if the source shows no users. */
-export async function takeOverDefaultAcl(context: TakeOverContext, names: Names, hasUsers: boolean): Promise<void> {
+export async function takeOverDefaultAcl(
+  context: TakeOverContext,
+  plan: AccessPlan,
+  names: Names,
+  hasUsers: boolean,
+): Promise<void> {
   if (!hasUsers) {
     context.findings.note(KIND, "The source has no users in KurrentDB's format, so no default ACL is taken over.");
     return;
   }
   const existing = new Set((await context.client.access.defaultAcl()).map(({ streams }) => streams));
-  if (context.isInUse && existing.size > 0) return;
+  const isKept = context.isInUse && existing.size > 0;
   // The views come first, because the settings open every view that has no ACL.
   for (const stream of context.streams('$$$')) {
     const view = subjectOf(stream) ?? '';
     if (!isView(view)) continue;
-    await unlessRefused(context, KIND, `The ACL of "${view}"`, () => storeView(context, view, names, existing));
+    await unlessRefused(context, KIND, `The ACL of "${view}"`, async () => {
+      const readers = await readView(context, view, names);
+      if (readers === undefined) return;
+      plan.readers.set(view, readers);
+      if (!isKept) await storeView(context, plan, view, existing);
+    });
   }
+  if (!isKept) await store(context, plan, SETTINGS, await settingsOf(context, names));
+}
+
+/** Enters the source's settings and its ACL of `$all` in the plan. It writes and reports nothing. */
+export async function readSourceDefaults(context: TakeOverContext, names: Names, plan: AccessPlan): Promise<void> {
+  const silent = { ...context, findings: new Findings(() => undefined) };
+  plan.settings = changedDefaults(plan.settings, changeOf(SETTINGS, await settingsOf(silent, names)));
+  plan.readers.set('$all', (await readView(silent, '$all', names)) ?? null);
+}
+
+/** Throws INVALID_ARGUMENT if the server would refuse the document. */
+function changeOf(stream: string, document: object): DefaultAclChange {
+  return readDefaultAcl(stream, Buffer.from(JSON.stringify(document)));
+}
+
+async function store(context: TakeOverContext, plan: AccessPlan, stream: string, document: object): Promise<void> {
+  plan.here.fold({ kind: 'role-defaults', value: changeOf(stream, document) });
+  if (!context.dryRun) await context.client.access.setDefaultAcl(stream, JSON.stringify(document));
+}
+
+async function settingsOf(context: TakeOverContext, names: Names): Promise<object> {
   let settings: object = CLOSED;
   if (await usesPolicies(context)) {
     context.findings.needsAttention(
@@ -56,7 +97,7 @@ export async function takeOverDefaultAcl(context: TakeOverContext, names: Names,
       settings = await readSettings(context, names);
     });
   }
-  if (!context.dryRun) await context.client.access.setDefaultAcl(SETTINGS, JSON.stringify(settings));
+  return settings;
 }
 
 async function readSettings({ source, streams, findings }: TakeOverContext, names: Names): Promise<object> {
@@ -74,20 +115,14 @@ async function readSettings({ source, streams, findings }: TakeOverContext, name
   const list = z.union([z.string(), z.array(z.string())]).transform((given) => [given].flat().flatMap(names));
   const acl = z.partialRecord(z.enum(MEMBERS), list).optional();
   const settings = z.object({ [USER_STREAMS]: acl, [DOLLAR_STREAMS]: acl }).parse(members);
-  const { entries } = readDefaultAcl(SETTINGS, Buffer.from(JSON.stringify(settings)));
-  if (entries[USER_STREAMS]?.read?.includes(EVERYBODY) !== true) {
-    findings.note(
-      KIND,
-      'Unlike in the source, $all, $ce- and $et- give a user only the events of streams that the user may read. Their persistent subscriptions need the right to read all their streams, or an ACL of the view: see graveyar roles set-default-acl --view.',
-    );
-  }
+  changeOf(SETTINGS, settings);
   return settings;
 }
 
-/** `existing` has the entries of our default ACL, and gets the new one. */
-async function storeView(context: TakeOverContext, view: string, names: Names, existing: Set<string>): Promise<void> {
+/** Returns the view's `$r`, or undefined if the view has no metadata. */
+async function readView(context: TakeOverContext, view: string, names: Names): Promise<string[] | null | undefined> {
   const event = await context.source.last(metadataStreamOf(view));
-  if (event === null) return;
+  if (event === null) return undefined;
   const { document, problem, isClosed } = readSourceMetadata(event);
   if (problem !== null)
     context.findings.add({ kind: KIND, message: `The metadata of "${view}" ${problem}.`, needsPerson: isClosed });
@@ -98,16 +133,26 @@ async function storeView(context: TakeOverContext, view: string, names: Names, e
       `The source removes old links from "${view}". Here that stream shows all events that exist.`,
     );
   }
+  return acl?.read?.flatMap((name) => (name === EVERYBODY && view !== '$all' ? name : names(name))) ?? null;
+}
+
+/** `existing` has the entries of our default ACL, and gets the new one. */
+async function storeView(
+  context: TakeOverContext,
+  plan: AccessPlan,
+  view: string,
+  existing: Set<string>,
+): Promise<void> {
+  const readers = plan.readers.get(view) ?? undefined;
   // The source gives this ACL to each category and type, and they have it here without an entry.
   // An entry would also open their consumer groups to every user.
-  if (view !== '$all' && acl?.read?.includes(EVERYBODY) === true) {
+  if (view !== '$all' && readers?.includes(EVERYBODY) === true) {
+    plan.here.fold({ kind: 'role-defaults', value: { entries: { [view]: null }, isComplete: false } });
     if (existing.delete(view) && !context.dryRun) await context.client.access.removeDefaultAcl({ view });
     return;
   }
-  const text = JSON.stringify({ $acl: { $r: acl?.read?.flatMap(names) } });
-  readDefaultAcl(view, Buffer.from(text));
   const others = [...existing].filter((other) => isView(other) && other !== view);
   validateCount(others.length + 1, 0, limits.roles, 'views', () => 'the default ACL');
-  if (!context.dryRun) await context.client.access.setDefaultAcl(view, text);
+  await store(context, plan, view, { $acl: { $r: readers } });
   existing.add(view);
 }

@@ -6,6 +6,7 @@
 import { GraveyarError } from '../../../client/index.ts';
 import { isStoreError } from '../../../domain/errors.ts';
 import { validateProjectionName } from '../../../domain/server-projection.ts';
+import { RESULTS_PREFIX, resultStream } from '../../../jobs/projections/output.ts';
 import { Sandbox } from '../../../jobs/projections/sandbox/sandbox.ts';
 import type { ScriptDefinition } from '../../../jobs/projections/sandbox/script.ts';
 import { KURRENT_SCRIPTS, SYSTEM_NAMES, SYSTEM_SCRIPTS } from '../../../jobs/projections/sandbox/system-scripts.ts';
@@ -27,6 +28,8 @@ export interface ImportedProjection {
   readonly tracksStreams: boolean;
   /** Whether it existed here already, under the default rules. */
   lacksKurrentRules?: boolean;
+  /** The streams to which it writes results. `{0}` stands for a partition. */
+  resultStreams?: readonly string[];
   /** Why it was not created, or null. */
   refusal: string | null;
 }
@@ -121,6 +124,7 @@ async function createAll(
       if (script !== query) throw new NotPortable('its definition has an unknown format');
       validateProjectionName(name, true);
       const declared = (await sandbox.load(script, 0, true)).definition;
+      if (declared.outputsResults) outcome.resultStreams = resultStreamsOf(name, declared);
       for (const warning of declared.warnings)
         about(context, name).needsAttention(`may differ here: ${warningText(warning)}`);
       const isNew = context.dryRun || (await create(context, outcome));
@@ -136,6 +140,11 @@ async function createAll(
     }
   }
   return { outcomes, arrivals };
+}
+
+function resultStreamsOf(name: string, script: ScriptDefinition): string[] {
+  const ofPartitions = script.partitionResultStream ?? `${RESULTS_PREFIX}${name}-{0}-result`;
+  return [resultStream(name, script), ...(script.partitioning === 'none' ? [] : [ofPartitions])];
 }
 
 /** Returns false if the projection exists. */

@@ -23,6 +23,7 @@ import { removeGroups } from './leftovers.ts';
 import { placeParked, readParked } from './parked-links.ts';
 import { unlessRefused } from './refusals.ts';
 import { planStart } from './subscription-start.ts';
+import type { PlannedGroup } from '../rights/access-plan.ts';
 
 const KIND = 'subscription';
 const CONFIG = '$persistentSubscriptionConfig';
@@ -54,8 +55,14 @@ const ENTRY = z.object({
 });
 type Entry = z.infer<typeof ENTRY>;
 
+/** Returns the source that lets the consumers of a subscription go on. */
+type FitSource = (group: PlannedGroup) => GroupSource;
+
 /** Returns how many persistent subscriptions the source has. */
-export async function takeOverSubscriptions(context: TakeOverContext): Promise<number> {
+export async function takeOverSubscriptions(
+  context: TakeOverContext,
+  fit: FitSource = ({ source }) => source,
+): Promise<number> {
   const config = await context.source.last(CONFIG);
   if (config === null) return 0;
   const entries = ENTRIES.safeParse(parseObject(new TextDecoder().decode(config.data))).data?.entries;
@@ -70,7 +77,7 @@ export async function takeOverSubscriptions(context: TakeOverContext): Promise<n
   const kept = new Set(context.isInUse ? await Array.fromAsync(context.client.groups.list(), ({ name }) => name) : []);
   for (const entry of entries) {
     const subject = `Persistent subscription "${nameOf(entry)}"`;
-    await unlessRefused(context, KIND, subject, () => takeOver(context, ENTRY.parse(entry), subject, kept));
+    await unlessRefused(context, KIND, subject, () => takeOver(context, ENTRY.parse(entry), subject, kept, fit));
   }
   return entries.length;
 }
@@ -81,12 +88,14 @@ async function takeOver(
   entry: Entry,
   subject: string,
   kept: ReadonlySet<string>,
+  fit: FitSource,
 ): Promise<void> {
   const { stream, group } = entry;
   const about = context.findings.about(KIND, subject);
   const source = sourceOf(context, entry);
   validateGroupSource(source, 'source');
   const name = nameOf(checkTarget({ stream: source.kind === 'stream' ? source.streamId : stream, group }));
+  const fitted = fit({ name, stream, source });
   if (kept.has(name)) {
     about.note('stays as it is, because this store is in use.');
     return;
@@ -103,9 +112,9 @@ async function takeOver(
   const first = await findFirst();
   const parked = await placeParked(context, subscription, links, first);
   const events =
-    source.kind === 'stream'
-      ? { stream: source.streamId }
-      : { includeSystem: source.includeSystem, ...(source.filter !== null && { filter: source.filter }) };
+    fitted.kind === 'stream'
+      ? { stream: fitted.streamId }
+      : { includeSystem: fitted.includeSystem, ...(fitted.filter !== null && { filter: fitted.filter }) };
   const created = { ...events, settings, after: first === 0 ? null : first - 1 };
   try {
     await context.client.groups.importGroup(name, created, { annotation: writeAnnotation(given, start), parked });

@@ -16,9 +16,13 @@ import { ADMINISTRATOR, ALL_STREAMS } from '../../../security/role.ts';
 import type { TakeOverContext } from './context.ts';
 import { takeOverDefaultAcl, usesPolicies } from './default-acl.ts';
 import { unlessRefused } from './refusals.ts';
+import { AccessPlan } from '../rights/access-plan.ts';
+import { limits } from '../../../domain/limits.ts';
 
-const USER_PREFIX = '$user-';
-const ADMINS = '$admins';
+/** KurrentDB keeps each user in a stream with this prefix. */
+export const USER_PREFIX = '$user-';
+/** KurrentDB's group of administrators. */
+export const ADMINS = '$admins';
 const OPS = '$ops';
 /** The role that stands for `$ops`. */
 const OPS_ROLE = 'kurrentdb-ops';
@@ -27,6 +31,8 @@ const OPS_ROLE = 'kurrentdb-ops';
  * changed too.
  */
 const RENAMED = 'imported-';
+/** The roles that the take-over and the commands in its report create. */
+const OWN_ROLES = /^kurrentdb-(?:projections|view-)/u;
 const DEFAULT_PASSWORD = 'changeit';
 
 const USER = z.object({
@@ -47,7 +53,7 @@ export async function aclNamesOf(context: TakeOverContext): Promise<(name: strin
 }
 
 /** Takes over the users and the default ACL. Returns how many users the source has. */
-export async function takeOverUsers(context: TakeOverContext): Promise<number> {
+export async function takeOverUsers(context: TakeOverContext, plan = new AccessPlan()): Promise<number> {
   const found = new Map<string, SourceEvent | null>();
   for (const stream of context.streams(USER_PREFIX)) {
     context.progress();
@@ -55,13 +61,17 @@ export async function takeOverUsers(context: TakeOverContext): Promise<number> {
   }
   const count = [...found.values()].filter((record) => record !== null).length;
   if (!context.takesOver) return count;
-  if (count > 0) await storeUsers(context, found);
-  await takeOverDefaultAcl(context, await aclNamesOf(context), count > 0);
+  if (count > 0) await storeUsers(context, plan, found);
+  await takeOverDefaultAcl(context, plan, await aclNamesOf(context), count > 0);
   return count;
 }
 
 /** `found` has the record of each user of the source, or null if the user was deleted. */
-async function storeUsers(context: TakeOverContext, found: ReadonlyMap<string, SourceEvent | null>): Promise<void> {
+async function storeUsers(
+  context: TakeOverContext,
+  plan: AccessPlan,
+  found: ReadonlyMap<string, SourceEvent | null>,
+): Promise<void> {
   const { client, findings } = context;
   const { users, authenticationOff } = await client.access.listing();
   const existing = new Map(users.map((user) => [user.name, user]));
@@ -77,6 +87,9 @@ async function storeUsers(context: TakeOverContext, found: ReadonlyMap<string, S
   const rename = await renaming(context);
   for (const [name, record] of found) {
     const known = existing.get(name);
+    const there = USER.safeParse(parseObject(new TextDecoder().decode(record?.data))).data;
+    if (there?.disabled === false)
+      plan.users.set(name, new Set([name, ...(there.groups ?? [])].map((one) => roleFor(one, rename))));
     await unlessRefused(context, 'user', `User "${name}"`, async () => {
       if (name === 'admin' || (known !== undefined && (known.imported !== true || context.isInUse))) {
         if (record === null) return;
@@ -90,13 +103,14 @@ async function storeUsers(context: TakeOverContext, found: ReadonlyMap<string, S
           'user',
           `User "${name}" was removed here or refused by the last take-over, and is left out.`,
         );
-      } else await storeUser(context, name, record.data, rename);
+      } else await storeUser(context, plan, name, record.data, rename);
     });
   }
 }
 
 async function storeUser(
   context: TakeOverContext,
+  plan: AccessPlan,
   name: string,
   data: Uint8Array,
   rename: (name: string) => string,
@@ -106,8 +120,10 @@ async function storeUser(
   const groups = new Set(user.groups?.filter((group) => group !== EVERYBODY));
   // ACLs have the changed name, so a role must connect the user with that name.
   if (rename(name) !== name) groups.add(name);
-  const roles = [...groups].map((group) => (group === ADMINS ? ADMINISTRATOR : rename(group)));
+  const roles = [...groups].map((group) => roleFor(group, rename));
   checkUserChange({ name, roles, password: undefined }, 0);
+  // The report names a user who has no room for these roles.
+  if (!groups.has(ADMINS)) roles.push(...plan.roles.slice(0, limits.rolesPerUser - roles.length));
   const hasDefault = matchesKurrentHash(DEFAULT_PASSWORD, kurrentHash(user.salt, user.hash));
   if (hasDefault && !user.disabled) {
     findings.needsAttention(
@@ -129,11 +145,17 @@ async function storeUser(
       );
     }
   }
+  plan.here.fold({ kind: 'user', value: { name, roles, password: null } });
+  if (hasDefault) plan.users.delete(name);
   if (context.dryRun) return;
   if (groups.has(OPS) && !(await client.access.roles()).some((role) => role.name === OPS_ROLE)) {
     await client.access.setRole(OPS_ROLE, [{ actions: ['cluster-read'], streams: ALL_STREAMS }]);
   }
   await client.access.importUser(name, roles, { ...user, disabled: user.disabled || hasDefault });
+}
+
+function roleFor(group: string, rename: (name: string) => string): string {
+  return group === ADMINS ? ADMINISTRATOR : rename(group);
 }
 
 /** Returns the role for a name of the source. Different names get different roles. */
@@ -143,7 +165,7 @@ async function renaming({ client }: TakeOverContext): Promise<(name: string) => 
   const imported = new Set(users.flatMap((user) => (user.imported === true ? user.roles : [])));
   const roles = (await client.access.roles()).filter(({ name, builtIn }) => builtIn || !imported.has(name));
   const reserved = new Set([OPS_ROLE, ...roles.map(({ name }) => name)]);
-  const isFree = (name: string): boolean => NAME.test(name) && !reserved.has(name);
+  const isFree = (name: string): boolean => NAME.test(name) && !reserved.has(name) && !OWN_ROLES.test(name);
   return (name) => {
     if (name === OPS) return OPS_ROLE;
     if (isFree(name) && !name.startsWith(RENAMED)) return name;

@@ -40,6 +40,11 @@ export interface Webhook {
   readonly overlapMillis: number;
   /** It changes with the hidden settings. Servers before version 0.5.0 leave it empty. */
   readonly version?: string;
+  /**
+   * Whether the receiver has accepted an event from this leader since the consumer group last
+   * changed. Servers before version 0.6.0 leave it out.
+   */
+  readonly hasAccepted?: boolean | undefined;
 }
 
 /** Settings that are missing are not set. Throws InvalidArgumentError, which quotes no secret. */

@@ -23,7 +23,7 @@ export interface ConsumerStatus extends Readonly<Pick<GroupConsumer, 'delivered'
 }
 
 /** The current status of a consumer group. */
-export interface GroupStatus extends GroupStats {
+export interface GroupStatus extends GroupStats, Readonly<Pick<ServedGroup, 'hasAccepted'>> {
   readonly definition: GroupDefinition;
   /** How much longer the previous secret of the webhook also signs. */
   readonly overlapMillis: number;
@@ -133,6 +133,7 @@ function statusOf(
   return {
     ...facts,
     definition: group.definition,
+    hasAccepted: group.hasAccepted,
     delivered: group.delivered,
     overlapMillis: Math.max(0, Math.ceil((overlapUntil - parts.clock.nowMicros()) / 1000)),
     settledUntil: settledUntil(unsettled),

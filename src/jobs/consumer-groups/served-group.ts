@@ -36,6 +36,8 @@ export class ServedGroup {
   isDeleted = false;
   /** Whether the consumer group is stopped for a change of its definition. */
   isChanging = false;
+  /** Whether the receiver has accepted an event since the webhook was last started. */
+  hasAccepted = false;
   readonly lag: GroupLag;
   readonly due: DueStatus;
   readonly stalls: Stalls;
@@ -74,6 +76,7 @@ export class ServedGroup {
     const { webhook = null } = this.definition;
     if (this.#pushing !== null) {
       this.#pushing.abort();
+      this.hasAccepted = false;
       for (const reason of ['receiver', 'webhook', 'rights', 'hidden-stream'] as const) this.stalls.set(reason, null);
     }
     if (webhook === null || this.isDeleted || this.#signal.aborted) return;

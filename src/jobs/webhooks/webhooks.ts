@@ -138,7 +138,11 @@ export class Webhooks implements GroupWebhooks {
       const { stalls } = group;
       stalls.set('webhook', null);
       failures.succeeded();
-      const observe = observer.of(name);
+      const count = observer.of(name);
+      const observe: PusherParts['observe'] = (outcome, millis) => {
+        count(outcome, millis);
+        if (outcome === 'accepted' && !signal.aborted) group.hasAccepted = true;
+      };
       return await new Pusher({ ...parts, consumer, stalls, webhook, secrets, keys, network, hidden, observe }).run();
     } finally {
       this.#reserved -= webhook.requestsMax;

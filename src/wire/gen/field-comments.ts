@@ -546,6 +546,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "Webhook.owner": "The user whose rights apply. It is empty if the webhook was saved without authentication.",
   "Webhook.overlapMillis": "How much longer the previous secret also signs.",
   "Webhook.version": "An opaque value that changes with the URL, the headers, the secrets and the authorities. It is empty before version 0.5.0.",
+  "Webhook.hasAccepted": "Whether the receiver has accepted an event from this leader since the consumer group last changed. It is not set before version 0.6.0.",
   "CreateWebhookRequest.group": "The consumer group.",
   "CreateWebhookRequest.webhook": "Its webhook.",
   "SetWebhookRequest.name": "The consumer group.",

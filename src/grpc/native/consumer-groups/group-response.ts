@@ -40,7 +40,7 @@ function groupMessage({ definition, consumers, settledUntil, stall, ...counts }:
     fromTime: startsAt > 0 ? timeMessage(startsAt) : undefined,
     nextDueTime: nextDueAt === null ? undefined : timeMessage(nextDueAt),
     stall: stall ?? undefined,
-    webhook: webhookMessage(definition, counts.overlapMillis),
+    webhook: webhookMessage(definition, counts),
   };
 }
 
@@ -50,12 +50,19 @@ function timeMessage(micros: number): ConsumerGroup['fromTime'] {
 
 function webhookMessage(
   { webhook = null }: GroupStatus['definition'],
-  overlapMillis: number,
+  { overlapMillis, hasAccepted }: Pick<GroupStatus, 'overlapMillis' | 'hasAccepted'>,
 ): ConsumerGroup['webhook'] {
   if (webhook === null) return undefined;
   // The secrets are hashed in encrypted form, so nobody can guess them without the server's key.
   const version = hash('sha256', webhook.sealed + webhook.authority).slice(0, 16);
-  return { ...webhook, version, owner: webhook.owner.user, hasAuthority: webhook.authority !== '', overlapMillis };
+  return {
+    ...webhook,
+    version,
+    owner: webhook.owner.user,
+    hasAuthority: webhook.authority !== '',
+    overlapMillis,
+    hasAccepted,
+  };
 }
 
 function settingsMessage(settings: GroupSettings): SettingsMessage {

@@ -745,6 +745,11 @@ export interface Webhook {
    * It is empty before version 0.5.0.
    */
   version: string;
+  /**
+   * Whether the receiver has accepted an event from this leader since the consumer group last
+   * changed. It is not set before version 0.6.0.
+   */
+  hasAccepted?: boolean | undefined;
 }
 
 /** Creates a consumer group with a webhook. */
@@ -4018,6 +4023,7 @@ function createBaseWebhook(): Webhook {
     owner: "",
     overlapMillis: 0,
     version: "",
+    hasAccepted: undefined,
   };
 }
 
@@ -4053,6 +4059,9 @@ export const Webhook: MessageFns<Webhook> = {
     }
     if (message.version !== "") {
       writer.uint32(74).string(message.version);
+    }
+    if (message.hasAccepted !== undefined) {
+      writer.uint32(80).bool(message.hasAccepted);
     }
     return writer;
   },
@@ -4150,6 +4159,14 @@ export const Webhook: MessageFns<Webhook> = {
             }
 
             message.version = reader.string();
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.hasAccepted = reader.bool();
             continue;
           }
         }

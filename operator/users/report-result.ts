@@ -37,7 +37,7 @@ export async function reportResult(
   limits: CallLimits,
 ): Promise<void> {
   const isDeleted = given.metadata?.deletionTimestamp !== undefined;
-  const isOver = isDeleted && (result?.reason === 'Released' || result?.reason === 'ClusterNotFound');
+  const isOver = isDeleted && result?.reason === 'Released';
   const isHeld = isActive(given) && given.spec?.deletionPolicy === 'Delete' && !isOver;
   recordWarning(parts, given, result?.warning);
   try {
@@ -88,7 +88,6 @@ async function writeStatus(parts: Parts, resource: UserObject, result: UserResul
   users.put(await api.replace(kindOf(resource), { ...resource, status }, { ...limits, subresource: 'status' }));
   const { reason, message } = result;
   if (resource.status?.conditions?.[0]?.reason === reason) return;
-  const isNormal =
-    status.conditions?.[0]?.status === 'True' || ['InProgress', 'ClusterInactive', 'Released'].includes(reason);
+  const isNormal = status.conditions?.[0]?.status === 'True' || ['InProgress', 'Released'].includes(reason);
   recorder.record(resource, { type: isNormal ? 'Normal' : 'Warning', reason, message });
 }

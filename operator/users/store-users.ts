@@ -88,6 +88,11 @@ export class StoreUsers {
     return this.#users.has(name);
   }
 
+  /** Returns whether somebody has disabled the user. No change by the operator enables it. */
+  isDisabled(name: string): boolean {
+    return this.#users.get(name)?.disabled === true;
+  }
+
   /** Returns whether somebody else has made a user of this name. */
   isTaken(name: string): boolean {
     return this.#users.has(name) && !this.#isOwn(name);
@@ -206,7 +211,8 @@ export class StoreUsers {
   }
 }
 
-function newPassword(): string {
+/** Returns 64 random hexadecimal digits. */
+export function newPassword(): string {
   return randomBytes(32).toString('hex');
 }
 

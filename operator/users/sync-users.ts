@@ -6,19 +6,25 @@ import type { Grant } from '../../src/client/access-client.ts';
 import { GraveyarError, InvalidArgumentError } from '../../src/client/errors.ts';
 import { errorMessage } from '../../src/lib/error-message.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
-import { graveyarUser } from '../api/users/graveyar-user.ts';
+import { graveyarUser, USER_KIND } from '../api/users/graveyar-user.ts';
 import type { GraveyarUser } from '../api/users/graveyar-user.ts';
 import { ApiError, isApiError } from '../kubernetes/api-error.ts';
 import type { CallLimits, KubernetesApi } from '../kubernetes/kubernetes-api.ts';
 import { time } from '../kubernetes/micro-time.ts';
+import type { Secret } from '../observe/kinds.ts';
 import { findSecret, SecretUnreadable } from '../observe/read-secret.ts';
-import { PORTS, readWriteServiceName } from '../resources/names.ts';
+import { isSecured } from '../resources/security.ts';
 import { explainRefusal, limitOf, printGrants, splitGrants } from './allowed-grants.ts';
-import { userName } from './store-users.ts';
+import { newPassword, userName } from './store-users.ts';
 import type { StoreUsers } from './store-users.ts';
 import type { UserObject } from './user-caches.ts';
 import { isSecretOf, passwordIn, secretRef, tokenIn, writeUserSecret } from './user-secret.ts';
 import type { UserResult } from './user-status.ts';
+
+/** No store accepts this token. A client looks for a new token only if it has started with one. */
+const PLACEHOLDER_TOKEN = { secret: 'not-issued-while-the-cluster-is-inactive', ids: [] };
+/** How soon a user notices that the Secret of its predecessor is gone. */
+const PREDECESSOR_MILLIS = 15_000;
 
 export interface SyncContext {
   readonly api: KubernetesApi;
@@ -59,6 +65,27 @@ export async function syncUsers(
   }
 }
 
+/**
+ * Does what needs no store: checks the resource, and creates a missing Secret, without which the
+ * application's pods cannot start. Resolves to the problem, or to null if there is none.
+ */
+export async function prepareUser(sync: SyncContext, object: UserObject): Promise<UserResult | null> {
+  const { api, cluster, authority, limits } = sync;
+  const admission = admit(sync, object);
+  if ('reason' in admission) return admission;
+  const { user } = admission;
+  try {
+    const found = await findSecret(api, secretRef(user), limits());
+    if (found !== null) return isSecretOf(user, found) ? refusedGrants(sync, admission) : secretTaken(sync, found);
+    const token = isSecured(cluster) ? PLACEHOLDER_TOKEN : null;
+    const login = token !== null && user.spec.password ? { username: userName(user), password: newPassword() } : null;
+    await writeUserSecret(api, { cluster, user }, null, { authority, token, login }, limits());
+    return refusedGrants(sync, admission);
+  } catch (error) {
+    return failed(sync, error);
+  }
+}
+
 /** Returns the result for a resource that does not fit the operator's schema. */
 export function unreadable({ issues }: ZodError): UserResult {
   const problems = issues.map(({ path, message }) => `${path.map(String).join('.')}: ${message}`);
@@ -82,7 +109,7 @@ function admit({ cluster, store }: SyncContext, object: UserObject): Admitted | 
 async function syncUser(sync: SyncContext, { user, limit }: Admitted): Promise<UserResult> {
   const { api, cluster, authority, store, now, limits } = sync;
   const name = userName(user);
-  const { allowed, refused } = splitGrants(user.spec.grants, limit);
+  const { allowed } = splitGrants(user.spec.grants, limit);
   const refusal = await store?.grant(name, allowed).catch(async (error: unknown) => {
     if (!(error instanceof InvalidArgumentError) || !store.has(name)) throw error;
     // A grant that the store refuses must preserve neither forbidden grants nor a leaked token.
@@ -95,14 +122,10 @@ async function syncUser(sync: SyncContext, { user, limit }: Admitted): Promise<U
   const held = isForeign ? null : tokenIn(found);
   const password = (await store?.passwordFor(user, held, isForeign ? null : passwordIn(user, found))) ?? null;
   await store?.revokeOthers(user, held);
-  if (isForeign) {
-    const message = `Secret ${ref.name} belongs to something else; delete it, or create the GraveyarUser with another secretName`;
-    return { reason: 'SecretTaken', message, statusFields: {} };
-  }
+  if (isForeign) return { ...secretTaken(sync, found), statusFields: {} };
   const token = (await store?.tokenFor(user, held, password, now)) ?? null;
-  const address = `${readWriteServiceName(cluster.metadata.name)}.${cluster.metadata.namespace}.svc:${PORTS.grpc}`;
   const login = password === null ? null : { username: name, password };
-  await writeUserSecret(api, { cluster, user }, found, { address, authority, token, login }, limits());
+  await writeUserSecret(api, { cluster, user }, found, { authority, token, login }, limits());
   if (token === null) {
     const message = `the cluster has no users, so Secret ${ref.name} has no token, and the grants have no effect`;
     return {
@@ -114,11 +137,31 @@ async function syncUser(sync: SyncContext, { user, limit }: Admitted): Promise<U
   }
   const statusFields = { user: name, secretName: ref.name, tokenExpiresAt: time(token.expiresAt.getTime() * 1000) };
   const account = { name, token: token.secret, version: [user.metadata.uid, allowed] };
-  const facts = { statusFields, account, tokenId: token.ids[0], dueAt: token.renewAt };
-  if (refusal instanceof Error) return { reason: 'Failed', message: refusal.message, ...facts };
-  if (refused.length === 0) return { reason: 'Issued', message: `Secret ${ref.name} has a valid token`, ...facts };
+  const facts = { statusFields, tokenId: token.ids[0], dueAt: token.renewAt };
+  const issued = { reason: 'Issued', message: `Secret ${ref.name} has a valid token` } as const;
+  const result = refusal instanceof Error ? failed(sync, refusal) : refusedGrants(sync, { user, limit });
+  return { ...facts, ...(disabled(sync, name) ?? { ...issued, ...result, account }) };
+}
+
+/** Disabling a user is an emergency stop, so the operator only reports it. */
+function disabled({ store }: SyncContext, name: string): UserResult | null {
+  if (store?.isDisabled(name) !== true) return null;
+  const message = `the user is disabled in the store; an administrator can run "graveyar users enable ${name}"`;
+  return { reason: 'UserDisabled', message };
+}
+
+function refusedGrants({ cluster }: SyncContext, { user, limit }: Admitted): UserResult | null {
+  const { refused } = splitGrants(user.spec.grants, limit);
+  if (refused.length === 0 || !isSecured(cluster)) return null;
   const message = `the user does not get ${printGrants(refused)}: ${policyOf(cluster)} ${explainRefusal(refused, limit)}`;
-  return { reason: 'GrantsNotAllowed', message, ...facts };
+  return { reason: 'GrantsNotAllowed', message };
+}
+
+function secretTaken({ now }: SyncContext, { metadata = {} }: Secret): UserResult {
+  const message = `Secret ${metadata.name} belongs to something else; delete it, or create the GraveyarUser with another secretName`;
+  // After a GraveyarUser is renamed, Kubernetes deletes the Secret of its predecessor.
+  const mayPass = metadata.ownerReferences?.some(({ kind }) => kind === USER_KIND) === true;
+  return { reason: 'SecretTaken', message, ...(mayPass && { stalls: 'never', dueAt: now + PREDECESSOR_MILLIS }) };
 }
 
 /** Returns the result of an error that concerns one resource. Throws every other error. */
@@ -127,7 +170,7 @@ function failed({ now }: SyncContext, error: unknown): UserResult {
   const cause = error instanceof SecretUnreadable ? error.cause : error;
   if (!isRefusal && !(cause instanceof ApiError)) throw error;
   const isTransient = isApiError(cause, 'UNAVAILABLE', 'DEADLINE', 'CONFLICT', 'ALREADY_EXISTS');
-  return { reason: 'Failed', message: errorMessage(error), ...(isTransient ? { dueAt: now } : {}) };
+  return { reason: 'Failed', message: errorMessage(error), ...(isTransient ? { dueAt: now, stalls: 'never' } : {}) };
 }
 
 /** Names `spec.access` of the cluster in a message. */

@@ -6,13 +6,15 @@
 import { UnauthenticatedError } from '../../src/client/errors.ts';
 import { InvariantViolation } from '../../src/lib/assert.ts';
 import { errorMessage } from '../../src/lib/error-message.ts';
-import { isPaused, isStandby, readOnlyReason } from '../api/graveyar-cluster.ts';
+import { isPaused, readOnlyReason } from '../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import { USER_KIND } from '../api/users/graveyar-user.ts';
 import type { AppliedAccess, ReconcileResult, ReconcilerOptions, ReconcileSignals } from '../controller/reconciler.ts';
 import type { CallLimits } from '../kubernetes/kubernetes-api.ts';
+import { refOf } from '../kubernetes/object.ts';
 import type { ObjectRef } from '../kubernetes/object.ts';
 import type { ClusterObjects } from '../observe/cluster-objects.ts';
+import { clusterKind } from '../observe/kinds.ts';
 import { usesTls } from '../observe/members/query-members.ts';
 import { validCluster } from '../resources/additions/valid-spec.ts';
 import { isSecured } from '../resources/security.ts';
@@ -25,6 +27,7 @@ import { StoreUsers } from './store-users.ts';
 import { syncUsers } from './sync-users.ts';
 import type { UserCaches, UserObject } from './user-caches.ts';
 import type { UserResult } from './user-status.ts';
+import { inactiveResult, notFoundResult } from './without-store.ts';
 
 /** The parts that it shares with the reconciler of clusters. */
 export type UserReconcilerOptions = StoreAccess &
@@ -38,6 +41,8 @@ const POLL_MILLIS_PER_USER = 50;
 const OVERDUE_MILLIS = 30_000;
 /** How soon changes in the store are noticed. */
 const SYNC_MILLIS = 60_000;
+/** The shortest time after which a sync is repeated without a change. */
+const RETRY_MILLIS = 1_000;
 const DONE = { kind: 'done', stepped: false, requeueAfterMillis: POLL_MILLIS } as const;
 
 /** How far the store of a cluster follows its GraveyarUsers. */
@@ -52,6 +57,8 @@ interface SyncProgress {
   pendingSince: number | null;
   /** Why the last sync has failed. */
   error: string | null;
+  /** How many times in a row the store has refused the administrator's password. */
+  refusedSignIns?: number;
   /** The index of the first declared object for which the last sync had no time. */
   nextObject?: number | null;
 }
@@ -100,8 +107,7 @@ export class UserReconciler {
     if (objects === null) {
       this.#synced.delete(key);
       this.#progress.delete(key);
-      const message = `there is no GraveyarCluster ${key} in the namespaces that this operator manages`;
-      for (const user of own) results.set(user, { reason: 'ClusterNotFound', message });
+      for (const resource of own) results.set(resource, notFoundResult(key, resource, caches.hasClaims(ref)));
       await this.#report(key, all, results, limits);
       return { kind: 'gone' };
     }
@@ -118,8 +124,28 @@ export class UserReconciler {
       const message = `nothing is saved, renewed or revoked in GraveyarCluster ${key} now: ${errorMessage(error)}`;
       for (const user of own) if (!results.has(user)) results.set(user, { reason: 'ClusterUnavailable', message });
     }
-    await this.#report(key, all, results, limits);
-    return { ...DONE, requeueAfterMillis: Math.max(POLL_MILLIS, own.filter(isUser).length * POLL_MILLIS_PER_USER) };
+    const isOutdated = await this.#isPolicyOutdated(objects, results, limits()).catch((error: unknown) => {
+      this.#synced.delete(key);
+      throw error;
+    });
+    if (!isOutdated) await this.#report(key, all, results, limits);
+    return { ...DONE, requeueAfterMillis: this.#pauseMillis(key, own.filter(isUser).length) };
+  }
+
+  /** One deployment may widen `spec.access` and use it, but each kind has its own watch. */
+  async #isPolicyOutdated(
+    { cluster }: ClusterObjects,
+    results: ReadonlyMap<UserObject, UserResult>,
+    limits: CallLimits,
+  ): Promise<boolean> {
+    if (![...results.values()].some(({ reason }) => reason.endsWith('NotAllowed'))) return false;
+    const live = await this.#options.api.get(clusterKind, refOf(cluster), limits);
+    return live.metadata?.generation !== cluster.metadata?.generation;
+  }
+
+  #pauseMillis(key: string, users: number): number {
+    const untilDue = (this.#synced.get(key)?.dueAt ?? Infinity) - this.#options.clock.nowMicros() / 1000;
+    return Math.max(RETRY_MILLIS, Math.min(Math.ceil(untilDue), POLL_MILLIS), users * POLL_MILLIS_PER_USER);
   }
 
   /** Leaves `results` empty if nothing has changed and nothing is due. */
@@ -136,14 +162,16 @@ export class UserReconciler {
     this.#synced.delete(key);
     const { cluster } = validCluster(object);
     const readOnly = readOnlyReason(cluster);
+    const now = clock.nowMicros() / 1000;
     if (readOnly !== null) {
       this.#progressOf(key, cluster).pendingSince = null;
-      for (const resource of own) results.set(resource, inactiveResult(cluster, resource, readOnly));
+      const authority = await this.#authorityFor(cluster, own, limits());
+      const sync = { api, cluster, authority, store: null, now, limits };
+      for (const resource of own) results.set(resource, await inactiveResult(sync, resource, readOnly));
       return;
     }
     const tokenIds = await readTokenIds(api, own, limits);
     const wanted = accessHash(cluster, tokenIds);
-    const now = clock.nowMicros() / 1000;
     const progress = this.#progressOf(key, cluster);
     progress.pendingSince = pendingSince(progress, wanted, now);
     this.#progress.set(key, progress);
@@ -167,14 +195,15 @@ export class UserReconciler {
       progress.hash = accessHash(cluster, tokenIdsAfterSync(tokenIds, results));
       progress.pendingSince = null;
       progress.error = null;
+      progress.refusedSignIns = 0;
       const declared = own.filter((one) => !isUser(one));
       if (declared.length > 0) clients ??= await open();
       progress.nextObject =
         clients && (await syncObjects({ ...sync, ...clients, clock }, declared, progress.nextObject ?? 0, results));
     } catch (error) {
-      // Members slow down an address that keeps sending a wrong password.
-      if (error instanceof UnauthenticatedError) this.#synced.set(key, { inputs, dueAt: now + SYNC_MILLIS });
-      throw error;
+      if (!(error instanceof UnauthenticatedError)) throw error;
+      this.#synced.set(key, { inputs, dueAt: now + countRefusal(progress) });
+      throw new Error(`the leader may not have applied the admin Secret yet: ${error.message}`, { cause: error });
     } finally {
       clients?.admin.close();
     }
@@ -182,6 +211,15 @@ export class UserReconciler {
     const dues = [...results.values()].map(({ dueAt = Infinity }) => Math.min(dueAt, now + SYNC_MILLIS));
     if (progress.nextObject === null)
       this.#synced.set(key, { inputs: inputsWith(progress.hash), dueAt: Math.min(...dues) });
+  }
+
+  /** Returns the authority for the Secrets of an inactive cluster, if it has any users. */
+  async #authorityFor(
+    cluster: GraveyarCluster,
+    own: readonly UserObject[],
+    limits: CallLimits,
+  ): Promise<string | null> {
+    return own.some(isUser) ? (await this.#clientTls(cluster, [], limits)).authority : null;
   }
 
   async #clientTls(
@@ -205,7 +243,9 @@ export class UserReconciler {
   ): Promise<void> {
     const parts = { ...this.#options, users: this.#users };
     const failures: unknown[] = [];
-    for (const resource of resources) {
+    // Users come last. Helm stops waiting once a corrected user is ready, and would fail on an
+    // object that is still stalled.
+    for (const resource of resources.toReversed()) {
       await reportResult(parts, resource, results.get(resource), limits()).catch((error: unknown) =>
         failures.push(error),
       );
@@ -216,11 +256,13 @@ export class UserReconciler {
   }
 }
 
-/** A standby may never be promoted, so no deletion waits for that. */
-function inactiveResult(cluster: GraveyarCluster, { metadata }: UserObject, readOnly: string): UserResult {
-  if (isStandby(cluster) && cluster.spec.standby?.promote === undefined && metadata?.deletionTimestamp !== undefined)
-    return { reason: 'Released', message: 'the object was kept, because only the primary can delete it' };
-  return { reason: 'ClusterInactive', message: `nothing is saved, renewed or revoked while ${readOnly}` };
+/**
+ * Returns the pause before the next sign-in. After a promotion or a restore, the password works
+ * within seconds. But members slow down an address that keeps sending a wrong password.
+ */
+function countRefusal(progress: SyncProgress): number {
+  progress.refusedSignIns = (progress.refusedSignIns ?? 0) + 1;
+  return Math.min(SYNC_MILLIS, RETRY_MILLIS * 2 ** progress.refusedSignIns);
 }
 
 function isUser({ kind }: UserObject): boolean {

@@ -16,7 +16,7 @@ import type { Secret } from '../observe/kinds.ts';
 import { textIn } from '../observe/read-secret.ts';
 import { inherit } from '../resources/additions/inherited-metadata.ts';
 import type { Metadata } from '../resources/additions/inherited-metadata.ts';
-import { PORTS, readServiceName, recommendedLabels } from '../resources/names.ts';
+import { PORTS, readServiceName, readWriteServiceName, recommendedLabels } from '../resources/names.ts';
 
 const USER_LABEL = 'graveyar.dev/user';
 const TOKEN_IDS = 'graveyar.dev/token-ids';
@@ -33,7 +33,6 @@ export interface HeldToken {
 
 /** What an application needs. Null means that the cluster has no TLS, or no users. */
 export interface SecretContents {
-  readonly address: string;
   readonly authority: string | null;
   readonly token: HeldToken | null;
   readonly login: Readonly<Record<'username' | 'password', string>> | null;
@@ -61,10 +60,15 @@ export function tokenIn(found: Secret | null): HeldToken | null {
   return ids !== undefined && hash('sha256', secret) === expected ? { secret, ids: ids.split(',') } : null;
 }
 
-/** Returns null if the Secret has no password as the operator wrote it for this resource. */
+/**
+ * Returns null if the Secret has no password as the operator wrote it for this resource. A restore
+ * drops the Secret's owner and gives the resource a new uid, so then only the form can be checked.
+ */
 export function passwordIn(user: GraveyarUser, found: Secret | null): string | null {
   const password = textIn(found, 'password');
-  return found?.metadata?.annotations?.[PASSWORD_HASH] === passwordHash(user, password) ? password : null;
+  const { annotations = {}, ownerReferences = [] } = found?.metadata ?? {};
+  const isRestored = ownerReferences.length === 0 && PASSWORD_HASH in annotations && /^[\da-f]{64}$/.test(password);
+  return isRestored || annotations[PASSWORD_HASH] === passwordHash(user, password) ? password : null;
 }
 
 /**
@@ -80,9 +84,9 @@ export async function writeUserSecret(
 ): Promise<void> {
   const { name, namespace, uid } = user.metadata;
   const ref = secretRef(user);
-  const { address, authority, token, login } = contents;
+  const { authority, token, login } = contents;
   const data = {
-    address: encode(address),
+    address: encode(`${readWriteServiceName(cluster.metadata.name)}.${cluster.metadata.namespace}.svc:${PORTS.grpc}`),
     'ca.crt': encode(authority),
     token: encode(token?.secret ?? null),
     ...loginKeys(cluster, user, found, contents),

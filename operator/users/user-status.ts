@@ -1,5 +1,8 @@
 /**
  * The status of a GraveyarUser, and of a resource that declares an object. Pure.
+ *
+ * Invariant: Ready is the first condition. Stalled follows only while it is true. Helm, Flux and
+ * Argo CD fail a deployment on Stalled, so nothing that the deployment may still bring causes it.
  */
 import { USER_KIND } from '../api/users/graveyar-user.ts';
 import type { UserStatus } from '../api/users/graveyar-user.ts';
@@ -11,8 +14,11 @@ const READY = {
   Issued: 'True',
   SecurityDisabled: 'True',
   Saved: 'True',
+  // A standby and hibernation are wanted states, for whose end no deployment may wait.
+  ClusterInactive: 'True',
   InProgress: 'False',
   NotRunning: 'False',
+  ReceiverUnavailable: 'False',
   NotAllowed: 'False',
   UserNotReady: 'False',
   NameTaken: 'False',
@@ -21,12 +27,28 @@ const READY = {
   GrantsNotAllowed: 'False',
   NamespaceNotAllowed: 'False',
   ClusterNotFound: 'False',
+  UserDisabled: 'False',
   UserTaken: 'False',
   SecretTaken: 'False',
   Failed: 'False',
   ClusterUnavailable: 'Unknown',
-  ClusterInactive: 'Unknown',
 } as const;
+
+/** These reasons stall a resource at once, unless the result says otherwise. */
+const MISTAKES: ReadonlySet<keyof typeof READY> = new Set([
+  'NotAllowed',
+  'NameTaken',
+  'ResetRequired',
+  'GrantsNotAllowed',
+  'NamespaceNotAllowed',
+  'UserDisabled',
+  'UserTaken',
+  'SecretTaken',
+  'Failed',
+]);
+
+/** A deployment applies its resources one by one, and is expected to finish within this time. */
+const APPLYING_MILLIS = 15_000;
 
 /** The API server accepts no longer message in a condition. */
 const MESSAGE_LENGTH_MAX = 32_768;
@@ -43,6 +65,8 @@ export interface Account {
 export interface UserResult {
   readonly reason: keyof typeof READY;
   readonly message: string;
+  /** When the resource is stalled, if its reason alone does not decide that. */
+  readonly stalls?: 'at-once' | 'if-lasting' | 'never';
   /**
    * The new status fields. If this is absent, a GraveyarUser keeps its previous fields, and other
    * resources lose theirs.
@@ -54,7 +78,7 @@ export interface UserResult {
   /** The id of the token that was issued or kept. */
   readonly tokenId?: string | undefined;
   /** When to reconcile at the latest, in milliseconds since the epoch. */
-  readonly dueAt?: number;
+  readonly dueAt?: number | undefined;
 }
 
 /** Returns the complete status. `now` is an RFC 3339 time. */
@@ -70,5 +94,16 @@ export function userStatusOf({ kind, metadata, status = {} }: UserObject, result
     lastTransitionTime: before?.status === READY[reason] ? before.lastTransitionTime : now,
     observedGeneration,
   };
-  return { ...statusFields, observedGeneration, conditions: [ready] };
+  const { stalls = MISTAKES.has(reason) ? 'at-once' : 'never' } = result;
+  const isStalled = stalls === 'at-once' || (stalls === 'if-lasting' && hasLasted(before, ready, now));
+  const since = status.conditions?.find(({ type }) => type === 'Stalled')?.lastTransitionTime ?? now;
+  const stalled: Condition = { ...ready, type: 'Stalled', status: 'True', lastTransitionTime: since };
+  return { ...statusFields, observedGeneration, conditions: isStalled ? [ready, stalled] : [ready] };
+}
+
+type Condition = NonNullable<UserStatus['conditions']>[number];
+
+function hasLasted(before: Condition | undefined, ready: Condition, now: string): boolean {
+  if (before?.reason !== ready.reason || before.observedGeneration !== ready.observedGeneration) return false;
+  return Date.parse(now) - Date.parse(before.lastTransitionTime) >= APPLYING_MILLIS;
 }

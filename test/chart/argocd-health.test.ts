@@ -67,5 +67,7 @@ it.each([USER_KIND, ...OBJECT_RESOURCES.map(({ kind }) => kind)])('judges a %s',
   expect(health('Saved')).toBe('Healthy: why');
   expect(health('InProgress')).toBe('Progressing: why');
   expect(health('ResetRequired')).toBe('Degraded: why');
-  expect(health('ClusterInactive')).toBe('Suspended: why');
+  expect(health('ClusterInactive')).toBe('Healthy: why');
+  expect(health('ReceiverUnavailable')).toBe('Progressing: why');
+  expect(health('NotRunning')).toBe('Degraded: why');
 });

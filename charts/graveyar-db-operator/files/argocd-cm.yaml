@@ -26,14 +26,13 @@ data:
     if ready == nil or status.observedGeneration ~= obj.metadata.generation then
       return { status = "Progressing", message = "waiting for the operator" }
     end
-    local byReason = {
-      ClusterInactive = "Suspended",
-      ClusterNotFound = "Progressing",
-      ClusterUnavailable = "Progressing",
-      InProgress = "Progressing",
-      UserNotReady = "Progressing",
-    }
-    local health = ready.status == "True" and "Healthy" or byReason[ready.reason] or "Degraded"
+    local stalled = status.conditions[2]
+    local health = "Progressing"
+    if ready.status == "True" then
+      health = "Healthy"
+    elseif ready.reason == "NotRunning" or (stalled ~= nil and stalled.status == "True") then
+      health = "Degraded"
+    end
     return { status = health, message = ready.message }
   resource.customizations.health.graveyar.dev_GraveyarConsumerGroup: *ready
   resource.customizations.health.graveyar.dev_GraveyarProjection: *ready

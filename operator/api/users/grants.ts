@@ -65,6 +65,18 @@ export const access = z
         .max(64)
         .describe('The indexes that these namespaces may declare, as names or prefixes followed by *. Default: none.')
         .exactOptional(),
+      formerNamespaces: z
+        .array(
+          z
+            .string()
+            .max(63)
+            .regex(/^[-a-z0-9]+$/),
+        )
+        .max(64)
+        .describe(
+          'Namespaces whose declared objects pass to these namespaces, with their progress, once their resources are gone. Default: none.',
+        )
+        .exactOptional(),
     }),
   )
   .max(256)

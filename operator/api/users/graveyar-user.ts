@@ -86,13 +86,15 @@ export const userStatus = z
     conditions: z
       .array(
         condition.extend({
-          type: condition.shape.type.describe('Ready.'),
+          type: condition.shape.type.describe('Ready or Stalled.'),
           observedGeneration: condition.shape.observedGeneration.describe('Generation that the condition describes.'),
         }),
       )
       .max(16)
       .meta({ 'x-kubernetes-list-type': 'map', 'x-kubernetes-list-map-keys': ['type'] })
-      .describe('The condition Ready: the Secret is current, and the user has all its grants.')
+      .describe(
+        'Ready: the Secret is current, and the user has all its grants. Stalled: somebody must correct a mistake.',
+      )
       .exactOptional(),
   })
   .describe('Observed state of the user.');

@@ -38,7 +38,9 @@ const objectSpec = z.object({
     .regex(/^[^*]+$/)
     .describe('Name in the store. Default: the name of the resource. Immutable.')
     .exactOptional(),
-  adopt: flag('Takes over an object that was made or changed by hand.'),
+  adopt: flag(
+    'Takes over an object that was made or changed by hand, or that another resource of this namespace leaves.',
+  ),
   allowReset: z.int().min(0).default(0).describe('Raise this number to consent to one edit that needs a reset.'),
   deletionPolicy: z
     .enum(['Retain', 'Delete'])
@@ -138,7 +140,7 @@ export const objectStatus = z
     parked: z.int().describe('The parked events of a consumer group.').exactOptional(),
     conditions: userStatus.shape.conditions
       .unwrap()
-      .describe('The condition Ready: the object is as declared, and works.')
+      .describe('Ready: the object is as declared, and works. Stalled: somebody must correct a mistake.')
       .exactOptional(),
   })
   .describe('Observed state of the object.');

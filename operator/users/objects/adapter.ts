@@ -18,6 +18,20 @@ export interface Target {
   readonly call: () => CallOptions;
 }
 
+/** What the store shows of the work of a projection or a webhook. */
+export interface Work {
+  /** Whether no event waits. */
+  readonly isIdle: boolean;
+  /** How far the object has got, or -1. It also advances over events that are not selected. */
+  readonly position: number;
+  /** The events that a script has handled since its last reset. */
+  readonly handled: number;
+  /** Whether the receiver has accepted an event since the last save, if the server tells. */
+  readonly hasAccepted?: boolean | undefined;
+  /** Whether the search for events has ended at one that is not accepted yet. */
+  readonly isAtEvent?: boolean;
+}
+
 /** An object as the store has it. */
 export interface StoredObject<Spec = ObjectSpec> {
   /** The part of the definition on which the progress depends, such as the source or the script. */
@@ -28,7 +42,9 @@ export interface StoredObject<Spec = ObjectSpec> {
   readonly version?: string | undefined;
   readonly progress: Pick<ObjectStatus, 'state' | 'lag' | 'parked'>;
   /** Why the object does not work, or null if it works. */
-  readonly problem: Pick<UserResult, 'reason' | 'message'> | null;
+  readonly problem: Pick<UserResult, 'reason' | 'message' | 'stalls'> | null;
+  /** It is set if the server runs a script or calls a receiver for the object. */
+  readonly work?: Work | undefined;
   /** Why the object may not do what its author expects, although it works. */
   readonly warnings?: readonly string[];
   hasBasisOf(spec: Spec): boolean;

@@ -55,7 +55,17 @@ function storedObjectOf(group: ConsumerGroup): StoredObject<Spec> {
     owner: webhook?.owner ?? null,
     version: webhook?.version,
     progress: { state: stall === null ? activity : 'stalled', lag: group.lagEvents, parked: group.parked },
-    problem: stall && { reason: 'NotRunning', message: stall.message },
+    problem: stall && {
+      reason: stall.reason === 'receiver' ? 'ReceiverUnavailable' : 'NotRunning',
+      message: stall.message,
+    },
+    work: webhook && {
+      isIdle: group.lagEvents === 0,
+      position: group.settledUntil ?? -1,
+      handled: 0,
+      hasAccepted: webhook.hasAccepted,
+      isAtEvent: group.delayed > 0 || (webhook.hasAccepted === false && group.inFlight > 0),
+    },
     hasBasisOf: (spec) => isSameSource(source, sourceOf(spec)) && hasDelay(settings) === hasDelay(spec.settings),
     hasSettingsOf: (spec) =>
       isDeepStrictEqual(settings, { ...DEFAULT_GROUP_SETTINGS, ...spec.settings }) && hasWebhookOf(group, spec),

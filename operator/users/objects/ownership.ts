@@ -4,14 +4,15 @@
  *
  * Each ownership record is a role that allows nothing, with JSON in place of a stream id. Roles are
  * used because no GraveyarUser can change them, and because servers of every release keep them.
+ * The records are a stored format, which `../FORMAT.md` describes.
  */
 import { hash } from 'node:crypto';
-import { isDeepStrictEqual } from 'node:util';
 import { z } from 'zod';
 import type { AccessClient, Role } from '../../../src/client/access-client.ts';
 import { invalid } from '../../../src/client/arguments.ts';
 import type { CallOptions } from '../../../src/client/client-options.ts';
 import { limits } from '../../../src/domain/limits.ts';
+import { canonicalJson } from '../../resources/template-hash.ts';
 
 const PREFIX = 'k8s-claim.';
 /** Ownership records may use half of the store's roles. The other half is left for users. */
@@ -27,6 +28,8 @@ const ownership = z.object({
   allowReset: z.number(),
   /** Hashes of the object's basis and of all that was saved. It is null until the first save. */
   saved: z.object({ basis: z.string(), inputs: z.string() }).nullable(),
+  /** The time and the counts of the last save, until the object is seen to work. */
+  probation: z.object({ since: z.number(), position: z.number(), handled: z.number(), parked: z.number() }).optional(),
 });
 
 export type Ownership = z.output<typeof ownership>;
@@ -66,7 +69,7 @@ export class OwnershipRecords {
   /** Writes nothing if the store has this ownership record already. */
   async set(wanted: Ownership): Promise<void> {
     const before = this.of(wanted);
-    if (isDeepStrictEqual(before, wanted)) return;
+    if (canonicalJson(before) === canonicalJson(wanted)) return;
     if (before === null && this.#byRole.size >= OWNERSHIP_RECORDS_MAX) {
       throw invalid(
         'spec.cluster',

@@ -35,12 +35,15 @@ export const projectionAdapter: Adapter<Spec> = {
 };
 
 function storedObjectOf(projection: ServerProjection): StoredObject<Spec> {
-  const { script, kurrentRules, emit, owner, status, lagPositions } = projection;
+  const { script, kurrentRules, emit, owner, status, lagPositions, position, handledEvents } = projection;
+  // Without a position, the first round has not checked the owner's rights yet.
+  const work = { isIdle: lagPositions === 0 && position !== null, position: position ?? -1, handled: handledEvents };
   return {
     basis: [script, kurrentRules],
     owner,
     progress: { state: status, lag: lagPositions },
     problem: problemOf(projection),
+    work: status === 'stopped' ? undefined : work,
     warnings: projection.warnings,
     hasBasisOf: (spec) => spec.script === script && spec.kurrentRules === kurrentRules,
     hasSettingsOf: (spec) => spec.emit === emit && spec.stopped === (status === 'stopped'),
@@ -53,5 +56,5 @@ function problemOf({ name, status, error, fault }: ServerProjection): StoredObje
   if (fault === null) return { reason: 'NotRunning', message: error };
   // The script's error may quote an event, and no erasure reaches the status of a resource.
   const message = `the script fails at position ${fault.position}; "graveyar projections show" has the error of ${name}`;
-  return { reason: 'NotRunning', message };
+  return { reason: 'NotRunning', message, stalls: 'at-once' };
 }

@@ -1,8 +1,9 @@
 /**
  * Makes one object of the store match its resource. These rules hold for every kind.
  *
- * Invariants: an object of another namespace is never changed. An object that the resource has not
- * saved is changed only with `adopt`, and is never deleted. Each reset needs its own consent.
+ * Invariants: an object of another namespace is changed only if the cluster's owner hands it over.
+ * An object that the resource has not saved is otherwise changed only with `adopt`, and is never
+ * deleted. Each reset of an object needs its own consent, whichever resource gives it.
  */
 import type { ObjectSpec } from '../../api/users/object-specs.ts';
 import { readSecret } from '../../observe/read-secret.ts';
@@ -14,8 +15,8 @@ import { policyOf } from '../sync-users.ts';
 import type { SyncContext } from '../sync-users.ts';
 import type { Account, UserResult } from '../user-status.ts';
 import type { Adapter, Change, StoredObject, Target } from './adapter.ts';
-import { ownershipRole } from './ownership.ts';
 import type { Ownership, OwnershipRecords } from './ownership.ts';
+import { beginProbation, problemOf } from './probation.ts';
 
 /** A valid resource. */
 export interface Declared {
@@ -31,6 +32,8 @@ export interface ObjectSyncContext extends SyncContext, OpenStore {
   readonly ownerships: OwnershipRecords;
   /** Returns whether the resource that has made the ownership record still asks for the object. */
   readonly isDeclared: (ownership: Ownership) => boolean;
+  /** Returns the name of a resource in the same namespace that waits to adopt the object. */
+  readonly successorOf: (key: Declared['key']) => string | undefined;
 }
 
 /** `account` is undefined if the resource's GraveyarUser is missing, or has no access. */
@@ -52,9 +55,9 @@ export async function syncObject(
   if (found === null) return create(sync, declared, account);
   if (declared.wasRefused && ownRecord(sync, declared)?.saved === null) await sync.ownerships.remove(key);
   const conflict = conflictOf(sync, declared, found);
-  if (conflict !== null) return { reason: 'NameTaken', message: `${titleOf(declared)} ${conflict}` };
+  if (conflict !== null) return conflict;
   const loss = found.hasBasisOf(spec) ? null : adapter.lossOf(spec);
-  const used = ownRecord(sync, declared)?.allowReset ?? 0;
+  const used = sync.ownerships.of(key)?.allowReset ?? 0;
   if (loss !== null && spec.allowReset <= used) {
     const message = `${titleOf(declared)} stays as it is, because ${loss}; to consent, set spec.allowReset to ${used + 1}`;
     return { reason: 'ResetRequired', message, statusFields: found.progress };
@@ -71,11 +74,13 @@ export async function deleteObject(sync: ObjectSyncContext, declared: Declared):
   const released = (what: string): UserResult => ({ reason: 'Released', message: `${titleOf(declared)} ${what}` });
   const saved = ownRecord(sync, declared)?.saved ?? null;
   if (saved === null) return released('was left alone, because this resource has not saved it');
+  const successor = sync.successorOf(key);
+  if (successor !== undefined) return released(`was kept for ${key.kind} ${successor}, which adopts it`);
   const refusal = refusalOf(sync, declared);
   if (refusal !== null) return released(`was kept, because ${refusal}`);
   const found = await adapter.find(targetOf(sync, key));
   if (found !== null) {
-    const isReplaced = saved.basis !== hashOf(found.basis) || runsForOthers(declared, found);
+    const isReplaced = saved.basis !== hashOf(found.basis) || namespaceOf(declared, found) !== key.namespace;
     if (isReplaced) return released('was kept, because somebody else has changed it');
     await adapter.remove(targetOf(sync, key));
   }
@@ -89,7 +94,7 @@ export function targetOf({ admin, limits }: ObjectSyncContext, { name }: Pick<Ow
 }
 
 /**
- * Creates the object. A recreated object is ready at once, so an Event reports its lost progress.
+ * Creates the object. A recreated object is soon ready, so an Event reports its lost progress.
  */
 async function create(sync: ObjectSyncContext, declared: Declared, account: Account): Promise<UserResult> {
   const saved = ownRecord(sync, declared)?.saved ?? null;
@@ -113,11 +118,14 @@ async function save(
     name === undefined ? null : await readSecret(sync.api, { namespace: key.namespace, name }, sync.limits());
   const inputsOf = ({ version }: StoredObject): string => hashOf([spec, secret?.data, account.version, version]);
   const ownership = ownRecord(sync, declared);
-  if (found !== null && ownership?.saved?.inputs === inputsOf(found) && isCurrent(found, spec, account))
-    return resultOf(declared, found);
+  const savedInputs = ownership?.saved?.inputs;
+  if (found !== null && ownership !== null && savedInputs === inputsOf(found) && isCurrent(found, spec, account))
+    return judge(sync, declared, found, ownership);
+  const used = found === null ? ownership : sync.ownerships.of(key);
+  const allowReset = Math.max(spec.allowReset, used?.allowReset ?? 0);
   // With this ownership record, the next operator recognizes the object if this one ends right
   // after the save.
-  if (found === null) await sync.ownerships.set({ ...key, allowReset: spec.allowReset, saved: null });
+  if (found === null) await sync.ownerships.set({ ...key, allowReset, saved: null });
   const target = targetOf(sync, key);
   const client = sync.connect(account.token);
   try {
@@ -128,39 +136,69 @@ async function save(
   const after = await adapter.find(target);
   if (after?.hasBasisOf(spec) !== true)
     return { reason: 'InProgress', message: 'the store does not show the change yet' };
-  const allowReset = Math.max(spec.allowReset, ownership?.allowReset ?? 0);
-  await sync.ownerships.set({ ...key, allowReset, saved: { basis: hashOf(after.basis), inputs: inputsOf(after) } });
-  // A script or a receiver that fails shows only after a moment.
-  const isNew = found === null || ownership?.saved?.inputs !== inputsOf(found);
-  return { ...resultOf(declared, after), ...(isNew && { dueAt: sync.now + 1000 }) };
+  const saved = { basis: hashOf(after.basis), inputs: inputsOf(after) };
+  const probation = beginProbation(change, found, after, Math.floor(sync.now));
+  const result = await judge(sync, declared, after, { ...key, allowReset, saved, probation });
+  // A webhook that cannot run is saved in every sync, which must not make the syncs more frequent.
+  const isNew = found === null || savedInputs !== inputsOf(found);
+  return { ...result, dueAt: isNew ? checkAgainAt(sync.now, sync.now) : undefined };
+}
+
+/** Returns the time of the next check. The longer a wait has lasted, the later that is. */
+export function checkAgainAt(now: number, since: number): number {
+  return now + 1000 + (now - since) / 4;
+}
+
+/** Returns the result for an object that is as declared, and stores its ownership record. */
+async function judge(
+  { ownerships, now }: ObjectSyncContext,
+  declared: Declared,
+  found: StoredObject,
+  ownership: Ownership,
+): Promise<UserResult> {
+  const { probation, ...passed } = ownership;
+  const problem = problemOf(found, probation, now);
+  await ownerships.set(problem === null ? passed : ownership);
+  if (problem === null) return savedResult(declared, found);
+  return { ...problem, statusFields: found.progress, dueAt: probation && checkAgainAt(now, probation.since) };
 }
 
 function isCurrent(found: StoredObject, spec: ObjectSpec, { name }: Account): boolean {
   return found.hasBasisOf(spec) && found.hasSettingsOf(spec) && (found.owner ?? name) === name;
 }
 
-function refusalOf({ cluster }: ObjectSyncContext, { adapter, spec, key }: Declared): string | null {
+/** Says what `spec.access` of the cluster lacks for the resource, or returns null. */
+export function refusalOf({ cluster }: SyncContext, { adapter, spec, key }: Declared): string | null {
   const missing = adapter.missingRight(spec, key.name, rulesOf(cluster.spec.access ?? [], key.namespace));
   return missing === null ? null : `${policyOf(cluster)} lacks ${missing} for the namespace ${key.namespace}`;
 }
 
 /** Says why the resource may not have an existing object, or returns null if it may. */
-function conflictOf(sync: ObjectSyncContext, declared: Declared, found: StoredObject): string | null {
+function conflictOf(sync: ObjectSyncContext, declared: Declared, found: StoredObject): UserResult | null {
   const { spec, key } = declared;
-  if (runsForOthers(declared, found)) return 'runs as a user of another namespace; choose another name';
-  const own = ownRecord(sync, declared);
-  if (own !== null && (found.hasBasisOf(spec) || own.saved?.basis === hashOf(found.basis))) return null;
-  const other = own === null ? sync.ownerships.of(key) : null;
-  if (other !== null && other.namespace !== key.namespace) {
-    return `belongs to another namespace; choose another name, or have the role ${ownershipRole(key)} removed`;
+  const taken = (why: string): UserResult => ({ reason: 'NameTaken', message: `${titleOf(declared)} ${why}` });
+  const record = sync.ownerships.of(key);
+  const rules = rulesOf(sync.cluster.spec.access ?? [], key.namespace);
+  const namespaces = [key.namespace, ...rules.flatMap(({ formerNamespaces = [] }) => formerNamespaces)];
+  if (![namespaceOf(declared, found), (record ?? key).namespace].every((one) => namespaces.includes(one))) {
+    return taken(
+      `belongs to another namespace; to go on from its progress, have that namespace added to formerNamespaces in ${policyOf(sync.cluster)}; for a separate object, choose another name`,
+    );
   }
-  if (other !== null && sync.isDeclared(other)) return `belongs to ${key.kind} ${other.resource}`;
+  const isUnchanged = found.hasBasisOf(spec) || record?.saved?.basis === hashOf(found.basis);
+  const mayHave = spec.adopt || (record?.resource === key.resource && isUnchanged);
+  const other = ownRecord(sync, declared) === null ? record : null;
+  if (other !== null && sync.isDeclared(other)) {
+    const owner = `belongs to ${key.kind} ${other.resource} in ${other.namespace}`;
+    return mayHave ? { ...taken(`${owner}, until that resource is deleted`), reason: 'InProgress' } : taken(owner);
+  }
   const origin = other === null ? 'made or changed by somebody else' : `left by ${key.kind} ${other.resource}`;
-  return spec.adopt ? null : `was ${origin}; set spec.adopt to take it over`;
+  return mayHave ? null : taken(`was ${origin}; set spec.adopt to take it over`);
 }
 
-function runsForOthers({ key }: Declared, { owner }: StoredObject): boolean {
-  return (namespaceOfUser(owner ?? '') ?? key.namespace) !== key.namespace;
+/** Returns the namespace of the GraveyarUser as whom the object runs, or else the resource's. */
+function namespaceOf({ key }: Declared, { owner }: StoredObject): string {
+  return namespaceOfUser(owner ?? '') ?? key.namespace;
 }
 
 function ownRecord({ ownerships }: ObjectSyncContext, { key }: Declared): Ownership | null {
@@ -168,8 +206,7 @@ function ownRecord({ ownerships }: ObjectSyncContext, { key }: Declared): Owners
   return ownership?.namespace === key.namespace && ownership.resource === key.resource ? ownership : null;
 }
 
-function resultOf(declared: Declared, { problem, progress, warnings = [] }: StoredObject): UserResult {
-  if (problem !== null) return { ...problem, statusFields: progress };
+function savedResult(declared: Declared, { progress, warnings = [] }: StoredObject): UserResult {
   const message = [`${titleOf(declared)} is as declared`, ...warnings].join('. Warning: ');
   const warning = { reason: 'StoreWarns', message };
   return { reason: 'Saved', message, statusFields: progress, ...(warnings.length > 0 && { warning }) };

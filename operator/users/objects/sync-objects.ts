@@ -2,33 +2,36 @@
  * Goes through the consumer groups, projections and indexes that resources declare for a cluster,
  * after its users. A problem with one resource does not stop the other resources.
  */
-import { DeadlineExceededError, GraveyarError } from '../../../src/client/errors.ts';
+import { DeadlineExceededError, GraveyarError, InvalidArgumentError } from '../../../src/client/errors.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
 import { USER_KIND } from '../../api/users/graveyar-user.ts';
+import { isApiError } from '../../kubernetes/api-error.ts';
 import { SecretUnreadable } from '../../observe/read-secret.ts';
 import { unreadable } from '../sync-users.ts';
+import type { SyncContext } from '../sync-users.ts';
 import type { UserObject } from '../user-caches.ts';
 import type { UserResult } from '../user-status.ts';
 import type { Adapter } from './adapter.ts';
 import { OwnershipRecords } from './ownership.ts';
-import type { Ownership } from './ownership.ts';
 import { groupAdapter } from './group-adapter.ts';
 import { indexAdapter } from './index-adapter.ts';
 import { projectionAdapter } from './projection-adapter.ts';
-import { deleteObject, syncObject, targetOf } from './sync-object.ts';
+import { checkAgainAt, deleteObject, refusalOf, syncObject, targetOf } from './sync-object.ts';
 import type { Declared, ObjectSyncContext } from './sync-object.ts';
 
 const ADAPTERS: readonly Adapter[] = [groupAdapter, projectionAdapter, indexAdapter];
 /** After this time, the other objects wait for the next sync, so that they delay no revocation. */
 const TIME_BUDGET_MILLIS = 15_000;
+/** Matches the refusals that blame a webhook's Secret, or the Secret with the server's key. */
+const BLAMES_SECRET = /webhook\.(?:secret|headers|authority)|the server cannot use its/;
 
 /**
  * Adds to `results`, which has the results of the users. Begins with the object at the index
  * `first`. Resolves to the index at which to go on, or to null if every object had its turn.
  */
 export async function syncObjects(
-  given: Omit<ObjectSyncContext, 'ownerships' | 'isDeclared'> & { readonly clock: Clock },
+  given: Omit<ObjectSyncContext, 'ownerships' | 'isDeclared' | 'successorOf'> & { readonly clock: Clock },
   objects: readonly UserObject[],
   first: number,
   results: Map<UserObject, UserResult>,
@@ -36,15 +39,25 @@ export async function syncObjects(
   const { admin, store, limits, clock, now } = given;
   const ownerships = new OwnershipRecords(admin.access, store?.roles ?? (await admin.access.roles(limits())), limits);
   const keys = new Set(objects.map((object) => textOf(keyOf(object))));
-  const sync = { ...given, ownerships, isDeclared: (ownership: Ownership) => keys.has(textOf(ownership)) };
+  const adopters = objects
+    .filter(({ spec, metadata }) => spec?.adopt === true && metadata?.deletionTimestamp === undefined)
+    .map(keyOf);
+  const sync: ObjectSyncContext = {
+    ...given,
+    ownerships,
+    isDeclared: (ownership) => keys.has(textOf(ownership)),
+    successorOf: (key) => adopters.find((one) => textOf({ ...one, resource: key.resource }) === textOf(key))?.resource,
+  };
   const deadline = clock.monotonicMillis() + TIME_BUDGET_MILLIS;
   for (const object of [...objects.slice(first), ...objects.slice(0, first)]) {
     if (clock.monotonicMillis() > deadline) return objects.indexOf(object);
-    const result = await syncOne(sync, object, results).catch(failed);
-    // The longer a problem has lasted, the less often it is checked.
+    const result = await syncOne(sync, object, results).catch((error: unknown) => failed(sync, error));
     const ready = object.status?.conditions?.[0];
     const since = ready === undefined || ready.status === 'True' ? now : Date.parse(ready.lastTransitionTime);
-    results.set(object, result.reason === 'Saved' ? result : { dueAt: now + 1000 + (now - since) / 4, ...result });
+    results.set(
+      object,
+      result.reason === 'Saved' ? result : { ...result, dueAt: result.dueAt ?? checkAgainAt(now, since) },
+    );
   }
   // A retained object keeps its ownership record until somebody deletes the object.
   for (const ownership of ownerships.all().filter((one) => !sync.isDeclared(one))) {
@@ -54,26 +67,58 @@ export async function syncObjects(
   return null;
 }
 
+/** Returns the mistake of a resource that shows without the store, or null. */
+export function checkObject(sync: SyncContext, object: UserObject): UserResult | null {
+  const declared = parse(object);
+  if ('reason' in declared) return declared;
+  const message = refusalOf(sync, declared);
+  return message === null ? null : { reason: 'NotAllowed', message };
+}
+
+function parse(object: UserObject): Declared | UserResult {
+  const key = keyOf(object);
+  const adapter = defined(adapterOf(key), 'an adapter for each kind that is watched');
+  const { data: spec, error } = adapter.resource.spec.safeParse(object.spec);
+  if (spec === undefined) return unreadable(error);
+  return { adapter, spec, key, wasRefused: object.status?.conditions?.[0]?.reason === 'Failed' };
+}
+
 async function syncOne(
   sync: ObjectSyncContext,
   object: UserObject,
   results: ReadonlyMap<UserObject, UserResult>,
 ): Promise<UserResult> {
-  const key = keyOf(object);
-  const adapter = defined(adapterOf(key), 'an adapter for each kind that is watched');
-  const { data: spec, error } = adapter.resource.spec.safeParse(object.spec);
-  if (spec === undefined) return unreadable(error);
-  const declared = { adapter, spec, key, wasRefused: object.status?.conditions?.[0]?.reason === 'Failed' };
+  const declared = parse(object);
+  if ('reason' in declared) return declared;
+  const { key, spec } = declared;
   if (object.metadata?.deletionTimestamp !== undefined) return deleteObject(sync, declared);
   const isUser = ({ kind, metadata }: UserObject): boolean =>
     kind === USER_KIND && metadata?.namespace === key.namespace && metadata.name === spec.user;
   return syncObject(sync, declared, [...results].find(([one]) => isUser(one))?.[1].account);
 }
 
-function failed(error: unknown): UserResult {
-  if (!(error instanceof GraveyarError || error instanceof SecretUnreadable)) throw error;
-  const isTransient = error instanceof GraveyarError && (error.retryable || error instanceof DeadlineExceededError);
-  return { reason: isTransient ? 'ClusterUnavailable' : 'Failed', message: error.message };
+function failed(sync: SyncContext, error: unknown): UserResult {
+  if (error instanceof SecretUnreadable)
+    return {
+      reason: 'Failed',
+      message: error.message,
+      stalls: isApiError(error.cause, 'FORBIDDEN') ? 'at-once' : 'never',
+    };
+  if (!(error instanceof GraveyarError)) throw error;
+  const { message } = error;
+  if (error.retryable || error instanceof DeadlineExceededError) return { reason: 'ClusterUnavailable', message };
+  // The same deployment may be about to give the user a missing grant.
+  if (error.code === 'PERMISSION_DENIED') return { reason: 'Failed', message, stalls: 'if-lasting' };
+  const isWrong = error instanceof InvalidArgumentError && !mayPass(sync, error);
+  return { reason: 'Failed', message, stalls: isWrong ? 'at-once' : 'never' };
+}
+
+/** A webhook also depends on Secrets, and on settings that members get only when they restart. */
+function mayPass({ cluster: { metadata, status } }: SyncContext, { field, message }: InvalidArgumentError): boolean {
+  const ready = status?.conditions?.find(({ type }) => type === 'Ready');
+  const isChanging =
+    ready !== undefined && (ready.status !== 'True' || ready.observedGeneration !== metadata.generation);
+  return field.includes('webhook') && (isChanging || BLAMES_SECRET.test(message));
 }
 
 function adapterOf({ kind }: Declared['key']): Adapter | undefined {

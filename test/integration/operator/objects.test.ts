@@ -5,35 +5,7 @@ import { ownershipRole, OWNERSHIP_RECORDS_MAX } from '../../../operator/users/ob
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import { SECRET } from '../../support/webhooks/verify.ts';
 import { startReceiver } from '../../support/webhooks/webhook-scene.ts';
-import { UsersScene } from './users-scene.ts';
-
-const SOON = { timeout: 60_000 };
-const GROUP = 'GraveyarConsumerGroup';
-const PROJECTION = 'GraveyarProjection';
-const grants: AccessRule['grants'] = [
-  { actions: ['read', 'group-admin', 'group-push', 'projection-admin'], streams: '*' },
-];
-const DELETED = { deletionTimestamp: '2026-01-01T00:00:00Z' };
-const counting = (stream: string, step = 1): string =>
-  `fromStream('${stream}').when({ $init: () => ({ n: 0 }), $any(state) { state.n += ${step} } })`;
-const containing = (text: string): unknown => expect.stringContaining(text);
-
-async function start(kind: string) {
-  const scene = await UsersScene.start({ access: [{ namespaces: ['billing', 'sales'], grants, indexes: ['th*'] }] });
-  for (const namespace of ['billing', 'sales']) scene.ask(namespace, { grants });
-  /** Resolves to the status of the resource after a reconciliation. */
-  const apply = async (
-    spec: object,
-    { namespace = 'billing', name = 'thing', metadata = {} } = {},
-  ): Promise<object> => {
-    scene.declare(kind, namespace, name, { user: 'app', ...spec }, metadata);
-    await scene.reconcile();
-    return scene.status(namespace, name);
-  };
-  const later = (): Promise<object> => scene.reconcile(60).then(() => scene.status('billing', 'thing'));
-  const finalizers = (): unknown => scene.api.objects.get('billing/thing')?.metadata?.finalizers;
-  return { scene, admin: scene.client(), apply, later, finalizers };
-}
+import { containing, counting, DELETED, grants, GROUP, PROJECTION, SOON, start } from './objects-scene.ts';
 
 interface Subject {
   readonly kind: string;
@@ -88,6 +60,7 @@ describe.each<Subject>([
     expect(scene.audited, 'only users, roles and tokens are listed').toBe(audited + 3);
     expect(await apply(spec('pear'))).toMatchObject({
       reason: 'ResetRequired',
+      isStalled: true,
       message: containing('allowReset to 1'),
     });
     expect(await stored(admin)).toBe('apple');
@@ -99,7 +72,7 @@ describe.each<Subject>([
   it('survives a reset to a definition that the store refuses', async () => {
     const { admin, apply } = await start(kind);
     await apply(spec('apple'));
-    expect(await apply({ ...refused, allowReset: 1 })).toMatchObject({ reason: 'Failed' });
+    expect(await apply({ ...refused, allowReset: 1 })).toMatchObject({ reason: 'Failed', isStalled: true });
     expect(await stored(admin)).toBe('apple');
   });
 
@@ -118,7 +91,11 @@ describe.each<Subject>([
   it('neither takes over nor deletes what was made by hand, unless it adopts that', async () => {
     const { scene, admin, apply, later } = await start(kind);
     await make(admin, 'apple');
-    expect(await apply(doomed)).toMatchObject({ reason: 'NameTaken', message: containing('spec.adopt') });
+    expect(await apply(doomed)).toMatchObject({
+      reason: 'NameTaken',
+      isStalled: true,
+      message: containing('spec.adopt'),
+    });
     await apply(doomed, { metadata: DELETED });
     await scene.withdraw('billing', 'thing');
     expect(await apply({ ...spec('pear'), adopt: true })).toMatchObject({ reason: 'ResetRequired' });
@@ -151,6 +128,38 @@ describe.each<Subject>([
     expect(JSON.stringify(await admin.access.roles())).not.toContain('k8s-claim');
   });
 
+  it('passes to a waiting successor despite its policy, together with its used consent', async () => {
+    const { scene, admin, apply, finalizers } = await start(kind);
+    await apply({ ...doomed, allowReset: 1 });
+    const successor = { name: 'thing', adopt: true, allowReset: 1 };
+    const rename = (more: object): Promise<object> => apply({ ...successor, ...more }, { name: 'twin' });
+    expect(await rename(spec('pear'))).toMatchObject({ reason: 'InProgress', isStalled: false });
+    await apply(doomed, { metadata: DELETED });
+    expect([await stored(admin), finalizers()]).toEqual(['apple', []]);
+    await scene.withdraw('billing', 'thing');
+    const refusal = { reason: 'ResetRequired', message: containing('allowReset to 2') };
+    expect(await rename(spec('pear'))).toMatchObject(refusal);
+    await expect.poll(() => rename({ ...spec('apple'), allowReset: 0 }), SOON).toMatchObject({ reason: 'Saved' });
+    expect(await rename(spec('pear'))).toMatchObject(refusal);
+  });
+
+  it('passes to another namespace only by the cluster, and only once its resource is gone', async () => {
+    const { scene, apply } = await start(kind);
+    await apply(spec('apple'));
+    const move = (): Promise<object> => apply(spec('apple'), { namespace: 'sales' });
+    const rule = { namespaces: ['billing', 'sales'], grants, indexes: ['th*'] };
+    const handTo = (heir: string): void =>
+      scene.changeCluster({ access: [rule, { namespaces: [heir], grants: [], formerNamespaces: ['billing'] }] });
+    handTo('other');
+    expect(await move()).toMatchObject({ reason: 'NameTaken', message: containing('formerNamespaces') });
+    handTo('sales');
+    expect(await move()).toMatchObject({ reason: 'InProgress', message: containing('in billing') });
+    for (const name of ['thing', 'app']) await scene.withdraw('billing', name);
+    await expect.poll(move, SOON).toMatchObject({ reason: 'Saved' });
+    handTo('other');
+    expect(await move()).toMatchObject({ reason: 'Saved' });
+  });
+
   it('is deleted by its policy without its user, once the cluster is awake', async () => {
     const { scene, admin, apply, later, finalizers } = await start(kind);
     await apply(doomed);
@@ -170,9 +179,9 @@ describe.each<Subject>([
   it('needs the consent of the cluster, and a user in its own namespace', async () => {
     const { scene, admin, apply } = await start(kind);
     await scene.withdraw('billing');
-    expect(await apply(spec('apple'))).toMatchObject({ reason: 'UserNotReady' });
+    expect(await apply(spec('apple'))).toMatchObject({ reason: 'UserNotReady', isStalled: false });
     scene.changeCluster({ access: [{ namespaces: ['sales'], grants: [], indexes: ['other'] }] });
-    expect(await apply(spec('apple'), { namespace: 'sales' })).toMatchObject({ reason: 'NotAllowed' });
+    expect(await apply(spec('apple'), { namespace: 'sales' })).toMatchObject({ reason: 'NotAllowed', isStalled: true });
     expect(await stored(admin)).toBeUndefined();
   });
 
@@ -228,10 +237,16 @@ it('a webhook follows its Secret, and runs as its user', async () => {
   };
   expect(await apply({ source, webhook: { secretName: 'hook' } })).toMatchObject({
     message: containing('billing/hook'),
+    isStalled: false,
   });
-  expect(await withKeys({ url })).toMatchObject({ reason: 'Failed', message: containing('lacks the key secret') });
+  expect(await withKeys({ url })).toMatchObject({
+    reason: 'Failed',
+    message: containing('lacks the key secret'),
+    isStalled: false,
+  });
   expect(await withKeys({ url, secret: SECRET, headers: 'hidden' })).toMatchObject({
     message: containing('header 1 is not valid'),
+    isStalled: false,
   });
   expect(await withKeys({ url, secret: SECRET })).toMatchObject({ reason: 'Saved' });
   await withKeys({ url, secret: SECRET, headers: 'X-Key: a:b\r\n' });
@@ -318,7 +333,7 @@ it('the store of a standby gets no call', async () => {
   const { scene, apply } = await start(GROUP);
   scene.changeCluster({ standby: { primaryDomain: 'primary.test' } });
   const { audited } = scene;
-  const inactive = { status: 'Unknown', reason: 'ClusterInactive', message: containing('standby') };
+  const inactive = { status: 'True', reason: 'ClusterInactive', message: containing('standby') };
   expect([await apply({ source: { all: true } }), scene.status('billing')]).toMatchObject([inactive, inactive]);
   expect(scene.audited).toBe(audited);
 });
@@ -331,6 +346,31 @@ it('a standby lets a resource go, and leaves its object to the primary', async (
   await apply(spec, { metadata: DELETED });
   expect(finalizers()).toEqual([]);
   expect(await admin.groups.get('thing')).toMatchObject({ name: 'thing' });
+});
+
+it('a deletion waits for an uninstalled cluster only while its volume claims remain', async () => {
+  const { scene, apply, later, finalizers } = await start(GROUP);
+  const spec = { source: { all: true }, deletionPolicy: 'Delete' };
+  await apply(spec);
+  await scene.uninstall({ keepsClaims: true });
+  expect(await apply(spec, { metadata: DELETED })).toMatchObject({ message: containing('The deletion waits') });
+  expect(finalizers()).toHaveLength(1);
+  await scene.uninstall({ keepsClaims: false });
+  await later();
+  expect(finalizers()).toEqual([]);
+  const event: unknown = expect.objectContaining({ type: 'Warning', reason: 'NotDeleted' });
+  await expect.poll(() => [...scene.api.objects.values()], SOON).toContainEqual(event);
+});
+
+it('an ownership record of 0.5.0 keeps its meaning', async () => {
+  const { admin, apply } = await start(PROJECTION);
+  await admin.serverProjections.create('thing', counting('a'));
+  const saved = { basis: 'a1e38db9e7206077', inputs: '0000000000000000' };
+  const record = { kind: PROJECTION, name: 'thing', namespace: 'billing', resource: 'thing', allowReset: 3, saved };
+  await admin.access.setRole('k8s-claim.d93e82c65dbd8047725f1fdf842fe65b', [
+    { actions: [], streams: JSON.stringify(record) },
+  ]);
+  expect(await apply({ script: counting('b') })).toMatchObject({ message: containing('allowReset to 4') });
 });
 
 it('objects leave half of the roles to users', async () => {

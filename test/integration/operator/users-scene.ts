@@ -80,7 +80,7 @@ export class UsersScene {
   };
   readonly #world = { api: this.api, clock: this.#clock, logger: silentLogger, random: () => 0 };
   readonly #watching = { ...this.#world, namespaces: null, changed: () => undefined };
-  readonly #caches = new ClusterCaches(this.#watching);
+  #caches = new ClusterCaches(this.#watching);
   readonly #resources = new Map<string, UserObject>();
   #audit: readonly unknown[] = [];
   #users = new UserCaches(this.#watching);
@@ -153,7 +153,17 @@ export class UsersScene {
   changeCluster(spec: Partial<ClusterSpecInput>, annotations: Record<string, string> = {}): void {
     this.#spec = { ...this.#spec, ...spec };
     const cluster = this.#cluster();
-    this.#caches.put({ cluster: { ...cluster, metadata: { ...cluster.metadata, ...this.#next(), annotations } } });
+    const changed = { ...cluster, metadata: { ...cluster.metadata, ...this.#next(), annotations } };
+    this.put(changed);
+    this.#caches.put({ cluster: changed });
+  }
+
+  /** Removes the cluster while no operator runs. */
+  async uninstall({ keepsClaims }: { keepsClaims: boolean }): Promise<void> {
+    this.#caches = new ClusterCaches(this.#watching);
+    const metadata = { ...this.#ref, labels: clusterLabels('orders'), ...this.#next() };
+    if (keepsClaims) this.#caches.put({ claims: [{ metadata }] });
+    await this.restartOperator();
   }
 
   /** Changes the only pod. */
@@ -223,10 +233,11 @@ export class UsersScene {
     }
   }
 
-  /** The status, with the fields of its condition. */
+  /** The status, with the fields of its condition Ready. */
   status(namespace: string, name = 'app'): object {
     const { status } = defined(this.#resources.get(`${namespace}/${name}`), 'the resource');
-    return { ...status, ...status?.conditions?.[0] };
+    const isStalled = status?.conditions?.some((one) => one.type === 'Stalled' && one.status === 'True');
+    return { ...status, ...status?.conditions?.[0], isStalled };
   }
 
   /** Why a revocation is overdue. Records the hash in the status, as the other reconciler does. */

@@ -47,7 +47,14 @@ export function resourceDefinition({ kind, plural, rules, ...given }: ResourceKi
     metadata: { name: `${plural}.${API_GROUP}` },
     spec: {
       group: API_GROUP,
-      names: { kind, listKind: `${kind}List`, plural, singular: kind.toLowerCase(), shortNames: [given.shortName] },
+      names: {
+        kind,
+        listKind: `${kind}List`,
+        plural,
+        singular: kind.toLowerCase(),
+        shortNames: [given.shortName],
+        categories: ['graveyar'],
+      },
       scope: 'Namespaced',
       versions: [
         {

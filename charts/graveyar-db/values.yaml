@@ -49,6 +49,10 @@ security:
   mode: Required
   hosts: []
 
+# Each user gets a Secret of the same name:
+# users: [{ name: my-app, grants: [{ actions: [read, append], streams: 'orders-*' }] }]
+users: []
+
 # The namespaces that may create a GraveyarUser for this cluster, with their maximum grants:
 # access: [{ namespaces: [billing], grants: [{ actions: [read, append], streams: 'invoices-*' }] }]
 

@@ -1,3 +1,10 @@
+{{- $image := printf "%s:%v" .Values.image.repository (.Values.image.tag | default .Chart.Version) }}
+{{- if not .Values.image.tag }}
+{{- $namespace := .Values.cluster.namespace | default .Release.Namespace }}
+{{- with lookup "graveyar.dev/v1alpha1" "GraveyarCluster" $namespace .Values.cluster.name }}
+{{- $image = .spec.image.reference }}
+{{- end }}
+{{- end }}
 apiVersion: apps/v1
 kind: Deployment
 metadata: { name: invoicer }
@@ -8,7 +15,7 @@ spec:
     spec:
       containers:
         - name: invoicer
-          image: {{ .Values.image.repository }}:{{ required "set image.tag" .Values.image.tag }}
+          image: {{ quote $image }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [node, --input-type=module, --eval, {{ .Files.Get "files/invoicer.mjs" | toJson }}]
           env:

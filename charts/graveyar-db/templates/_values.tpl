@@ -31,6 +31,11 @@ lists joined; in a conflict, the usual name wins.
 {{- if and (.Capabilities.APIVersions.Has "security.openshift.io/v1") (not (hasKey $values.pod "platformIds")) -}}
 {{- $_ := set $values.pod "platformIds" true -}}
 {{- end -}}
+{{- /* The operator gives a user only what a rule allows its namespace. */ -}}
+{{- range $values.users -}}
+{{- $rule := dict "namespaces" (list (.namespace | default $.Release.Namespace)) "grants" .grants -}}
+{{- $_ := set $values "access" (append ($values.access | default list) $rule) -}}
+{{- end -}}
 {{- /* A custom resource takes whole numbers and strings, but no fractions. */ -}}
 {{- range $amounts := $values.resources -}}
 {{- range $name, $amount := $amounts -}}

@@ -7,6 +7,8 @@ import { z } from 'zod';
 import { clusterSpec } from '../../../operator/api/cluster-spec.ts';
 import { CQL_SERVERS_MAX } from '../../../operator/api/cql-storage.ts';
 import { CLUSTER_NAME_MAX } from '../../../operator/api/custom-resource-definition.ts';
+import { clusterReference, userSpec } from '../../../operator/api/users/graveyar-user.ts';
+import { USER_NAME_MAX } from '../../../operator/api/users/user-definition.ts';
 import {
   alias,
   annotations,
@@ -35,6 +37,12 @@ function orZero(size: z.ZodExactOptional<z.ZodString>): z.ZodExactOptional {
     .describe(text.description ?? '')
     .exactOptional();
 }
+
+const label = clusterReference.shape.name;
+const user = userSpec.omit({ cluster: true }).extend({
+  name: label.max(USER_NAME_MAX).describe('Name of the GraveyarUser.'),
+  namespace: label.describe('An existing namespace. Default: the namespace of the release.').exactOptional(),
+});
 
 /** `templates/_values.tpl` folds these aliases into the other values. */
 const aliases = {
@@ -87,6 +95,12 @@ export const clusterValues = z
     security: spec.security,
     tls: spec.tls,
     access: spec.access,
+    users: z
+      .array(user)
+      .describe(
+        'Users with their Secrets. Each entry has a name, grants, and optionally a namespace and the other fields of a GraveyarUser. Each entry also adds a rule to access, which allows its namespace these grants.',
+      )
+      .exactOptional(),
     certManager: z
       .object({
         issuer: z

@@ -47,8 +47,8 @@ describe('on Kubernetes', () => {
   });
 
   it('acknowledges appends in every phase after the installation', () => {
-    // The client starts at the end of the first phase, when the first member serves.
-    const without = report?.phases.slice(1).filter(({ acknowledged }) => acknowledged === 0);
+    // The client starts at the end of the second phase, when the first member serves.
+    const without = report?.phases.slice(2).filter(({ acknowledged }) => acknowledged === 0);
     expect(without?.map(({ name }) => name)).toEqual([]);
   });
 });

@@ -143,12 +143,12 @@ function chosen(form: Report['form'], only: readonly string[]): readonly Phase[]
   const all = form === 'cql' ? cqlPhases() : phases(form);
   const wanted = all.filter(({ name }) => only.length === 0 || only.some((text) => name.includes(text)));
   const count = wanted.length === 0 ? 1 : Math.max(...wanted.map(({ needs = 3 }) => needs));
-  const needed = all.filter(({ apart }) => apart === undefined).slice(0, count);
+  const needed = all.filter(({ apart, alone }) => apart === undefined && alone === undefined).slice(0, count);
   return all.filter((phase) => needed.includes(phase) || wanted.includes(phase));
 }
 
 async function runPhase(
-  { name, run }: Phase,
+  { name, run, alone }: Phase,
   scene: Scene,
   client: AppendingClient,
 ): Promise<Omit<PhaseReport, 'notes'>> {
@@ -158,7 +158,7 @@ async function runPhase(
   let verdict = { lost: 0, duplicated: 0, first: '' };
   try {
     await run(scene);
-    verdict = await client.judge();
+    if (alone === undefined) verdict = await client.judge();
     failure = verdict.first;
   } catch (error) {
     failure = `${(error as Error).message}${client.lastRetry === '' ? '' : `; last retry of an append: ${client.lastRetry}`}`;

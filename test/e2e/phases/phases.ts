@@ -7,6 +7,7 @@ import { useCompatibleClient } from './compatible-client.ts';
 import { evictMembers } from './evict-members.ts';
 import { reinstallExample } from './example-chart.ts';
 import { deleteCopies, startCopies } from './copied-volumes.ts';
+import { followFirstSteps } from './first-steps.ts';
 import { hibernate } from './hibernation.ts';
 import { labelMillis } from './leader-label.ts';
 import { RELEASE, RELEASED, upgradeRelease } from './release-upgrade.ts';
@@ -30,6 +31,8 @@ export interface Phase {
   readonly needs?: number;
   /** The namespace of a store of its own, with its own client. Both end with the phase. */
   readonly apart?: string;
+  /** The phase needs an empty node, and leaves it empty. No client appends meanwhile. */
+  readonly alone?: true;
 }
 
 const PVC = `/api/v1/namespaces/${NAMESPACE}/persistentvolumeclaims`;
@@ -40,6 +43,7 @@ export function phases(form: 'short' | 'full'): readonly Phase[] {
   const kills = form === 'full' ? 20 : 3;
   const application = new Application();
   const all: Phase[] = [
+    { name: 'first steps of the manual', run: followFirstSteps, short: true, needs: 0, alone: true },
     { name: `upgrade from ${RELEASE}`, run: upgradeRelease, needs: 0, apart: RELEASED },
     { name: 'install, one member', run: install, short: true },
     { name: 'scale 1 to 3', run: (scene) => scale(scene, MEMBERS), short: true },

@@ -18,7 +18,8 @@ jobs:
       - uses: docker/setup-buildx-action@v3
       - name: Check that the tag names the version
         run: test "$GITHUB_REF_NAME" = "v$(jq --raw-output .version package.json)"
-      - run: npm ci && npm run release -- --to release
+      # publish.yml pushes to this registry. The names of images must be in lower case.
+      - run: npm ci && npm run release -- --to release --registry "ghcr.io/${GITHUB_REPOSITORY,,}"
       - run: gh release create "$GITHUB_REF_NAME" --draft --generate-notes release/*
         env:
           GH_TOKEN: ${{ github.token }}

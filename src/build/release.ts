@@ -2,9 +2,9 @@
  * `npm run release`: builds all files of a release into a folder, and publishes nothing. The
  * checksums are written last, so a folder without them is no release.
  */
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { BUILD, BUILD_VERSION, UNKNOWN } from '../lib/build-info.ts';
@@ -16,10 +16,15 @@ const STEP_MILLIS = 30 * 60_000;
 const PROBE_MILLIS = 30_000;
 /** Docker's classic image store cannot load an OCI archive. */
 const IMAGE_FORMATS = ['oci', 'docker'];
+const OPERATOR = 'graveyar-db-operator';
+const OPERATOR_NAMESPACE = 'graveyar-system';
+/** A host with an optional port and path, as the name of an image begins. */
+const REGISTRY = /^[a-z\d][-a-z\d.]*(:\d+)?(\/[a-z\d][-a-z\d._]*)*$/;
 
 const command: Command = new Command('npm run release --')
-  .description('Build the packages, the charts, the image, a bill of materials and their checksums.')
+  .description('Build the packages, the charts, a manifest, the image, a bill of materials and their checksums.')
   .option('--to <folder>', 'an empty or new folder for the files', `release/${BUILD.version}`)
+  .option('--registry <host/path>', 'where the release will be pushed; the charts then name the image there')
   .option('--no-image', 'do not build the image, even if Docker or Buildah is present')
   .argument('[flags...]', 'after a second "--": flags for the builder of the image, such as --build-arg')
   .parse();
@@ -35,7 +40,10 @@ function run(program: string, ...args: string[]): void {
     command.error(`the release is incomplete, because ${program} failed: ${error?.message ?? 'see above'}`);
 }
 
-function checkPreconditions(folder: string): void {
+function checkPreconditions(folder: string, registry: string | undefined): void {
+  if (registry !== undefined && !REGISTRY.test(registry)) {
+    command.error(`--registry is "${registry}"; expected lower case and no scheme, as in registry.example.com/team`);
+  }
   if (existsSync(folder) && readdirSync(folder).length > 0) {
     command.error(`${folder} is not empty; remove it, or name another folder with --to`);
   }
@@ -44,6 +52,30 @@ function checkPreconditions(folder: string): void {
   if (outdated.length > 0) {
     command.error(`the version is not ${BUILD.version} in ${outdated.join(', ')}; run "npm run generate"`);
   }
+}
+
+/** Packages a copy of the chart, because `helm package` cannot set values. */
+function packageChart(chart: string, folder: string, registry: string | undefined): void {
+  const copy = join(folder, chart);
+  cpSync(join(ROOT, 'charts', chart), copy, { recursive: true });
+  const replace = (file: string, from: string, to: string): void =>
+    writeFileSync(join(copy, file), readText('charts', chart, file).replace(from, to));
+  if (registry !== undefined) {
+    replace('values.yaml', 'repository: graveyar_db', `repository: ${registry}/graveyar_db`);
+    const published = `oci://${registry}/charts/graveyar-db --version ${BUILD.version}`;
+    replace('templates/NOTES.txt', 'charts/graveyar-db', published);
+  }
+  run('helm', 'package', copy, '--destination', folder);
+  rmSync(copy, { recursive: true });
+}
+
+/** Renders the packaged chart of the operator, with its namespace, for `kubectl apply`. */
+function writeManifest(folder: string): void {
+  const stem = join(folder, `${OPERATOR}-${BUILD.version}`);
+  const args = ['template', OPERATOR, `${stem}.tgz`, '--namespace', OPERATOR_NAMESPACE];
+  const objects = execFileSync('helm', args, { encoding: 'utf8', timeout: STEP_MILLIS });
+  const namespace = `apiVersion: v1\nkind: Namespace\nmetadata:\n  name: ${OPERATOR_NAMESPACE}\n`;
+  writeFileSync(`${stem}.yaml`, namespace + objects);
 }
 
 /** Writes the image in each of the formats, to files whose paths begin with `stem`. */
@@ -66,14 +98,15 @@ function buildImage(stem: string): void {
   }
 }
 
-const { to, image } = command.opts<{ to: string; image: boolean }>();
+const { to, image, registry } = command.opts<{ to: string; image: boolean; registry?: string }>();
 const folder = resolve(to);
-checkPreconditions(folder);
+checkPreconditions(folder, registry);
 mkdirSync(folder, { recursive: true });
 // Packing the server runs the build, which also makes the client.
 for (const source of ['.', './dist/client'])
   run('npm', 'pack', source, '--loglevel=warn', '--ignore-scripts=false', '--pack-destination', folder);
-run('helm', 'package', 'charts/graveyar-db', 'charts/graveyar-db-operator', '--destination', folder);
+for (const chart of ['graveyar-db', OPERATOR]) packageChart(chart, folder, registry);
+writeManifest(folder);
 if (image) buildImage(join(folder, `graveyar_db-${BUILD.version}`));
 writeFileSync(join(folder, `graveyar_db-${BUILD.version}.cdx.json`), billOfMaterials());
 const checksums = readdirSync(folder)

@@ -20,11 +20,12 @@ beforeAll(async () => {
 });
 afterAll(scratch.remove);
 
-it('has both packages, both charts and a bill of materials, each with its checksum', async () => {
+it('has both packages, both charts, a manifest and a bill of materials, each with its checksum', async () => {
   const names = [
     `graveyar-client-${version}.tgz`,
     `graveyar-db-${version}.tgz`,
     `graveyar-db-operator-${version}.tgz`,
+    `graveyar-db-operator-${version}.yaml`,
     `graveyar_db-${version}.cdx.json`,
     `graveyar_db-${version}.tgz`,
   ];
@@ -50,13 +51,14 @@ it('lists installed and bundled libraries with their dependencies, and no tools'
   expect(names).not.toContain('vitest');
 });
 
-it('is refused before the build if the folder has files, Helm is missing, or the versions differ', async () => {
+it('is refused before the build if a flag is wrong, Helm is missing, or the versions differ', async () => {
   const checkout = join(scratch.path, 'checkout');
   copySources(checkout);
   symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
   const release = (PATH: string, ...flags: string[]) =>
     run(checkout, { PATH }, process.execPath, 'src/build/release.ts', '--no-image', ...flags);
   await expect(release('', '--to', folder)).rejects.toThrow('is not empty');
+  await expect(release('', '--registry', 'oci://images.example')).rejects.toThrow('no scheme');
   await expect(release('')).rejects.toThrow('needs helm');
   writeFileSync(join(checkout, 'package.json'), '{ "name": "graveyar_db", "version": "9.0.0", "type": "module" }');
   await expect(release(dirname(await helmProgram()))).rejects.toThrow('the version is not 9.0.0 in charts/');

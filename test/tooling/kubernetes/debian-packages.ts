@@ -27,6 +27,12 @@ export function ensureNodePackages(): void {
   installPackages('a Kubernetes node', missing);
 }
 
+/** Installs a container registry and a client for it. Throws if it cannot. */
+export function ensureRegistryPackages(): void {
+  const missing = ['docker-registry', 'skopeo'].filter((name) => !existsSync(`/usr/bin/${name}`));
+  installPackages('a container registry', missing);
+}
+
 /** Installs the packages that `what` needs. Throws, naming them, if it cannot. */
 export function installPackages(what: string, missing: readonly string[]): void {
   if (missing.length === 0) return;

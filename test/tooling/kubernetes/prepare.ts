@@ -3,7 +3,9 @@
  * step, so that it does not count towards the time limit of a test.
  */
 import { helmProgram } from './binaries.ts';
+import { ensureRegistryPackages } from './debian-packages.ts';
 import { prepareNode } from './node/node.ts';
 
 await prepareNode();
 await helmProgram();
+ensureRegistryPackages();

@@ -8,7 +8,7 @@ import { check, finish, test } from './steps.ts';
 import type { Step } from './steps.ts';
 
 const SYSTEM_NOTICE = `Where it is missing, these tests install:
- - with apt-get: libatomic1, Chromium, PostgreSQL, nginx, and the programs of a Kubernetes node
+ - with apt-get: libatomic1, Chromium, PostgreSQL, nginx, a container registry, Skopeo, and the programs of a Kubernetes node
  - into ~/.cache/graveyar-db and the caches of Maven and Go: Cassandra, SeaweedFS, etcd, Kubernetes and Helm
 They mount small file systems, create network namespaces and run pods.`;
 

@@ -26,6 +26,8 @@ export interface StreamPlan extends StreamEnd {
   readonly deletes: boolean;
 }
 
+type Shown = Omit<StreamPlan, 'metadata' | 'deletes'>;
+
 export interface PlanContext extends Pick<MoveContext, 'source' | 'clock'> {
   readonly findings: Findings;
   readonly rights: MovedRights;
@@ -47,9 +49,10 @@ const OLD_DELETION = 2 ** 31 - 1;
 export async function planStream(context: PlanContext, stream: string, only?: SourceEvent): Promise<StreamPlan> {
   const { source, findings, aclNames, rights, clock } = context;
   const about = findings.about('metadata', `stream "${stream}"`);
-  const known: StreamEnd | undefined = only && { state: 'found', last: only, lastRevision: only.revision };
-  const [end, event] = await Promise.all([known ?? source.endOf(stream), source.last(metadataStreamOf(stream))]);
-  const first = end.last === null || end.last.revision === 0 ? end.last : (only ?? (await source.first(stream)));
+  const [{ first, ...end }, event] = await Promise.all([
+    shownOf(source, stream, only),
+    source.last(metadataStreamOf(stream)),
+  ]);
   if (end.state === 'unreadable')
     about.needsAttention('cannot be read in the source, so it keeps all events of $all, unverified');
   if (event === null || end.state === 'tombstoned') return { ...end, first, metadata: null, deletes: false };
@@ -81,13 +84,14 @@ export async function planStream(context: PlanContext, stream: string, only?: So
   return { ...end, first, metadata, deletes: deletes && end.state === 'missing' };
 }
 
+async function shownOf(source: PlanContext['source'], stream: string, only?: SourceEvent): Promise<Shown> {
+  if (only !== undefined) return { state: 'found', first: only, last: only, lastRevision: only.revision };
+  const end = await source.endOf(stream);
+  return { ...end, first: end.last === null || end.last.revision === 0 ? end.last : await source.first(stream) };
+}
+
 /** Drops or lowers each rule that would remove an event which the source shows. */
-function withoutLosses(
-  given: Document,
-  shown: Omit<StreamPlan, 'metadata' | 'deletes'>,
-  now: number,
-  about: FindingsAbout,
-): Document {
+function withoutLosses(given: Document, shown: Shown, now: number, about: FindingsAbout): Document {
   const { first, last, state } = shown;
   if (state === 'unreadable') return { ...given, maxCount: null, maxAgeSeconds: null, truncateBefore: null };
   if (first === null || last === null) return given;

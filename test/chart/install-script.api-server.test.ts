@@ -74,7 +74,9 @@ it.each(['kubectl', 'helm', 'docker', 'kind'])('names the missing program %s', a
 
 it('needs a default storage class, or one that is named', async () => {
   await plane.api.patch(`${CLASSES}/fast`, { metadata: isDefault('false') });
-  onTestFinished(async () => void (await plane.api.patch(`${CLASSES}/fast`, { metadata: isDefault('true') })));
+  onTestFinished(async () => {
+    await plane.api.patch(`${CLASSES}/fast`, { metadata: isDefault('true') });
+  });
   await expectRefusal('no default storage class');
   await expectRefusal('no storage class fas', '--storage-class fas');
   expect(await install('--storage-class fast')).toContain('kind load');

@@ -119,5 +119,5 @@ it('advises the memory that a projection needs', async () => {
   const { stderr } = await runInProcess(['projections', 'create', 'p', `${path}/p.js`], [], {
     GRAVEYAR_ADDRESS: server.address,
   });
-  expect(stderr).toMatch(/a server with 768 ?MiB of memory/);
+  expect(stderr).toMatch(/a server with 672 ?MiB of memory/);
 });

@@ -64,6 +64,7 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
   client: ['wire', 'domain', 'net', 'lib'],
   exit: ['config', 'domain', 'net'],
   'import-export': [
+    'import-export/parquet',
     'import-export/source',
     'import-export/from-store',
     'client',

@@ -16,7 +16,7 @@ import { fitName, smallestMembers } from './fit-event.ts';
 import type { Findings, FindingsAbout } from './findings.ts';
 import type { MoveContext } from './move.ts';
 import { readSourceMetadata } from './source-metadata.ts';
-import type { MovedRights } from './rights/moved-rights.ts';
+import type { StreamRights } from './rights/access-plan.ts';
 
 /** What reads of a stream return in the source, and what it needs here for the same answers. */
 export interface StreamPlan extends StreamEnd {
@@ -30,7 +30,7 @@ type Shown = Omit<StreamPlan, 'metadata' | 'deletes'>;
 
 export interface PlanContext extends Pick<MoveContext, 'source' | 'clock'> {
   readonly findings: Findings;
-  readonly rights: MovedRights;
+  readonly rights: StreamRights;
   /** Returns the names here for a name in an ACL of the source. */
   readonly aclNames: (name: string) => readonly string[];
 }

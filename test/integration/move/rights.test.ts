@@ -1,4 +1,4 @@
-// What the users of a KurrentDB may read after a take-over, and what its report says about the rest.
+// What imported users may read after a take-over, and what its report says about the rest.
 import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
 import type { GraveyarClient } from '../../../src/client/index.ts';

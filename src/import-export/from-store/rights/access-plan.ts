@@ -16,6 +16,17 @@ export interface PlannedGroup {
   readonly source: GroupSource;
 }
 
+/** The `$r` of a stream in both stores. */
+export type Readers = Readonly<Record<'there' | 'here', StreamAcl['read']>>;
+
+/** What the plan of a stream needs from the rights of a move, and tells them. */
+export interface StreamRights {
+  /** Returns who may read the stream's metadata in the source, if its ACL has no `$mr`. */
+  metadataReaders(stream: string): readonly string[] | undefined;
+  /** Notes the readers of a stream, under the name that it has here. */
+  addStream(stream: string, readers: Readers): void;
+}
+
 export class AccessPlan {
   /** The users, roles and default ACL of this store. */
   readonly here = new AccessDirectory();

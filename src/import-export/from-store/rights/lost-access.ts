@@ -31,7 +31,7 @@ export function readsHere(rights: Rights, { name, isPrefix, acl }: GuardedStream
   return mayTouch(rights, NEEDS.read, isPrefix ? `${name}\0` : name, acl);
 }
 
-/** Returns a test of whether a consumer group with this source may deliver events of the streams. */
+/** Returns a test of whether the source may have events of the streams. */
 export function selectorOf(source: GroupSource): (streams: StreamSet) => boolean {
   if (source.kind === 'stream') return () => false;
   const filter = source.filter && compileFilter(source.filter);

@@ -21,15 +21,12 @@ import { readSourceDefaults, usesPolicies } from '../take-over/default-acl.ts';
 import type { ImportedProjection } from '../take-over/projections.ts';
 import { ADMINS, takeOverUsers, USER_PREFIX } from '../take-over/users.ts';
 import { AccessPlan } from './access-plan.ts';
-import type { PlannedGroup } from './access-plan.ts';
+import type { PlannedGroup, Readers, StreamRights } from './access-plan.ts';
 import { Loss, namedUsers, reportLosses } from './loss-report.ts';
 import type { StreamSet } from './loss-report.ts';
 import { findLosses, readsHere, selectorOf } from './lost-access.ts';
 import type { GuardedStreams } from './lost-access.ts';
 import { grantProjections } from './projection-roles.ts';
-
-/** The `$r` of a stream in both stores. */
-type Readers = Readonly<Record<'there' | 'here', StreamAcl['read']>>;
 
 const SYSTEM_OUTPUT: Readonly<Record<string, StreamSet>> = {
   $streams: { name: '$streams', isPrefix: false },
@@ -37,7 +34,7 @@ const SYSTEM_OUTPUT: Readonly<Record<string, StreamSet>> = {
   $by_correlation_id: { name: '$bc-', isPrefix: true },
 };
 
-export class MovedRights {
+export class MovedRights implements StreamRights {
   readonly #context: TakeOverContext;
   /** False if no users arrive, so that there is nothing to compare. */
   readonly #hasUsers: boolean;
@@ -61,12 +58,10 @@ export class MovedRights {
     for (const { name } of await this.#context.client.serverProjections.list()) this.#earlierProjections.add(name);
   }
 
-  /** Returns who may read the stream's metadata in the source, if its ACL has no `$mr`. */
   metadataReaders(stream: string): readonly string[] | undefined {
     return this.#hasUsers ? defaultNames(this.#plan.settings, stream, 'metadataRead') : undefined;
   }
 
-  /** Notes the readers of a stream, under the name that it has here. */
   addStream(stream: string, readers: Readers): void {
     if (this.#hasUsers && readers.here !== null) this.#insert.run(stream, JSON.stringify(readers));
   }
@@ -188,7 +183,7 @@ async function enabledSystemProjections({ source }: TakeOverContext): Promise<st
   );
 }
 
-/** Returns the result streams that begin with `$`. The others follow the default ACL in both stores. */
+/** Returns the result streams that begin with `$`. The others follow the default ACL anyway. */
 function resultStreamsOf({ resultStreams = [] }: ImportedProjection): StreamSet[] {
   return resultStreams
     .filter((pattern) => pattern.startsWith(SYSTEM_PREFIX))

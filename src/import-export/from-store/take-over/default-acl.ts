@@ -68,7 +68,7 @@ export async function takeOverDefaultAcl(
   if (!isKept) await store(context, plan, SETTINGS, await settingsOf(context, names));
 }
 
-/** Enters the source's settings and its ACL of `$all` in the plan. It writes and reports nothing. */
+/** Enters the source's settings and its ACL of `$all` in the plan. It only reads. */
 export async function readSourceDefaults(context: TakeOverContext, names: Names, plan: AccessPlan): Promise<void> {
   const silent = { ...context, findings: new Findings(() => undefined) };
   plan.settings = changedDefaults(plan.settings, changeOf(SETTINGS, await settingsOf(silent, names)));

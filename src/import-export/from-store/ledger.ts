@@ -20,6 +20,8 @@ import { Findings } from './findings.ts';
  */
 export type LedgerList = 'metadata' | 'suspect' | 'system' | 'user' | 'left-out' | 'finding';
 
+const PAGE_MAX = 256;
+
 /** Opens a database that spills to a temporary file, with the given tables. */
 export function scratchDatabase(tables: string): DatabaseSync {
   const database = new DatabaseSync('');
@@ -31,7 +33,7 @@ export function scratchDatabase(tables: string): DatabaseSync {
 export class Ledger {
   readonly #database = scratchDatabase('CREATE TABLE notes (note BLOB PRIMARY KEY) WITHOUT ROWID');
   readonly #insert: StatementSync = this.#database.prepare('INSERT OR IGNORE INTO notes VALUES (?)');
-  readonly #next: StatementSync = this.#database.prepare('SELECT note FROM notes WHERE note >= ? ORDER BY 1 LIMIT 1');
+  readonly #next: StatementSync = this.#database.prepare('SELECT note FROM notes WHERE note >= ? ORDER BY 1 LIMIT ?');
   readonly #unsaved: string[] = [];
 
   /** Takes the notes of earlier runs. */
@@ -60,12 +62,16 @@ export class Ledger {
   /** Yields the entries that begin with the prefix, sorted. */
   *entries(list: LedgerList, prefix = ''): Generator<string, void, undefined> {
     const start = `${list} ${prefix}`;
-    for (let from = start; ;) {
-      const bytes = this.#next.get(Buffer.from(from))?.['note'] as Uint8Array | undefined;
-      const note = Buffer.from(bytes ?? []).toString();
-      if (!note.startsWith(start)) return;
-      yield note.slice(list.length + 1);
-      from = `${note}\0`;
+    // Pages grow, because many callers want only the first entry.
+    for (let from = start, count = 1; ; count = Math.min(2 * count, PAGE_MAX)) {
+      const rows = this.#next.all(Buffer.from(from), count);
+      for (const row of rows) {
+        const note = Buffer.from(row['note'] as Uint8Array).toString();
+        if (!note.startsWith(start)) return;
+        yield note.slice(list.length + 1);
+        from = `${note}\0`;
+      }
+      if (rows.length < count) return;
     }
   }
 

@@ -176,7 +176,13 @@ export class SourceCalls {
 
   #connect(): Client {
     const { credentials, options } = secureChannel(this.#tls, this.#host.host);
-    const own = { 'grpc.max_receive_message_length': limits.requestBytes, 'grpc.use_local_subchannel_pool': 1 };
+    const own = {
+      'grpc.max_receive_message_length': limits.requestBytes,
+      'grpc.use_local_subchannel_pool': 1,
+      // The last step makes several calls for each partition, and needs neither of these.
+      'grpc.enable_retries': 0,
+      'grpc.enable_channelz': 0,
+    };
     return new Client(printHostPort(this.#host), credentials, { ...options, ...own });
   }
 

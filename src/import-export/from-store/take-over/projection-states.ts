@@ -1,6 +1,6 @@
 /**
  * Copies the states of a projection, and the newest event of each of its result streams. It holds
- * one step at a time, however many partitions there are. A dry run only reads.
+ * two steps at a time, however many partitions there are. A dry run only reads.
  */
 import { IMPORT_STEP } from '../../../domain/server-projection.ts';
 import type { ServerProjectionImport } from '../../../domain/server-projection.ts';
@@ -24,6 +24,8 @@ export async function copyStates(
   let step: ServerProjectionImport = { states: [], results: [] };
   let bytes = 0;
   let sending = Promise.resolve();
+  // The source is read while the newest step is stored, so reads wait only for the steps before it.
+  let earlier = sending;
   const send = async (): Promise<void> => {
     const imported = step;
     step = { states: [], results: [] };
@@ -37,28 +39,35 @@ export async function copyStates(
     }
     const size = importedBytes(item);
     if (step.states.length + step.results.length === IMPORT_STEP.itemsMax || bytes + size > IMPORT_STEP.bytesMax) {
-      sending = allEnded([sending, send()]);
+      earlier = sending;
+      sending = allEnded([earlier, send()]);
+      // The failure is thrown when the next step is full, or at the end.
+      sending.catch(() => undefined);
     }
     bytes += size;
     if ('state' in item) step.states.push(item);
     else step.results.push(item);
-    return sending;
+    return earlier;
   };
-  await forEachStream(
-    partitionStreams(context, projection, '-checkpoint', isPerStream),
-    async ([partition, stream]) => {
-      await add({ partition, ...(await readState(context, projection, stream, progress.checkpoint)) }, stream);
-    },
-  );
-  await forEachStream(partitionStreams(context, projection, '-result', isPerStream), async ([partition, stream]) => {
-    const event = await context.source.last(stream);
-    const tag = event && tagOf(projection, event);
-    if (event === null || tag === null) return;
-    noteOutput(progress, tag);
-    // A result under another name would lack its ACL.
-    if (context.streamName(stream) !== stream) return;
-    await context.copyMetadata(event);
-    await add({ partition, revision: event.revision, type: event.type, text: textOf(event.data) }, stream);
-  });
+  try {
+    await forEachStream(
+      partitionStreams(context, projection, '-checkpoint', isPerStream),
+      async ([partition, stream]) => {
+        await add({ partition, ...(await readState(context, projection, stream, progress.checkpoint)) }, stream);
+      },
+    );
+    await forEachStream(partitionStreams(context, projection, '-result', isPerStream), async ([partition, stream]) => {
+      const event = await context.source.last(stream);
+      const tag = event && tagOf(projection, event);
+      if (event === null || tag === null) return;
+      noteOutput(progress, tag);
+      // A result under another name would lack its ACL.
+      if (context.streamName(stream) !== stream) return;
+      await context.copyMetadata(event);
+      await add({ partition, revision: event.revision, type: event.type, text: textOf(event.data) }, stream);
+    });
+  } finally {
+    await sending;
+  }
   await send();
 }

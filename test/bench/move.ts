@@ -60,7 +60,7 @@ function print(main: string, figures: object): void {
 async function measureCopy(withMetadata: number): Promise<void> {
   await using stack = new AsyncDisposableStack();
   const source = await startServerProcess({ dataDirectory: join(scratch.path, 'source') });
-  stack.defer(async () => void (await source.stop()));
+  stack.defer(() => source.stop().then(() => undefined));
   using client = new GraveyarClient(source.address);
   const from = `esdb://${source.address}?tls=false`;
   console.error(`writing ${events} events`);
@@ -121,7 +121,7 @@ async function measureTakeOver(main: string, dataDirectory: string, partitions: 
     flags: ['--await-import', '--authentication'],
     spawn,
   });
-  stack.defer(async () => void (await target.stop()));
+  stack.defer(() => target.stop().then(() => undefined));
   const env = { GRAVEYAR_USERNAME: 'admin', GRAVEYAR_PASSWORD: PASSWORD };
   const move = (...flags: string[]) => run(main, url, ['--address', target.address, '--json', ...flags], env);
   const dry = JSON.parse((await move('--take-over', '--dry-run')).stdout) as { lastStepSeconds: number };

@@ -1,9 +1,9 @@
 // Where the clients of a persistent subscription are treated as KurrentDB treats them, and not as
 // the consumers of our own API.
-import { connect, constants } from 'node:http2';
-import { createConnection } from 'node:net';
+import { connect } from 'node:http2';
 import { status as Code } from '@grpc/grpc-js';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
+import { ConsumingCall } from '../../../../src/grpc/native/consumer-groups/consuming-call.ts';
 import { ConsumerGroups } from '../../../../src/jobs/consumer-groups/consumer-groups.ts';
 import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';
 import { eventually } from '../../../support/eventually.ts';
@@ -49,10 +49,9 @@ it('leaving raises the retry count, and only a refusal parks the event', async (
   await expect.poll(async () => (await info()).stats['parkedMessageCount']).toBe(1n);
 });
 
-it.each(['cancels', 'exits'])('a client that %s causes no error in the log', async (ending) => {
+it('a client that exits causes no error in the log, even if the cancellation comes late', async () => {
   const { service } = await scene();
-  const socket = createConnection(service.port, '127.0.0.1');
-  const session = connect(`http://${service.address}`, { createConnection: () => socket }).on('error', () => undefined);
+  const session = connect(`http://${service.address}`).on('error', () => undefined);
   const path = pathOf('PersistentSubscriptions/Read');
   const call = session.request({ ':method': 'POST', ':path': path, 'content-type': 'application/grpc' });
   const join = encodeFields({ 1: { 1: { 3: 's' }, 2: 'g', 3: 1 } });
@@ -60,10 +59,12 @@ it.each(['cancels', 'exits'])('a client that %s causes no error in the log', asy
   const client = service.client();
   const consumers = async (): Promise<number> => (await client.groups.get('s::g')).consumers.length;
   await eventually('the consumer', async () => (await consumers()) === 1);
-  if (ending === 'exits') socket.destroy();
-  else call.close(constants.NGHTTP2_CANCEL);
-  await eventually('its end', async () => (await consumers()) === 0);
+  const calls = ConsumingCall.prototype as unknown as { readonly isCallerGone: boolean };
+  using isGone = vi.spyOn(calls, 'isCallerGone', 'get').mockReturnValue(true);
+  call.end();
+  await eventually('the half-close', () => isGone.mock.calls.length > 0);
   session.destroy();
+  await eventually('its end', async () => (await consumers()) === 0);
   expect(service.errors).toEqual([]);
 });
 

@@ -16,6 +16,7 @@ import type { SettledStreams } from './settle-streams.ts';
 import { planStream } from './stream-plan.ts';
 import type { SourceFollower } from './source-follower.ts';
 import type { TakeOverContext } from './take-over/context.ts';
+import { lacksOutput } from './take-over/output-tags.ts';
 import { takeOverProjections } from './take-over/projections.ts';
 import type { ImportedProjection } from './take-over/projections.ts';
 import { existing } from './take-over/subscription-start.ts';
@@ -54,7 +55,7 @@ export function skippedStep(): LastStep {
 /** Safe to repeat. The follower must have saved its checkpoint. */
 export async function lastStep(
   move: MoveContext,
-  { isInUse, checkpoint: { output, events } }: SourceFollower,
+  { isInUse, checkpoint }: SourceFollower,
   { setsMetadata }: { readonly setsMetadata: boolean },
 ): Promise<LastStep> {
   const { client, record, ledger, exclude, takeOver, dryRun, clock } = move;
@@ -72,7 +73,7 @@ export async function lastStep(
   const context: TakeOverContext = {
     client,
     source: withUserPositions(move),
-    output: output?.events === events ? output : undefined,
+    output: lacksOutput(checkpoint) ? undefined : checkpoint.output,
     dryRun: dryRun || isOver,
     isInUse,
     tookOverAt: finished?.tookOver === true ? finished.at : null,
@@ -103,11 +104,10 @@ export async function lastStep(
     const limit = 'it cannot read those of a graveyar_db, so restore a backup of such a source';
     findings.needsAttention('take-over', `${found}; ${limit}`);
   }
-  const saved = record.checkpoint?.events ?? 0;
-  if (dryRun && projections.length > 0 && (!context.output || saved > (record.checkpoint?.output?.events ?? 0))) {
+  if (dryRun && projections.length > 0 && [checkpoint, record.checkpoint].some(lacksOutput)) {
     const cause = 'release 0.5.0 has copied events, or the projections have too many inputs';
     const search = 'the last step reads this store back to the checkpoint of each projection that emits';
-    if (events > 0) findings.needsAttention('estimate', `${search}, because ${cause}; the estimate lacks that time`);
+    findings.needsAttention('estimate', `${search}, because ${cause}; the estimate lacks that time`);
   }
   await checkCategories(context);
   const lastStepSeconds = ((clock.monotonicMillis() - startedAt) / 1000) * (dryRun ? REAL_TO_DRY : 1);

@@ -14,13 +14,17 @@ const TAGS_MAX = 2000;
 const CHARACTERS_MAX = 128 * 1024;
 const VERSION = /^\d+(?::-?\d+){0,3}$/u;
 
+/** Whether some copied events are not covered by tags. Release 0.5.0 notes no tags. */
+export function lacksOutput(checkpoint: MoveCheckpoint | null): boolean {
+  return checkpoint !== null && checkpoint.events !== (checkpoint.output?.events ?? 0);
+}
+
 export class OutputTags {
   /** The furthest tag of each version of a projection. A tag of an unknown format is null. */
   #tags: Map<string, CheckpointTag | null> | null = null;
 
-  constructor({ events, output = { events: 0, tags: [] } }: MoveCheckpoint) {
-    // Release 0.5.0 copies events without noting their tags.
-    if (output.events === events) this.#tags = new Map(output.tags.map((one) => [one.$v, parseTag(one)]));
+  constructor(checkpoint: MoveCheckpoint) {
+    if (!lacksOutput(checkpoint)) this.#tags = new Map(checkpoint.output?.tags.map((one) => [one.$v, parseTag(one)]));
   }
 
   /** Takes an event that is copied. */

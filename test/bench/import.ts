@@ -3,7 +3,7 @@
  * one JSON line: seconds, bytes on disk, peak memory of the server, and the time until the
  * restarted server serves.
  *
- * Usage: `node test/bench/import.ts [events] [streams] [checkout]`
+ * Usage: `npm run bench -- import [events] [streams] [checkout]`
  *
  * With the checkout of another version, both versions take turns. Then this one imports ten times
  * the events, and a last line compares the rates and the memory of the command.

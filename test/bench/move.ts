@@ -2,7 +2,7 @@
  * Measures `import --from`: the rate and memory of the first copy, and the time of the last import,
  * after 300 new events. The source is a server of this version. Prints a JSON line for each turn.
  *
- * Usage: `node test/bench/move.ts [events] [streams with metadata] [checkout]`
+ * Usage: `npm run bench -- move [events] [streams with metadata] [checkout]`
  *
  * `node test/bench/move.ts take-over [partitions] [checkout]` measures the last step with 15
  * projections, and how long a user's filtered subscription then needs to catch up. Its source is a

@@ -1,5 +1,5 @@
 /**
- * Measures the recovery from network partitions: `node test/bench/recovery.ts --rounds 3`. Three
+ * Measures the recovery from network partitions: `npm run bench -- recovery --rounds 3`. Three
  * members run in network namespaces (or behind a proxy if these are not permitted), and a client
  * with default settings appends one event after the other.
  *

@@ -27,13 +27,14 @@ import { openState } from '../../src/storage/rocks/open-state.ts';
 import { EventState } from '../../src/storage/state/event-state.ts';
 import { ANY } from '../support/events.ts';
 import { MemoryStore } from '../support/store/memory-store.ts';
+import { SERVER_MEMORY_MIB } from './server-memory.ts';
 
 const { values } = parseArgs({
   options: {
     streams: { type: 'string', default: '1000000,10000000' },
     events: { type: 'string', default: '2' },
     operations: { type: 'string', default: '50000' },
-    'memory-mib': { type: 'string', default: '1024' },
+    'memory-mib': { type: 'string', default: String(SERVER_MEMORY_MIB) },
     directory: { type: 'string' },
     /** The store that this process measures. */
     measure: { type: 'string' },

@@ -1,10 +1,11 @@
 /**
- * `npm run bench -- cql-appends`: what an append costs on the CQL engine, beside release 0.3.0.
+ * `npm run bench -- cql-appends`: what an append costs on the CQL engine, beside a release.
  * Each version has a keyspace on one Cassandra node, and they take turns. Every time includes the
  * wait for the indexes. The database itself counts the requests and partitions. The last line has
  * the ratios; above 1, this checkout is faster.
  *
  * npm run bench -- cql-appends [--streams 100000] [--seconds 5] [--rounds 3] [--only <pattern>]
+ *   [--against COMMIT]
  */
 import { randomInt, randomUUID } from 'node:crypto';
 import { parseArgs } from 'node:util';
@@ -16,7 +17,7 @@ import { startRing } from '../../support/cql/cassandra-ring.ts';
 import { nth } from '../../support/nth.ts';
 import { freePorts } from '../../support/processes/free-ports.ts';
 import { MAIN, startServerProcess } from '../../support/processes/server-process.ts';
-import { checkOutRelease } from '../../support/releases/checkout.ts';
+import { checkOutRelease, RELEASES } from '../../support/releases/checkout.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { pause } from '../../support/within.ts';
 import { childUsage, treeCpuMillis } from '../child-usage.ts';
@@ -30,10 +31,13 @@ const { values } = parseArgs({
     seconds: { type: 'string', default: '5' },
     rounds: { type: 'string', default: '3' },
     only: { type: 'string', default: '' },
+    against: { type: 'string', default: '057f8db3' },
   },
 });
 const [streams, millis, rounds] = [Number(values.streams), 1000 * Number(values.seconds), Number(values.rounds)];
 const only = new RegExp(values.only);
+const release = RELEASES.find((name) => name === values.against);
+if (release === undefined) throw new Error(`--against must be one of ${RELEASES.join(', ')}`);
 const DISK = { streams: 10_000, appends: 10 };
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(130));
 
@@ -76,7 +80,7 @@ const ring = await startRing(directory.path, 'direct', { size: 1 });
 const databasePid = childUsage()[0]?.pid ?? 0;
 try {
   await using cleanup = new AsyncDisposableStack();
-  const stores = [await open('this', MAIN, cleanup), await open('0.3.0', checkOutRelease('057f8db3').main, cleanup)];
+  const stores = [await open('this', MAIN, cleanup), await open(release, checkOutRelease(release).main, cleanup)];
   const ratios: Record<string, number> = {};
   for (const work of WORKS) if (only.test(work.name)) ratios[work.name] = await compare(work, stores);
   if (only.test('disk')) await measureDisk(await open('disk', MAIN, cleanup, 0));
@@ -88,7 +92,7 @@ try {
 
 /** Fills a keyspace with streams of one event, and then starts a server with empty caches. */
 async function open(version: string, main: string, cleanup: AsyncDisposableStack, count = streams): Promise<Store> {
-  const keyspace = `bench_${version.replaceAll('.', '')}`;
+  const keyspace = `bench_${version}`;
   const flags = [...(await ring.init(keyspace)), '--port', String(await freePorts(1))];
   const session = cleanup.adopt(await ring.connect(keyspace), (own) => own.close());
   await fill(databaseTables(session, 'main'), 0, count, 1);

@@ -76,13 +76,13 @@ export class LargeStore {
 
   /** Starts a server whose data directory and log are named after its role. It takes two ports. */
   async serve(role: string, port: number, flags: readonly string[] = []): Promise<ServerProcess> {
-    const group = this.#group();
+    const memory = ['--memory-limit', `${this.options.memoryMiB}MiB`];
     const server = await startServerProcess({
       dataDirectory: this.path(role),
       logFile: this.path(`${role}.log`),
       main: this.options.main,
-      wrapper: group.wrapper,
-      flags: ['--host', '127.0.0.1', '--port', `${port}`, '--peer-port', `${port + 1}`, ...group.flags, ...flags],
+      wrapper: this.#group().wrapper,
+      flags: ['--host', '127.0.0.1', '--port', `${port}`, '--peer-port', `${port + 1}`, ...memory, ...flags],
     });
     this.meter.watch(role, server.pid, server.exited);
     return server;

@@ -15,6 +15,7 @@ import { resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { MAIN } from '../../support/processes/server-process.ts';
+import { SERVER_MEMORY_MIB } from '../server-memory.ts';
 import { LargeStore } from './large-store.ts';
 import { fill, ROWS } from './rows.ts';
 import type { Row } from './rows.ts';
@@ -28,7 +29,7 @@ const { values } = parseArgs({
     events: { type: 'string', default: '50000000' },
     only: { type: 'string', default: Object.keys(ROWS).join(',') },
     seconds: { type: 'string', default: '7200' },
-    memory: { type: 'string', default: '1024' },
+    memory: { type: 'string', default: String(SERVER_MEMORY_MIB) },
     main: { type: 'string', default: MAIN },
     port: { type: 'string', default: '9460' },
   },

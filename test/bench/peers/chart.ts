@@ -1,5 +1,6 @@
 /**
- * Draws the chart of the performance page from the output of `npm run bench -- peers --json`:
+ * Draws the chart of the performance page from the output of `npm run bench -- peers --json`,
+ * with the rows of `--of appends`, `--of loads` and `--of disk`:
  *
  * npm run --silent bench -- chart < figures.jsonl > docs/performance.svg
  */
@@ -21,6 +22,7 @@ const BARS = [
   ['PostgreSQL', 'a stream of 30, warm, 16 in flight', '16 loads of 30 cached events'],
   ['PostgreSQL', 'a stream of 990, warm, 16 in flight', '16 loads of 990 cached events'],
   ['PostgreSQL', 'a stream of 30, cold, 16 in flight', '16 loads of 30 uncached events'],
+  ['PostgreSQL', 'a stream of 30, ten times the memory, 16 in flight', '16 loads of 30 events from disk'],
 ] as const;
 /** The bars begin at a ratio of 1. The scale is logarithmic, so a half is as long as a double. */
 const EQUAL_X = 440;

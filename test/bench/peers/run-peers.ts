@@ -1,10 +1,11 @@
 /**
  * `npm run bench -- peers`: compares us with other systems on this machine. All sync every write to
  * disk. They run side by side and take turns, so both sides meet the same conditions.
- * Prints the median round of each comparison. A ratio above 1 means that we are better.
+ * Prints the median round of each comparison, and the median of each percentile over all rounds. A
+ * ratio above 1 means that we are better.
  *
- * npm run bench -- peers [--of appends|loads|latency] [--only TEXT]… [--seconds 2] [--rounds 3]
- *   [--steady-seconds 60] [--warm-up 10] [--streams 24000] [--json]
+ * npm run bench -- peers [--of appends|loads|disk|latency] [--only TEXT]… [--seconds 2]
+ *   [--rounds 5] [--steady-seconds 12] [--warm-up 10] [--streams 24000] [--json]
  */
 import { chmodSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,7 +18,7 @@ import { median } from '../median.ts';
 import { installEtcd } from './etcd.ts';
 import { size } from './loading/data.ts';
 import { measure, serversMillis } from './measure.ts';
-import type { Figures, Servers } from './measure.ts';
+import type { Calls, Figures, Servers } from './measure.ts';
 import type { RunningPeer } from '../../support/processes/peer-process.ts';
 import { COMPARISONS, SYSTEMS } from './systems.ts';
 import type { Case, Comparison, SystemName } from './systems.ts';
@@ -25,8 +26,8 @@ import type { Case, Comparison, SystemName } from './systems.ts';
 const { values } = parseArgs({
   options: {
     seconds: { type: 'string', default: '2' },
-    rounds: { type: 'string', default: '3' },
-    'steady-seconds': { type: 'string', default: '60' },
+    rounds: { type: 'string', default: '5' },
+    'steady-seconds': { type: 'string', default: '12' },
     'warm-up': { type: 'string', default: '10' },
     of: { type: 'string' },
     streams: { type: 'string', default: String(size.streams) },
@@ -36,10 +37,12 @@ const { values } = parseArgs({
 });
 /** After another load, caches fill and V8 compiles again for about two seconds. */
 const timing = { millis: Number(values.seconds) * 1000, warmUpMillis: Math.min(3, Number(values['warm-up'])) * 1000 };
-/** Calls at a fixed rate are measured once, for long enough to meet rare background work. */
+/** Calls at a fixed rate have longer rounds, so that they meet background work. */
 const steadyMillis = Number(values['steady-seconds']) * 1000;
 const isSteady = ({ shape, halfOf }: Case): boolean => shape.perSecond !== undefined || halfOf !== undefined;
 const rounds = Number(values.rounds);
+/** The p99 of a single round varies severalfold. */
+const steadyRounds = Math.max(5, rounds);
 /** For each kind of client, of every system. */
 const warmUpMillis = Number(values['warm-up']) * 1000;
 size.streams = Number(values.streams);
@@ -50,15 +53,17 @@ const QUIET_SHARE = 0.15;
 /** The longest wait for that. */
 const QUIET_WAIT_MILLIS = 10_000;
 
+/** The stores of `disk` are so large that they are only filled on request. */
+const kinds = values.of === undefined ? ['appends', 'loads', 'latency'] : [values.of];
 const comparisons = Object.entries(COMPARISONS)
-  .flatMap(([of, list]) => ((values.of ?? of) === of ? list : []))
+  .flatMap(([of, list]) => (kinds.includes(of) ? list : []))
   .filter(({ what, theirs }) => values.only?.some((text) => `${theirs.system} ${what}`.includes(text)) ?? true);
 if (
   comparisons.length === 0 ||
   !(timing.millis > 0 && steadyMillis > 0 && rounds >= 1 && warmUpMillis > 0 && size.streams >= 1_000)
 ) {
   console.error(
-    'usage: [--of appends|loads|latency] [--only TEXT]… [--seconds N] [--rounds N] [--steady-seconds N] [--warm-up N] [--streams N] [--json]',
+    'usage: [--of appends|loads|disk|latency] [--only TEXT]… [--seconds N] [--rounds N] [--steady-seconds N] [--warm-up N] [--streams N] [--json]',
   );
   process.exit(2);
 }
@@ -73,17 +78,9 @@ chmodSync(directory, 0o755);
 if (cases.has('etcd')) installEtcd();
 try {
   for (const [system, ofSystem] of cases) await startAndWarmUp(system, ofSystem);
-  for (let round = 1; round <= rounds; round++) {
-    console.error(`round ${round} of ${rounds}`);
-    // Each round begins with another case.
-    const full = [...allCases].filter((one) => !isSteady(one));
-    const first = Math.floor(((round - 1) * full.length) / rounds);
-    for (const one of new Set([...full.slice(first), ...full])) await measureCase(one);
-  }
-  for (const one of [...allCases].filter(isSteady)) {
-    console.error(`${one.system} at a fixed rate`);
-    await measureCase(one);
-  }
+  const { full, steady } = Object.groupBy(allCases, (one) => (isSteady(one) ? 'steady' : 'full'));
+  if (full !== undefined) await measureInTurns(full, rounds);
+  if (steady !== undefined) await measureInTurns(steady, steadyRounds);
 } finally {
   for (const { end } of running.values()) await end();
   rmSync(directory, { recursive: true, force: true });
@@ -115,6 +112,15 @@ async function startAndWarmUp(system: SystemName, ofSystem: readonly Case[]): Pr
   await untilQuiet(servers);
 }
 
+async function measureInTurns(list: readonly Case[], count: number): Promise<void> {
+  for (let round = 0; round < count; round++) {
+    console.error(`round ${round + 1} of ${count}`);
+    // Each round begins with another case.
+    const first = Math.floor((round * list.length) / count);
+    for (const one of new Set([...list.slice(first), ...list])) await measureCase(one);
+  }
+}
+
 async function measureCase(one: Case): Promise<void> {
   const servers = defined(running.get(one.system), 'a running system');
   const full = one.halfOf && results.get(one.halfOf)?.map(({ perSecond }) => perSecond);
@@ -135,6 +141,18 @@ async function untilQuiet(servers: Servers): Promise<void> {
   }
 }
 
+/** The median of each percentile, and the p99 of every round. */
+function latenciesOf(one: Case): Omit<Calls, 'calls'> & { readonly p99sMillis: readonly number[] } {
+  const of = (key: keyof Figures): number[] => (results.get(one) ?? []).map((figures) => figures[key]);
+  const p99sMillis = of('p99Millis');
+  return {
+    p50Millis: median(of('p50Millis')),
+    p99Millis: median(p99sMillis),
+    p999Millis: median(of('p999Millis')),
+    p99sMillis,
+  };
+}
+
 function print({ what, ...sides }: Comparison): void {
   const all = (results.get(sides.ours) ?? []).map((ours, round) => {
     const theirs = defined(results.get(sides.theirs)?.[round], 'figures for each round');
@@ -143,7 +161,9 @@ function print({ what, ...sides }: Comparison): void {
   });
   all.sort((a, b) => a.ratio - b.ratio);
   const ratios = all.map(({ ratio }) => ratio);
-  const { ours, theirs, ratio } = defined(all[Math.floor((all.length - 1) / 2)], 'a round');
+  const { ratio, ...middle } = defined(all[Math.floor((all.length - 1) / 2)], 'a round');
+  const ours = { ...middle.ours, ...latenciesOf(sides.ours) };
+  const theirs = { ...middle.theirs, ...latenciesOf(sides.theirs) };
   const against = running.get(sides.theirs.system)?.version;
   if (values.json) {
     console.log(JSON.stringify({ against, what, ratio, ratios, ours, theirs }));

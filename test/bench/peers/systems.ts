@@ -4,7 +4,8 @@
 import { startMembers } from '../three-members.ts';
 import { startEtcd } from './etcd.ts';
 import { goSdk, ourSdk, ourSdkEach, wire } from './clients.ts';
-import { SHAPES } from './loading/data.ts';
+import * as beyond from './loading/beyond-memory.ts';
+import { SHAPES, WARM_SHARE } from './loading/data.ts';
 import type { ShopRead } from './loading/data.ts';
 import * as ours from './loading/our-loads.ts';
 import { startOne } from './loading/our-stores.ts';
@@ -24,10 +25,11 @@ export const SYSTEMS = {
   one: () => startOurs(1),
   umadb: startUmaDb,
   postgres: startEventTable,
-  'filled one': (directory) => startOne(directory, 'all'),
-  'small cache': (directory) => startOne(directory, 'tenth'),
-  'no cache': (directory) => startOne(directory, 'none'),
+  'filled one': (directory) => startOne(directory, 'warm'),
+  'no cache': (directory) => startOne(directory, 'cold'),
   'filled postgres': theirs.startFilledPostgres,
+  'limited one': beyond.startOurs,
+  'limited postgres': beyond.startTheirs,
 } satisfies Record<string, (directory: string) => Promise<RunningPeer>>;
 
 export type SystemName = keyof typeof SYSTEMS;
@@ -102,23 +104,38 @@ const APPENDS: readonly Comparison[] = [
 const command = casesOf('filled one', ours.loadAndAppend);
 const keptState = casesOf('filled one', ours.commandWithKeptState);
 const selectAndInsert = casesOf('filled postgres', theirs.selectAndInsert);
-const load = casesOf('filled one', ours.load(SHAPES['a stream of 30']));
-const select = casesOf('filled postgres', theirs.select(SHAPES['a stream of 30']));
+const warmStream = (): ShopRead => SHAPES['a stream of 30'](WARM_SHARE);
+const load = casesOf('filled one', ours.load(warmStream));
+const select = casesOf('filled postgres', theirs.select(warmStream));
+
+/** Both systems get the same reads, with each of the numbers in flight. */
+function reads(
+  what: string,
+  systems: [SystemName, SystemName],
+  shape: () => ShopRead,
+  inFlights: number[],
+): Comparison[] {
+  const own = casesOf(systems[0], ours.load(shape));
+  const other = casesOf(systems[1], theirs.select(shape));
+  return inFlights.map((inFlight) => pair(what, own(inFlight), other(inFlight)));
+}
 
 /** PostgreSQL has the whole store in memory in each of these. */
-function pairsOf([name, shape]: [string, () => ShopRead]): Comparison[] {
-  const own = ours.load(shape);
-  const other = casesOf('filled postgres', theirs.select(shape));
+function pairsOf([name, shape]: [string, (share: number) => ShopRead]): Comparison[] {
   // Sixteen reads of thousands of events would outlast a measurement.
-  const most = name === 'a rare type' ? 1 : 16;
+  const inFlights = name === 'a rare type' ? [1] : [1, 16];
   return [
-    ...[...new Set([1, most])].map((inFlight) =>
-      pair(`${name}, warm`, casesOf('filled one', own)(inFlight), other(inFlight)),
-    ),
-    pair(`${name}, a tenth cached`, casesOf('small cache', own)(most), other(most)),
-    pair(`${name}, cold`, casesOf('no cache', own)(most), other(most)),
+    ...reads(`${name}, warm`, ['filled one', 'filled postgres'], () => shape(WARM_SHARE), inFlights),
+    ...reads(`${name}, cold`, ['no cache', 'filled postgres'], () => shape(1), inFlights.slice(-1)),
   ];
 }
+
+const FROM_DISK = reads(
+  'a stream of 30, ten times the memory',
+  ['limited one', 'limited postgres'],
+  beyond.anyStream,
+  [1, 16],
+);
 
 const LOADS: readonly Comparison[] = [
   ...Object.entries(SHAPES).flatMap(pairsOf),
@@ -146,4 +163,4 @@ const LATENCY: readonly Comparison[] = [
 ];
 
 /** By what they measure. */
-export const COMPARISONS = { appends: APPENDS, loads: LOADS, latency: LATENCY };
+export const COMPARISONS = { appends: APPENDS, loads: LOADS, disk: FROM_DISK, latency: LATENCY };

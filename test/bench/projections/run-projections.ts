@@ -15,6 +15,7 @@ import { startServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { pause } from '../../support/within.ts';
 import { treeCpuMillis } from '../child-usage.ts';
+import { median } from '../median.ts';
 import { pace } from '../peers/clients.ts';
 import { measureMany } from './many-projections.ts';
 
@@ -24,7 +25,7 @@ const { values } = parseArgs({
     partitions: { type: 'string', default: '1000' },
     rate: { type: 'string', default: '5000' },
     seconds: { type: 'string', default: '30' },
-    'memory-limit': { type: 'string', default: '2GiB' },
+    'memory-limit': { type: 'string' },
     'only-many': { type: 'boolean', default: false },
   },
 });
@@ -34,6 +35,8 @@ if (values['only-many']) process.exit();
 const [events, partitions] = [Number(values.events), Number(values.partitions)];
 const rate = Number(values.rate);
 const WARM_UP_SECONDS = Number(values.seconds) / 3;
+/** The rounds share `--seconds`. */
+const ROUNDS = 5;
 
 const SCRIPT = `fromCategory('account').foreachStream().when({
   $init: () => ({ balance: 0 }),
@@ -47,7 +50,7 @@ const SAMPLE = 100;
 const streamOf = (n: number): string => `account-${n % partitions}`;
 
 const directory = await temporaryDirectory();
-const flags = ['--memory-limit', values['memory-limit']];
+const flags = values['memory-limit'] === undefined ? [] : ['--memory-limit', values['memory-limit']];
 const server = await startServerProcess({ dataDirectory: `${directory.path}/data`, flags });
 const client = new GraveyarClient(server.address, { deadlineMillis: 60_000 });
 const projections = client.serverProjections;
@@ -60,7 +63,12 @@ try {
   const served = await measure('catch-up', () => treeCpuMillis(server.pid), catchUp);
   console.log(`catch-up / bare sandbox: ${(served / bare).toFixed(2)}`);
   await follow('while V8 warms up', WARM_UP_SECONDS);
-  await follow('afterwards', Number(values.seconds));
+  const rounds = [];
+  for (let round = 1; round <= ROUNDS; round++)
+    rounds.push(await follow(`round ${round}`, Number(values.seconds) / ROUNDS));
+  console.log(
+    `medians: p50 ${median(rounds.map(({ p50 }) => p50))} ms, p99 ${median(rounds.map(({ p99 }) => p99))} ms`,
+  );
   const began = performance.now();
   await projections.stop('p');
   await projections.reset('p');
@@ -140,7 +148,7 @@ async function catchUp(): Promise<void> {
 /**
  * A delay lasts from the acknowledgement of an append until a client has read the state with it.
  */
-async function follow(when: string, seconds: number): Promise<void> {
+async function follow(when: string, seconds: number): Promise<{ p50: number; p99: number }> {
   const delays: number[] = [];
   const send = async (n: number): Promise<void> => {
     const { lastPosition } = await client.append(streamOf(n), [EVENT]);
@@ -159,4 +167,5 @@ async function follow(when: string, seconds: number): Promise<void> {
   console.log(
     `delay at ${reached} appends/s, ${when}: p50 ${at(0.5)} ms, p99 ${at(0.99)} ms; ${micros} µs of processor time each`,
   );
+  return { p50: at(0.5), p99: at(0.99) };
 }

@@ -16,11 +16,15 @@ import type { RunningPeer } from './peer-process.ts';
 /** Where Debian's packages put their programs, by major version. */
 const VERSIONS = '/usr/lib/postgresql';
 
-/** Starts the server with its data in the directory, which its user must be able to reach. */
+/**
+ * Starts the server with its data in the directory, which its user must be able to reach. `wrapper`
+ * is a command that runs with this process's rights, and executes its arguments.
+ */
 export async function startPostgres(
   directory: string,
   firstStatement = 'select 1',
   formerPort?: number,
+  wrapper: readonly string[] = [],
 ): Promise<RunningPeer> {
   installPackages('PostgreSQL', existsSync(VERSIONS) ? [] : ['postgresql']);
   const major = Math.max(...readdirSync(VERSIONS).map(Number));
@@ -33,7 +37,9 @@ export async function startPostgres(
     await promisify(execFile)(program('initdb'), ['-D', data, '-U', 'postgres', '-A', 'trust'], options);
   const [port = 0] = formerPort === undefined ? await freePorts(1) : [formerPort];
   const args = ['-D', data, '-p', String(port), '-k', directory, '-h', '127.0.0.1'];
-  const server = new PeerProcess(program('postgres'), args, join(directory, 'log'), options);
+  const asUser = user === null ? [] : ['setpriv', `--reuid=${user.uid}`, `--regid=${user.gid}`, '--clear-groups'];
+  const [command = '', ...words] = [...wrapper, ...asUser, program('postgres'), ...args];
+  const server = new PeerProcess(command, words, join(directory, 'log'), { cwd: directory });
   const address = `127.0.0.1:${port}`;
   const pool = poolOf(address, 1);
   const create = (): Promise<boolean> => pool.query(firstStatement).then(Boolean, () => false);

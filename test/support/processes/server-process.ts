@@ -14,6 +14,8 @@ import { WORKERS_ENVIRONMENT } from '../workers.ts';
 export const MAIN = join(ROOT, 'src', 'main.ts');
 /** Tests pass on their faster imports and a planted fault. Benchmarks pass on nothing. */
 const NODE_FLAGS = process.execArgv.filter((flag) => flag === DIRECT_IMPORTS || flag.endsWith('/faults/plant.ts'));
+/** `npm run bench` sets this default for all servers. */
+const MEMORY_LIMIT = process.env['TEST_MEMORY_LIMIT'];
 
 /** One line of the server's log. */
 export type LogLine = Readonly<Record<string, unknown>> & { readonly level: string; readonly message: string };
@@ -83,7 +85,13 @@ process.once('exit', () => {
 /** Starts a server, on free ports unless the flags say otherwise. Does not wait until it serves. */
 export function spawnServer(options: ServerProcessOptions): SpawnedServer {
   const { dataDirectory, main = MAIN, flags = [], wrapper = [], logFile } = options;
-  const defaults = { '--data-directory': dataDirectory, '--port': '0', '--metrics-port': '0', '--log-format': 'json' };
+  const defaults = {
+    '--data-directory': dataDirectory,
+    '--port': '0',
+    '--metrics-port': '0',
+    '--log-format': 'json',
+    ...(MEMORY_LIMIT === undefined ? {} : { '--memory-limit': MEMORY_LIMIT }),
+  };
   // A repeated flag would put a warning into the log.
   const fixed = Object.entries(defaults).flatMap((pair) => (flags.includes(pair[0]) ? [] : pair));
   // An installed package or an earlier release must run as it was shipped.

@@ -3,6 +3,7 @@
  * names if the name is unknown, or missing where there is no default.
  */
 import { join } from 'node:path';
+import { SERVER_MEMORY_MIB } from '../../bench/server-memory.ts';
 
 type Programs = Readonly<Record<string, readonly [path: string, purpose: string]>>;
 
@@ -38,7 +39,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     page: ['bench/page.ts', 'the web page: its size, its cost to appends, and its memory in a live tail'],
     'worst-delay': ['bench/worst-delay/worst-delay.ts', 'how long one caller can delay the appends of others'],
     cql: ['bench/cql/run-cql-bench.ts', 'the CQL engine on three Cassandra nodes'],
-    'cql-appends': ['bench/cql/run-cql-appends.ts', 'what an append costs on the CQL engine, beside 0.3.0'],
+    'cql-appends': ['bench/cql/run-cql-appends.ts', 'what an append costs on the CQL engine, beside a release'],
     'cql-scale': ['bench/cql/run-cql-scale.ts', 'the CQL engine at two sizes, and its tables after deletions'],
     stages: ['bench/stages.ts', 'processor time of each stage of an append, with and without workers'],
     grpc: ['bench/grpc/append.ts', 'the API layer, compared with an empty handler'],
@@ -70,6 +71,7 @@ if (program === undefined) {
     console.log(`  ${(each || '(none)').padEnd(15)}${purpose}`);
   process.exitCode = name === '' ? 0 : 2;
 } else {
+  if (script === 'bench') process.env['TEST_MEMORY_LIMIT'] ??= `${SERVER_MEMORY_MIB}MiB`;
   // The program takes over this process, so it gets the signals and cleans up after itself.
   process.execve?.(process.execPath, [process.execPath, join(import.meta.dirname, '../..', program[0]), ...args]);
 }

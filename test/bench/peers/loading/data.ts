@@ -31,10 +31,13 @@ export const accountCount = (): number => Math.ceil(size.streams / ORDERS_PER_AC
 export const refundCount = (): number => ORDER_EVENTS * accountCount();
 export const tagsOf = (order: number): string[] => [`tenant:${order % TENANTS}`, `customer:${order}`];
 
+/** Warm reads choose among this share of the streams, so that the default cache holds their events. */
+export const WARM_SHARE = 1 / 8;
 /** Commands lengthen their streams, so they have every fifth order, and reads have the others. */
 export const anyOrderOfCommands = (): number => 5 * randomInt(Math.floor(size.streams / 5));
-export const anyOrder = (): number => anyOrderOfCommands() + randomInt(1, 5);
-export const anyAccount = (): string => `account-${randomInt(accountCount())}`;
+export const anyOrder = (share: number): number =>
+  5 * randomInt(Math.floor((share * size.streams) / 5)) + randomInt(1, 5);
+const anyAccount = (share: number): string => `account-${randomInt(Math.ceil(share * accountCount()))}`;
 
 /** Returns an event with about 250 bytes of JSON. */
 export function shopEvent(stream: string, revision: number, type: string, tags: readonly string[] = []): ShopEvent {
@@ -72,32 +75,50 @@ export interface ShopRead {
   readonly count: number;
 }
 
+/** Each chooses among a share of the streams. */
 export const SHAPES = {
-  'a stream of 30': () => ({ stream: `order-${anyOrder()}`, count: ORDER_EVENTS }),
-  'a stream of 990': () => ({ stream: anyAccount(), count: ACCOUNT_EVENTS }),
-  'the last event': () => ({ stream: `order-${anyOrder()}`, isLastOnly: true, count: 1 }),
-  'one tag': () => ({ tags: tagsOf(anyOrder()).slice(1), count: ORDER_EVENTS }),
-  'a type and two tags': () => ({ type: 'step-3', tags: tagsOf(anyOrder()), count: 3 }),
+  'a stream of 30': (share) => ({ stream: `order-${anyOrder(share)}`, count: ORDER_EVENTS }),
+  'a stream of 990': (share) => ({ stream: anyAccount(share), count: ACCOUNT_EVENTS }),
+  'the last event': (share) => ({ stream: `order-${anyOrder(share)}`, isLastOnly: true, count: 1 }),
+  'one tag': (share) => ({ tags: tagsOf(anyOrder(share)).slice(1), count: ORDER_EVENTS }),
+  'a type and two tags': (share) => ({ type: 'step-3', tags: tagsOf(anyOrder(share)), count: 3 }),
   'a rare type': () => ({ type: 'refunded', count: refundCount() }),
-} satisfies Record<string, () => ShopRead>;
+} satisfies Record<string, (share: number) => ShopRead>;
 
-/**
- * Copies the filled data of a system into `directory`. `fill` makes it once, and stops its server.
- */
-export async function copyFilled(
-  system: string,
-  directory: string,
-  fill: (directory: string) => Promise<void>,
-): Promise<void> {
+/** Yields the reads that bring the working set of warm reads and of commands into a cache. */
+export function* warmReads(): Generator<ShopRead> {
+  for (let order = 0; order < size.streams; order++) {
+    const isWarm = order < WARM_SHARE * size.streams;
+    if (isWarm || order % 5 === 0) yield { stream: `order-${order}`, count: ORDER_EVENTS };
+    if (isWarm) yield { tags: tagsOf(order).slice(1), count: ORDER_EVENTS };
+  }
+  for (let account = 0; account < WARM_SHARE * accountCount(); account++) {
+    yield { stream: `account-${account}`, count: ACCOUNT_EVENTS };
+  }
+}
+
+/** Returns the directory of a filled store. `fill` makes it once, and stops its server. */
+export async function keepFilled(name: string, fill: (directory: string) => Promise<void>): Promise<string> {
   // PostgreSQL's user cannot reach a cache in the home directory.
-  const kept = join(tmpdir(), `graveyar-filled-shop-${system}-${size.streams}`);
+  const kept = join(tmpdir(), `graveyar-filled-${name}`);
   if (!existsSync(kept)) {
+    console.error(`filling ${kept}, once; this takes minutes`);
     rmSync(`${kept}.partial`, { recursive: true, force: true });
     mkdirSync(`${kept}.partial`);
     chmodSync(`${kept}.partial`, 0o755);
     await fill(`${kept}.partial`);
     renameSync(`${kept}.partial`, kept);
   }
+  return kept;
+}
+
+/** Copies the filled shop of a system into `directory`. */
+export async function copyFilled(
+  system: string,
+  directory: string,
+  fill: (directory: string) => Promise<void>,
+): Promise<void> {
+  const kept = await keepFilled(`shop-${system}-${size.streams}`, fill);
   await promisify(execFile)('cp', ['-a', `${kept}/.`, directory]);
   await promisify(execFile)('sync', ['-f', directory]);
 }

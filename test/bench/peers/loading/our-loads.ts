@@ -9,7 +9,7 @@ import { encodeFields, pathOf } from '../../../support/kurrent/sample-calls.ts';
 import { repeatCall } from '../clients.ts';
 import type { Load } from '../measure.ts';
 import { PAYLOAD } from '../prepared-requests.ts';
-import { anyOrder, anyOrderOfCommands, checked, ORDER_EVENTS, shopEvent, tagsOf } from './data.ts';
+import { anyOrder, anyOrderOfCommands, checked, ORDER_EVENTS, shopEvent, tagsOf, WARM_SHARE } from './data.ts';
 import type { ShopRead } from './data.ts';
 
 function withSdk(prepare: (client: GraveyarClient) => () => Promise<unknown>): Load {
@@ -45,7 +45,10 @@ function ignoreConflict(error: unknown): void {
 }
 
 /** Returns the revision of the last event. */
-async function read(client: GraveyarClient, { stream, isLastOnly, type, tags = [], count }: ShopRead): Promise<number> {
+export async function read(
+  client: GraveyarClient,
+  { stream, isLastOnly, type, tags = [], count }: ShopRead,
+): Promise<number> {
   const query = { items: [{ types: type === undefined ? [] : [type], tags }] };
   const reading =
     stream === undefined
@@ -66,7 +69,7 @@ export const loadAndAppend = withSdk((client) => async () => {
   await client.append(stream, [{ type, tags, data, metadata }], { expectedVersion }).catch(ignoreConflict);
 });
 
-const anyStream = (): string => `order-${anyOrder()}`;
+const anyStream = (): string => `order-${anyOrder(WARM_SHARE)}`;
 const decoder = new TextDecoder();
 const parsed = (data?: Uint8Array): unknown => JSON.parse(decoder.decode(data));
 

@@ -6,6 +6,7 @@ import { repeatCall } from '../clients.ts';
 import type { Load } from '../measure.ts';
 import type { RunningPeer } from '../../../support/processes/peer-process.ts';
 import { poolOf, startPostgres } from '../../../support/processes/postgres.ts';
+import { SERVER_MEMORY_MIB } from '../../server-memory.ts';
 import { anyOrderOfCommands, checked, copyFilled, ORDER_EVENTS, shopEvent, shopEvents, tagsOf } from './data.ts';
 import type { ShopRead } from './data.ts';
 
@@ -14,15 +15,18 @@ const TABLE = `create table events (position bigserial primary key, stream text,
 const COLUMNS = 'stream, revision, type, tags, data, metadata';
 const FILL = `insert into events (${COLUMNS}) select ${COLUMNS} from json_populate_recordset(null::events, $1)`;
 const INSERT = `insert into events (${COLUMNS}) values ($1, $2, $3, $4, $5, $6)`;
-/** The settings suit a store in memory. A pending list would slow down the reads by tag. */
-const AFTER_FILL = [
-  'create unique index on events (stream, revision)',
+/** The buffers hold the whole shop. A pending list would slow down the reads by tag. */
+const FOR_SHOP = [
   'create unique index on events (id)',
   'create index on events (type, position)',
   'create index on events using gin (tags) with (fastupdate = off)',
+  `alter system set shared_buffers = '${SERVER_MEMORY_MIB}MB'`,
+];
+/** The settings suit short reads from memory or an SSD. */
+const AFTER_FILL = [
+  'create unique index on events (stream, revision)',
   'alter system set random_page_cost = 1.1',
   'alter system set jit = off',
-  "alter system set shared_buffers = '2GB'",
   'vacuum analyze',
   'checkpoint',
 ];
@@ -31,18 +35,28 @@ const SELECT =
   'select position, stream, revision, id, type, tags, data, metadata::text, created::text from events where';
 const UNIQUE_VIOLATION = '23505';
 
-export async function startFilledPostgres(directory: string): Promise<RunningPeer> {
-  await copyFilled('postgres', directory, async (own) => {
-    const server = await startPostgres(own, TABLE);
+/** Returns a function that fills a directory with a table of the events that `insert` adds. */
+export function fillPostgres(insert: (pool: pg.Pool) => Promise<void>): (directory: string) => Promise<void> {
+  return async (directory) => {
+    const server = await startPostgres(directory, TABLE);
     const pool = poolOf(server.address, 1);
     try {
-      for (const list of shopEvents()) await pool.query(FILL, [JSON.stringify(list)]);
+      await insert(pool);
       for (const statement of AFTER_FILL) await pool.query(statement);
     } finally {
       await pool.end();
       await server.end();
     }
-  });
+  };
+}
+
+const fillShop = fillPostgres(async (pool) => {
+  for (const list of shopEvents()) await pool.query(FILL, [JSON.stringify(list)]);
+  for (const statement of FOR_SHOP) await pool.query(statement);
+});
+
+export async function startFilledPostgres(directory: string): Promise<RunningPeer> {
+  await copyFilled('postgres', directory, fillShop);
   return startPostgres(directory);
 }
 

@@ -5,7 +5,6 @@
 import { MiB } from '../../lib/sizes.ts';
 import type { Page } from '../../record/page.ts';
 import { RemovedRange } from '../../record/removed-records.ts';
-import { upToLargeRecord } from '../reclaim/rewrite-pages.ts';
 import type { IndexedPage, ValueIndex } from './value-index.ts';
 import { pageKey, positionOfKey } from '../state/keys.ts';
 import { bytesOf } from '../state/load/load-records.ts';
@@ -18,6 +17,8 @@ import type { StateView } from '../state/state-view.ts';
  */
 const RECENT = { writesMax: 64, bytesMax: 2 * MiB };
 const PAGES_AT_ONCE = 128;
+/** A step fetches no more large records once they have this size, because the next may take 64 MiB. */
+const LARGE_BYTES_AT_ONCE = MiB;
 
 interface Write {
   readonly pages: readonly Page[];
@@ -53,13 +54,16 @@ export async function pagesFrom(view: StateView, from: number): Promise<IndexedP
   const range = { gte: pageKey(await pageWith(view, from)), lt: pageKey(view.end) };
   const pages: IndexedPage[] = [];
   let next = from;
-  for (const { key, value } of upToLargeRecord(await view.keyValue.scan(range, { limit: PAGES_AT_ONCE }))) {
+  let largeBytes = 0;
+  for (const { key, value } of await view.keyValue.scan(range, { limit: PAGES_AT_ONCE })) {
     const position = positionOfKey(key);
     const appends = position > next ? [] : await currentItems(view, position, value);
     const last = appends.at(-1);
     if (last === undefined) break;
     pages.push({ position, appends });
     next = Math.max(next, last.firstPosition + last.count);
+    if (value.length === 0) largeBytes += last.bytes.length;
+    if (largeBytes >= LARGE_BYTES_AT_ONCE) break;
   }
   if (next > from) return pages;
   // The page has just become part of a removed range, which the next call finds.

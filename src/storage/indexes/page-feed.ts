@@ -17,7 +17,7 @@ import type { StateView } from '../state/state-view.ts';
  */
 const RECENT = { writesMax: 64, bytesMax: 2 * MiB };
 const PAGES_AT_ONCE = 128;
-/** A step fetches no more large records once they have this size, because the next may take 64 MiB. */
+/** A step fetches no more large records beyond this size, because each may take 64 MiB. */
 const LARGE_BYTES_AT_ONCE = MiB;
 
 interface Write {

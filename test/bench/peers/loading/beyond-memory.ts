@@ -22,7 +22,7 @@ const STREAMS = Math.ceil((10 * SERVER_MEMORY_MIB * MiB) / DATA_BYTES / ORDER_EV
 /** All events can have the same data, because neither store compresses it. */
 const DATA = JSON.stringify('x'.repeat(DATA_BYTES - 2));
 
-/** Plain storage saves PostgreSQL a second lookup for each event. The settings are its usual advice. */
+/** Plain storage saves PostgreSQL a lookup for each event. The settings follow its usual advice. */
 const STATEMENTS = [
   'alter table events alter data set storage plain',
   `insert into events (stream, revision, type, data) select 'order-' || n % ${STREAMS}, n / ${STREAMS}, 'noted', '${DATA}'

@@ -31,7 +31,7 @@ export const accountCount = (): number => Math.ceil(size.streams / ORDERS_PER_AC
 export const refundCount = (): number => ORDER_EVENTS * accountCount();
 export const tagsOf = (order: number): string[] => [`tenant:${order % TENANTS}`, `customer:${order}`];
 
-/** Warm reads choose among this share of the streams, so that the default cache holds their events. */
+/** Warm reads choose among this share of the streams, which the default cache can hold. */
 export const WARM_SHARE = 1 / 8;
 /** Commands lengthen their streams, so they have every fifth order, and reads have the others. */
 export const anyOrderOfCommands = (): number => 5 * randomInt(Math.floor(size.streams / 5));

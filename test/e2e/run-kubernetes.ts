@@ -164,7 +164,7 @@ async function runPhase(
     failure = `${(error as Error).message}${client.lastRetry === '' ? '' : `; last retry of an append: ${client.lastRetry}`}`;
   }
   if (client.failure !== null) failure = `an append failed permanently: ${client.failure.message}; ${failure}`;
-  const appended = client.take();
+  const appended = alone === undefined ? client.take() : { acknowledged: 0, longestGapMillis: 0 };
   const seconds = (performance.now() - started) / 1000;
   const gap = (appended.longestGapMillis / 1000).toFixed(1);
   console.log(`   ${seconds.toFixed(0)} s, ${appended.acknowledged} appends, longest gap ${gap} s ${failure}`);

@@ -81,8 +81,9 @@ export class Offsets {
   }
 
   set(a: number, b: number, offset: number, epoch: number): void {
-    const found = this.find(a, b);
-    const slot = found === -1 ? this.#oldestFrom(this.#firstSlot(a, b)) : found;
+    const first = this.#firstSlot(a, b);
+    const found = findHashed(this.#fingerprints, first);
+    const slot = found === -1 ? this.#oldestFrom(first) : found;
     this.#fingerprints[slot] = hash.low | 1;
     this.#values[2 * slot] = offset;
     this.#values[2 * slot + 1] = epoch;
@@ -97,9 +98,10 @@ export class Offsets {
   }
 
   #oldestFrom(first: number): number {
+    // The search for a free slot comes first, because the offsets are not in the processor's cache.
+    for (let slot = first; slot < first + BUCKET_SLOTS; slot += 1) if (this.#fingerprints[slot] === 0) return slot;
     let oldest = first;
     for (let slot = first; slot < first + BUCKET_SLOTS; slot += 1) {
-      if (this.#fingerprints[slot] === 0) return slot;
       if (this.offset(slot) < this.offset(oldest)) oldest = slot;
     }
     return oldest;

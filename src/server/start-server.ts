@@ -119,7 +119,10 @@ export async function startServer(settings: Settings, context: ServerContext): P
   const tls = openServerTls(settings, registry, context);
   const started: StartedParts = {
     tls,
-    stopCollecting: collectBuffers(memory.garbage, clock, () => accounts.eventCache.used),
+    stopCollecting: collectBuffers(memory.garbage, clock, {
+      cachedBytes: () => accounts.eventCache.used,
+      residentMax: memory.residentMax,
+    }),
     stopLending: lendToCache(memory, accounts, clock),
   };
   try {
@@ -232,7 +235,7 @@ function openPipeline(
   createIndexMetrics(registry, node.store, clock);
   node.store.limitLoads(accounts.loads);
   return createPipeline(node.store, {
-    storeReads: meterReads(node.store, accounts.responses, clock),
+    storeReads: meterReads(node.store, accounts.responses, clock, memory.fetches),
     clock,
     contact,
     logger,

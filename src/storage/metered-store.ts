@@ -39,9 +39,15 @@ const FETCHES_MAX = 4;
 const SEARCH_MILLIS = 500;
 
 /** Returns the reads of `store`, metered. Other memory may be charged to the same budget. */
-export function meterReads(store: StoreReads, budget: ByteBudget, clock: Clock): Required<StoreReads> {
-  const reads = new ReadMeter(budget, clock, null);
-  const searches = new ReadMeter(budget, clock, SEARCH_MILLIS);
+export function meterReads(
+  store: StoreReads,
+  budget: ByteBudget,
+  clock: Clock,
+  fetchesMax = FETCHES_MAX,
+): Required<StoreReads> {
+  const fetches = Math.min(fetchesMax, FETCHES_MAX);
+  const reads = new ReadMeter(budget, clock, fetches, null);
+  const searches = new ReadMeter(budget, clock, fetches, SEARCH_MILLIS);
   const metered = <C extends Chunk>(chunks: AsyncIterable<C>, meter = reads): AsyncIterable<C> => ({
     [Symbol.asyncIterator]: () => new MeteredChunks(chunks[Symbol.asyncIterator](), meter),
   });
@@ -90,13 +96,14 @@ class ReadMeter {
   readonly #clock: Clock;
   readonly #fetchMillis: number | null;
   /** Fetches in progress. A ByteBudget, because its queue is useful here. */
-  readonly #fetches = new ByteBudget('fetches', FETCHES_MAX);
+  readonly #fetches: ByteBudget;
   readonly #slices: WorkSlices;
   /** Approximate size of the largest recent chunk. */
   #chunkBytes = CHUNK_BYTES_MIN;
 
   /** `fetchMillis`: how long a fetch counts towards the limit. Null: until it ends. */
-  constructor(budget: ByteBudget, clock: Clock, fetchMillis: number | null) {
+  constructor(budget: ByteBudget, clock: Clock, fetchesMax: number, fetchMillis: number | null) {
+    this.#fetches = new ByteBudget('fetches', fetchesMax);
     this.#budget = budget;
     this.#clock = clock;
     this.#fetchMillis = fetchMillis;

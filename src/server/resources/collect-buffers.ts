@@ -1,7 +1,7 @@
 /**
  * Triggers garbage collection when unused buffers have piled up. V8 frees buffers when it collects
  * the heap, but it decides by the size of the heap, where a few small objects can hold gigabytes of
- * finished requests and responses. Uses only V8's statistics.
+ * finished requests and responses.
  *
  * Invariant: memory outside of the heap grows by at most `growthMax`, plus what is allocated
  * between two checks, before it is collected.
@@ -12,6 +12,8 @@ import { runInNewContext } from 'node:vm';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 
 const CHECK_MILLIS = 100;
+/** A nearly full process has no room for the garbage that large messages leave in 100 ms. */
+const SHORT_OF_MEMORY_CHECK_MILLIS = 10;
 /** A young collection is enough if it leaves at most this fraction of the allowed growth. */
 const LEFT_PART_MAX = 3 / 4;
 /** An idle server collects garbage at most this often. */
@@ -24,12 +26,16 @@ const IDLE_CHANGE = 32 * 1024 * 1024;
 /** A server is idle when its event loop is busy for less than this share of the time. */
 const IDLE_UTILIZATION = 0.05;
 
-/**
- * Starts the periodic checks and returns a function that stops them. `growthMax` is in bytes.
- * `cachedBytes` do not count: a cache that grows is no garbage, and one that shrinks must hide none.
- */
-export function collectBuffers(growthMax: number, clock: Clock, cachedBytes = (): number => 0): CancelTimer {
-  const collector = new BufferCollector(growthMax, clock, () => getHeapStatistics().external_memory - cachedBytes());
+export interface CollectorOptions {
+  /** These do not count: a cache that grows is no garbage, and one that shrinks must hide none. */
+  readonly cachedBytes?: () => number;
+  /** Above this resident memory, the process is short of memory, and the checks are stricter. */
+  readonly residentMax?: number;
+}
+
+/** Starts the periodic checks and returns a function that stops them. `growthMax` is in bytes. */
+export function collectBuffers(growthMax: number, clock: Clock, options: CollectorOptions = {}): CancelTimer {
+  const collector = new BufferCollector(growthMax, clock, options);
   return () => {
     collector.stop();
   };
@@ -37,6 +43,7 @@ export function collectBuffers(growthMax: number, clock: Clock, cachedBytes = ()
 
 class BufferCollector {
   readonly #growthMax: number;
+  readonly #residentMax: number;
   readonly #clock: Clock;
   readonly #bufferBytes: () => number;
   readonly #collect = exposedCollector();
@@ -49,9 +56,10 @@ class BufferCollector {
   #utilization = performance.eventLoopUtilization();
   #cancel: CancelTimer;
 
-  constructor(growthMax: number, clock: Clock, bufferBytes: () => number) {
-    this.#bufferBytes = bufferBytes;
-    this.#least = bufferBytes();
+  constructor(growthMax: number, clock: Clock, { cachedBytes = () => 0, residentMax = Infinity }: CollectorOptions) {
+    this.#bufferBytes = () => getHeapStatistics().external_memory - cachedBytes();
+    this.#residentMax = residentMax;
+    this.#least = this.#bufferBytes();
     this.#growthMax = growthMax;
     this.#clock = clock;
     this.#idleCheckedAt = clock.monotonicMillis();
@@ -63,8 +71,11 @@ class BufferCollector {
   }
 
   #checkLater(): CancelTimer {
-    return this.#clock.setTimer(CHECK_MILLIS, () => {
+    const isShort = process.memoryUsage.rss() > this.#residentMax;
+    return this.#clock.setTimer(isShort ? SHORT_OF_MEMORY_CHECK_MILLIS : CHECK_MILLIS, () => {
       this.#check();
+      // By the next check, new garbage would count as memory in use.
+      if (isShort && this.#collected !== null) this.#check();
       this.#cancel = this.#checkLater();
     });
   }

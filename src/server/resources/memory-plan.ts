@@ -50,6 +50,8 @@ export interface MemoryPlan {
   readonly cacheLoan: number;
   /** The cache borrows only as much as keeps the resident memory below this size. */
   readonly residentMax: number;
+  /** The number of chunks that reads may fetch at once, before their sizes are known. */
+  readonly fetches: number;
   /** Pages that loads are fetching from the engine. */
   readonly loads: number;
   /** Data that clients with a wide HTTP/2 window have sent, and that no call has read yet. */
@@ -103,6 +105,8 @@ const SPARE_FROM = 1_600 * MiB;
  * its garbage.
  */
 const TARGET_BYTES = { s3: 32 * MiB, directory: 96 * MiB };
+/** A fetch may find the largest event, which RocksDB, the read and the response copy. */
+const FETCH_BYTES = 5 * limits.eventBytes;
 const CALL_BYTES = 16 * 1024;
 /** The young generation has this part of the memory. */
 const YOUNG_PART = 1 / 32;
@@ -182,6 +186,7 @@ function divide(
     eventCache: share(2, 128 * MiB),
     cacheLoan: 0,
     residentMax: Math.floor(total * RESIDENT_PART),
+    fetches: Math.max(1, Math.floor(free / FETCH_BYTES)),
     loads: share(1, 32 * MiB),
     windows: share(2, 192 * MiB),
     appends: share(8, 256 * MiB),

@@ -56,6 +56,41 @@ describe('unused buffers', () => {
     expect(peak / MiB).toBeLessThan(64 + 2 * 32 + 30);
   });
 
+  it.each([
+    ['young garbage', 'make();', 0],
+    ['a cache that grows', 'globalThis.kept = make(); cached = kept.length;', 0],
+    ['other buffers that stay', 'globalThis.kept = make();', 1],
+  ])('cost a full collection only if a young one is not enough: %s', (_, allocate, expected) => {
+    const collections = run(`
+      const { GCProfiler } = await import('node:v8');
+      const make = () => new Uint8Array(${4 * MiB});
+      let check, cached = 0;
+      const clock = { monotonicMillis: () => 0, setTimer: (_, callback) => (check = callback) };
+      // The first collector only exposes the function that clears the garbage of the start.
+      collectBuffers(Infinity, clock);
+      const gc = (await import('node:vm')).runInNewContext('gc');
+      gc();
+      gc();
+      collectBuffers(${2 * MiB}, clock, { cachedBytes: () => cached });
+      (() => { ${allocate} })();
+      const profiler = new GCProfiler();
+      profiler.start();
+      check();
+      console.log(profiler.stop().statistics.filter(({ gcType }) => gcType === 'MarkSweepCompact').length);
+    `);
+    expect(collections).toBe(expected);
+  });
+
+  it('are checked more often while the process is short of memory', () => {
+    const ratio = run(`
+      const pauses = [];
+      const clock = { monotonicMillis: () => 0, setTimer: (millis) => pauses.push(millis) };
+      for (const residentMax of [${1024 * MiB}, ${MiB}]) collectBuffers(Infinity, clock, { residentMax });
+      console.log(pauses[0] / pauses[1]);
+    `);
+    expect(ratio).toBe(10);
+  });
+
   it('are freed when the process is nearly idle', () => {
     const left = run(`
       const clock = { ...systemClock, monotonicMillis: () => 100 * systemClock.monotonicMillis() };

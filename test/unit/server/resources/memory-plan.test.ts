@@ -70,6 +70,7 @@ describe('the memory plan', () => {
 
   it('admits the largest event at the minimum memory, and the largest append from 1 GiB', () => {
     expect(planMemory(MEMORY_LIMIT_MIN).requestBytesMax).toBeGreaterThan(limits.eventBytes + MiB);
+    expect([256, 512].map((size) => planMemory(size * MiB).fetches)).toEqual([1, 4]);
     expect(planMemory(1_024 * MiB).requestBytesMax).toBe(limits.requestBytes);
     expect(planMemory(1_000 * MiB).requestBytesMax).toBeLessThan(limits.requestBytes);
   });

@@ -19,11 +19,22 @@ const WORST_MILLIS = 1_000;
 const SHORT_MILLIS = 5_000;
 const LONG_MILLIS = 45_000;
 
+/** A case whose attack other tests can run on a server of their own. */
+export interface MemoryCase extends AbuseCase {
+  readonly runAttack: Attack;
+}
+
+/** Returns whether {@link memoryCase} has created the case. */
+export function isMemoryCase(abuse: AbuseCase): abuse is MemoryCase {
+  return 'runAttack' in abuse;
+}
+
 /** Creates the case for one attack. */
-export function memoryCase(name: string, what: string, attack: Attack): AbuseCase {
+export function memoryCase(name: string, what: string, attack: Attack): MemoryCase {
   return {
     name,
     attack: what,
+    runAttack: attack,
     limit: `a server with ${SIZES.join(' or ')} MiB keeps running, appends of others wait at most ${WORST_MILLIS} ms`,
     longSeconds: 300,
     async run(context) {

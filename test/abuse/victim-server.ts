@@ -20,6 +20,8 @@ export interface VictimOptions {
 
 /** A server under attack. */
 export interface Victim extends ServerProcess {
+  /** Whether the kernel enforces its memory limit. */
+  readonly hasCgroup: boolean;
   /** Peak resident memory so far, in MiB. */
   readonly peakMiB: () => number;
 }
@@ -41,7 +43,7 @@ export async function startVictim(context: AbuseContext, options: VictimOptions 
     server.kill('SIGKILL');
     await server.exited;
   });
-  return { ...server, peakMiB: () => peakOf(server.pid) };
+  return { ...server, hasCgroup: group !== null && group.wrapper.length > 0, peakMiB: () => peakOf(server.pid) };
 }
 
 async function newDirectory(context: AbuseContext): Promise<string> {

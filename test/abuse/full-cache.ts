@@ -17,7 +17,10 @@ import type { Victim } from './victim-server.ts';
 export const TEST_CONTEXT: AbuseContext = {
   long: false,
   patience: 10,
-  defer: (release) => onTestFinished(async () => void (await release())),
+  defer: (release) =>
+    onTestFinished(async () => {
+      await release();
+    }),
 };
 
 const DEADLINE_MILLIS = 240_000;

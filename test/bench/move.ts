@@ -4,7 +4,7 @@
  *
  * Usage: `npm run bench -- move [events] [streams with metadata] [checkout]`
  *
- * `node test/bench/move.ts take-over [partitions] [checkout]` measures the last step with 15
+ * `npm run bench -- move take-over [partitions] [checkout]` measures the last step with 15
  * projections, and how long a user's filtered subscription then needs to catch up. Its source is a
  * stand-in for KurrentDB in this process.
  *

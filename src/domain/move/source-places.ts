@@ -34,8 +34,8 @@ interface Imported {
 export class SourcePlaces {
   readonly #reads: MoveReads;
   /**
-   * No event after `before` and up to `end` is imported. A take-over leaves such a gap with an event
-   * for each partition, which searches would otherwise read again and again.
+   * No event after `before` and up to `end` is imported. A take-over leaves such a gap with an
+   * event for each partition, which searches would otherwise read again and again.
    */
   #gap: { readonly before: Imported; readonly end: number } | null = null;
 

@@ -33,7 +33,9 @@ export function lendToCache(
     if (ownShare + least < eventCache.capacity) eventCache.setAside(cacheLoan - least);
   };
   const followAccounts = (): void => {
-    limitTo(requests.capacity - requests.used + responses.capacity - responses.used);
+    // A request counts twice for a moment when its call takes it over, which needs no memory. So
+    // requests take back only their own share, or one large request would empty the cache.
+    limitTo(Math.max(0, requests.capacity - requests.used) + responses.capacity - responses.used);
   };
   const check = (): void => {
     followAccounts();

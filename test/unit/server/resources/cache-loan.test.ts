@@ -29,6 +29,12 @@ it('gives requests and responses their whole shares at once, and keeps only its 
   expect(eventCache.capacity).toBe(plan.eventCache);
 });
 
+it('keeps the share of responses while the largest request is counted twice', () => {
+  const { requests, plan, returned } = open();
+  requests.charge(4 * plan.requestBytesMax);
+  expect(returned()).toBe(plan.requests);
+});
+
 it('yields to projections and to worker threads', () => {
   const { requests, projections, returned } = open();
   const lender = new BudgetLender(requests);

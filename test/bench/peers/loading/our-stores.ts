@@ -6,8 +6,12 @@ import { GraveyarClient } from '../../../../src/client/index.ts';
 import type { AppendSession } from '../../../../src/client/index.ts';
 import type { RunningPeer } from '../../../support/processes/peer-process.ts';
 import { startServerProcess } from '../../../support/processes/server-process.ts';
+import type { ServerProcess } from '../../../support/processes/server-process.ts';
 import { copyFilled, shopEvents, warmReads } from './data.ts';
 import { read } from './our-loads.ts';
+
+/** A full cache admits only what is read again. */
+const WARM_PASSES = 4;
 
 /** Returns a function that fills a directory with the events that `append` sends. */
 export function fillOurs(append: (session: AppendSession) => Promise<void>): (directory: string) => Promise<void> {
@@ -34,14 +38,28 @@ const fillShop = fillOurs(async (session) => {
 });
 
 /**
- * A warm server has the default cache, and has read the working set once. A cold server has next to
+ * A warm server has the default cache, and has read the working set. A cold server has next to
  * no cache, because the default one would soon hold half of this store.
  */
 export async function startOne(directory: string, cache: 'warm' | 'cold'): Promise<RunningPeer> {
   await copyFilled('graveyar', directory, fillShop);
   const flags = cache === 'cold' ? ['--event-cache-size', '64KiB'] : [];
   const server = await startServerProcess({ dataDirectory: join(directory, 'data'), flags });
-  using client = new GraveyarClient(server.address);
-  if (cache === 'warm') for (const wanted of warmReads()) await read(client, wanted);
+  if (cache === 'warm') await warmUp(server);
   return { address: server.address, version: 'graveyar', end: () => server.stop().then(() => undefined) };
+}
+
+/** Prints the misses, which stop growing once the cache holds the working set. */
+async function warmUp({ address, metricsUrl }: ServerProcess): Promise<void> {
+  using client = new GraveyarClient(address);
+  for (let pass = 1; pass <= WARM_PASSES; pass++) {
+    const reads = warmReads();
+    const work = async (): Promise<void> => {
+      for (const wanted of reads) await read(client, wanted);
+    };
+    await Promise.all(Array.from({ length: 16 }, work));
+    const metrics = await (await fetch(`${metricsUrl}/metrics`)).text();
+    const misses = Number(/^graveyar_event_cache_misses_total (\d+)/m.exec(metrics)?.[1]);
+    console.error(`after ${pass} passes over the working set, the cache has had ${misses} misses`);
+  }
 }

@@ -24,7 +24,7 @@ const BLOCK_BYTES = 512;
 export class RestoreMetrics {
   readonly #registry = new Registry();
   readonly #clock: Clock;
-  /** A restore that fails at each start must never count as advancing. */
+  /** The start is no progress, because Kubernetes starts a failing restore again and again. */
   #advancedAt = -Infinity;
 
   /** `writtenBytes` returns how much this process has written to disks. */

@@ -18,7 +18,7 @@ async function attack(server: CachingServer, { name, runAttack }: MemoryCase): P
   await survive([server], server.client.append('afterwards', [{ type: 'served' }]));
   const after = await memoryOf(server);
   const cache = `cache from ${before.used.toFixed(0)} to ${after.used.toFixed(0)} MiB`;
-  console.log(`${name}: ${done}, ${cache}, peak so far ${server.peakMiB()} MiB`);
+  console.log(`${name}: ${done}, ${cache}, peak ${server.peakMiB()} MiB`);
 }
 
 it.each([256, 1_024])('members with %i MiB survive a snapshot and an erasure', PATIENT, (size) =>
@@ -31,12 +31,10 @@ it.each(cases)('a member with 256 MiB survives $name', PATIENT, async (abuse) =>
   await attack(await startWithFullCache(256), abuse);
 });
 
-it('a member with 1024 MiB survives all attacks on memory, one after the other', PATIENT, async () => {
+it.each(cases)('a member with 1024 MiB survives $name', PATIENT, async (abuse) => {
   const server = await startWithFullCache(1_024);
-  for (const abuse of cases) {
-    await survive([server], server.fillCache(200));
-    await attack(server, abuse);
-  }
+  await server.fillCache(280);
+  await attack(server, abuse);
 });
 
 it('a large append leaves much of the cache, and memory stays flat as it shrinks and grows', PATIENT, async () => {

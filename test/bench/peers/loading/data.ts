@@ -32,7 +32,7 @@ export const refundCount = (): number => ORDER_EVENTS * accountCount();
 export const tagsOf = (order: number): string[] => [`tenant:${order % TENANTS}`, `customer:${order}`];
 
 /** Warm reads choose among this share of the streams, which the default cache can hold. */
-export const WARM_SHARE = 1 / 8;
+export const WARM_SHARE = 1 / 20;
 /** Commands lengthen their streams, so they have every fifth order, and reads have the others. */
 export const anyOrderOfCommands = (): number => 5 * randomInt(Math.floor(size.streams / 5));
 export const anyOrder = (share: number): number =>

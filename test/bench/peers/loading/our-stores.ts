@@ -11,7 +11,7 @@ import { copyFilled, shopEvents, warmReads } from './data.ts';
 import { read } from './our-loads.ts';
 
 /** A full cache admits only what is read again. */
-const WARM_PASSES = 8;
+const WARM_PASSES = 4;
 
 /** Returns a function that fills a directory with the events that `append` sends. */
 export function fillOurs(append: (session: AppendSession) => Promise<void>): (directory: string) => Promise<void> {

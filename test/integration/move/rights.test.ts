@@ -161,3 +161,63 @@ it('gives a command for the result streams of new partitions', async () => {
   await admin.append('a-1', [{ type: 't' }]);
   await expect.poll(read, { timeout: 30_000 }).toHaveLength(1);
 });
+
+it.each([
+  ['opens the projections after a take-over that gave no roles, as release 0.5.0 did', true],
+  ['does not bring back a role that an administrator has removed and taken from all users', false],
+])('%s', async (_, isImported) => {
+  const { project, move, admin, bob } = await begin({});
+  project('p');
+  await move();
+  await admin.access.removeRole('kurrentdb-projections');
+  for (const name of ['ann', 'bob']) {
+    if (isImported) await admin.access.importUser(name, [], { ...kurrentPassword('pw'), disabled: false });
+    else await admin.access.setUser(name, { roles: [] });
+  }
+  expect((await move()).join().includes('cannot read all')).toBe(!isImported);
+  expect((await admin.access.roles()).some(({ builtIn }) => !builtIn)).toBe(isImported);
+  expect(await bob.serverProjections.list().catch((error: unknown) => error)).toMatchObject(
+    isImported ? [{ name: 'p' }] : DENIED,
+  );
+});
+
+it('names the users that the source has deleted or disabled, if they keep their access here', async () => {
+  const { source, put, move, follow, admin } = await begin({ $all: '$all', 'pay-1': 'hr' });
+  await follow((await move())[0]);
+  put('$user-ann', { ...kurrentPassword('pw'), disabled: true });
+  source.setMetadata('$user-bob', DELETION, 'deleted');
+  const [attention] = (await move()).join().split('notes:');
+  expect(attention).toContain('User "ann" is disabled in the source, but can still sign in');
+  expect(attention).toContain('User "bob" is deleted in the source, but can still sign in');
+  await admin.access.disableUser('ann');
+  await admin.access.removeUser('bob');
+  expect((await move('--dry-run')).join()).not.toContain('can still sign in');
+});
+
+it('names a subscription that stays with the system events that release 0.5.0 gave it', async () => {
+  const { move, admin, ann } = await begin({ $all: 'sales' }, [
+    { stream: '$all', group: 'g', startPosition: 'C:0/P:0' },
+  ]);
+  const warning = '"$all::g" stays with this store\'s system events';
+  await move();
+  const bringOldGroup = () =>
+    admin.groups.importGroup('$all::g', { includeSystem: true, after: null }, { annotation: '', parked: [] });
+  await bringOldGroup();
+  expect((await move('--dry-run')).join()).not.toContain(warning);
+  expect((await move()).join()).not.toContain(warning);
+  await bringOldGroup();
+  await admin.append('end-1', [{ type: 't' }]);
+  expect((await move('--dry-run')).join()).toContain(warning);
+  await expect(consumed(ann, '$all::g', 'end-1')).rejects.toMatchObject(DENIED);
+});
+
+it('keeps the name of a group that got grants here, after the command has changed its members', async () => {
+  const { source, move, follow, admin, ann } = await begin({ $all: 'sales', 'pay-1': 'hr' }, [
+    { stream: '$all', group: 'g', startPosition: 'C:0/P:0' },
+  ]);
+  await follow((await move())[0]);
+  await admin.access.setRole('sales', [{ actions: ['append'], streams: 'offers' }]);
+  source.append('end-1');
+  await move();
+  expect(await consumed(ann, '$all::g', 'end-1')).toContain('pay-1');
+});

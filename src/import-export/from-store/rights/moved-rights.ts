@@ -16,8 +16,10 @@ import { mayUseProjection } from '../../../security/decide.ts';
 import { defaultNames, EVERYBODY, isView } from '../../../security/default-acl.ts';
 import { LOST_ACCESS } from '../findings.ts';
 import { scratchDatabase } from '../ledger.ts';
+import { unlessHidden } from '../settle-streams.ts';
 import type { TakeOverContext } from '../take-over/context.ts';
 import { readSourceDefaults, usesPolicies } from '../take-over/default-acl.ts';
+import { isAsImported } from '../take-over/leftovers.ts';
 import type { ImportedProjection } from '../take-over/projections.ts';
 import { ADMINS, takeOverUsers, USER_PREFIX } from '../take-over/users.ts';
 import { AccessPlan } from './access-plan.ts';
@@ -40,6 +42,8 @@ export class MovedRights implements StreamRights {
   readonly #hasUsers: boolean;
   readonly #plan = new AccessPlan();
   readonly #earlierProjections = new Set<string>();
+  /** The consumer groups that must leave out the store's own state, with their planned sources. */
+  readonly #narrowed = new Map<string, GroupSource>();
   readonly #database = scratchDatabase('CREATE TABLE acls (stream TEXT PRIMARY KEY, readers TEXT) WITHOUT ROWID');
   readonly #insert = this.#database.prepare('REPLACE INTO acls VALUES (?, ?)');
   readonly #select = this.#database.prepare('SELECT readers FROM acls WHERE stream = ?');
@@ -70,6 +74,7 @@ export class MovedRights implements StreamRights {
   addGroup(group: PlannedGroup): GroupSource {
     const isShared = group.stream === ALL && this.#plan.readersInSource(ALL).some((name) => name !== ADMINS);
     const source = isShared ? this.#withoutStoreState(group) : group.source;
+    if (source !== group.source) this.#narrowed.set(group.name, source);
     if (source.kind === 'stream') this.#plan.readers.set(group.stream, this.#readersOf(source.streamId).there);
     // KurrentDB opens a category or type with its first link. A later ACL replaces this entry.
     else if (isView(group.stream) && group.stream !== ALL) this.#plan.readers.set(group.stream, [EVERYBODY]);
@@ -89,7 +94,10 @@ export class MovedRights implements StreamRights {
     const count = await takeOverUsers(context, this.#plan);
     const output = [...arrived.flatMap(resultStreamsOf), ...system.flatMap((name) => SYSTEM_OUTPUT[name] ?? [])];
     // Both exceptions have their own findings.
-    if (isEnforced && !(await usesPolicies(context))) this.#compare(names, output);
+    if (isEnforced && !(await usesPolicies(context))) {
+      this.#compare(names, output);
+      await this.#reportWiderGroups();
+    }
     return count;
   }
 
@@ -115,6 +123,25 @@ export class MovedRights implements StreamRights {
       );
     }
     return { ...source, includeSystem: false };
+  }
+
+  /** Names the consumer groups that keep the wider source that an earlier take-over gave them. */
+  async #reportWiderGroups(): Promise<void> {
+    const { client, findings, dryRun, isInUse } = this.#context;
+    for await (const group of client.groups.list()) {
+      const { name, source } = group;
+      const planned = this.#narrowed.get(name);
+      if (planned?.kind !== 'all' || 'stream' in source || source.includeSystem !== true) continue;
+      if (planned.includeSystem && source.filter !== undefined) continue;
+      // The real run will replace a consumer group that nobody has used.
+      if (dryRun && !isInUse && (await unlessHidden(isAsImported(this.#context, group), () => null)) === true) continue;
+      const advice =
+        'No grant helps, so create it again at its checkpoint, with a filter that leaves out the streams that begin with $.';
+      findings.needsAttention(
+        LOST_ACCESS,
+        `Persistent subscription "${name}" stays with this store's system events, which may stop every consumer but an administrator. ${advice}`,
+      );
+    }
   }
 
   #compare(projections: readonly string[], output: readonly StreamSet[]): void {
@@ -165,7 +192,9 @@ export class MovedRights implements StreamRights {
 /** Enters this store's users, roles and default ACL. Returns whether the store enforces them. */
 async function loadAccess({ client: { access } }: TakeOverContext, { here }: AccessPlan): Promise<boolean> {
   const { users, authenticationOff } = await access.listing();
-  for (const { name, roles } of users) here.fold({ kind: 'user', value: { name, roles, password: null } });
+  for (const { name, roles, imported } of users) {
+    here.fold({ kind: 'user', value: { name, roles, password: null, ...(imported === true && { imported }) } });
+  }
   for (const { name, grants: given } of await access.roles()) {
     const grants = given.map(({ actions, streams }) => ({ actions: actions.filter(isAction), streams }));
     here.fold({ kind: 'role', value: { name, grants } });

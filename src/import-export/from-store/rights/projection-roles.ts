@@ -5,6 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util';
 import { limits } from '../../../domain/limits.ts';
+import { ADMINISTRATOR } from '../../../security/role.ts';
 import type { StoredGrant } from '../../../security/role.ts';
 import type { TakeOverContext } from '../take-over/context.ts';
 import { unlessRefused } from '../take-over/refusals.ts';
@@ -26,7 +27,10 @@ export async function grantProjections(
   const stored = new Map(roles.filter(({ name }) => name.startsWith(ROLE)).map(({ name, grants }) => [name, grants]));
   const granted = new Set([...stored.values()].flat().map(({ streams }) => streams));
   const held = new Set(users.flatMap((user) => user.roles));
-  const due = names.filter((name) => !earlier.has(name) && !granted.has(name));
+  // Release 0.5.0 gave no roles. A user from whom one was taken no longer counts as imported.
+  const hasUnchangedUser = users.some((user) => user.imported === true && !user.roles.includes(ADMINISTRATOR));
+  const isFirst = stored.size === 0 && !held.has(ROLE) && hasUnchangedUser && !context.isInUse;
+  const due = names.filter((name) => (isFirst || !earlier.has(name)) && !granted.has(name));
   // A later projection could take the name of one that this run has deleted.
   const existing = new Set((await context.client.serverProjections.list()).map(({ name }) => name));
   const isLive = ({ streams }: StoredGrant): boolean => existing.has(streams) || !earlier.has(streams);

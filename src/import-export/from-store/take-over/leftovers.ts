@@ -58,7 +58,8 @@ export async function removeGroups(context: TakeOverContext, present: ReadonlySe
   }
 }
 
-async function isAsImported({ client }: TakeOverContext, { name, consumers }: ConsumerGroup): Promise<boolean> {
+/** Whether nobody has changed or consumed the consumer group since a take-over brought it. */
+export async function isAsImported({ client }: TakeOverContext, { name, consumers }: ConsumerGroup): Promise<boolean> {
   const { event: checkpoint } = await readEdge(client, groupStreams(name).checkpoint);
   if (consumers.length > 0 || checkpoint === null || !isImportEvent(checkpoint)) return false;
   for await (const event of client.readStream(GROUPS_STREAM, { direction: 'backwards' })) {

@@ -9,10 +9,12 @@ import { z } from 'zod';
 import { isAfter } from '../../source/source-store.ts';
 import type { SourceEvent } from '../../source/source-store.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
+import { decodeChange } from '../../../security/access-events.ts';
 import { checkUserChange, NAME } from '../../../security/accounts/accounts.ts';
 import { kurrentHash, matchesKurrentHash } from '../../../security/authentication/kurrent-hash.ts';
 import { EVERYBODY } from '../../../security/default-acl.ts';
 import { ADMINISTRATOR, ALL_STREAMS } from '../../../security/role.ts';
+import { unlessHidden } from '../settle-streams.ts';
 import type { TakeOverContext } from './context.ts';
 import { takeOverDefaultAcl, usesPolicies } from './default-acl.ts';
 import { unlessRefused } from './refusals.ts';
@@ -92,10 +94,8 @@ async function storeUsers(
       plan.users.set(name, new Set([name, ...(there.groups ?? [])].map((one) => roleFor(one, rename))));
     await unlessRefused(context, 'user', `User "${name}"`, async () => {
       if (name === 'admin' || (known !== undefined && (known.imported !== true || context.isInUse))) {
-        if (record === null) return;
-        const message = `User "${name}" keeps the password and the roles that it has in this store.`;
-        if (name === 'admin' || context.isInUse) findings.note('user', message);
-        else findings.needsAttention('user', message);
+        const state = record === null ? 'deleted' : there?.disabled === true ? 'disabled' : 'enabled';
+        reportKeptUser(context, name, state, known?.disabled !== true);
       } else if (record === null) {
         if (known !== undefined && !context.dryRun) await client.access.removeUser(name);
       } else if (known === undefined && !isAfter(record.sourcePosition, context.tookOverAt)) {
@@ -105,6 +105,26 @@ async function storeUsers(
         );
       } else await storeUser(context, plan, name, record.data, rename);
     });
+  }
+}
+
+/** Reports a user that stays as it is here. `state` is the user's state in the source. */
+function reportKeptUser(
+  { findings, isInUse }: TakeOverContext,
+  name: string,
+  state: 'enabled' | 'disabled' | 'deleted',
+  isEnabledHere: boolean,
+): void {
+  if (name !== 'admin' && isEnabledHere && state !== 'enabled') {
+    const cause = isInUse ? 'this store is in use' : 'it was created or changed here';
+    findings.needsAttention(
+      'user',
+      `User "${name}" is ${state} in the source, but can still sign in, because ${cause}. To end its access, use graveyar users disable.`,
+    );
+  } else if (state !== 'deleted') {
+    const message = `User "${name}" keeps the password and the roles that it has in this store.`;
+    if (name === 'admin' || isInUse) findings.note('user', message);
+    else findings.needsAttention('user', message);
   }
 }
 
@@ -158,12 +178,31 @@ function roleFor(group: string, rename: (name: string) => string): string {
   return group === ADMINS ? ADMINISTRATOR : rename(group);
 }
 
-/** Returns the role for a name of the source. Different names get different roles. */
-async function renaming({ client }: TakeOverContext): Promise<(name: string) => string> {
+/** Returns the roles that users have got from a take-over, and still have. */
+async function importedRoles({ client, tookOverAt }: TakeOverContext): Promise<Set<string>> {
   const { users } = await client.access.listing();
-  // Somebody may have added grants to a group of an earlier run, which must keep its name.
   const imported = new Set(users.flatMap((user) => (user.imported === true ? user.roles : [])));
-  const roles = (await client.access.roles()).filter(({ name, builtIn }) => builtIn || !imported.has(name));
+  const changed = new Map(users.filter((user) => user.imported !== true).map(({ name, roles }) => [name, roles]));
+  if (tookOverAt === null || changed.size === 0) return imported;
+  // Only the history tells which roles of a changed user came from the source.
+  const addFromHistory = async (): Promise<void> => {
+    for await (const event of client.readStream('$users')) {
+      const change = decodeChange(event);
+      if (change?.kind !== 'user' || change.value.imported !== true) continue;
+      const { name, roles } = change.value;
+      for (const role of changed.get(name) ?? []) if (roles.includes(role)) imported.add(role);
+    }
+  };
+  // If the history is hidden, such a group is renamed, which gives nobody more rights.
+  await unlessHidden(addFromHistory(), () => null);
+  return imported;
+}
+
+/** Returns the role for a name of the source. Different names get different roles. */
+async function renaming(context: TakeOverContext): Promise<(name: string) => string> {
+  // Somebody may have added grants to a group of an earlier run, which must keep its name.
+  const imported = await importedRoles(context);
+  const roles = (await context.client.access.roles()).filter(({ name, builtIn }) => builtIn || !imported.has(name));
   const reserved = new Set([OPS_ROLE, ...roles.map(({ name }) => name)]);
   const isFree = (name: string): boolean => NAME.test(name) && !reserved.has(name) && !OWN_ROLES.test(name);
   return (name) => {

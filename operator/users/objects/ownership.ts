@@ -12,11 +12,13 @@ import type { AccessClient, Role } from '../../../src/client/access-client.ts';
 import { invalid } from '../../../src/client/arguments.ts';
 import type { CallOptions } from '../../../src/client/client-options.ts';
 import { limits } from '../../../src/domain/limits.ts';
-import { canonicalJson } from '../../resources/template-hash.ts';
+import { canonicalJson, hashOf } from '../../resources/template-hash.ts';
 
 const PREFIX = 'k8s-claim.';
 /** Ownership records may use half of the store's roles. The other half is left for users. */
 export const OWNERSHIP_RECORDS_MAX = limits.roles / 2;
+/** A record must fit into a stream id, even with the longest names. */
+const FORMER_RESOURCES_MAX = 5;
 
 const ownership = z.object({
   kind: z.string(),
@@ -24,6 +26,8 @@ const ownership = z.object({
   name: z.string(),
   namespace: z.string(),
   resource: z.string(),
+  /** Hashes of the names of the last resources that had the object before, oldest first. */
+  former: z.array(z.string()).optional(),
   /** The highest `spec.allowReset` that is used up. */
   allowReset: z.number(),
   /** Hashes of the object's basis and of all that was saved. It is null until the first save. */
@@ -38,6 +42,17 @@ type ObjectKey = Pick<Ownership, 'kind' | 'name'>;
 /** Returns the name of the role with an object's ownership record. */
 export function ownershipRole({ kind, name }: ObjectKey): string {
   return PREFIX + hash('sha256', `${kind} ${name}`).slice(0, 32);
+}
+
+/** Returns whether a resource of this name has the object, or had it before a recent rename. */
+export function hasOwned(record: Ownership | null, resource: string): boolean {
+  return record?.resource === resource || record?.former?.includes(hashOf(resource)) === true;
+}
+
+/** Returns `former` for the record with which `resource` replaces the given record. */
+export function formerResources(record: Ownership | null, resource: string): Ownership['former'] {
+  if (record === null || record.resource === resource) return record?.former;
+  return [...(record.former ?? []), hashOf(record.resource)].slice(-FORMER_RESOURCES_MAX);
 }
 
 /** The ownership records of one store, during one reconciliation. */

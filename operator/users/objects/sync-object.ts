@@ -15,6 +15,7 @@ import { policyOf } from '../sync-users.ts';
 import type { SyncContext } from '../sync-users.ts';
 import type { Account, UserResult } from '../user-status.ts';
 import type { Adapter, Change, StoredObject, Target } from './adapter.ts';
+import { formerResources, hasOwned } from './ownership.ts';
 import type { Ownership, OwnershipRecords } from './ownership.ts';
 import { beginProbation, problemOf } from './probation.ts';
 
@@ -123,9 +124,10 @@ async function save(
     return judge(sync, declared, found, ownership);
   const used = found === null ? ownership : sync.ownerships.of(key);
   const allowReset = Math.max(spec.allowReset, used?.allowReset ?? 0);
+  const record = { ...key, allowReset, former: formerResources(used, key.resource) };
   // With this ownership record, the next operator recognizes the object if this one ends right
   // after the save.
-  if (found === null) await sync.ownerships.set({ ...key, allowReset, saved: null });
+  if (found === null) await sync.ownerships.set({ ...record, saved: null });
   const target = targetOf(sync, key);
   const client = sync.connect(account.token);
   try {
@@ -138,7 +140,7 @@ async function save(
     return { reason: 'InProgress', message: 'the store does not show the change yet' };
   const saved = { basis: hashOf(after.basis), inputs: inputsOf(after) };
   const probation = beginProbation(change, found, after, Math.floor(sync.now));
-  const result = await judge(sync, declared, after, { ...key, allowReset, saved, probation });
+  const result = await judge(sync, declared, after, { ...record, saved, probation });
   // A webhook that cannot run is saved in every sync, which must not make the syncs more frequent.
   const isNew = found === null || savedInputs !== inputsOf(found);
   return { ...result, dueAt: isNew ? checkAgainAt(sync.now, sync.now) : undefined };
@@ -186,7 +188,7 @@ function conflictOf(sync: ObjectSyncContext, declared: Declared, found: StoredOb
     );
   }
   const isUnchanged = found.hasBasisOf(spec) || record?.saved?.basis === hashOf(found.basis);
-  const mayHave = spec.adopt || (record?.resource === key.resource && isUnchanged);
+  const mayHave = spec.adopt || (hasOwned(record, key.resource) && isUnchanged);
   const other = ownRecord(sync, declared) === null ? record : null;
   if (other !== null && sync.isDeclared(other)) {
     const owner = `belongs to ${key.kind} ${other.resource} in ${other.namespace}`;

@@ -13,7 +13,7 @@ import type { SyncContext } from '../sync-users.ts';
 import type { UserObject } from '../user-caches.ts';
 import type { UserResult } from '../user-status.ts';
 import type { Adapter } from './adapter.ts';
-import { OwnershipRecords } from './ownership.ts';
+import { hasOwned, OwnershipRecords } from './ownership.ts';
 import { groupAdapter } from './group-adapter.ts';
 import { indexAdapter } from './index-adapter.ts';
 import { projectionAdapter } from './projection-adapter.ts';
@@ -39,8 +39,10 @@ export async function syncObjects(
   const { admin, store, limits, clock, now } = given;
   const ownerships = new OwnershipRecords(admin.access, store?.roles ?? (await admin.access.roles(limits())), limits);
   const keys = new Set(objects.map((object) => textOf(keyOf(object))));
+  // The rollback of a rename brings back a resource that has no `adopt`.
   const adopters = objects
-    .filter(({ spec, metadata }) => spec?.adopt === true && metadata?.deletionTimestamp === undefined)
+    .filter(({ metadata }) => metadata?.deletionTimestamp === undefined)
+    .filter((one) => one.spec?.adopt === true || hasOwned(ownerships.of(keyOf(one)), keyOf(one).resource))
     .map(keyOf);
   const sync: ObjectSyncContext = {
     ...given,

@@ -143,6 +143,24 @@ describe.each<Subject>([
     expect(await rename(spec('pear'))).toMatchObject(refusal);
   });
 
+  it('returns to an earlier resource when renames are rolled back', async () => {
+    const { scene, admin, apply } = await start(kind);
+    const named = { ...doomed, name: 'thing' };
+    const rename = async (from: string, to: string, adopt: boolean): Promise<void> => {
+      const declare = (): Promise<object> => apply({ ...named, adopt }, { name: to });
+      expect(await declare()).toMatchObject({ reason: 'InProgress', isStalled: false });
+      await apply(named, { name: from, metadata: DELETED });
+      expect(await stored(admin)).toBe('apple');
+      await scene.withdraw('billing', from);
+      await expect.poll(declare, SOON).toMatchObject({ reason: 'Saved' });
+    };
+    await apply(named);
+    await rename('thing', 'second', true);
+    await rename('second', 'third', true);
+    expect(await apply(named, { name: 'stranger' })).toMatchObject({ reason: 'NameTaken' });
+    await rename('third', 'thing', false);
+  });
+
   it('passes to another namespace only by the cluster, and only once its resource is gone', async () => {
     const { scene, apply } = await start(kind);
     await apply(spec('apple'));

@@ -117,7 +117,9 @@ export class ConsumerGroupGuard {
     if (action === 'group-consume' && mayConsumeByDefault(rights, source, acl)) return null;
     if (!mayTouchSource(rights, action, source)) {
       const isSystem = source.kind === 'stream' ? isSystemStream(source.streamId) : source.includeSystem;
-      return { action, why: isSystem ? ', which include system events: only administrators may use it' : '' };
+      const others =
+        source.kind === 'all' && action === 'group-consume' ? ' and users whom the ACL of $all admits' : '';
+      return { action, why: isSystem ? `, which include system events: only administrators${others} may use it` : '' };
     }
     if (source.kind === 'all') return mayTouchSource(rights, 'read', source) ? null : { action: 'read', why: '' };
     if (mayTouch(rights, NEEDS.read, source.streamId, acl)) return null;

@@ -221,3 +221,29 @@ it('keeps the name of a group that got grants here, after the command has change
   await move();
   expect(await consumed(ann, '$all::g', 'end-1')).toContain('pay-1');
 });
+
+it('does not promise that the command opens a subscription that stays with system events', async () => {
+  const all = { stream: '$all', startPosition: 'C:0/P:0' };
+  const { move, admin } = await begin({ $all: 'sales', 'pay-1': 'hr' }, [
+    { ...all, group: 'old' },
+    { ...all, group: 'new' },
+  ]);
+  await move();
+  await admin.groups.importGroup('$all::old', { includeSystem: true, after: null }, { annotation: '', parked: [] });
+  await admin.append('end-1', [{ type: 't' }]);
+  expect((await move()).join()).toContain('denied access to $all::new. The following command restores');
+});
+
+it('tells a refused consumer that the ACL of $all admits users', async () => {
+  const { move, bob } = await begin({ $all: 'sales' }, [{ stream: '$all', group: 'g', startPosition: 'C:0/P:0' }]);
+  await move();
+  await expect(consumed(bob, '$all::g', 'end-1')).rejects.toThrow('and users whom the ACL of $all admits');
+});
+
+it('does not call the projections of a store in use stopped', async () => {
+  const { project, move, admin } = await begin({});
+  project('p');
+  expect((await move()).join()).toContain('projections arrive stopped');
+  await admin.append('end-1', [{ type: 't' }]);
+  expect((await move()).join()).not.toMatch(/arrive stopped|start --all/u);
+});

@@ -34,7 +34,7 @@ export class AccessPlan {
   readonly users = new Map<string, ReadonlySet<string>>();
   /** The `$r` of each view in the source, and of each stream that has a subscription. */
   readonly readers = new Map<string, StreamAcl['read']>();
-  readonly groups: PlannedGroup[] = [];
+  groups: PlannedGroup[] = [];
   /** The roles that every imported user gets. */
   readonly roles: string[] = [];
   /** The source's `$settings`. */

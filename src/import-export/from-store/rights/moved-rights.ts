@@ -95,8 +95,8 @@ export class MovedRights implements StreamRights {
     const output = [...arrived.flatMap(resultStreamsOf), ...system.flatMap((name) => SYSTEM_OUTPUT[name] ?? [])];
     // Both exceptions have their own findings.
     if (isEnforced && !(await usesPolicies(context))) {
+      await this.#setAsideWiderGroups();
       this.#compare(names, output);
-      await this.#reportWiderGroups();
     }
     return count;
   }
@@ -125,8 +125,11 @@ export class MovedRights implements StreamRights {
     return { ...source, includeSystem: false };
   }
 
-  /** Names the consumer groups that keep the wider source that an earlier take-over gave them. */
-  async #reportWiderGroups(): Promise<void> {
+  /**
+   * Names the consumer groups that keep the wider source that an earlier take-over gave them. They
+   * leave the plan, because the report's command cannot restore access to them.
+   */
+  async #setAsideWiderGroups(): Promise<void> {
     const { client, findings, dryRun, isInUse } = this.#context;
     for await (const group of client.groups.list()) {
       const { name, source } = group;
@@ -135,6 +138,7 @@ export class MovedRights implements StreamRights {
       if (planned.includeSystem && source.filter !== undefined) continue;
       // The real run will replace a consumer group that nobody has used.
       if (dryRun && !isInUse && (await unlessHidden(isAsImported(this.#context, group), () => null)) === true) continue;
+      this.#plan.groups = this.#plan.groups.filter((one) => one.name !== name);
       const advice =
         'No grant helps, so create it again at its checkpoint, with a filter that leaves out the streams that begin with $.';
       findings.needsAttention(

@@ -77,7 +77,9 @@ export async function takeOverProjections(context: TakeOverContext): Promise<Imp
     if (loss !== null) about(context, one.name).needsAttention(loss);
   }
   if (context.takesOver && all.length > 0) {
-    const advice = 'projections arrive stopped; after the move, run: graveyar projections start --all';
+    const advice = context.isInUse
+      ? 'this import starts no projection; start any new one with: graveyar projections start NAME'
+      : 'projections arrive stopped; after the move, run: graveyar projections start --all';
     context.findings.needsAttention('projection', advice);
   }
   return outcomes;

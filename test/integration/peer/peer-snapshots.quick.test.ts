@@ -1,5 +1,5 @@
 // Snapshots between members, over real sockets.
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { MessageType } from '../../../src/raft/messages.ts';
 import type { SnapshotChunk } from '../../../src/cluster/transport.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
@@ -108,7 +108,8 @@ describe('snapshots', () => {
     let release = (): void => undefined;
     const held = new Promise<void>((resolve) => (release = resolve));
     const a = await startMember({ id: 1 });
-    const b = await startMember({ id: 2, take: () => held });
+    const take = vi.fn(() => held);
+    const b = await startMember({ id: 2, take });
     a.transport.setPeers([b.peer]);
     let read = 0;
     const endless = {
@@ -123,7 +124,7 @@ describe('snapshots', () => {
     const stop = new AbortController();
     const sending = a.transport.sendSnapshot(snap, endless, stop.signal);
     const outcome = expect(sending).rejects.toThrow('enough');
-    await eventually('the window to fill', () => read >= 8);
+    await eventually('the window to fill', () => read >= 8 && take.mock.calls.length > 0);
     // Meanwhile the control stream still works.
     await untilConnected(a, b);
     expect(read).toBeLessThanOrEqual(9);

@@ -19,7 +19,9 @@ export async function measureMany(): Promise<void> {
   await using stack = new AsyncDisposableStack();
   const directory = stack.adopt(await temporaryDirectory(), (one) => one.remove());
   const server = await startServerProcess({ dataDirectory: directory.path, flags: ['--memory-limit', '1GiB'] });
-  stack.adopt(server, () => server.stop());
+  stack.defer(async () => {
+    await server.stop();
+  });
   const client = stack.use(new GraveyarClient(server.address, { deadlineMillis: 60_000 }));
   const projections = client.serverProjections;
   for (let n = 0; n <= OTHERS; n++) await projections.create(`p${n}`, scriptOf(n), { emit: true, kurrentRules: true });

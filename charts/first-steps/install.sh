@@ -158,6 +158,7 @@ not_ready() {
 }
 
 install_store() {
+  local found values=--values=charts/first-steps/values.yaml
   kube apply --filename - <<END
 apiVersion: v1
 kind: Namespace
@@ -168,7 +169,10 @@ END
   # Helm does not wait, because an interrupted wait can leave a release that refuses upgrades.
   install_chart graveyar-db-operator charts/graveyar-db-operator
   kube rollout status deployment/graveyar-db-operator --timeout 5m || not_ready 'the operator'
-  install_chart my-store charts/graveyar-db --values charts/first-steps/values.yaml \
+  # Given again, the lists of that file would replace the users that were added since.
+  found=$(get graveyarcluster my-store --output name)
+  [[ -z $found ]] || values=''
+  install_chart my-store charts/graveyar-db ${values:+"$values"} \
     ${storage_class:+"--set-string=storage.storageClassName=$storage_class"}
   kube wait --for condition=Ready graveyarcluster/my-store graveyaruser/my-app --timeout 10m || not_ready 'the store'
 }

@@ -1,4 +1,4 @@
-# The values that install.sh gives the chart graveyar-db.
+# The values that install.sh gives the chart graveyar-db at first. Change them later with helm upgrade.
 
 # Each user gets a Secret of the same name, which my-app.yaml shows how to mount.
 users:

@@ -38,9 +38,14 @@ export async function followFirstSteps({ cluster, images: [image] }: Scene): Pro
   assert.match(await shell.type(next()), /order-placed.*order-paid/s);
 
   const state = `${KUBECTL} get pods -o jsonpath='{..uid}'; ${KUBECTL} get secret webhook-key -o jsonpath='{.data}'`;
+  const user = `{"name":"later","grants":[{"actions":["read"],"streams":"orders-*"}]}`;
+  const first = `{"name":"my-app","grants":[{"actions":["read","append"],"streams":"orders-*"}]}`;
+  const upgrade = 'helm -n stores upgrade my-store charts/graveyar-db --reset-then-reuse-values --wait';
+  await shell.type(`${upgrade} --set-json 'users=[${first},${user}]'`);
   const before = await shell.type(state);
   assert.match(await shell.type(install), /orders-1, revision 2/);
   assert.equal(await shell.type(state), before, 'a repeated run keeps the pods and the key');
+  assert.match(await shell.type(`${KUBECTL} get graveyarusers`), /^later /m);
 
   await shell.type(next());
   const listed = await shell.type(next());

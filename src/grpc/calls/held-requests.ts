@@ -22,6 +22,7 @@ export class HeldRequests {
   readonly #base: Call;
   readonly #context: CallContext;
   #bytes = 0;
+  #collects = false;
 
   constructor(call: Holder, base: Call, context: CallContext) {
     this.#call = call;
@@ -44,6 +45,7 @@ export class HeldRequests {
    * counts small messages too, because a call may keep thousands of them.
    */
   collect(message: Uint8Array): void {
+    this.#collects = true;
     if (message.length <= UNCOUNTED_BYTES) this.collectDecoded(message.length);
     this.hold(message);
   }
@@ -79,6 +81,18 @@ export class HeldRequests {
     if (requests.used <= Math.min(requests.limit, requests.capacity + this.#bytes)) return;
     const details = { queue: 'memory for requests', limit: requests.limit };
     throw new StoreError('OVERLOADED', 'the memory for requests is full; try again later', details);
+  }
+
+  /**
+   * Whether the next message may take `bytes` of the memory that is set aside, because it would
+   * otherwise wait for its own call. `undelivered` is what the intake still counts for the call.
+   */
+  mayOverdraw(bytes: number, undelivered: number): boolean {
+    const requests = this.#context.memory?.requests;
+    if (requests === undefined || !this.#collects) return false;
+    const { used, capacity, limit } = requests;
+    const own = this.#bytes + undelivered;
+    return own > 0 && own + bytes > capacity && used - own <= capacity && used + bytes <= limit;
   }
 
   /** Releases the memory of a request of this length, which was counted with {@link hold}. */

@@ -129,6 +129,10 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     this.#base.decodeWith(decoder);
   }
 
+  mayOverdraw(bytes: number, undelivered: number): boolean {
+    return this.requests.mayOverdraw(bytes, undelivered);
+  }
+
   /** Ends the call with the error, on behalf of the server. */
   refuse(error: StoreError): void {
     this.fail(error);

@@ -31,6 +31,8 @@ export interface IntakeCall {
   refuse(error: StoreError<'OVERLOADED'>): void;
   /** Assembles the messages of the call with `decoder` from now on. */
   decodeWith(decoder: MessageDecoder): void;
+  /** See `HeldRequests.mayOverdraw`. */
+  mayOverdraw?(bytes: number, undelivered: number): boolean;
 }
 
 /** The account for requests. */
@@ -211,7 +213,7 @@ export class RequestIntake {
     if (whole && !compressed) return true;
     const inflated = compressed ? Math.min(this.#messageBytesMax, length * EXPANSION_MAX) : length;
     const bytes = COPIES * inflated + (compressed ? length : 0);
-    if (this.#budget.take(bytes)) {
+    if (this.#budget.take(bytes) || this.#overdraw(call, arrival, bytes)) {
       arrival.reserved = bytes;
       return true;
     }
@@ -221,13 +223,16 @@ export class RequestIntake {
       return false;
     }
     const cancel = this.#budget.wait(bytes, () => {
-      arrival.waiting = null;
-      arrival.reserved = bytes;
-      arrival.recentBytes = arrival.sweeps = 0;
-      stream.resume();
+      resume(stream, arrival, bytes);
     });
     arrival.waiting = { since: this.#clock.monotonicMillis(), bytes, cancel };
     this.#cancelSweep ??= this.#sweepLater();
+    return true;
+  }
+
+  #overdraw(call: IntakeCall, { whole }: Arrival, bytes: number): boolean {
+    if (call.mayOverdraw?.(bytes, whole) !== true) return false;
+    this.#budget.charge(bytes);
     return true;
   }
 
@@ -290,7 +295,11 @@ export class RequestIntake {
     const call = stream[CALL];
     if (call === undefined) return;
     if (arrival.waiting !== null) {
-      if (now - arrival.waiting.since >= WAIT_MILLIS) {
+      const { since, bytes, cancel } = arrival.waiting;
+      if (this.#overdraw(call, arrival, bytes)) {
+        cancel();
+        resume(stream, arrival, bytes);
+      } else if (now - since >= WAIT_MILLIS) {
         this.#refuse(stream, call, `this request has waited ${describeDuration(WAIT_MILLIS)} for it`);
       }
       return;
@@ -301,6 +310,14 @@ export class RequestIntake {
     if (arrival.recentBytes < SLOW_BYTES) this.#refuse(stream, call, 'this request arrives too slowly');
     else arrival.recentBytes = arrival.sweeps = 0;
   }
+}
+
+/** Ends the wait of a message that has got its memory. */
+function resume(stream: FollowedStream, arrival: Arrival, bytes: number): void {
+  arrival.waiting = null;
+  arrival.reserved = bytes;
+  arrival.recentBytes = arrival.sweeps = 0;
+  stream.resume();
 }
 
 /** Whether the chunk is a few complete, uncompressed messages, which is the common case. */

@@ -54,6 +54,11 @@ export function memoryLimit(read: Read = readText, reported = process.constraine
   return Math.min(...limits.map(Number).filter((bytes) => bytes > 0));
 }
 
+/** Like `memoryLimit`, but for frequent calls. It skips `memory.stat`, which is slow to read. */
+export function visibleMemoryLimit(): number {
+  return memoryLimit((path) => (path.endsWith('.stat') ? '' : readText(path)));
+}
+
 /** A group and its ancestors. In a container, the mount itself is often the group. */
 function directories(mount: string, group = ''): string[] {
   const names = group.split('/').filter(Boolean);

@@ -7,11 +7,14 @@
  * each cycle of growing and shrinking evicts events.
  */
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
+import { visibleMemoryLimit } from './available.ts';
 import type { MemoryAccounts } from './memory-accounts.ts';
+import { RESIDENT_PART } from './memory-plan.ts';
 import type { MemoryPlan } from './memory-plan.ts';
 
 const CHECK_MILLIS = 100;
 const CHECKS_PER_PERIOD = 100;
+const CHECKS_PER_LIMIT_READ = 10;
 
 /**
  * Adjusts the capacity of the cache until the returned function is called. The accounts do not
@@ -22,6 +25,7 @@ export function lendToCache(
   { requests, responses, eventCache }: MemoryAccounts,
   clock: Clock,
   residentBytes: () => number = () => process.memoryUsage.rss(),
+  limitBytes: () => number = visibleMemoryLimit,
 ): CancelTimer {
   if (cacheLoan === 0) return () => undefined;
   const ownShare = eventCache.limit - cacheLoan;
@@ -41,6 +45,8 @@ export function lendToCache(
     followAccounts();
     const others = residentBytes() - eventCache.used;
     limitTo(residentMax - others - ownShare);
+    // The limit of a container can be lowered while it runs.
+    if (checks % CHECKS_PER_LIMIT_READ === 0) limitTo(limitBytes() * RESIDENT_PART - others - ownShare);
     checks += 1;
     if (checks % CHECKS_PER_PERIOD === 0) {
       eventCache.setAside(cacheLoan - least);

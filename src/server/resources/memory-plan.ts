@@ -122,7 +122,7 @@ const CACHE_PART_MAX = 1 / 2;
  * The event cache borrows nothing beyond this fraction of the memory. The rest is for the page
  * cache, for the archiver's process, and for what a burst allocates before the loan is checked.
  */
-const RESIDENT_PART = 3 / 4;
+export const RESIDENT_PART = 3 / 4;
 /** A busy server needs this much memory beside the event cache, however small its accounts are. */
 const WITHOUT_CACHE = 512 * MiB;
 

@@ -12,8 +12,14 @@ function open(cache: Parameters<typeof planMemory>[3] = 'rest') {
   const plan = planMemory(GiB, 0, null, cache);
   const clock = new ManualClock();
   const accounts = openMemoryAccounts(plan, { logger: silentLogger, clock });
-  const resident = { bytes: 0 };
-  lendToCache(plan, accounts, clock, () => resident.bytes);
+  const resident = { bytes: 0, limit: Infinity };
+  lendToCache(
+    plan,
+    accounts,
+    clock,
+    () => resident.bytes,
+    () => resident.limit,
+  );
   const returned = () => accounts.eventCache.limit - accounts.eventCache.capacity;
   return { ...accounts, plan, clock, resident, returned };
 }
@@ -72,4 +78,15 @@ it.each([MiB, 256 * MiB, 'modest'] as const)('neither grows nor shrinks a cache 
   resident.bytes = GiB;
   clock.advance(20_000);
   expect([eventCache.capacity, eventCache.limit]).toEqual([plan.eventCache, plan.eventCache]);
+});
+
+it('follows a limit that is lowered and raised while the server runs', () => {
+  const { eventCache, clock, resident, returned } = open();
+  resident.bytes = 300 * MiB;
+  resident.limit = 512 * MiB;
+  clock.advance(1_000);
+  expect(eventCache.capacity).toBe(84 * MiB);
+  resident.limit = 2 * GiB;
+  clock.advance(20_000);
+  expect(returned()).toBe(0);
 });

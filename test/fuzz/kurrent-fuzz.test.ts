@@ -74,6 +74,8 @@ describe(`the compatible API with invalid input (seed ${seed})`, () => {
       if (metadata.get('exception')[0] === 'persistent-subscription-failed') return;
       // They expect UNKNOWN for the deletion of a running projection.
       if (method === 'Projections/Delete' && details.startsWith('disable the projection')) return;
+      // KurrentDB denies writes to $all even to administrators.
+      if (code === 7 && requests.some((one) => one.includes('$all'))) return;
       expect(EXPECTED, `${method}: ${details}: ${requests.map((one) => one.toString('hex')).join(' ')}`).toContain(
         code,
       );

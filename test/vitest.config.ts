@@ -70,6 +70,7 @@ export default defineConfig({
     // Node loads the files itself, as in production. Vite's module runner takes seconds per file.
     experimental: { viteModuleRunner: false, nodeLoader: false },
     execArgv: [DIRECT_IMPORTS, ...('PLANTED_FAULT' in process.env ? [`--import=${ROOT}test/faults/plant.ts`] : [])],
+    setupFiles: ['test/tooling/seed-properties.ts'],
     maxWorkers: 2,
     testTimeout: 300_000,
     hookTimeout: 300_000,

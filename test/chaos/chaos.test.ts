@@ -5,12 +5,12 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { givenSeed, IS_LONG_TIER } from '../support/runs.ts';
+import { drawSeed, IS_LONG_TIER } from '../support/runs.ts';
 import { ROOT } from '../tooling/source-tree.ts';
 import { judgeHistory } from './judge.ts';
 import { parseHistory, parseLog } from '../support/history/history.ts';
 
-const seed = givenSeed() ?? Math.floor(Math.random() * 1e9);
+const seed = drawSeed();
 
 interface Report {
   readonly violations: readonly string[];

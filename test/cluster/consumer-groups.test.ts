@@ -6,6 +6,7 @@ import { clusterForEachTest } from '../support/processes/cluster-for-each-test.t
 import type { ClusterProcesses } from '../support/processes/cluster-processes.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
 import { webhookFlags, WebhookLife } from '../support/webhooks/webhook-life.ts';
+import { drawSeed } from '../support/runs.ts';
 
 let cluster: ClusterProcesses;
 let directory: string;
@@ -16,7 +17,7 @@ clusterForEachTest((started, path) => {
 }, webhookFlags);
 
 it('loses no event and keeps the order of streams while leaders die', { timeout: 180_000 }, async () => {
-  const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 1e9));
+  const seed = drawSeed();
   const life = new GroupLife(() => cluster.client(), new SeededRandom(seed));
   const webhooks = new WebhookLife(cluster.client(), directory);
   onTestFinished(() => webhooks.stop());
@@ -31,7 +32,7 @@ it('loses no event and keeps the order of streams while leaders die', { timeout:
   }
   await life.finish(60_000);
   await webhooks.finish(60_000);
-  expect([...life.violations, ...webhooks.violations], `SEED=${seed}`).toEqual([]);
+  expect([...life.violations, ...webhooks.violations], `TEST_SEED=${seed}`).toEqual([]);
   expect(life.counts.appended).toBeGreaterThan(100);
   expect(webhooks.counts.pushed).toBe(2 * life.counts.appended);
 });

@@ -2,10 +2,11 @@
 // lost.
 import { describe, expect, it } from 'vitest';
 import { runCrashRounds } from './crash-rounds.ts';
+import { drawSeed } from '../support/runs.ts';
 
-const seed = Number(process.env['CRASH_SEED'] ?? Math.floor(Math.random() * 1e9));
+const seed = drawSeed();
 
-describe(`crash, CRASH_SEED=${seed}`, () => {
+describe(`crash, TEST_SEED=${seed}`, () => {
   it('loses nothing to kill -9 under load', { timeout: 600_000 }, async () => {
     const { rounds, interrupted } = await runCrashRounds({ rounds: 8, seed, signal: 'SIGKILL' });
     expect(rounds).toHaveLength(8);

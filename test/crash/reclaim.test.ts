@@ -10,8 +10,9 @@ import type { ServerProcess } from '../support/processes/server-process.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { pause } from '../support/within.ts';
+import { drawSeed } from '../support/runs.ts';
 
-const seed = Number(process.env['CRASH_SEED'] ?? Math.floor(Math.random() * 1e9));
+const seed = drawSeed();
 const ROUNDS = 4;
 const FLAGS = ['--reclaim-rate', '1GiB', '--segment-size', '1MiB', '--log-size', '1MiB'];
 /** Streams, and appends to each. With these, two runs of the event id index are complete. */
@@ -30,7 +31,7 @@ async function append(client: GraveyarClient, stream: number, number: number): P
 
 const isReclaiming = ({ log }: ServerProcess): boolean => log.some(({ message }) => message === 'reclaiming space');
 
-describe(`reclaiming, CRASH_SEED=${seed}`, () => {
+describe(`reclaiming, TEST_SEED=${seed}`, () => {
   it('leaves sound data to kill -9, and finds every event that is left', { timeout: 300_000 }, async () => {
     const random = new SeededRandom(seed, 'moments');
     const directory = await temporaryDirectory();

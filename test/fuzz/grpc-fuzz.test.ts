@@ -1,6 +1,6 @@
 // Invalid input: random bytes, mutated requests, bursts of calls, and clients that disappear. The
 // server must stay up, answer every call with a proper status, log no internal error and release
-// its memory. The test prints its seed; GRAVEYAR_FUZZ_SEED replays it.
+// its memory. The test prints its seed; TEST_SEED replays it.
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import http2 from 'node:http2';
@@ -22,8 +22,9 @@ import { SeededRandom } from '../support/seeded-random.ts';
 import { startService } from '../support/grpc/grpc-service.ts';
 import type { GrpcService, RawClient, RawFailure } from '../support/grpc/grpc-service.ts';
 import { mutated } from './mutated.ts';
+import { drawSeed } from '../support/runs.ts';
 
-const seed = Number(process.env['GRAVEYAR_FUZZ_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
+const seed = drawSeed();
 
 const event = {
   id: eventId(1),

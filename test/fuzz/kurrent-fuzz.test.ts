@@ -1,6 +1,7 @@
 // Invalid messages and headers for every method of the compatible API. The server must answer each
-// call with a proper status, log no internal error and release its memory. GRAVEYAR_FUZZ_SEED
+// call with a proper status, log no internal error and release its memory. TEST_SEED
 // replays a run; GRAVEYAR_FUZZ_ROUNDS makes it longer.
+import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
 import { limits } from '../../src/domain/limits.ts';
 import { kurrentMethods } from '../../src/grpc/kurrent/methods.ts';
@@ -13,8 +14,9 @@ import type { Fields } from '../support/kurrent/sample-calls.ts';
 import { ADMIN, startSecured } from '../support/security/secured-service.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
 import { mutated } from './mutated.ts';
+import { drawSeed } from '../support/runs.ts';
 
-const seed = Number(process.env['GRAVEYAR_FUZZ_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
+const seed = drawSeed();
 const rounds = Number(process.env['GRAVEYAR_FUZZ_ROUNDS'] ?? 4);
 /** Statuses for mistakes of the caller. */
 const EXPECTED = [0, 1, 3, 5, 6, 8, 9, 10, 11, 16];
@@ -75,7 +77,7 @@ describe(`the compatible API with invalid input (seed ${seed})`, () => {
       // They expect UNKNOWN for the deletion of a running projection.
       if (method === 'Projections/Delete' && details.startsWith('disable the projection')) return;
       // KurrentDB denies writes to $all even to administrators.
-      if (code === 7 && requests.some((one) => one.includes('$all'))) return;
+      if (code === status.PERMISSION_DENIED && requests.some((one) => one.includes('$all'))) return;
       expect(EXPECTED, `${method}: ${details}: ${requests.map((one) => one.toString('hex')).join(' ')}`).toContain(
         code,
       );

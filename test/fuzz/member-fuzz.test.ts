@@ -1,6 +1,6 @@
 // Random and mutated input from a process that has proven the cluster's key as member `c`:
 // messages, snapshots and attestations. It must neither end the other members nor keep them from
-// serving, and no event may appear or vanish. The test prints its seed; GRAVEYAR_FUZZ_SEED replays
+// serving, and no event may appear or vanish. The test prints its seed; TEST_SEED replays
 // it.
 //
 // One lie cannot be detected: that the sender has won an election. Raft trusts its members there
@@ -18,10 +18,10 @@ import { checksum } from '../../src/record/checksum.ts';
 import type { Endpoint } from '../support/cluster/memory-transport.ts';
 import { MemoryCluster } from '../support/cluster/memory-cluster.ts';
 import { eventId } from '../support/events.ts';
-import { runs } from '../support/runs.ts';
+import { drawSeed, runs } from '../support/runs.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
 
-const seed = Number(process.env['GRAVEYAR_FUZZ_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
+const seed = drawSeed();
 const NAMES = ['a', 'b', 'c'];
 const OTHERS = ['a', 'b'];
 const EVENTS = 10;
@@ -33,7 +33,7 @@ let liar: number;
 const failures: unknown[] = [];
 
 beforeEach(async () => {
-  console.log(`GRAVEYAR_FUZZ_SEED=${seed}`);
+  console.log(`TEST_SEED=${seed}`);
   random = new SeededRandom(seed);
   failures.length = 0;
   cluster = await MemoryCluster.start(NAMES);

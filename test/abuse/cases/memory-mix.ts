@@ -12,6 +12,7 @@ import { fanOut } from './large-fan-out.ts';
 import { subscribeMany } from './subscription-storm.ts';
 import { leaveUnfinished } from './unfinished-requests.ts';
 import { leaveResponses } from './untaken-responses.ts';
+import { drawSeed } from '../../support/runs.ts';
 
 const ATTACKS = [
   ['bombs', sendBombs],
@@ -28,7 +29,7 @@ const LATE_MILLIS = 20_000;
 
 /** Runs random attacks in several lanes, one after the other in each. */
 export const mix: Attack = async (context, address, millis) => {
-  const seed = Date.now() % 2 ** 32;
+  const seed = drawSeed();
   const random = new SeededRandom(seed);
   const done = new Map<string, number>();
   await repeat(LANES, millis, async () => {

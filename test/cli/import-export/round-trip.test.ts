@@ -14,7 +14,7 @@ import { startService } from '../../support/grpc/grpc-service.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';
 import { append, proposed, read, streamsClient } from '../../support/kurrent/raw-streams.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
-import { runs } from '../../support/runs.ts';
+import { drawSeed, runs } from '../../support/runs.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'graveyar-round-trip-'));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -122,8 +122,8 @@ async function rewriteCompatibly({ address }: GrpcService, name: string): Promis
 }
 
 async function check<T>(property: fc.IAsyncProperty<T>): Promise<void> {
-  const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31));
-  console.log(`SEED=${seed}`);
+  const seed = drawSeed();
+  console.log(`TEST_SEED=${seed}`);
   await fc.assert(property, { seed, numRuns: runs(20), endOnFailure: true });
 }
 

@@ -1,10 +1,9 @@
 // Indexed reads equal a scan during builds, removals, erasures, restarts, failovers and snapshots.
-import { randomInt } from 'node:crypto';
 import { expect, it, vi } from 'vitest';
 import { RunSearch } from '../../../src/storage/indexes/run-search.ts';
 import { runIndexedReads, steppingNode } from '../../support/indexes/index-runs.ts';
 import { cqlNodes, raftMembers } from '../../support/pipeline/load-subjects.ts';
-import { runs } from '../../support/runs.ts';
+import { drawSeed, runs } from '../../support/runs.ts';
 
 it.each([
   ['one node', steppingNode, 6],
@@ -14,6 +13,6 @@ it.each([
   const searches = vi.spyOn(RunSearch.prototype, 'find').mockClear();
   // The builders run by themselves, so on a busy machine a run may end before it has met an index.
   for (let run = 0; run < runs(seeds) || searches.mock.calls.length === 0; run += 1) {
-    await expect(runIndexedReads(open, randomInt(2 ** 31))).resolves.toBeUndefined();
+    await expect(runIndexedReads(open, drawSeed())).resolves.toBeUndefined();
   }
 });

@@ -1,11 +1,10 @@
 // Concurrent loads equal a plain model under appends, retention, deletions, erasures, ACLs,
 // reclaiming and failovers.
-import { randomInt } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { runCachedReads } from '../../support/pipeline/cache-runs.ts';
 import { runLoads } from '../../support/pipeline/load-runs.ts';
 import { cqlNodes, raftMembers, reclaimingNode } from '../../support/pipeline/load-subjects.ts';
-import { runs } from '../../support/runs.ts';
+import { drawSeed, runs } from '../../support/runs.ts';
 
 it.each([
   ['one node that reclaims', reclaimingNode, 20],
@@ -13,7 +12,7 @@ it.each([
   ['two nodes over a CQL database', cqlNodes, 2],
 ])('loads equal the model on %s', async (_, open, seeds) => {
   for (let run = 0; run < runs(seeds); run += 1) {
-    await expect(runLoads(open, randomInt(2 ** 31))).resolves.toBeUndefined();
+    await expect(runLoads(open, drawSeed())).resolves.toBeUndefined();
   }
 });
 
@@ -23,6 +22,6 @@ it.each([
   ['two nodes over a CQL database', cqlNodes, 1],
 ])('cached reads equal a scan on %s', async (_, open, seeds) => {
   for (let run = 0; run < runs(seeds); run += 1) {
-    await expect(runCachedReads(open, randomInt(2 ** 31))).resolves.toBeUndefined();
+    await expect(runCachedReads(open, drawSeed())).resolves.toBeUndefined();
   }
 });

@@ -1,6 +1,6 @@
 // Many subscriptions of all kinds are read at random speeds during appends. They fall behind and
 // end at random. Each one gets exactly the events that a naive filter over the log finds.
-// SUBSCRIPTION_SEED repeats a run; SUBSCRIPTION_ROUNDS sets the number of runs.
+// TEST_SEED repeats a run; SUBSCRIPTION_ROUNDS sets the number of runs.
 import { describe, expect, it } from 'vitest';
 import type { Filter } from '../../../src/domain/query/filter.ts';
 import { createSubscriptions } from '../../../src/pipeline/subscribe/create-subscriptions.ts';
@@ -13,6 +13,7 @@ import { StoreWriter } from '../../support/store/store-writer.ts';
 import type { Written } from '../../support/store/store-writer.ts';
 import { Subscriber } from '../../support/pipeline/subscriber.ts';
 import type { LoggedEvent } from '../../support/pipeline/subscriber.ts';
+import { drawSeed } from '../../support/runs.ts';
 
 const streams = ['order-1', 'order-2', 'order-30', 'cart-1', 'é', 'idle'];
 const types = ['placed', 'paid', 'shipped', 'rare'];
@@ -143,10 +144,8 @@ async function round(seed: number): Promise<{ fellBehind: number; checkpoints: n
 
 describe('random subscriptions', () => {
   it('get exactly the events that a naive filter over the log finds, within their limits', async () => {
-    const first = Number(process.env['SUBSCRIPTION_SEED'] ?? Date.now());
-    const rounds = Number(
-      process.env['SUBSCRIPTION_ROUNDS'] ?? (process.env['SUBSCRIPTION_SEED'] === undefined ? 60 : 1),
-    );
+    const first = drawSeed();
+    const rounds = Number(process.env['SUBSCRIPTION_ROUNDS'] ?? 60);
     const total = { fellBehind: 0, checkpoints: 0, delivered: 0 };
     for (let seed = first; seed < first + rounds; seed++) {
       try {
@@ -155,7 +154,7 @@ describe('random subscriptions', () => {
         total.checkpoints += seen.checkpoints;
         total.delivered += seen.delivered;
       } catch (error) {
-        throw new Error(`SUBSCRIPTION_SEED=${seed}: ${String(error)}`, { cause: error });
+        throw new Error(`TEST_SEED=${seed}: ${String(error)}`, { cause: error });
       }
     }
     console.log(`seeds ${first} to ${first + rounds - 1}: ${JSON.stringify(total)}`);

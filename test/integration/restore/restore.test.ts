@@ -20,9 +20,9 @@ import { ManualClock } from '../../support/manual-clock.ts';
 import { nth } from '../../support/nth.ts';
 import { ArchivedStore, NEVER, restoreInMemory } from '../../support/restore/archived-store.ts';
 import { ensureRestored, offeredBy, randomHistory, runRestores } from '../../support/restore/restore-runs.ts';
-import { runs } from '../../support/runs.ts';
+import { drawSeed, runs } from '../../support/runs.ts';
 
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1e9);
+const SEED = drawSeed();
 
 /** The process ends before the statement `crash`. */
 function intoCql(

@@ -21,8 +21,9 @@ import { Decider } from '../../support/store/decided.ts';
 import { proposed } from '../../support/events.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import type { TemporaryDirectory } from '../../support/temporary-directory.ts';
+import { drawSeed } from '../../support/runs.ts';
 
-const SEED = Number(process.env['SEED'] ?? Date.now() % 1_000_000);
+const SEED = drawSeed();
 const ALL = process.env['DAMAGE'] === 'all';
 /** Number of groups applied. The state is flushed after each group in FLUSHES. */
 const GROUPS = 12;
@@ -36,7 +37,7 @@ const appends: string[] = [];
 const text = (append: StoredAppend): string => Buffer.from(append.bytes).toString('base64');
 
 beforeAll(async () => {
-  console.log(`SEED=${SEED}`);
+  console.log(`TEST_SEED=${SEED}`);
   directory = await temporaryDirectory();
   image = join(directory.path, 'image');
   const path = join(directory.path, 'original');

@@ -8,8 +8,9 @@ import { operationsOf } from './history.ts';
 import { randomHistory } from './random-history.ts';
 import type { RandomHistory } from './random-history.ts';
 import { explainable } from './search-oracle.ts';
+import { drawSeed } from '../runs.ts';
 
-const seed = Number(process.env['CHECKER_SEED'] ?? Math.floor(Math.random() * 1e9));
+const seed = drawSeed();
 
 function log(...events: readonly (readonly [stream: string, id: string, tags?: readonly string[]])[]): LogEvent[] {
   const lengths = new Map<string, number>();
@@ -190,11 +191,11 @@ describe('planted anomalies', () => {
   });
 });
 
-describe(`random histories, CHECKER_SEED=${seed}`, () => {
+describe(`random histories, TEST_SEED=${seed}`, () => {
   it('accepts histories of a correct store', () => {
     for (let round = 0; round < 1500; round++) {
       const { lines, log: events } = randomHistory(new SeededRandom(seed + round), 3 + (round % 60));
-      expect(checkHistory(lines, new Map([['r', events]])), `CHECKER_SEED=${seed + round}`).toEqual([]);
+      expect(checkHistory(lines, new Map([['r', events]])), `TEST_SEED=${seed + round}`).toEqual([]);
     }
   });
 
@@ -206,7 +207,7 @@ describe(`random histories, CHECKER_SEED=${seed}`, () => {
       const history = spoil(randomHistory(random, 3 + random.below(6)), random);
       const found = checkHistory(history.lines, new Map([['r', history.log]]));
       const fits = explainable(operationsOf(history.lines), history.log);
-      const story = `CHECKER_SEED=${seed + round} ${JSON.stringify({ found, ...history }, null, 1)}`;
+      const story = `TEST_SEED=${seed + round} ${JSON.stringify({ found, ...history }, null, 1)}`;
       expect(found.length === 0, story).toBe(fits);
       if (fits) accepted++;
       else refused++;

@@ -2,8 +2,7 @@
  * `npm run test:long [-- PART...]`: the tests that do not fit into CI. Without names, all parts
  * run. Each run draws a new seed and prints it; TEST_SEED repeats it.
  */
-import { randomInt } from 'node:crypto';
-import { givenSeed } from '../../support/runs.ts';
+import { drawSeed } from '../../support/runs.ts';
 import { shareCompileCache } from '../compile-cache.ts';
 import { installNativeLibraries } from '../native-libraries.ts';
 import { FOR_CASSANDRA, FOR_PODS, FOR_SYSTEM, requirePrerequisites } from './prerequisites.ts';
@@ -18,7 +17,7 @@ interface Part {
   readonly steps: readonly Run[];
 }
 
-const seed = givenSeed() ?? randomInt(1, 2 ** 28);
+const seed = drawSeed();
 const seeds = (count: number): string => `--seeds=${seed}..${seed + count - 1}`;
 
 function script(name: string, ...args: string[]): Run {

@@ -1,6 +1,6 @@
 /**
  * The steps of a test run: a program that counts as one check, or a run of vitest. Each step
- * reports its time, and a run ends with the slowest files and steps.
+ * reports its time, and a run ends with the slowest files and steps, and with what has failed.
  */
 import { spawn } from 'node:child_process';
 import { mkdtempDisposableSync, readFileSync } from 'node:fs';
@@ -12,6 +12,7 @@ const BINARIES = join(ROOT, 'node_modules', '.bin');
 /** The limit of a step. A slow machine takes three times as long as a usual one. */
 const STEP_MILLIS = 90 * 60_000;
 const SLOWEST_FILES = 20;
+const FAILURE_CHARACTERS = 600;
 /** The data of these tests is no part of the repository, so CI may skip them. */
 export const NEEDS_OUTSIDE_DATA: readonly string[] = [
   'test/kurrent/access-decisions.test.ts',
@@ -29,6 +30,8 @@ export interface Step extends Timed {
   readonly passed: number;
   readonly failed: number;
   readonly skipped: number;
+  /** The name and the error of each test that has failed. */
+  readonly failures?: readonly string[];
   /** Whether a test was skipped that every clone can run. */
   readonly skipsOwnTests?: boolean;
 }
@@ -44,7 +47,12 @@ interface VitestReport {
     readonly startTime: number;
     readonly endTime: number;
     readonly status: string;
-    readonly assertionResults: readonly { readonly status: string }[];
+    readonly message: string;
+    readonly assertionResults: readonly {
+      readonly status: string;
+      readonly fullName: string;
+      readonly failureMessages: readonly string[] | null;
+    }[];
   }[];
 }
 
@@ -94,6 +102,7 @@ export async function test(projects: readonly string[], args: readonly string[] 
       passed: report.numPassedTests,
       failed: Math.max(report.numFailedTests + unloaded.length, run.failed),
       skipped: report.numPendingTests + report.numTodoTests,
+      failures: report.testResults.flatMap(failuresOf),
       skipsOwnTests: report.testResults
         .filter(({ name }) => !NEEDS_OUTSIDE_DATA.includes(relative(ROOT, name)))
         .some((file) => file.assertionResults.some(({ status }) => status !== 'passed' && status !== 'failed')),
@@ -104,9 +113,17 @@ export async function test(projects: readonly string[], args: readonly string[] 
   }
 }
 
+function failuresOf({ name, status, message, assertionResults }: VitestReport['testResults'][number]): string[] {
+  if (status !== 'failed') return [];
+  const tests = assertionResults
+    .filter((one) => one.status === 'failed')
+    .map(({ fullName, failureMessages }) => `${fullName}: ${failureMessages?.[0] ?? ''}`);
+  return (tests.length > 0 ? tests : [message]).map((text) => `${relative(ROOT, name)}: ${text}`);
+}
+
 /**
- * Prints the times, and `N passed, N failed` as the last line. The process then fails if anything
- * has failed and, with CI=true, if a test was skipped.
+ * Prints the times, a line for each failure, and `N passed, N failed` as the last line. The process
+ * then fails if anything has failed and, with CI=true, if a test was skipped.
  */
 export function finish(steps: readonly Step[]): void {
   const slowestFirst = (all: readonly Timed[]): Timed[] => all.toSorted((a, b) => b.millis - a.millis);
@@ -115,6 +132,11 @@ export function finish(steps: readonly Step[]): void {
     'steps',
     slowestFirst(steps.map(({ name, millis, failed }) => ({ name: failed > 0 ? `${name}: FAILED` : name, millis }))),
   );
+  for (const { name, failures = [] } of steps.filter(({ failed }) => failed > 0)) {
+    for (const text of failures.length > 0 ? failures : [name]) {
+      console.log(`FAILED: ${text.replaceAll(/\s+/gu, ' ').slice(0, FAILURE_CHARACTERS)}`);
+    }
+  }
   const sum = (name: 'passed' | 'failed' | 'skipped'): number => steps.reduce((total, step) => total + step[name], 0);
   const isSkipForbidden = process.env['CI'] === 'true' && steps.some((step) => step.skipsOwnTests);
   if (sum('skipped') > 0) console.log(`\n${sum('skipped')} skipped${isSkipForbidden ? ', which CI forbids' : ''}`);

@@ -2,9 +2,9 @@
 // append, in random runs against a model of the server.
 import { describe, expect, it } from 'vitest';
 import { runOrderedSession, runSharedAppends } from '../../support/client/session-runs.ts';
-import { runs } from '../../support/runs.ts';
+import { drawSeed, runs } from '../../support/runs.ts';
 
-const first = Math.floor(Math.random() * 1e9);
+const first = drawSeed();
 const seeds = Array.from({ length: runs(200) }, (_, at) => first + at);
 
 describe(`appends over calls that break (seeds from ${first})`, () => {

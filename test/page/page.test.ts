@@ -8,8 +8,10 @@ import type { Site } from '../support/page/site.ts';
 import { IS_LONG_TIER } from '../support/runs.ts';
 import { ADMIN_TASKS } from './admin-tasks.ts';
 import { EVENT_TASKS } from './event-tasks.ts';
+import type { Tasks } from './event-tasks.ts';
 import { investigates } from './investigations.ts';
 import { PROJECTION_TASKS } from './projection-tasks.ts';
+import { TENANT_TASKS } from './tenant-tasks.ts';
 import { Visitor } from './visitor.ts';
 
 const browser = await launchBrowser();
@@ -42,6 +44,7 @@ function useSite(members: number, hasLogin: boolean, archives = false): void {
     };
   });
   afterEach(async ({ task }) => {
+    visitor.usesKeyboard = false;
     if (task.result?.state === 'fail') {
       console.log(await visitor.front.ariaSnapshot());
       // An open dialog would block the next test.
@@ -55,6 +58,15 @@ function useSite(members: number, hasLogin: boolean, archives = false): void {
 function doesAllTasks(inspects: boolean): void {
   it.each(Object.entries({ ...EVENT_TASKS, ...ADMIN_TASKS, ...PROJECTION_TASKS }))('%s', (_, task) => {
     visitor.inspects = inspects;
+    return task(visitor);
+  });
+}
+
+/** Runs tasks that may need a sign-in, with the keyboard alone. */
+function doesByKeyboard(tasks: Tasks): void {
+  it.each(Object.entries(tasks))('%s', (_, task) => {
+    visitor.inspects = true;
+    visitor.usesKeyboard = true;
     return task(visitor);
   });
 }
@@ -214,6 +226,10 @@ describe('three members with login', () => {
 
   describe('an investigation', () => {
     investigates(() => Visitor.arrive(browser, site, new URL('/', visitor.page.url()).href));
+  });
+
+  describe('by keyboard', () => {
+    doesByKeyboard(TENANT_TASKS);
   });
 
   it('recovers when the leader is killed, also on the page that it served', async () => {

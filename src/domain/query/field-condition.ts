@@ -3,6 +3,7 @@
  *
  * Invariant: no comparison rounds, so 64-bit ids and nanoseconds stay distinct.
  */
+import { instantOf } from '../../lib/text/parse-time.ts';
 import { limits } from '../limits.ts';
 import { invalidArgument, validateCount, validateText } from '../validate/validate-text.ts';
 
@@ -31,7 +32,6 @@ export interface FieldTest {
 }
 
 const NUMBER = /^[+-]?(\d+)(?:\.(\d+))?(?:e([+-]?\d{1,15}))?$/iu;
-const TIME = /^(\d{4}-\d\d-(\d\d))(?:[T ](\d\d:\d\d)(?:(:\d\d)(\.\d+)?)? ?(?:Z|UTC|([+-]\d\d)(?::?(\d\d))?)?)?$/iu;
 /** Adding these seconds makes every time positive, so its fraction can be appended as text. */
 const SECONDS_SHIFT = 1e11;
 
@@ -76,12 +76,8 @@ function readerFor([first = '']: readonly string[]): (text: string) => string | 
 
 /** A time without a zone is read as UTC, so that all members answer alike. */
 function secondsOf(text: string): string | null {
-  const [, date, day, clock = '00:00', second = '', fraction = '', hours = '+00', minutes = '00'] =
-    TIME.exec(text.replace(/^(\d{4})\/(\d\d)\//u, '$1-$2-')) ?? [];
-  // `Date` reads 30 February as 2 March.
-  if (date === undefined || new Date(date).getUTCDate() !== Number(day)) return null;
-  const millis = Date.parse(`${date}T${clock}${second}${hours}:${minutes}`);
-  return Number.isNaN(millis) ? null : `${millis / 1000 + SECONDS_SHIFT}${fraction}`;
+  const time = instantOf(text);
+  return time === null ? null : `${time.seconds + SECONDS_SHIFT}.${time.fraction}`;
 }
 
 function compareNumbers(one: string, other: string): number {

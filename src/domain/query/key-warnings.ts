@@ -25,6 +25,18 @@ export function keyWarning(keys: readonly string[]): string | undefined {
   return MISTAKES.find(([pattern]) => keys.some((key) => pattern.test(key)))?.[1];
 }
 
+/** Real data has such keys too, so they are suspect only if no event has them. */
+const KEY_HINTS: readonly (readonly [RegExp, string])[] = [
+  [/\.\d+(?:\.|$)/u, 'A key cannot pick an item of a list. Write items.id instead of items.0.id, to test all items.'],
+  [/^data\./u, 'A key begins inside the data. Write id instead of data.id.'],
+  [/^metadata\./u, 'Write id instead of metadata.id, in a condition on the metadata.'],
+];
+
+/** Returns sentences for people about keys that a search has not met. */
+export function keyHints(keys: readonly string[]): string[] {
+  return KEY_HINTS.filter(([pattern]) => keys.some((key) => pattern.test(key))).map(([, hint]) => hint);
+}
+
 /** Returns whether the path of an index must be in double quotes, to show that it is no mistake. */
 export function needsQuotes(path: string): boolean {
   return path.includes(',') || JSON_PATH.test(path);

@@ -491,7 +491,8 @@ export interface FieldCondition {
   keys: string[];
   /**
    * "=", "!=" and "in" compare text, like MetadataValue. "==", "<", "<=", ">", ">=" and "between"
-   * compare numbers or ISO 8601 times, exactly. "has" asks only for the key.
+   * compare numbers or ISO 8601 times, exactly. "has" asks only for the key. From 0.6.0 on, an
+   * object, an empty list and a list in a list pass "!=".
    */
   op: string;
   /**
@@ -675,7 +676,53 @@ export interface SearchProgress {
     | string
     | undefined;
   /** Only from CountEvents: the number of matches since the previous response. */
-  count?: number | undefined;
+  count?:
+    | number
+    | undefined;
+  /**
+   * What the conditions on fields have met since the previous response. Servers before 0.6.0 do not
+   * set it.
+   */
+  findings?: SearchFindings | undefined;
+}
+
+/** Why a part of a search may have missed events. It covers only events that the caller may read. */
+export interface SearchFindings {
+  /** The values that comparisons have skipped. Add up the counts of all responses. */
+  unreadable: UnreadableValues[];
+  /**
+   * A field is missing from the whole search if every response lists it, and one has tested it. A
+   * field whose index the search may use is never listed.
+   */
+  missing: MissingField[];
+  /** Likely mistakes, as sentences for people. If nothing matches, show those that every response has. */
+  hints: string[];
+}
+
+/** The values of one field that a comparison could not read. */
+export interface UnreadableValues {
+  /** "data" or "metadata". */
+  source: string;
+  /** The keys of the condition, joined by commas. */
+  key: string;
+  /** "number" or "time". */
+  expected: string;
+  /** Counts only values that could have changed the result, and no null, empty text or empty list. */
+  count: number;
+  /** One of the values, cut after 80 characters. An object is "{…}", and a list in a list is "[…]". */
+  example: string;
+}
+
+/** A field that no event has, among those that meet the other conditions. */
+export interface MissingField {
+  /** "data" or "metadata". */
+  source: string;
+  /** The keys of the condition, joined by commas. */
+  key: string;
+  /** Whether any event was tested for the field. */
+  tested: boolean;
+  /** Whether the search has other conditions. */
+  narrowed: boolean;
 }
 
 /** Reads that begin together. */
@@ -3712,7 +3759,14 @@ export const ReadResponse: MessageFns<ReadResponse> = {
 };
 
 function createBaseSearchProgress(): SearchProgress {
-  return { nextPosition: undefined, examined: 0, remaining: 0, advice: undefined, count: undefined };
+  return {
+    nextPosition: undefined,
+    examined: 0,
+    remaining: 0,
+    advice: undefined,
+    count: undefined,
+    findings: undefined,
+  };
 }
 
 export const SearchProgress: MessageFns<SearchProgress> = {
@@ -3731,6 +3785,9 @@ export const SearchProgress: MessageFns<SearchProgress> = {
     }
     if (message.count !== undefined) {
       writer.uint32(40).uint64(message.count);
+    }
+    if (message.findings !== undefined) {
+      SearchFindings.encode(message.findings, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -3786,6 +3843,251 @@ export const SearchProgress: MessageFns<SearchProgress> = {
             }
 
             message.count = longToNumber(reader.uint64());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.findings = SearchFindings.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSearchFindings(): SearchFindings {
+  return { unreadable: [], missing: [], hints: [] };
+}
+
+export const SearchFindings: MessageFns<SearchFindings> = {
+  encode(message: SearchFindings, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.unreadable) {
+      UnreadableValues.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.missing) {
+      MissingField.encode(v!, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.hints) {
+      writer.uint32(26).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SearchFindings {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSearchFindings();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.unreadable.push(UnreadableValues.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.missing.push(MissingField.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.hints.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseUnreadableValues(): UnreadableValues {
+  return { source: "", key: "", expected: "", count: 0, example: "" };
+}
+
+export const UnreadableValues: MessageFns<UnreadableValues> = {
+  encode(message: UnreadableValues, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.source !== "") {
+      writer.uint32(10).string(message.source);
+    }
+    if (message.key !== "") {
+      writer.uint32(18).string(message.key);
+    }
+    if (message.expected !== "") {
+      writer.uint32(26).string(message.expected);
+    }
+    if (message.count !== 0) {
+      writer.uint32(32).uint32(message.count);
+    }
+    if (message.example !== "") {
+      writer.uint32(42).string(message.example);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): UnreadableValues {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseUnreadableValues();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.source = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.expected = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.count = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.example = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseMissingField(): MissingField {
+  return { source: "", key: "", tested: false, narrowed: false };
+}
+
+export const MissingField: MessageFns<MissingField> = {
+  encode(message: MissingField, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.source !== "") {
+      writer.uint32(10).string(message.source);
+    }
+    if (message.key !== "") {
+      writer.uint32(18).string(message.key);
+    }
+    if (message.tested !== false) {
+      writer.uint32(24).bool(message.tested);
+    }
+    if (message.narrowed !== false) {
+      writer.uint32(32).bool(message.narrowed);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): MissingField {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseMissingField();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.source = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.tested = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.narrowed = reader.bool();
             continue;
           }
         }

@@ -56,7 +56,7 @@ export async function openMemberAt(
   try {
     const self = selfOf(places, options);
     const data = await openMemberData(
-      { ...places, segmentBytes: options.segmentBytes },
+      { ...places, segmentBytes: options.segmentBytes, cacheBytesMax: settings.inflightBytesMax },
       {
         self,
         clock,

@@ -9,7 +9,7 @@ import { SNAPSHOT_TEMPORARILY_UNAVAILABLE } from '../raft/log/storage.ts';
 import type { Snapshot } from '../raft/messages.ts';
 import type { EventState } from '../storage/state/event-state.ts';
 import type { FileSystem } from '../storage/files/file-system.ts';
-import { RaftLogStore } from '../storage/log/raft-log/raft-log-store.ts';
+import { DEFAULT_CACHE_BYTES, RaftLogStore } from '../storage/log/raft-log/raft-log-store.ts';
 import type { Configuration } from './membership/configuration.ts';
 import {
   decodeConfiguration,
@@ -33,6 +33,8 @@ export interface LogPlaces {
   readonly joinCluster: (clusterId: string) => Promise<void>;
   /** Size of the log's segment files in bytes. */
   readonly segmentBytes?: number | undefined;
+  /** The memory that the log's cache may take at most, in bytes. */
+  readonly cacheBytesMax?: number;
 }
 
 /** The log's write queue must have room for all uncommitted entries, whatever their size. */
@@ -90,6 +92,7 @@ function openLog(places: LogPlaces, state: EventState): Promise<RaftLogStore> {
     create: places.createLog,
     applied: { index: state.appliedIndex, confState: (configuration ?? NO_CONFIGURATION).confState },
     queuedBytesMax: QUEUED_BYTES_MAX,
+    cacheBytes: Math.min(DEFAULT_CACHE_BYTES, places.cacheBytesMax ?? Infinity),
     latestSnapshot: () => latestSnapshot(state),
     ...(places.segmentBytes === undefined ? {} : { segmentBytes: places.segmentBytes }),
   });

@@ -25,8 +25,12 @@ it.each([256, 1_024])('members with %i MiB survive a snapshot and an erasure', P
   snapshotAndErase(size),
 );
 
-// Each attack has its own server. With 256 MiB, large appends can kill a server that floods of
-// calls have just filled, even though its cache has borrowed nothing.
+// Floods leave the allocator fragmented, so a later attack finds less room than in a new server.
+it('a member with 256 MiB survives all attacks in a row', PATIENT, async () => {
+  const server = await startWithFullCache(256);
+  for (const abuse of cases) await attack(server, abuse);
+});
+
 it.each(cases)('a member with 256 MiB survives $name', PATIENT, async (abuse) => {
   await attack(await startWithFullCache(256), abuse);
 });

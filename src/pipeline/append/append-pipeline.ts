@@ -96,7 +96,12 @@ export class AppendPipeline {
     store.failed.catch((error: unknown) => {
       this.#fail(error);
     });
-    this.#finished = this.#run();
+    // Otherwise the last request would stay in memory until the next one is decided.
+    const stopListening = store.onApplied(() => {
+      const isLoopAsleep = this.#wake !== null;
+      if (isLoopAsleep) this.#inFlight?.dropApplied(store.appliedEnd);
+    });
+    this.#finished = this.#run().finally(stopListening);
   }
 
   /** Lets a server carry its trust in the clock over a restart. */
@@ -146,11 +151,8 @@ export class AppendPipeline {
   }
 
   async #run(): Promise<void> {
-    while (await this.#ready()) {
-      const group = takeGroup(this.#admission.lanes, this.#options.group, this.#wanted);
-      this.#options.observer.queueMeasured(this.#admission.count, this.#admission.bytes, this.#groups.count);
-      await this.#process(group);
-    }
+    // A variable of this loop would keep the last group in memory while the loop waits.
+    while (await this.#ready()) await this.#processGroup();
   }
 
   /**
@@ -164,6 +166,7 @@ export class AppendPipeline {
       if (healthy && this.#mayTake()) return true;
       const queued = this.#admission.count;
       if (this.#stopping && queued === 0 && this.#groups.count === 0 && this.#conditions.count === 0) return false;
+      this.#inFlight?.dropApplied(this.#store.appliedEnd);
       await this.#sleep();
       // Otherwise the first append of a turn would take a whole group for itself.
       if (queued === 0 && this.#admission.count > 0) await this.#options.nextTurn();
@@ -190,7 +193,9 @@ export class AppendPipeline {
     return this.#groups.count < limit && this.#admission.lanes.next(this.#wanted) !== null;
   }
 
-  async #process(group: readonly PendingAppend[]): Promise<void> {
+  async #processGroup(): Promise<void> {
+    const group = takeGroup(this.#admission.lanes, this.#options.group, this.#wanted);
+    this.#options.observer.queueMeasured(this.#admission.count, this.#admission.bytes, this.#groups.count);
     const need = needOf(group, this.#options.awaitsImport);
     try {
       const inFlight = await this.#makeRoom();

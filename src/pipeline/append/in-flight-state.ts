@@ -4,9 +4,9 @@
  *
  * Invariants: holds every decided append that a load might miss if it began now; appends are in the
  * order of positions, without gaps up to `nextPosition`. An append is dropped only after it is
- * applied, and only when no facts that were loaded before are still in use. Therefore only the
- * start of a load drops appends. The owner bounds the size: it waits for the store when
- * {@link unappliedBytes} is large.
+ * applied, and only when no facts that were loaded before are still in use. Therefore nothing
+ * is dropped between a load and its decision. The owner bounds the size: it waits for the store
+ * when {@link unappliedBytes} is large.
  */
 import type { DecidedAppend } from '../../domain/append.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
@@ -105,8 +105,8 @@ export class InFlightState {
   }
 
   /**
-   * Drops the applied groups. To be called only at the start of a load, which sees at least what is
-   * applied now.
+   * Drops the applied groups. To be called only while no load is in use, because only a later load
+   * sees all that is applied now.
    */
   dropApplied(appliedEnd: number): void {
     let end = 0;

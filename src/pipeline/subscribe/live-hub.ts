@@ -41,7 +41,8 @@ export class LiveHub {
   #joined = 0;
   /** Bytes of all groups received. The window measures age by it. */
   #bytes = 0;
-  #lastBuffer: ArrayBufferLike | null = null;
+  /** The reference is weak, because the buffer may be as large as a request. */
+  #lastBuffer: WeakRef<ArrayBufferLike> | null = null;
   #windowCheckedAt = 0;
   #nextPart = 0;
   #partDueAtPosition: number;
@@ -127,14 +128,16 @@ export class LiveHub {
     // from the store, which rejects reads until it has caught up.
     if (!this.#store.caughtUp) for (const consumer of this.consumers()) consumer.fallBehind();
     let before: StoredAppend | undefined;
+    let counted = this.#lastBuffer?.deref();
     for (const append of appends) {
       // The store may report appends that were applied before the hub listened.
       if (append.firstPosition < this.#end) continue;
       // Events before it that were removed before this member had them are never reported.
       this.#end = append.firstPosition;
       const { buffer } = append.bytes;
-      if (buffer !== this.#lastBuffer) {
-        this.#lastBuffer = buffer;
+      if (buffer !== counted) {
+        counted = buffer;
+        this.#lastBuffer = new WeakRef(buffer);
         this.#bytes += buffer.byteLength;
       }
       if (append.isSystem) for (const streamId of affectedBy(append)) this.#reportRemoval(streamId);

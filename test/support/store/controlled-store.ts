@@ -7,7 +7,7 @@
 import type { DecisionFacts, DecisionNeed } from '../../../src/domain/append.ts';
 import type { StoreError } from '../../../src/domain/errors.ts';
 import type { Query } from '../../../src/domain/query/query.ts';
-import type { StreamSummary } from '../../../src/ports/store-reads.ts';
+import type { AppliedListener, StreamSummary } from '../../../src/ports/store-reads.ts';
 import type { EncodedGroup } from '../../../src/record/group.ts';
 import type { CommitOutcome, DecisionGrant, Store } from '../../../src/ports/store.ts';
 import type { StoredAppend } from '../../../src/record/stored-append.ts';
@@ -42,6 +42,7 @@ export class ControlledStore implements Store {
   holdsConfirms = false;
   readonly failed: Promise<never>;
   appliedAppends = 0;
+  readonly #listeners = new Set<AppliedListener>();
   /** Decisions of any other epoch are rejected. */
   epoch = 1;
   failWith!: (error: StoreError) => void;
@@ -98,7 +99,9 @@ export class ControlledStore implements Store {
 
   /** Applies the first `appends` appends of the log. */
   apply(appends: number): void {
-    this.appliedAppends = Math.max(this.appliedAppends, Math.min(appends, this.log.length));
+    const applied = this.log.slice(this.appliedAppends, appends);
+    this.appliedAppends += applied.length;
+    for (const listener of this.#listeners) listener(applied);
     this.#waiting = this.#waiting.filter(({ end, resolve }) => {
       if (end > this.appliedEnd) return true;
       resolve();
@@ -178,8 +181,9 @@ export class ControlledStore implements Store {
     return Promise.reject(UNUSED);
   }
 
-  onApplied(): () => void {
-    throw UNUSED;
+  onApplied(listener: AppliedListener): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
   }
 
   stream(): Promise<StreamSummary | null> {

@@ -12,6 +12,7 @@ const BINARIES = join(ROOT, 'node_modules', '.bin');
 /** The limit of a step. A slow machine takes three times as long as a usual one. */
 const STEP_MILLIS = 90 * 60_000;
 const SLOWEST_FILES = 20;
+const FAILURES_SHOWN = 10;
 const FAILURE_CHARACTERS = 600;
 /** The data of these tests is no part of the repository, so CI may skip them. */
 export const NEEDS_OUTSIDE_DATA: readonly string[] = [
@@ -122,7 +123,7 @@ function failuresOf({ name, status, message, assertionResults }: VitestReport['t
 }
 
 /**
- * Prints the times, a line for each failure, and `N passed, N failed` as the last line. The process
+ * Prints the times, the first failures, and `N passed, N failed` as the last line. The process
  * then fails if anything has failed and, with CI=true, if a test was skipped.
  */
 export function finish(steps: readonly Step[]): void {
@@ -133,7 +134,7 @@ export function finish(steps: readonly Step[]): void {
     slowestFirst(steps.map(({ name, millis, failed }) => ({ name: failed > 0 ? `${name}: FAILED` : name, millis }))),
   );
   for (const { name, failures = [] } of steps.filter(({ failed }) => failed > 0)) {
-    for (const text of failures.length > 0 ? failures : [name]) {
+    for (const text of failures.length > 0 ? failures.slice(0, FAILURES_SHOWN) : [name]) {
       console.log(`FAILED: ${text.replaceAll(/\s+/gu, ' ').slice(0, FAILURE_CHARACTERS)}`);
     }
   }

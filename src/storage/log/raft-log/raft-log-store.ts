@@ -35,7 +35,8 @@ import { replayFrame } from './replay-frame.ts';
 import { splitBatch } from './split-batch.ts';
 import type { LastApplied, PersistBatch, RaftLogOptions, RaftLogStatus } from './types.ts';
 
-const DEFAULT_CACHE_BYTES = 16 << 20;
+/** The default of `RaftLogOptions.cacheBytes`. */
+export const DEFAULT_CACHE_BYTES = 16 << 20;
 
 export class RaftLogStore implements RaftStorage {
   readonly #log: SegmentLog;
@@ -216,6 +217,7 @@ export class RaftLogStore implements RaftStorage {
    */
   wantFrom(index: number): void {
     this.#cache.wantFrom(index);
+    this.#cache.evict(this.#durableIndex, this.#cacheBytes);
   }
 
   /** Call this when the log is idle; see {@link SegmentLog.confirm}. */

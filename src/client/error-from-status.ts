@@ -57,7 +57,10 @@ function errorFromInfo(info: ErrorInfo, message: string, options?: ErrorOptions)
   const received = fromErrorInfo(info, message);
   switch (received?.code) {
     case 'INVALID_ARGUMENT':
-      return new InvalidArgumentError(message, received.details.field, received.details.limit ?? '', options);
+      return new InvalidArgumentError(message, received.details.field, received.details.limit ?? '', {
+        ...options,
+        line: received.details.line,
+      });
     case 'WRONG_EXPECTED_VERSION':
       return new WrongExpectedVersionError(message, received.details, options);
     case 'EVENT_ID_CONFLICT':
@@ -97,6 +100,7 @@ function errorFromInfo(info: ErrorInfo, message: string, options?: ErrorOptions)
     case 'CANCELLED':
     case 'PROJECTION_NOT_FOUND':
     case 'PROJECTION_EXISTS':
+    case 'PROJECTION_CHANGED':
     case 'PROJECTION_NOT_READY':
     case 'MEMBER_NOT_FOUND':
     case 'MEMBERSHIP_REFUSED':

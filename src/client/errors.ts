@@ -32,11 +32,14 @@ export class InvalidArgumentError extends GraveyarError {
   override readonly name = 'InvalidArgumentError';
   readonly field: string;
   readonly limit: string;
+  /** The line of a script that is to blame, counted from 1. */
+  readonly line: number | undefined;
 
-  constructor(message: string, field: string, limit: string, options?: ErrorOptions) {
+  constructor(message: string, field: string, limit: string, options?: ErrorOptions & { line?: number | undefined }) {
     super('INVALID_ARGUMENT', message, false, options);
     this.field = field;
     this.limit = limit;
+    this.line = options?.line;
   }
 }
 

@@ -106,10 +106,13 @@ export { sqliteDatabase } from './read-models/sqlite-database.ts';
 export type {
   NewServerProjection,
   ServerProjectionChange,
+  ServerProjectionEdit,
   ServerProjectionsClient,
   ServerProjectionState,
   ServerProjectionStateOptions,
+  ServerProjectionTrialOptions,
 } from './server-projections.ts';
+export type { ServerProjectionStep, ServerProjectionTrial } from '../domain/projection-trial.ts';
 export type { ServerProjection, ServerProjectionFault, ServerProjectionStatus } from '../domain/server-projection.ts';
 export type { IndexedField, IndexesClient } from './indexes-client.ts';
 export type { IndexList, IndexStatus } from '../domain/query/index-definition.ts';

@@ -3,6 +3,8 @@
  * are in `read-models/`.
  */
 import { randomUUID } from 'node:crypto';
+import { TRIAL_OUTCOMES, trialLimits } from '../domain/projection-trial.ts';
+import type { ServerProjectionTrial } from '../domain/projection-trial.ts';
 import { PROJECTION_STATUSES } from '../domain/server-projection.ts';
 import type { ServerProjection, ServerProjectionImport } from '../domain/server-projection.ts';
 import * as wire from '../wire/gen/graveyar/v1/projections.ts';
@@ -40,6 +42,17 @@ export interface ServerProjectionChange {
   readonly reset?: boolean | undefined;
 }
 
+/** What {@link ServerProjectionsClient.replace} can change. */
+export type ServerProjectionEdit = Omit<ServerProjectionChange, 'emitFrom' | 'imported'>;
+
+/** Options of {@link ServerProjectionsClient.try}. */
+export interface ServerProjectionTrialOptions extends Omit<NewServerProjection, 'stopped' | 'tracksStreams'> {
+  /** The most steps to return, from 1 to 1,000. Default: 100. */
+  readonly limit?: number | undefined;
+  /** The position at which the trial begins, without states. Default: 0. */
+  readonly from?: number | undefined;
+}
+
 /** Options of {@link ServerProjectionsClient.state}. */
 export interface ServerProjectionStateOptions extends CallOptions {
   /** The stream id with `foreachStream`, or the key of `partitionBy`. */
@@ -59,6 +72,10 @@ export interface ServerProjectionState<State = unknown, Result = State> {
 }
 
 const SERVICE = wire.ProjectionsService;
+const LATER_METHODS: Readonly<Record<string, string>> = {
+  [SERVICE.replaceProjection.path]: 'nothing was saved, because an edit with an etag needs 0.6.0',
+  [SERVICE.tryProjection.path]: 'trying a script needs 0.6.0',
+};
 
 /** A call that names a missing projection rejects with the code PROJECTION_NOT_FOUND. */
 export class ServerProjectionsClient {
@@ -93,15 +110,37 @@ export class ServerProjectionsClient {
    * Changes a projection, which keeps its states and its position. The caller becomes its owner.
    */
   async update(name: string, change: ServerProjectionChange, options: CallOptions = {}): Promise<void> {
-    if (typeof change !== 'object') throw invalid('change', 'is not an object', 'for example { script }');
-    const script = change.script === undefined ? undefined : checkText(change.script, 'script');
-    const emit = change.emit === undefined ? undefined : checkBoolean(change.emit, 'emit');
-    const kurrentRules =
-      change.kurrentRules === undefined ? undefined : checkBoolean(change.kurrentRules, 'kurrentRules');
+    const edit = checkEdit(change);
     const emitFrom = change.emitFrom === undefined ? undefined : checkWhole(change.emitFrom, 'emitFrom');
-    const reset = checkBoolean(change.reset ?? false, 'reset');
-    const request = { name, script, emit, emitFrom, kurrentRules, reset, imported: change.imported };
+    const request = { ...edit, name, emitFrom, imported: change.imported };
     await this.#change(SERVICE.updateProjection, request, options);
+  }
+
+  /**
+   * Like {@link update}, but rejects with the code PROJECTION_CHANGED if the projection has changed
+   * since {@link get} returned the etag. Resolves to the new etag.
+   */
+  async replace(name: string, etag: string, change: ServerProjectionEdit, options: CallOptions = {}): Promise<string> {
+    const request = { ...checkEdit(change), name: checkText(name, 'name'), etag: checkText(etag, 'etag') };
+    return (await this.#call(SERVICE.replaceProjection, request, options, 'append')).etag;
+  }
+
+  /**
+   * Runs a script as {@link create} would, and stores nothing. The name may be taken. An event that
+   * the script cannot handle is a part of the report, and no rejection.
+   */
+  async try(name: string, script: string, options: ServerProjectionTrialOptions = {}): Promise<ServerProjectionTrial> {
+    const request = (): wire.TryProjectionRequest => ({
+      name: checkText(name, 'name'),
+      script: checkText(script, 'script'),
+      emit: checkBoolean(options.emit ?? false, 'emit'),
+      kurrentRules: checkBoolean(options.kurrentRules ?? false, 'kurrentRules'),
+      limit: checkWhole(options.limit ?? trialLimits.defaultSteps, 'limit', 1, trialLimits.steps),
+      from: checkWhole(options.from ?? 0, 'from'),
+    });
+    const report = await this.#call(SERVICE.tryProjection, request, options);
+    // A later release may have more limits.
+    return { ...report, ...failureOf(report), outcome: TRIAL_OUTCOMES[report.outcome - 1] ?? 'size-limit' };
   }
 
   /** Starts a stopped projection. A faulted projection tries its event again. */
@@ -197,8 +236,18 @@ export class ServerProjectionsClient {
   readonly #call: RpcCaller['call'] = (...call) =>
     this.#caller.call(...call).catch((cause: unknown) => {
       if (!(cause instanceof GraveyarError) || cause.code !== 'UNIMPLEMENTED') throw cause;
-      throw new GraveyarError(cause.code, 'server projections need 0.3.0 or later on all members', false, { cause });
+      const need = LATER_METHODS[call[0].path] ?? 'server projections need 0.3.0';
+      throw new GraveyarError(cause.code, `${need} or later on all members`, false, { cause });
     });
+}
+
+function checkEdit(change: ServerProjectionEdit): Omit<wire.ReplaceProjectionRequest, 'name' | 'etag'> {
+  if (typeof change !== 'object') throw invalid('change', 'is not an object', 'for example { script }');
+  const script = change.script === undefined ? undefined : checkText(change.script, 'script');
+  const emit = change.emit === undefined ? undefined : checkBoolean(change.emit, 'emit');
+  const kurrentRules =
+    change.kurrentRules === undefined ? undefined : checkBoolean(change.kurrentRules, 'kurrentRules');
+  return { script, emit, kurrentRules, reset: checkBoolean(change.reset ?? false, 'reset') };
 }
 
 function textOf(json: Uint8Array): string | undefined {
@@ -211,13 +260,19 @@ function parsed(json: string | undefined): unknown {
 
 function projectionOf(message: wire.ServerProjection | undefined): ServerProjection {
   if (message === undefined) throw malformed();
-  const { status, error = null, fault, position = null } = message;
+  const { status, position = null } = message;
   return {
     ...message,
     // A later release may know more reasons why a projection does not run.
     status: PROJECTION_STATUSES[status - 1] ?? 'blocked',
-    error,
-    fault: fault === undefined ? null : { ...fault, line: fault.line ?? null },
+    ...failureOf(message),
     position,
   };
+}
+
+function failureOf(
+  message: wire.ServerProjection | wire.TryProjectionResponse,
+): Pick<ServerProjection, 'error' | 'fault'> {
+  const { error = null, fault } = message;
+  return { error, fault: fault === undefined ? null : { ...fault, line: fault.line ?? null } };
 }

@@ -15,7 +15,7 @@ import { MiB } from '../lib/sizes.ts';
 /** The error codes with the types of their details. */
 export interface ErrorDetails {
   /** The request violates a rule. `field` is the path of the invalid field, `limit` the rule. */
-  INVALID_ARGUMENT: { field: string; limit?: string };
+  INVALID_ARGUMENT: { field: string; limit?: string; line?: number | undefined };
   /**
    * The stream is not at the expected version. {@link describeVersion} formats `expected`. `missed`
    * has the encoded events after it, if the caller asked for them.
@@ -47,6 +47,8 @@ export interface ErrorDetails {
   PROJECTION_NOT_FOUND: { reason: string };
   /** A server projection with this name exists already. */
   PROJECTION_EXISTS: { reason: string };
+  /** The server projection has changed since the caller read it. Nothing was done. */
+  PROJECTION_CHANGED: { reason: string };
   /** The server projection does not have the requested state, and will not get it by itself. */
   PROJECTION_NOT_READY: { reason: string };
   /** A bounded queue is full. Nothing was done. */
@@ -114,6 +116,7 @@ const RETRYABLE: Readonly<Record<ErrorCode, boolean>> = {
   GROUP_EXISTS: false,
   PROJECTION_NOT_FOUND: false,
   PROJECTION_EXISTS: false,
+  PROJECTION_CHANGED: false,
   PROJECTION_NOT_READY: false,
   OVERLOADED: true,
   DISK_FULL: false,

@@ -43,6 +43,10 @@ export interface ServerProjection {
   readonly owner: string;
   /** The number of updates. */
   readonly version: number;
+  /** Identifies this definition for `replace`. It is empty if the leader is older than 0.6.0. */
+  readonly etag: string;
+  /** The GraveyarProjection that declares it in Kubernetes, as `namespace/name`, or else empty. */
+  readonly declaredBy: string;
   readonly status: ServerProjectionStatus;
   /** Why the projection is faulted or blocked. */
   readonly error: string | null;
@@ -108,7 +112,7 @@ export function validateProjectionName(name: string, kurrentRules: boolean): str
 
 /** Returns the error that says `server projection "name" …`, continued by `predicate`. */
 export function projectionError(
-  code: 'PROJECTION_NOT_FOUND' | 'PROJECTION_EXISTS' | 'PROJECTION_NOT_READY',
+  code: 'PROJECTION_NOT_FOUND' | 'PROJECTION_EXISTS' | 'PROJECTION_CHANGED' | 'PROJECTION_NOT_READY',
   name: string,
   predicate: string,
 ): StoreError {

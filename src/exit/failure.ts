@@ -45,6 +45,7 @@ const EXIT_CODES: Readonly<Record<ErrorCode, ExitCode>> = {
   GROUP_EXISTS: EXIT.conflict,
   PROJECTION_NOT_FOUND: EXIT.notFound,
   PROJECTION_EXISTS: EXIT.conflict,
+  PROJECTION_CHANGED: EXIT.conflict,
   PROJECTION_NOT_READY: EXIT.conflict,
   OVERLOADED: EXIT.unavailable,
   DISK_FULL: EXIT.disk,

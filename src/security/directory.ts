@@ -36,6 +36,10 @@ export class AccessDirectory {
     return [...this.#roles.values()];
   }
 
+  role(name: string): StoredRole | null {
+    return this.#roles.get(name) ?? null;
+  }
+
   /** The default ACL. It is empty if the store has none. */
   get defaults(): DefaultAcl {
     return this.#defaults;

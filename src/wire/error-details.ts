@@ -75,9 +75,9 @@ const TABLE: { readonly [C in ErrorCode]: Mapping<C> } = {
   INVALID_ARGUMENT: typed(
     Code.INVALID_ARGUMENT,
     'invalidArgument',
-    ({ field, limit }) => ({
+    ({ field, limit, line }) => ({
       $case: 'invalidArgument',
-      invalidArgument: { field: clip(field), limit: clip(limit ?? '') },
+      invalidArgument: { field: clip(field), limit: clip(limit ?? ''), line },
     }),
     ({ invalidArgument }) => invalidArgument,
   ),
@@ -165,6 +165,7 @@ const TABLE: { readonly [C in ErrorCode]: Mapping<C> } = {
   ),
   PROJECTION_NOT_FOUND: plain(Code.NOT_FOUND, reason),
   PROJECTION_EXISTS: plain(Code.ALREADY_EXISTS, reason),
+  PROJECTION_CHANGED: plain(Code.FAILED_PRECONDITION, reason),
   PROJECTION_NOT_READY: plain(Code.FAILED_PRECONDITION, reason),
   OVERLOADED: typed(
     Code.RESOURCE_EXHAUSTED,

@@ -42,6 +42,13 @@ it('operates server projections, which go back with a restore', async () => {
   const bad = await append(-1);
   expect(await run('projections state all --wait', false)).toContain('is faulted');
   expect(await run('projections show all')).toMatch(/line 2: .*\\u001b.*\nevent +revision 1 of stream in/);
+  expect(await run(`projections try all ${path}/all.js`, false)).toMatch(/the script failed: line 2: .*\\u001b/);
+  expect((await run(`projections try new ${path}/each.js --from ${bad} --limit 1`)).split('\n')).toEqual([
+    `event     t, revision 1 of stream in, at position ${bad}`,
+    'partition in',
+    'state     {"all":[-1]}',
+    'emits     Result to $projections-new-in-result: {"all":[-1]}',
+  ]);
   expect(await run('projections list')).toMatch(/all +faulted.*\neach +running/);
   expect(await (await fetch(new URL('/metrics', server.metricsUrl))).text()).toContain(
     'graveyar_projection_failing{projection="all"} 1',

@@ -97,6 +97,14 @@ async function useProjections(api: ApiClient): Promise<void> {
   await api.ok('POST /projections/p/stop');
   await api.ok('PATCH /projections/p', { script: script('(sum, event) => sum + event.data.total') });
   expect(await api.ok('GET /projections/p')).toMatchObject({ projection: { status: 'stopped', version: 1 } });
+  const { projection } = await api.ok<{ projection: { etag: string; script: string } }>('GET /projections/p');
+  expect(await api.ok('POST /projections/p/try', { script: projection.script })).toMatchObject({
+    steps: [{ position: lastPosition, state: '10' }],
+    outcome: 'complete',
+  });
+  const { etag } = projection;
+  await api.ok('PUT /projections/p', { etag, emit: true });
+  expect(await api.failure('PUT /projections/p', { etag, emit: false })).toMatch(/^409 PROJECTION_CHANGED/);
   await api.ok('POST /projections/p/reset');
   await api.ok('POST /projections/p/start');
   expect(await api.ok(`GET /projections/p/state?atLeast=${lastPosition}`)).toMatchObject({ state: 10 });

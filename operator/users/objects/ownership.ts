@@ -6,15 +6,14 @@
  * used because no GraveyarUser can change them, and because servers of every release keep them.
  * The records are a stored format, which `../FORMAT.md` describes.
  */
-import { hash } from 'node:crypto';
 import { z } from 'zod';
 import type { AccessClient, Role } from '../../../src/client/access-client.ts';
 import { invalid } from '../../../src/client/arguments.ts';
 import type { CallOptions } from '../../../src/client/client-options.ts';
 import { limits } from '../../../src/domain/limits.ts';
+import { OWNERSHIP_PREFIX, ownershipRole } from '../../../src/security/ownership-records.ts';
 import { canonicalJson, hashOf } from '../../resources/template-hash.ts';
 
-const PREFIX = 'k8s-claim.';
 /** Ownership records may use half of the store's roles. The other half is left for users. */
 export const OWNERSHIP_RECORDS_MAX = limits.roles / 2;
 /** A record must fit into a stream id, even with the longest names. */
@@ -28,6 +27,8 @@ const ownership = z.object({
   resource: z.string(),
   /** Hashes of the names of the last resources that had the object before, oldest first. */
   former: z.array(z.string()).optional(),
+  /** Tells the servers that the resource of a projection is gone. */
+  retained: z.boolean().optional(),
   /** The highest `spec.allowReset` that is used up. */
   allowReset: z.number(),
   /** Hashes of the object's basis and of all that was saved. It is null until the first save. */
@@ -38,11 +39,6 @@ const ownership = z.object({
 
 export type Ownership = z.output<typeof ownership>;
 type ObjectKey = Pick<Ownership, 'kind' | 'name'>;
-
-/** Returns the name of the role with an object's ownership record. */
-export function ownershipRole({ kind, name }: ObjectKey): string {
-  return PREFIX + hash('sha256', `${kind} ${name}`).slice(0, 32);
-}
 
 /** Returns whether a resource of this name has the object, or had it before a recent rename. */
 export function hasOwned(record: Ownership | null, resource: string): boolean {
@@ -64,7 +60,7 @@ export class OwnershipRecords {
   constructor(access: AccessClient, roles: readonly Role[], call: () => CallOptions) {
     this.#access = access;
     this.#call = call;
-    for (const { name, grants } of roles.filter((role) => role.name.startsWith(PREFIX))) {
+    for (const { name, grants } of roles.filter((role) => role.name.startsWith(OWNERSHIP_PREFIX))) {
       try {
         this.#byRole.set(name, ownership.parse(JSON.parse(grants[0]?.streams ?? '')));
       } catch (cause) {

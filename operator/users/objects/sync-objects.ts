@@ -5,6 +5,7 @@
 import { DeadlineExceededError, GraveyarError, InvalidArgumentError } from '../../../src/client/errors.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
+import { PROJECTION_KIND } from '../../../src/security/ownership-records.ts';
 import { USER_KIND } from '../../api/users/graveyar-user.ts';
 import { isApiError } from '../../kubernetes/api-error.ts';
 import { SecretUnreadable } from '../../observe/read-secret.ts';
@@ -62,9 +63,13 @@ export async function syncObjects(
     );
   }
   // A retained object keeps its ownership record until somebody deletes the object.
-  for (const ownership of ownerships.all().filter((one) => !sync.isDeclared(one))) {
+  for (const ownership of ownerships.all()) {
     if (clock.monotonicMillis() > deadline) break;
-    if ((await adapterOf(ownership)?.find(targetOf(sync, ownership))) === null) await ownerships.remove(ownership);
+    const isRetained = !sync.isDeclared(ownership);
+    const isGone = isRetained && (await adapterOf(ownership)?.find(targetOf(sync, ownership))) === null;
+    if (isGone) await ownerships.remove(ownership);
+    else if (ownership.kind === PROJECTION_KIND)
+      await ownerships.set({ ...ownership, retained: isRetained || undefined });
   }
   return null;
 }

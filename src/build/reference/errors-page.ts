@@ -54,6 +54,7 @@ const ADVICE: Readonly<Record<ErrorCode, string>> = {
   GROUP_EXISTS: 'Use the existing consumer group, or another name.',
   PROJECTION_NOT_FOUND: 'Check the name, or create the server projection.',
   PROJECTION_EXISTS: 'Update the existing server projection, or use another name.',
+  PROJECTION_CHANGED: 'Get the server projection again, and repeat your edit with its new etag.',
   PROJECTION_NOT_READY: 'The server projection needs a start, a correction or a reset. Its status says which.',
   OVERLOADED:
     'A queue is full, or the user has reached a limit. Nothing was done. Retry later, after `retry_after_millis` if that is set.',

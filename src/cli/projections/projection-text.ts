@@ -1,13 +1,16 @@
 /**
  * Server projections as text for a terminal.
  */
-import type { ServerProjection } from '../../client/index.ts';
+import type { ServerProjection, ServerProjectionFault, ServerProjectionTrial } from '../../client/index.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { age } from '../consumer-groups/group-text.ts';
 import { grouped, oneLine, renderTable } from '../table.ts';
 
 const ERROR_WIDTH = 60;
+
+/** A label and its text. A line without a text is left out. */
+type Line = readonly [string, string | null];
 
 /** Returns a table with one row for each projection. */
 export function projectionsTable(projections: readonly ServerProjection[]): string {
@@ -22,11 +25,11 @@ export function projectionsTable(projections: readonly ServerProjection[]): stri
 /** Returns the facts of one projection, and what to do about its fault. */
 export function projectionText(projection: ServerProjection): string {
   const { name, fault, position } = projection;
-  const lines: (readonly [string, string | null])[] = [
+  const lines: Line[] = [
     ['name', name],
     ['status', projection.status],
     ['error', projection.error],
-    ['event', fault && `revision ${fault.revision} of stream ${fault.streamId}, at position ${fault.position}`],
+    ['event', fault && placeOf(fault)],
     ['to fix', fault && `graveyar projections update '${name}' FILE`],
     ['to skip', fault && `graveyar projections skip '${name}' ${fault.position}`],
     ...projection.warnings.map((warning) => ['warning', warning] as const),
@@ -38,9 +41,34 @@ export function projectionText(projection: ServerProjection): string {
     ['emit from', projection.emitFrom === 0 ? null : `position ${projection.emitFrom}`],
     ['states', projection.imported ? 'imported; a reset drops them' : null],
     ['owner', projection.owner || null],
+    ['declared', projection.declaredBy === '' ? null : `in Kubernetes, by GraveyarProjection ${projection.declaredBy}`],
     ['version', String(projection.version)],
     ...projection.logs.map((message) => ['log', message] as const),
   ];
+  return labelled(lines);
+}
+
+/** Returns a paragraph for each step of a trial, and one for the event of its fault. */
+export function trialText({ steps, fault, faultLogs }: ServerProjectionTrial): string {
+  const logLines = (logs: readonly string[]): Line[] => logs.map((message) => ['log', message]);
+  const paragraphs = steps.map((step): Line[] => [
+    ['event', `${step.type}, ${placeOf(step)}`],
+    ['partition', step.partition || null],
+    ...logLines(step.logs),
+    ['state', step.state],
+    ['result', step.result === step.state ? null : (step.result ?? 'none')],
+    ['shared', step.sharedState ?? null],
+    ...step.emitted.map(({ streamId, type, data }): Line => ['emits', `${type} to ${streamId}: ${data}`]),
+  ]);
+  if (fault !== null) paragraphs.push([['fails at', placeOf(fault)], ...logLines(faultLogs)]);
+  return paragraphs.map((lines) => `${labelled(lines)}\n`).join('\n');
+}
+
+function placeOf({ revision, streamId, position }: Omit<ServerProjectionFault, 'line'>): string {
+  return `revision ${revision} of stream ${streamId}, at position ${position}`;
+}
+
+function labelled(lines: readonly Line[]): string {
   return lines.flatMap(([label, text]) => (text === null ? [] : `${label.padEnd(10)}${printable(text)}`)).join('\n');
 }
 

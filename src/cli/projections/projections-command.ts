@@ -5,6 +5,7 @@ import { Option } from 'commander';
 import type { Command } from 'commander';
 import { GraveyarError } from '../../client/index.ts';
 import type { CallOptions, ServerProjectionsClient } from '../../client/index.ts';
+import { trialEnding, trialLimits } from '../../domain/projection-trial.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { delay } from '../../lib/clock.ts';
@@ -15,7 +16,7 @@ import { StatusLine } from '../status-line.ts';
 import { confirm } from '../stream/confirm.ts';
 import { warningsTo, write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { projectionsTable, projectionText } from './projection-text.ts';
+import { projectionsTable, projectionText, trialText } from './projection-text.ts';
 import { readScript, RULES_FLAG } from './script-file.ts';
 
 /** The flags of all subcommands. */
@@ -23,6 +24,8 @@ interface Flags extends ServerFlags {
   readonly emit?: boolean;
   readonly kurrentRules?: boolean;
   readonly emitFrom?: number;
+  readonly from?: number;
+  readonly limit?: number;
   readonly stopped?: boolean;
   readonly all?: boolean;
   readonly reset?: boolean;
@@ -48,6 +51,7 @@ interface Invocation {
 
 const HELP = `
 Examples:
+  graveyar projections try balances balances.js --limit 10
   graveyar projections create balances balances.js
   graveyar projections state balances account-7 --wait
   graveyar projections update balances balances.js --reset`;
@@ -80,6 +84,18 @@ export function addProjectionsCommand(program: Command, terminal: Terminal): voi
     .option('--emit', EMIT)
     .option(...RULES_FLAG)
     .option('--stopped', 'do not start it');
+  add('try <name>', 'print what a script would do with each event, and store nothing', tryScript)
+    .argument('<file>', FILE)
+    .option('--emit', EMIT)
+    .option(...RULES_FLAG)
+    .option('--from <position>', 'begin at this position, without states', countArgument)
+    .option(
+      '--limit <count>',
+      `the events to handle, at most ${trialLimits.steps}`,
+      countArgument,
+      trialLimits.defaultSteps,
+    )
+    .option('--json', 'print the result as JSON');
   add('list', 'list the server projections', list).option('--json', 'print one JSON object per line');
   add('show <name>', 'show the status, lag and error of a server projection', show)
     .option('--json', 'print the result as JSON')
@@ -123,6 +139,18 @@ async function create({ projections, name, argument = '', flags, terminal, call 
     kurrentRules: flags.kurrentRules,
     stopped: flags.stopped,
   });
+}
+
+async function tryScript({ projections, name, argument = '', flags, terminal, call }: Invocation): Promise<void> {
+  const { emit, kurrentRules, from, limit } = flags;
+  const script = await readScript(argument, terminal);
+  const trial = await projections.try(name, script, { ...call, emit, kurrentRules, from, limit });
+  await (flags.json === true ? writeJson(terminal.stdout, trial) : write(terminal.stdout, trialText(trial)));
+  const warn = warningsTo(terminal);
+  for (const warning of trial.warnings) warn(warning);
+  if (trial.error !== null) throw new CommandFailure(printable(`the script failed: ${trial.error}`));
+  if (trial.steps.length === 0) warn('no event has reached a handler of the script');
+  terminal.stderr.write(`${trialEnding(trial)}\n`);
 }
 
 async function list({ projections, flags, terminal, call }: Invocation): Promise<void> {

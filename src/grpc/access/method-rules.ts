@@ -120,6 +120,9 @@ const groups: Rules<typeof ConsumerGroupsService> = {
 const projections: Rules<typeof ProjectionsService> = {
   createProjection: changesProjections,
   updateProjection: changesProjections,
+  replaceProjection: changesProjections,
+  // A trial changes nothing, but the audit would otherwise not show that it has read events.
+  tryProjection: changesProjections,
   startProjection: changesProjections,
   stopProjection: changesProjections,
   resetProjection: changesProjections,

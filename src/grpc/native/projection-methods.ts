@@ -3,6 +3,7 @@
  * validates the requests and checks the rights.
  */
 import { isStoreError } from '../../domain/errors.ts';
+import { TRIAL_OUTCOMES } from '../../domain/projection-trial.ts';
 import { PROJECTION_STATUSES } from '../../domain/server-projection.ts';
 import type { ServerProjection } from '../../domain/server-projection.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
@@ -51,6 +52,14 @@ export function projectionMethods(job: Projections, forwarder: Forwarder | null)
         .update(name, change, call)
         .then(() => wire.UpdateProjectionResponse.encode({ knowsRules: true, knowsImport: true }).finish()),
     ),
+    replaceProjection: method('replaceProjection', wire.ReplaceProjectionRequest, async ({ name, ...change }, call) =>
+      wire.ReplaceProjectionResponse.encode({ etag: await job.update(name, change, call) }).finish(),
+    ),
+    tryProjection: method('tryProjection', wire.TryProjectionRequest, async (request, call) => {
+      const report = await job.try(request, call);
+      const outcome = (TRIAL_OUTCOMES.indexOf(report.outcome) + 1) as wire.TrialOutcome;
+      return wire.TryProjectionResponse.encode({ ...report, ...failureOf(report), outcome }).finish();
+    }),
     startProjection: method('startProjection', wire.StartProjectionRequest, ({ name }, call) => job.start(name, call)),
     stopProjection: method('stopProjection', wire.StopProjectionRequest, ({ name }, call) => job.stop(name, call)),
     resetProjection: method('resetProjection', wire.ResetProjectionRequest, ({ name }, call) => job.reset(name, call)),
@@ -86,14 +95,20 @@ export function projectionMethods(job: Projections, forwarder: Forwarder | null)
   };
 }
 
-function messageOf({ status, error, fault, position, logs, ...rest }: ServerProjection): wire.ServerProjection {
+function messageOf({ status, position, logs, ...rest }: ServerProjection): wire.ServerProjection {
   return {
     ...rest,
     status: (PROJECTION_STATUSES.indexOf(status) + 1) as wire.ProjectionStatus,
-    error: error ?? undefined,
-    fault: fault === null ? undefined : { ...fault, line: fault.line ?? undefined },
+    ...failureOf(rest),
     position: position ?? undefined,
     logs: [...logs],
     warnings: [...rest.warnings],
   };
+}
+
+function failureOf({ error, fault }: Pick<ServerProjection, 'error' | 'fault'>): {
+  error: string | undefined;
+  fault: wire.ProjectionFault | undefined;
+} {
+  return { error: error ?? undefined, fault: fault === null ? undefined : { ...fault, line: fault.line ?? undefined } };
 }

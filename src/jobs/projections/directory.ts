@@ -1,6 +1,6 @@
 /**
- * The projections while this member leads: the job's instance. It creates and updates projections,
- * and says how far an erasure has reached them.
+ * The projections while this member leads: the job's instance. It creates, updates and tries
+ * projections, and says how far an erasure has reached them.
  *
  * Invariant: without projections, it neither listens to the store nor starts the sandbox.
  */
@@ -9,6 +9,7 @@ import { setMaxListeners } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import { LEVEL_0_3, LEVEL_0_4, LEVEL_0_5 } from '../../domain/feature-level.ts';
 import { limits } from '../../domain/limits.ts';
+import type { ServerProjectionTrial } from '../../domain/projection-trial.ts';
 import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { isSystemStream, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
 import { projectionError, validateProjectionName } from '../../domain/server-projection.ts';
@@ -18,6 +19,8 @@ import { dropOldest } from '../../lib/collections/drop-oldest.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import type { JobInstance } from '../leader-job.ts';
+import { Trial } from './editing/trial.ts';
+import type { TrialRange } from './editing/trial.ts';
 import { oldestOutput } from './erasing/clearing.ts';
 import { reachOf } from './erasing/erasure-reach.ts';
 import type { PlacedErasure, Reach } from './erasing/erasure-reach.ts';
@@ -152,6 +155,23 @@ export class Directory implements JobInstance {
     });
   }
 
+  /** Checks the definition as for a creation, and runs a {@link Trial} of it. */
+  async try(definition: Definition, range: TrialRange, signal: AbortSignal): Promise<ServerProjectionTrial> {
+    const { sandbox, turns, clock } = this.parts;
+    checkName(definition);
+    const isTrial = true;
+    const script = await sandbox.load(definition.script, SPARE_SCRIPTS, definition.kurrentRules, isTrial);
+    try {
+      this.#checkStreams(definition, script.definition);
+      // The turn pays for the memory of the round.
+      return await turns.run(clock.monotonicMillis(), () =>
+        new Trial({ ...this.parts, signal }, range).run(definition, script),
+      );
+    } finally {
+      script.close();
+    }
+  }
+
   /** Only deleted projections are named if the event at the position is no erasure. */
   async reachOf(position: number, signal: AbortSignal): Promise<ErasureReach> {
     const abandoned = await this.#abandoned(signal);
@@ -256,11 +276,7 @@ export class Directory implements JobInstance {
    */
   async #withScript(definition: Definition, use: (script: Script) => Promise<void>): Promise<void> {
     const { name, owner, script: text, kurrentRules = false } = definition;
-    validateProjectionName(name, kurrentRules);
-    const isReserved = kurrentRules ? SYSTEM_NAMES.includes(name) : name.startsWith(SYSTEM_PREFIX);
-    if (isReserved && SYSTEM_SCRIPTS.get(name) !== text && KURRENT_SCRIPTS.get(name) !== text) {
-      throw invalidArgument('name', 'is reserved for a built-in script', 'a name that does not begin with "$"');
-    }
+    checkName(definition);
     const runner = this.#runners.get(name);
     const current = runner?.isGone === false && runner.definition.script === text ? runner.feed?.script : undefined;
     const isLoaded = current?.definition.kurrentRules === kurrentRules;
@@ -289,5 +305,13 @@ export class Directory implements JobInstance {
       const problem = `could share result streams with server projection "${definition.name}"`;
       throw invalidArgument('name', problem, 'another name, or other streams through outputTo');
     }
+  }
+}
+
+function checkName({ name, script: text, kurrentRules = false }: Definition): void {
+  validateProjectionName(name, kurrentRules);
+  const isReserved = kurrentRules ? SYSTEM_NAMES.includes(name) : name.startsWith(SYSTEM_PREFIX);
+  if (isReserved && SYSTEM_SCRIPTS.get(name) !== text && KURRENT_SCRIPTS.get(name) !== text) {
+    throw invalidArgument('name', 'is reserved for a built-in script', 'a name that does not begin with "$"');
   }
 }

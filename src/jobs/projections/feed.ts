@@ -51,6 +51,8 @@ export class Feed {
   readonly script: Script;
   /** Whether each stream is a partition that depends on no other stream. */
   readonly isPerStream: boolean;
+  /** The size of the appends that the feed has searched to their end. */
+  scannedBytes = 0;
   readonly #name: string;
   readonly #parts: FeedParts;
   readonly #index: CompiledFilter | null;
@@ -140,6 +142,7 @@ export class Feed {
           events = [];
         }
         end = firstPosition + count;
+        this.scannedBytes += append.bytes.length;
       }
       yield { events, end };
       if (end >= until || chunk.some(({ firstPosition }) => firstPosition >= until)) break;

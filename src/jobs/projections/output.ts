@@ -31,8 +31,8 @@ const AUTHOR_TAG = '$projection:';
 const VIA_TAG = '$via:';
 /** The id of an output event begins with a checksum of this many digits. */
 const CHECKSUM_DIGITS = 8;
-/** It ends with this many digits of its projection's id. */
-const MARK_DIGITS = 6;
+/** The id of an output event ends with this many digits of its projection's id. */
+export const MARK_DIGITS = 6;
 /** A longer id might not fit beside the metadata of the script. */
 const CORRELATION_ID = /^.{1,255}$/su;
 

@@ -6,9 +6,11 @@ import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { beyondEnd } from '../../domain/beyond-end.ts';
 import { LEVEL_0_5 } from '../../domain/feature-level.ts';
+import { trialLimits } from '../../domain/projection-trial.ts';
+import type { ServerProjectionTrial } from '../../domain/projection-trial.ts';
 import { projectionError, validateProjectionName } from '../../domain/server-projection.ts';
 import type { ProjectionGauges, ServerProjection, ServerProjectionImport } from '../../domain/server-projection.ts';
-import { invalidArgument, validateEventId } from '../../domain/validate/validate-text.ts';
+import { invalidArgument, validateCount, validateEventId } from '../../domain/validate/validate-text.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
@@ -25,6 +27,8 @@ import type { Leadership } from '../leader-job.ts';
 import { untilCaughtUp } from './catching-up.ts';
 import { Directory } from './directory.ts';
 import type { ErasureReach } from './directory.ts';
+import { checkEtag, etagOf } from './editing/etag.ts';
+import { TrialQueue } from './editing/trial-queue.ts';
 import { Sweeps } from './erasing/sweeps.ts';
 import { checkImportable, starting, validateImport } from './imported-states.ts';
 import { RecentAppends } from './recent-appends.ts';
@@ -37,13 +41,14 @@ import type { SandboxOptions } from './sandbox/sandbox.ts';
 import { ErasedState, StateCache } from './states.ts';
 import { LagMeter } from './status/lag-meter.ts';
 import { describe } from './status/status.ts';
+import type { DescriptionParts } from './status/status.ts';
 import { Turns } from './turns.ts';
 
 export interface ProjectionsOptions extends Pick<SandboxOptions, 'memoryFor'> {
   readonly pipeline: Pick<EventPipeline, 'append'>;
   readonly store: Store;
   readonly leadership: Leadership;
-  readonly access: Pick<AccessControl, 'actingFor'>;
+  readonly access: Pick<AccessControl, 'actingFor'> & DescriptionParts['access'];
   readonly clock: Clock;
   readonly logger: Logger;
   /** The bytes for caches and for transactions, besides the sandbox. Default: 64 MiB. */
@@ -68,6 +73,12 @@ export interface NewProjection extends Pick<
   readonly tracksStreams?: boolean;
 }
 
+/** A script to try. See `TrialRange`. */
+export interface TrialRequest extends Pick<Definition, 'name' | 'script' | 'emit' | 'kurrentRules'> {
+  readonly from: number;
+  readonly limit?: number | undefined;
+}
+
 /** An update keeps each setting that is undefined here. */
 export interface ProjectionUpdate {
   readonly script?: string | undefined;
@@ -75,6 +86,8 @@ export interface ProjectionUpdate {
   readonly kurrentRules?: boolean | undefined;
   readonly emitFrom?: number | undefined;
   readonly reset?: boolean;
+  /** The update rejects with PROJECTION_CHANGED if the projection no longer has this etag. */
+  readonly etag?: string;
   readonly imported?: ServerProjectionImport | undefined;
 }
 
@@ -99,6 +112,7 @@ export class Projections {
   readonly #options: ProjectionsOptions;
   readonly #sandbox: Sandbox;
   readonly #meter: LagMeter;
+  readonly #trials: TrialQueue;
   readonly #job: LeaderJob<Directory>;
   readonly #stateReads = new ConcurrencyLimit(STATE_READS_MAX);
   /** The newest instance that has started. */
@@ -109,6 +123,7 @@ export class Projections {
     this.#options = options;
     this.#sandbox = new Sandbox({ budget: options.budget, callerBytes: options.memory, memoryFor: options.memoryFor });
     this.#meter = new LagMeter(options);
+    this.#trials = new TrialQueue(clock);
     const start = (signal: AbortSignal): Promise<Directory> => this.#open(signal);
     this.#job = new LeaderJob({ name: 'the server projections', leadership, clock, logger, starts: 'at-once', start });
   }
@@ -126,15 +141,38 @@ export class Projections {
     );
   }
 
-  /** The caller becomes the owner, so nobody can run a script with the rights of someone else. */
-  async update(name: string, update: ProjectionUpdate, call: ProjectionCall): Promise<void> {
-    const { script, emit, emitFrom, kurrentRules, imported, reset = false } = update;
+  /** Runs a script as a new projection of the caller would, and stores nothing. */
+  async try(request: TrialRequest, call: ProjectionCall): Promise<ServerProjectionTrial> {
+    const { from, limit = trialLimits.defaultSteps, ...given } = request;
+    validateCount(limit, 1, trialLimits.steps, 'events', () => 'limit');
+    const directory = await this.#directoryFor('projection-admin', given.name, call);
+    const { appliedEnd } = this.#options.store;
+    if (from > appliedEnd) throw beyondEnd(null, from, appliedEnd);
+    const owner = call.guard?.owner() ?? NO_OWNER;
+    const definition = { ...given, owner, id: randomUUID(), requestId: '', version: 0, tracksStreams: false };
+    const report = await withAnySignal([call.signal, directory.parts.signal], (signal) =>
+      this.#trials.run(directory.runners.length > 0, signal, () => directory.try(definition, { from, limit }, signal)),
+    );
+    // The caller's credentials may have been revoked meanwhile.
+    call.guard?.check('projection-admin', given.name);
+    return report;
+  }
+
+  /**
+   * Returns the new etag. The caller becomes the owner, so nobody can run a script with the rights
+   * of someone else.
+   */
+  async update(name: string, update: ProjectionUpdate, call: ProjectionCall): Promise<string> {
+    const { script, emit, emitFrom, kurrentRules, imported, etag, reset = false } = update;
+    if (etag === '') throw invalidArgument('etag', 'is missing', 'the etag of the projection that you have edited');
     const directory = await this.#directoryFor('projection-admin', name, call);
     const runner = directory.runner(name);
     const owner = call.guard?.owner() ?? NO_OWNER;
     const revise = (old: Definition): Definition => {
       const rules = kurrentRules === undefined ? {} : { kurrentRules, lacksKurrentRules: false };
-      return { ...old, ...rules, script: script ?? old.script, emit: emit ?? old.emit, owner };
+      const revised = { ...old, ...rules, script: script ?? old.script, emit: emit ?? old.emit, owner };
+      if (etag !== undefined) checkEtag(etag, old, revised);
+      return revised;
     };
     const { appliedEnd } = this.#options.store;
     if ((emitFrom ?? 0) > appliedEnd)
@@ -148,8 +186,10 @@ export class Projections {
     // Storing the same definition again would double the transactions of a take-over.
     const onlyImports = imported !== undefined && isDeepStrictEqual(revise(runner.definition), runner.definition);
     if (!onlyImports) await directory.update(runner, revise, change);
+    const saved = runner.definition;
     if (imported !== undefined) await runner.import(imported, change);
     if (reset) await this.#untilCleared(directory, runner, call);
+    return etagOf(saved);
   }
 
   /** Follows a creation or update, which has checked the rights. See {@link untilCaughtUp}. */

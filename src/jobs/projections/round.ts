@@ -37,6 +37,13 @@ import type { Output } from './transaction.ts';
 /** An event that cannot be handled. The message may quote the event, so it is never stored. */
 export type Fault = ServerProjectionFault & ScriptFault & { readonly isDeletion: boolean };
 
+/** Follows a round whose transaction will not be stored, and may end the round early. */
+export interface RoundObserver {
+  readonly stepsLeft: number;
+  readonly isLate: () => boolean;
+  observe(input: ScriptInput, step: Step, output: readonly Output[]): void;
+}
+
 export interface RoundParts {
   readonly definition: Definition;
   readonly checkpoint: Omit<Checkpoint, 'end'>;
@@ -49,6 +56,7 @@ export interface RoundParts {
   /** The stream because of whose tombstone an earlier transaction was refused. */
   readonly tombstoned: string | null;
   readonly signal: AbortSignal;
+  readonly observer?: RoundObserver;
 }
 
 /** The messages of `log` that a projection keeps. */
@@ -99,6 +107,11 @@ export class Round implements Reading {
     this.#isInBacklog = backlog && inBacklog(backlog, parts.definition.covered, parts.feed.script.definition);
   }
 
+  /** Whether the round takes no further step. */
+  get isFull(): boolean {
+    return this.transaction.isFull || this.#parts.observer?.stepsLeft === 0;
+  }
+
   /** Handles events until none waits, the transaction is full, one fails or `isLate` says so. */
   async run(reader: ReadAhead, isLate: () => boolean): Promise<void> {
     const { feed, rights, signal, checkpoint, liveFrom } = this.#parts;
@@ -126,7 +139,7 @@ export class Round implements Reading {
         return;
       }
       this.end = end;
-      if (this.transaction.isFull || (end > from && isLate())) return;
+      if (this.isFull || (end > from && isLate())) return;
     }
   }
 
@@ -213,16 +226,16 @@ export class Round implements Reading {
       const { consumed, steps, fault } = await feed.script.fold(inputs.slice(0, this.#eventsThatFit), this.#host);
       for (const step of steps) {
         const input = defined(inputs[step.index], 'the input of a step');
-        if (this.transaction.isFull) return this.#endBefore(input, null);
+        if (this.isFull) return this.#endBefore(input, null);
         const before = this.#stateOf(step.partition);
         const output = this.#outputOf(step, before, input).filter((one) => this.#isNew(one, input));
         const refusal = output.length === 0 ? null : await this.#refusalOf(output);
-        if (refusal !== null) return this.#endBefore(input, { message: refusal.message, line: null });
+        if (refusal !== null) return this.#endBefore(input, { message: refusal.message, line: null, logs: step.logs });
         this.#take(step, before, input, output);
       }
       this.#foldedEvents += consumed;
       inputs = inputs.slice(consumed);
-      if (inputs[0] !== undefined && (fault !== null || this.transaction.isFull || isLate()))
+      if (inputs[0] !== undefined && (fault !== null || this.isFull || isLate()))
         return this.#endBefore(inputs[0], fault);
     }
     return true;
@@ -231,8 +244,9 @@ export class Round implements Reading {
   /** Estimates the events that will fill the transaction. The script would handle more in vain. */
   get #eventsThatFit(): number {
     const { fullness } = this.transaction;
-    if (fullness === 0) return Infinity;
-    return FEW_EVENTS + Math.ceil(this.#foldedEvents * Math.max(0, 1 / fullness - 1));
+    const most = this.#parts.observer?.stepsLeft ?? Infinity;
+    if (fullness === 0) return most;
+    return Math.min(most, FEW_EVENTS + Math.ceil(this.#foldedEvents * Math.max(0, 1 / fullness - 1)));
   }
 
   #take(step: Step, before: PartitionState, input: ScriptInput, output: readonly Output[]): void {
@@ -243,6 +257,7 @@ export class Round implements Reading {
       this.transaction.setState(partition, this.#stateOf(partition), { state, result: null, from: 0 });
     }
     for (const one of output) this.transaction.add(one);
+    this.#parts.observer?.observe(input, step, output);
     this.handledEvents += 1;
     this.hasEmitted ||= step.emitted.length > 0;
     if (input.tags.length > 0) this.#noteAuthor(input);
@@ -308,6 +323,7 @@ export class Round implements Reading {
       }
       return found;
     },
+    isLate: () => this.#parts.observer?.isLate() === true,
     hasOwner: () => this.#parts.rights.areChecked,
     linked: async (streamId, revision) => {
       const { store, rights, definition } = this.#parts;
@@ -369,7 +385,7 @@ export class Round implements Reading {
 
   /** Returns why the output of one event cannot be stored, or null if it can. */
   async #refusalOf(output: readonly Output[]): Promise<StoreError | null> {
-    const { definition, rights, tombstoned } = this.#parts;
+    const { definition, rights, tombstoned, observer, store } = this.#parts;
     try {
       for (const [index, { streamId, event, listedIn }] of output.entries()) {
         if (listedIn === undefined && !definition.emit) {
@@ -382,6 +398,8 @@ export class Round implements Reading {
           validateTarget(definition, target, 'script');
           if (target === tombstoned) throw streamTombstoned(target);
           await rights.checkAppend(target);
+          // Other rounds learn of a tombstone when their transaction is refused.
+          if (observer !== undefined && (await isTombstoned(store, target))) throw streamTombstoned(target);
           this.#writable.add(target);
         }
       }

@@ -53,11 +53,11 @@ export class Turns {
   }
 
   /** Runs a step of a projection that was last busy at the monotonic time `busyAt`. */
-  run(busyAt: number, step: (turn: Turn) => Promise<void>): Promise<void> {
+  run<T>(busyAt: number, step: (turn: Turn) => Promise<T>): Promise<T> {
     const isQuiet = this.#newestEffectAt - busyAt > QUIET_MILLIS;
     const isAwaited = (): boolean => this.#all.isAwaited || (isQuiet && this.#quiet.isAwaited);
     const { promise: mayOverlap, resolve: overlap }: PromiseWithResolvers<void> = Promise.withResolvers();
-    const begin = (): Promise<void> => this.#all.run(() => step({ isAwaited, overlap }));
+    const begin = (): Promise<T> => this.#all.run(() => step({ isAwaited, overlap }));
     if (!isQuiet) return begin();
     return new Promise((resolve) => {
       void this.#quiet.run(() => {

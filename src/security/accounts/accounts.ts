@@ -32,6 +32,7 @@ import { checkView, readDefaultAcl } from './default-acl-document.ts';
 import { refuseLockout } from './lockout.ts';
 import { parentOf, SIGN_IN_MILLIS, SIGN_INS_MAX } from './sign-in.ts';
 import type { PasswordHasher } from '../authentication/password-hasher.ts';
+import { declarerOf } from '../ownership-records.ts';
 import { ACTIONS, ADMINISTRATOR, matchesHidden } from '../role.ts';
 import type { AccessAction, StoredRole } from '../role.ts';
 
@@ -96,6 +97,11 @@ export class Accounts {
   constructor(parts: AccountParts, minPasswordLength: number = limits.passwordBytesMin) {
     this.minPasswordLength = minPasswordLength;
     this.#parts = parts;
+  }
+
+  /** See {@link declarerOf}. */
+  declarerOf(projection: string): string {
+    return declarerOf(projection, this.#parts.directory);
   }
 
   /** Everything that was acknowledged before the call. */

@@ -7,6 +7,7 @@
 import type { DescField } from '@bufbuild/protobuf';
 import { DELAY_MILLIS_MAX, GROUP_NAME_BYTES_MAX, GROUP_RANGES, WEBHOOK_RANGES } from '../../domain/consumer-group.ts';
 import { limits } from '../../domain/limits.ts';
+import { trialLimits } from '../../domain/projection-trial.ts';
 import { BUILT_IN_NAMES, INDEX_NAME } from '../../domain/validate/index-changes.ts';
 import { TOKEN_MAX_MILLIS } from '../../grpc/native/access-methods.ts';
 import { SELECTED_IDS_MAX } from '../../grpc/native/consumer-groups/parked-messages.ts';
@@ -34,6 +35,7 @@ const REQUIRED = new Set([
   'Event.type',
   'Grant.streams',
   'Query.items',
+  'ReplaceProjectionRequest.etag',
   'SetDefaultAclRequest.document',
   'SetDefaultAclRequest.stream',
   'SetStreamMetadataRequest.metadata',
@@ -41,6 +43,7 @@ const REQUIRED = new Set([
   'StoreIdentity.clusterId',
   'StoreIdentity.lineage',
   'SwitchIndexRequest.on',
+  'TryProjectionRequest.script',
 ]);
 
 const text = (minLength: number, maxLength: number): JsonSchema => ({ type: 'string', minLength, maxLength });
@@ -126,6 +129,7 @@ const BOUNDS: Readonly<Record<string, JsonSchema>> = {
   'StreamMetadata.maxAgeSeconds': { minimum: 1 },
   'StreamMetadata.maxCount': { minimum: 1 },
   'SwitchIndexRequest.name': { enum: BUILT_IN_NAMES },
+  'TryProjectionRequest.limit': { minimum: 1, maximum: trialLimits.steps },
   'UpdateGroupRequest.name': groupName,
   ...ranges('GroupSettings', GROUP_RANGES),
   ...ranges('WebhookSettings', WEBHOOK_RANGES),

@@ -63,6 +63,7 @@ export class Scene {
     const answer = await (/^[A-Z]/.test(line) ? this.#request(words) : this.#command(words));
     expect(answer, line).toContain(wanted);
     if (/^(tokens create|POST \/tokens)/.test(line)) this.#values['id'] = /"id": ?"(\w+)"/.exec(answer)?.[1] ?? '';
+    if (line.startsWith('GET /projections/')) this.#values['etag'] = /"etag":"(\w+)"/.exec(answer)?.[1] ?? '';
     return answer;
   }
 

@@ -159,6 +159,9 @@ export const PROJECTIONS = lines(`
   POST /projections/q/start
   GET /projections/q/state?partition=note-1&atLeast={end} -> "state":8
   GET /projections/q
+  PUT /projections/q {"etag":"{etag}","emit":true}
+  projections try p {directory}/count.js --json -> "state":"8"
+  POST /projections/q/try {"script":"fromAll().when({$init:()=>0,$any:(n)=>n+1})","limit":3} -> event-limit
   GET /projections
 `);
 

@@ -105,6 +105,8 @@ const GROUPS: Record<keyof typeof ConsumerGroupsService, string> = {
 const PROJECTIONS: Record<keyof typeof ProjectionsService, string> = {
   createProjection: 'd d d d d a d a',
   updateProjection: 'd d d d d a d a',
+  replaceProjection: 'd d d d d a d a',
+  tryProjection: 'd d d d d a d a',
   startProjection: 'd d d d d a d a',
   stopProjection: 'd d d d d a d a',
   resetProjection: 'd d d d d a d a',

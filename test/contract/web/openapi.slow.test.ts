@@ -52,6 +52,8 @@ const BODIES: Readonly<Record<string, object>> = {
   '/sign-out': {},
   '/projections': { name: 'p', script: 'fromStream("s").when({ t() {} })' },
   '/projections/{name}': { emit: true },
+  'PUT /projections/{name}': { etag: 'e', emit: true },
+  '/projections/{name}/try': { script: 'fromStream("s").when({ t() {} })', limit: 1 },
   '/projections/{name}/start': {},
   '/projections/{name}/stop': {},
   '/projections/{name}/reset': {},
@@ -117,7 +119,10 @@ it('requires and bounds the fields of each body as the server does', async () =>
   const disagreements: string[] = [];
   for (const { verb, path } of ROUTES.filter(hasBody)) {
     const { schema } = defined(paths[path]?.[verb.toLowerCase()], path).requestBody.content['application/json'];
-    for (const [change, body, isAllowed] of variants(defined(bodies[path], `a body for ${path}`), schema)) {
+    for (const [change, body, isAllowed] of variants(
+      defined(bodies[`${verb} ${path}`] ?? bodies[path], `a body for ${path}`),
+      schema,
+    )) {
       const answer = await api.failure(`${verb} ${path.replace(/\{\w+\}/, 'n')}`, body as object);
       if (path === '/indexes') await client.indexes.drop('i');
       const isValid = isAllowed && ![...ALTERNATIVES, ...NEEDED_AT_FIRST].includes(change);

@@ -1,8 +1,9 @@
 // What the operator does for declared consumer groups, projections and indexes in a real store.
 import { describe, expect, it } from 'vitest';
 import type { AccessRule } from '../../../operator/api/users/grants.ts';
-import { ownershipRole, OWNERSHIP_RECORDS_MAX } from '../../../operator/users/objects/ownership.ts';
+import { OWNERSHIP_RECORDS_MAX } from '../../../operator/users/objects/ownership.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
+import { ownershipRole } from '../../../src/security/ownership-records.ts';
 import { SECRET } from '../../support/webhooks/verify.ts';
 import { startReceiver } from '../../support/webhooks/webhook-scene.ts';
 import { containing, counting, DELETED, grants, GROUP, PROJECTION, SOON, start } from './objects-scene.ts';
@@ -401,4 +402,17 @@ it('objects leave half of the roles to users', async () => {
   expect(await apply({ source: { all: true } }, { name: 'more' })).toMatchObject({
     message: containing('at most 500'),
   });
+});
+
+it('a projection names its resource, but not while it is only retained', async () => {
+  const { scene, admin, apply } = await start(PROJECTION);
+  const declarers = async (): Promise<string[]> => (await admin.serverProjections.list()).map((one) => one.declaredBy);
+  await admin.serverProjections.create('by-hand', counting('apple'));
+  await apply({ script: counting('apple') });
+  await expect.poll(declarers, SOON).toEqual(['', 'billing/thing']);
+  await scene.withdraw('billing', 'thing');
+  await scene.reconcile();
+  await expect.poll(declarers, SOON).toEqual(['', '']);
+  await apply({ script: counting('apple') });
+  await expect.poll(declarers, SOON).toEqual(['', 'billing/thing']);
 });

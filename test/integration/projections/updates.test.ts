@@ -63,3 +63,35 @@ it("through KurrentDB's API, the output exists when a creation or update has ans
   await call('Projections/Update', { 1: 'b', 2: linking('b'), 3: 1 });
   expect(await texts(client, 'b')).toHaveLength(300);
 });
+
+it('refuses an edit that another edit, or a new projection of that name, has overtaken', async () => {
+  await using scene = await Scene.open();
+  const first = await scene.lead();
+  const [call, changed] = [{ signal: new AbortController().signal, guard: null }, { code: 'PROJECTION_CHANGED' }];
+  const creation = { name: 'p', script: SCRIPT, emit: false, stopped: false, id: crypto.randomUUID() };
+  await first.job.create(creation, call);
+  const { etag } = await first.job.get('p', call);
+  await first.job.reset('p', call);
+  await first.job.stop('p', call);
+  await first.job.close();
+
+  const { client, job } = await scene.lead();
+  const projections = client.serverProjections;
+  const edits = await Promise.allSettled(
+    [1, 2].map((n) => projections.replace('p', etag, { script: `${SCRIPT} // ${n}` })),
+  );
+  const saved = await projections.get('p');
+  expect(edits.toSorted((a, b) => a.status.localeCompare(b.status))).toMatchObject([
+    { value: saved.etag },
+    { reason: changed },
+  ]);
+  expect(await projections.replace('p', etag, { script: saved.script }), 'a retry').toBe(saved.etag);
+  await expect(projections.replace('p', '', {})).rejects.toMatchObject({ field: 'etag' });
+  await expect(projections.replace('p', saved.etag, { script: '\n\n)' })).rejects.toMatchObject({ line: 3 });
+
+  await projections.delete('p');
+  await expect(projections.replace('p', saved.etag, {})).rejects.toMatchObject({ code: 'PROJECTION_NOT_FOUND' });
+  await expect.poll(() => projections.list(), { timeout: 60_000 }).toEqual([]);
+  await job.create(creation, call);
+  await expect(projections.replace('p', etag, { reset: true })).rejects.toMatchObject(changed);
+});

@@ -30,8 +30,8 @@ const TENANT_ACTIONS = ACTIONS.filter((action) => !CLUSTER_ACTIONS.some((one) =>
 const SEEDS = Array.from({ length: runs(3) }, (_, at) => SAMPLE_SEED + at);
 /** These methods come last, in this order, so that the others still find something. */
 const LATE = [/Reset/, /Stop|Disable/, /Remove|Replay|Discard/, /Erase/, /Delete/, /Tombstone/, /SignOut/];
-/** A tenant cannot manage the cluster or read the audit, and north has no fault to skip. */
-const VALID_REFUSALS = /on the cluster|\$audit|the position of its fault/;
+/** A tenant cannot manage the cluster or read the audit. North has no fault, and an old etag. */
+const VALID_REFUSALS = /on the cluster|\$audit|the position of its fault|since you read it/;
 
 interface Exchange extends Answer {
   readonly method: ApiMethod;

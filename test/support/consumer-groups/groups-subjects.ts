@@ -42,7 +42,11 @@ export class InterruptedLeadership implements Leadership {
 }
 
 /** What projections need in a server without authentication. */
-export const UNSECURED = { access: { actingFor: () => null }, clock: systemClock, logger: silentLogger };
+export const UNSECURED = {
+  access: { actingFor: () => null, accounts: { declarerOf: () => '' } },
+  clock: systemClock,
+  logger: silentLogger,
+};
 
 /** One server over a store. */
 export async function singleServer(store: Store): Promise<GroupsSubject> {

@@ -71,7 +71,7 @@ export async function startService(options: Partial<GrpcServerOptions> = {}): Pr
     pipeline,
     store,
     leadership: ALWAYS_LEADS,
-    access: { actingFor: () => null },
+    access: { actingFor: () => null, accounts: { declarerOf: () => '' } },
     clock: systemClock,
     logger,
   };

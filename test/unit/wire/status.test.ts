@@ -52,6 +52,7 @@ const shown: { readonly [C in Exclude<ErrorCode, Hidden>]: Case<C> } = {
   GROUP_EXISTS: [6, { group: 'g' }, errors.GroupExistsError, { group: 'g' }],
   PROJECTION_NOT_FOUND: [5, { reason: 'r' }, errors.GraveyarError, {}],
   PROJECTION_EXISTS: [6, { reason: 'r' }, errors.GraveyarError, {}],
+  PROJECTION_CHANGED: [9, { reason: 'r' }, errors.GraveyarError, {}],
   PROJECTION_NOT_READY: [9, { reason: 'r' }, errors.GraveyarError, {}],
   OVERLOADED: [8, { queue: 'q', limit: 3 }, errors.OverloadedError, { queue: 'q', limit: 3, retryable: true }],
   DISK_FULL: [

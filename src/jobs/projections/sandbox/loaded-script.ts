@@ -66,7 +66,7 @@ export class LoadedScript implements Script {
 
   async fold(inputs: readonly ScriptInput[], host: FoldHost): Promise<Folded> {
     let batch = await this.#select(inputs, host);
-    if (this.definition.partitioning === 'custom') batch = await this.#partition(batch);
+    if (this.definition.partitioning === 'custom') batch = await this.#partition(batch, host);
     const { sharedPartition, kurrentRules } = this.definition;
     const keys = batch.events.map(({ partition }) => partition);
     const partitions = [...new Set(sharedPartition === null ? keys : [sharedPartition, ...keys])];
@@ -74,7 +74,7 @@ export class LoadedScript implements Script {
     assert(known.length >= Math.min(2, partitions.length), 'the host returns at least two states');
     const states = new Map(partitions.slice(0, known.length).map((partition, at) => [partition, known[at] ?? null]));
     const unknown = batch.events.findIndex(({ partition }) => !states.has(partition));
-    const folded = await this.#handle(cut(batch, unknown, null), states);
+    const folded = await this.#handle(cut(batch, unknown, null), states, host);
     if (kurrentRules && folded.steps.some((step) => this.#selectsOutput(step, inputs))) this.warnings.add('own-output');
     return folded;
   }
@@ -90,7 +90,8 @@ export class LoadedScript implements Script {
     const events: SentEvent[] = [];
     let bytes = 0;
     for (const [index, input] of inputs.entries()) {
-      if (bytes > BATCH_BYTES) return { events, consumed: index, fault: null };
+      const isLateForLink = input.type === LINK_TYPE && index > 0 && host.isLate?.() === true;
+      if (bytes > BATCH_BYTES || isLateForLink) return { events, consumed: index, fault: null };
       if (!this.#selection.has(input)) continue;
       const event = input.type === LINK_TYPE ? await this.#selection.follow(input, host) : input;
       if (event === null) {
@@ -105,7 +106,7 @@ export class LoadedScript implements Script {
     return { events, consumed: inputs.length, fault: null };
   }
 
-  async #partition(whole: Batch): Promise<Batch> {
+  async #partition(whole: Batch, host: FoldHost): Promise<Batch> {
     const partitions: (string | null)[] = [];
     let fault: ScriptFault | null = null;
     for (let turn = 0; turn < TURNS && fault === null && partitions.length < whole.events.length; turn++) {
@@ -113,13 +114,14 @@ export class LoadedScript implements Script {
       const answer = await this.#ask({ task: 'partition', events, states: new Map() });
       partitions.push(...answer.values);
       fault = answer.fault;
+      if (host.isLate?.() === true) break;
     }
     const batch = cut(whole, partitions.length, fault);
     const events = batch.events.map((event, at) => ({ ...event, partition: partitions[at] ?? '' }));
     return { ...batch, events: events.filter((_, at) => partitions[at] !== null) };
   }
 
-  async #handle(batch: Batch, states: Map<string, string | null>): Promise<Folded> {
+  async #handle(batch: Batch, states: Map<string, string | null>, host: FoldHost): Promise<Folded> {
     const { sharedPartition } = this.definition;
     const steps: Step[] = [];
     let done = 0;
@@ -141,6 +143,7 @@ export class LoadedScript implements Script {
         this.#eventsPerTurn = Math.ceil(1.25 * count) + 16;
       done += count;
       fault = answer.fault;
+      if (host.isLate?.() === true) break;
     }
     const end = cut(batch, done, fault);
     return { consumed: end.consumed, steps, fault: end.fault };

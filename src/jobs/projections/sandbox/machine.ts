@@ -173,7 +173,8 @@ export class Machine {
       else if (error.name !== 'Error') message = `${error.name}: ${message}`;
       if (error.name === 'TypeError' && /bigint/i.test(message)) message += `; ${BIGINT_ADVICE}`;
     }
-    return { message: (this.#usage.problem ?? message).slice(0, 1000).toWellFormed(), line };
+    const { problem, logs } = this.#usage;
+    return { message: (problem ?? message).slice(0, 1000).toWellFormed(), line, ...(logs && { logs }) };
   }
 
   /** Passes an event to the guest, and leaves its account in `#usage`. */

@@ -50,6 +50,8 @@ export interface Request<Task extends keyof Yields = keyof Yields> {
   /** Each request has the script's code, because the thread may be a new one. */
   readonly code: string;
   readonly kurrentRules: boolean;
+  /** The script of a trial has less time while other requests wait. */
+  readonly isTrial: boolean;
   /** The key of the shared state in `states`. */
   readonly sharedPartition: string | null;
   readonly events: readonly SentEvent[];

@@ -2,6 +2,7 @@
  * Runs scripts where they can harm nothing: in QuickJS, inside WebAssembly, on a thread that
  * exists only while a script is loaded.
  */
+import { StoreError } from '../../../domain/errors.ts';
 import { invalidArgument, validateText } from '../../../domain/validate/validate-text.ts';
 import { defined } from '../../../lib/assert.ts';
 import { ByteBudget } from '../../../lib/flow/byte-budget.ts';
@@ -51,7 +52,7 @@ export class Sandbox {
    * Checks and loads a script in JavaScript or TypeScript. Throws INVALID_ARGUMENT, also if the
    * budget has no room for it and for `spare` more scripts.
    */
-  async load(text: string, spare = 0, kurrentRules = false): Promise<Script> {
+  async load(text: string, spare = 0, kurrentRules = false, isTrial = false): Promise<Script> {
     validateText(text, kurrentRules ? 0 : 1, scriptLimits.scriptBytes, () => 'script');
     this.checkRoom(this.#open.size, spare);
     const scriptId = this.#nextId++;
@@ -78,18 +79,22 @@ export class Sandbox {
         scriptId,
         code: given,
         kurrentRules,
+        isTrial,
         sharedPartition: null,
         events: [],
         states: new Map(),
       });
-      if (fault !== null) throw invalidArgument('script', faultText(fault));
+      if (fault !== null) {
+        const details = { field: 'script', line: fault.line ?? undefined };
+        throw new StoreError('INVALID_ARGUMENT', `script: ${faultText(fault)}`, details);
+      }
       const { code, calls } = defined(values[0], 'a loaded script');
       const definition = read(calls, code);
       const { sharedPartition } = definition;
       const script = new LoadedScript(
         definition,
         (request) => {
-          const answer = this.#thread.ask({ ...request, scriptId, code, kurrentRules, sharedPartition });
+          const answer = this.#thread.ask({ ...request, scriptId, code, kurrentRules, isTrial, sharedPartition });
           // A fold that goes on after `close` loads the script again.
           if (!this.#open.has(scriptId)) close();
           return answer;

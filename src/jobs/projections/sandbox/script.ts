@@ -20,6 +20,8 @@ export const scriptLimits = {
   steps: 10_000_000,
   /** The time for one event. It stops a script that repeats slow built-in functions. */
   seconds: 10,
+  /** The time for one event of a trial, if other scripts wait for the thread. */
+  contendedSeconds: 2,
   /** The memory of a script while it handles one event. */
   memoryBytes: 32 * MiB,
   /** The data of an event that a script may read. */
@@ -103,6 +105,8 @@ export interface ScriptFault {
   readonly message: string;
   /** Counted from 1. Null: no line of the script was running. */
   readonly line: number | null;
+  /** What the script has logged for the event before it failed. */
+  readonly logs?: readonly string[];
 }
 
 /** The outcome of a batch. */
@@ -124,6 +128,8 @@ export interface FoldHost {
   states(partitions: readonly string[]): Promise<readonly (string | null)[]>;
   /** Whether links are followed with an owner's rights, which their writers may lack. */
   readonly hasOwner?: () => boolean;
+  /** Whether the fold should end as soon as it has done one event. */
+  readonly isLate?: () => boolean;
   /** Returns the event that a link points to, or null if that event is gone. */
   linked(streamId: string, revision: number): Promise<RecordedEvent | null>;
 }

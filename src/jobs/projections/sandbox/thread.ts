@@ -8,6 +8,7 @@ import { notServing } from '../../../domain/errors.ts';
 import { systemClock } from '../../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
 import type { Answer, Request, ThreadData, Yields } from './messages.ts';
+import { scriptLimits } from './script.ts';
 
 /** The time limit is counted in ticks, so a process that was frozen loses only one of them. */
 const TICKS = 20;
@@ -15,6 +16,7 @@ const TICKS = 20;
 const HEAP_MIB = 96;
 /** An instance of QuickJS takes about 250 KiB of the heap, mostly for its table of functions. */
 const INSTANCE_MIB = 0.3;
+const SLOW_TRIAL = `the script takes longer than ${scriptLimits.contendedSeconds} seconds, which is the limit of a trial while server projections wait`;
 
 /** The thread that runs all scripts of a sandbox. */
 export class ScriptThread {
@@ -76,7 +78,9 @@ export class ScriptThread {
     const late = Promise.withResolvers<[string]>();
     let cancelTick = (): void => undefined;
     const tick = (left: number): void => {
+      const isSlowTrial = request.isTrial && ((TICKS - left) * this.#seconds) / TICKS >= scriptLimits.contendedSeconds;
       if (left === 0) late.resolve([`the script takes longer than ${this.#seconds} seconds`]);
+      else if (isSlowTrial && this.#turns.isAwaited) late.resolve([SLOW_TRIAL]);
       else cancelTick = systemClock.setTimer((this.#seconds * 1000) / TICKS, () => tick(left - 1));
     };
     tick(TICKS);

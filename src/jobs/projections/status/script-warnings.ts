@@ -11,7 +11,10 @@ import { warningText } from '../sandbox/warnings.ts';
 import { newestEvent, nullIfTombstoned } from '../store-events.ts';
 
 /** Returns the texts for the status. */
-export async function scriptWarnings({ definition, checkpoint, feed }: Runner, store: StoreReads): Promise<string[]> {
+export async function scriptWarnings(
+  { definition, checkpoint, feed }: Pick<Runner, 'definition' | 'checkpoint' | 'feed'>,
+  store: StoreReads,
+): Promise<string[]> {
   const script = feed?.script.definition;
   const names = new Set([...(script?.warnings ?? []), ...checkpoint.warnings, ...(feed?.script.warnings ?? [])]);
   if (definition.lacksKurrentRules === true) names.add('own-rules');

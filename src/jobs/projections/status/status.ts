@@ -3,6 +3,8 @@
  * runner's help. So it grows when the runner is stuck, whatever the runner believes.
  */
 import type { ServerProjection } from '../../../domain/server-projection.ts';
+import type { Accounts } from '../../../security/accounts/accounts.ts';
+import { etagOf } from '../editing/etag.ts';
 import type { Feed } from '../feed.ts';
 import { missedWarnings } from '../missed-events.ts';
 import { completeEnd } from '../records.ts';
@@ -13,21 +15,26 @@ import { scriptWarnings } from './script-warnings.ts';
 type Lag = Pick<ServerProjection, 'lagPositions' | 'lagMillis'>;
 type StatusParts = Pick<RunnerParts, 'store' | 'clock'>;
 
+export interface DescriptionParts extends StatusParts {
+  readonly access: { readonly accounts: Pick<Accounts, 'declarerOf'> };
+}
+
 /** A search for a waiting event ends after this time, and the next search continues it. */
 const SEARCH_MILLIS = 50;
 /** The positions in which the last search of a feed has found nothing. */
 const searched = new WeakMap<Feed, { readonly from: number; readonly end: number }>();
 
 /** Returns the projection with its script and logs. */
-export async function describe(runner: Runner, parts: StatusParts): Promise<ServerProjection> {
+export async function describe(runner: Runner, parts: DescriptionParts): Promise<ServerProjection> {
   const facts = statusInMemory(runner);
   const missed = missedWarnings(runner.checkpoint);
   const lag = await lagOf(runner, parts);
-  return { ...facts, ...lag, warnings: [...missed, ...(await scriptWarnings(runner, parts.store))] };
+  const declaredBy = parts.access.accounts.declarerOf(facts.name);
+  return { ...facts, ...lag, declaredBy, warnings: [...missed, ...(await scriptWarnings(runner, parts.store))] };
 }
 
 /** Returns the fields of a projection's status that need no read of the store. */
-export function statusInMemory(runner: Runner): Omit<ServerProjection, keyof Lag | 'warnings'> {
+export function statusInMemory(runner: Runner): Omit<ServerProjection, keyof Lag | 'declaredBy' | 'warnings'> {
   const { definition, checkpoint, status, fault, lastError, logs } = runner;
   const { name, script, emit, version, owner } = definition;
   const [end, handledEvents] =
@@ -40,6 +47,7 @@ export function statusInMemory(runner: Runner): Omit<ServerProjection, keyof Lag
     imported: checkpoint.imported !== null,
     owner: owner.user,
     version,
+    etag: etagOf(definition),
     status,
     error: fault === null ? lastError : faultText(fault),
     fault: fault && { position: fault.position, streamId: fault.streamId, revision: fault.revision, line: fault.line },

@@ -96,7 +96,7 @@ function projections({ caller, target, api }: Aim): { name: string; script: stri
   return [
     { name: `${target.name}-projection1`, script: `${own}.${SCRIPT_BODY}` },
     ...(caller === target ? [] : scripts).map((script, at) => ({ name: `${caller.name}-${api}${at}`, script })),
-  ].map((projection) => ({ ...projection, emit: true, position: 0, wait: true }));
+  ].map((projection) => ({ ...projection, emit: true, position: 0, etag: 'outdated', wait: true }));
 }
 
 const accounts: Calls = ({ target }) => {

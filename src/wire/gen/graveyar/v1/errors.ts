@@ -79,6 +79,8 @@ export interface InvalidArgument {
   field: string;
   /** The rule, for example "1 to 256 bytes". Empty when the message already states it. */
   limit: string;
+  /** The line of a script that is to blame, counted from 1. */
+  line?: number | undefined;
 }
 
 /** The stream is not at the expected version. */
@@ -473,7 +475,7 @@ export const ErrorInfo: MessageFns<ErrorInfo> = {
 };
 
 function createBaseInvalidArgument(): InvalidArgument {
-  return { field: "", limit: "" };
+  return { field: "", limit: "", line: undefined };
 }
 
 export const InvalidArgument: MessageFns<InvalidArgument> = {
@@ -483,6 +485,9 @@ export const InvalidArgument: MessageFns<InvalidArgument> = {
     }
     if (message.limit !== "") {
       writer.uint32(18).string(message.limit);
+    }
+    if (message.line !== undefined) {
+      writer.uint32(24).uint32(message.line);
     }
     return writer;
   },
@@ -514,6 +519,14 @@ export const InvalidArgument: MessageFns<InvalidArgument> = {
             }
 
             message.limit = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.line = reader.uint32();
             continue;
           }
         }

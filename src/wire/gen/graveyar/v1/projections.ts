@@ -30,6 +30,38 @@ export const protobufFileName = "graveyar/v1/projections.proto";
  * projection fails with PROJECTION_NOT_FOUND. Every call is safe to repeat.
  */
 
+/** Why a trial has ended. */
+export const TrialOutcome = {
+  /** TRIAL_OUTCOME_UNSPECIFIED - Never sent. */
+  TRIAL_OUTCOME_UNSPECIFIED: 0,
+  /** TRIAL_OUTCOME_COMPLETE - It has reached the end of the store. */
+  TRIAL_OUTCOME_COMPLETE: 1,
+  /** TRIAL_OUTCOME_FAULT - The script cannot handle an event. */
+  TRIAL_OUTCOME_FAULT: 2,
+  /** TRIAL_OUTCOME_EVENT_LIMIT - It has as many steps as the request allows. */
+  TRIAL_OUTCOME_EVENT_LIMIT: 3,
+  /** TRIAL_OUTCOME_SIZE_LIMIT - Its steps have reached 1 MiB, or 1,200 partitions and emitted events. */
+  TRIAL_OUTCOME_SIZE_LIMIT: 4,
+  /** TRIAL_OUTCOME_SCAN_LIMIT - It has searched 64 MiB of events. */
+  TRIAL_OUTCOME_SCAN_LIMIT: 5,
+  /** TRIAL_OUTCOME_TIME_LIMIT - It has run for 5 seconds. */
+  TRIAL_OUTCOME_TIME_LIMIT: 6,
+  UNRECOGNIZED: -1,
+} as const;
+
+export type TrialOutcome = typeof TrialOutcome[keyof typeof TrialOutcome];
+
+export namespace TrialOutcome {
+  export type TRIAL_OUTCOME_UNSPECIFIED = typeof TrialOutcome.TRIAL_OUTCOME_UNSPECIFIED;
+  export type TRIAL_OUTCOME_COMPLETE = typeof TrialOutcome.TRIAL_OUTCOME_COMPLETE;
+  export type TRIAL_OUTCOME_FAULT = typeof TrialOutcome.TRIAL_OUTCOME_FAULT;
+  export type TRIAL_OUTCOME_EVENT_LIMIT = typeof TrialOutcome.TRIAL_OUTCOME_EVENT_LIMIT;
+  export type TRIAL_OUTCOME_SIZE_LIMIT = typeof TrialOutcome.TRIAL_OUTCOME_SIZE_LIMIT;
+  export type TRIAL_OUTCOME_SCAN_LIMIT = typeof TrialOutcome.TRIAL_OUTCOME_SCAN_LIMIT;
+  export type TRIAL_OUTCOME_TIME_LIMIT = typeof TrialOutcome.TRIAL_OUTCOME_TIME_LIMIT;
+  export type UNRECOGNIZED = typeof TrialOutcome.UNRECOGNIZED;
+}
+
 /** What a projection is doing. */
 export const ProjectionStatus = {
   /** PROJECTION_STATUS_UNSPECIFIED - Never sent. */
@@ -163,6 +195,114 @@ export interface UpdateProjectionResponse {
   knowsRules: boolean;
   /** Whether the leader has read imported. Releases before 0.5.0 ignore that field. */
   knowsImport: boolean;
+}
+
+/** An edit of a projection. Fields that are not set keep their values. */
+export interface ReplaceProjectionRequest {
+  /** The projection's name. */
+  name: string;
+  /** The etag of the projection that the caller has edited. Required. */
+  etag: string;
+  /** JavaScript or TypeScript. */
+  script?:
+    | string
+    | undefined;
+  /** Whether the script may call emit and linkTo. */
+  emit?:
+    | boolean
+    | undefined;
+  /** Whether the script runs under KurrentDB's rules. */
+  kurrentRules?:
+    | boolean
+    | undefined;
+  /** Also resets the projection, so that the new script never sees an old state. */
+  reset: boolean;
+}
+
+/** The edit is saved. */
+export interface ReplaceProjectionResponse {
+  /** The etag for the next edit. */
+  etag: string;
+}
+
+/** A script to try. */
+export interface TryProjectionRequest {
+  /** The name that the projection has, or would have. */
+  name: string;
+  /** JavaScript or TypeScript. */
+  script: string;
+  /** Whether the script may call emit and linkTo. */
+  emit: boolean;
+  /** Whether the script runs under KurrentDB's rules. */
+  kurrentRules: boolean;
+  /** The most steps to return, from 1 to 1,000. Default: 100. */
+  limit?:
+    | number
+    | undefined;
+  /** The position at which the trial begins, without states. BEYOND_END after the end of the store. */
+  from: number;
+}
+
+/** The report of a trial. */
+export interface TryProjectionResponse {
+  /** One for each event that has reached a handler, in order. */
+  steps: TrialStep[];
+  /** Why the trial has ended. */
+  outcome: TrialOutcome;
+  /** The first position that the trial has not handled. */
+  nextPosition: number;
+  /** Why the script cannot handle the event of the fault. */
+  error?:
+    | string
+    | undefined;
+  /** The event that the script cannot handle. */
+  fault:
+    | ProjectionFault
+    | undefined;
+  /** What the script has logged for the event of the fault. */
+  faultLogs: string[];
+  /** Why the states or the output may not be what the script's author expects. */
+  warnings: string[];
+}
+
+/** What one event has caused. */
+export interface TrialStep {
+  /** The event's position. */
+  position: number;
+  /** The event's stream. */
+  streamId: string;
+  /** The event's revision. */
+  revision: number;
+  /** The event's type, or $deleted for the deletion of the stream. */
+  type: string;
+  /** Empty without partitions. */
+  partition: string;
+  /** The state after the event, as JSON text. */
+  state: string;
+  /** The state after transformBy, as JSON text. Not set when filterBy has refused it. */
+  result?:
+    | string
+    | undefined;
+  /** The state that all partitions share, as JSON text. Set when the event has changed it. */
+  sharedState?:
+    | string
+    | undefined;
+  /** The events, links and results that would be appended. Links to results are left out. */
+  emitted: TrialOutput[];
+  /** The first ten messages of the script's log. */
+  logs: string[];
+}
+
+/** An event that a projection would append. */
+export interface TrialOutput {
+  /** The event's stream. */
+  streamId: string;
+  /** The event's type, which is $> for a link. */
+  type: string;
+  /** JSON text, or the target of a link. */
+  data: string;
+  /** JSON text. */
+  metadata: string;
 }
 
 /** The projection to start. */
@@ -310,6 +450,10 @@ export interface ServerProjection {
   emitFrom: number;
   /** Whether its states and position were taken over from another store. A reset drops them. */
   imported: boolean;
+  /** Identifies this definition for ReplaceProjection. Empty before release 0.6.0. */
+  etag: string;
+  /** The GraveyarProjection that declares it in Kubernetes, as "namespace/name". Otherwise empty. */
+  declaredBy: string;
 }
 
 /** The event that a projection cannot handle. */
@@ -870,6 +1014,601 @@ export const UpdateProjectionResponse: MessageFns<UpdateProjectionResponse> = {
             }
 
             message.knowsImport = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReplaceProjectionRequest(): ReplaceProjectionRequest {
+  return { name: "", etag: "", script: undefined, emit: undefined, kurrentRules: undefined, reset: false };
+}
+
+export const ReplaceProjectionRequest: MessageFns<ReplaceProjectionRequest> = {
+  encode(message: ReplaceProjectionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.etag !== "") {
+      writer.uint32(18).string(message.etag);
+    }
+    if (message.script !== undefined) {
+      writer.uint32(26).string(message.script);
+    }
+    if (message.emit !== undefined) {
+      writer.uint32(32).bool(message.emit);
+    }
+    if (message.kurrentRules !== undefined) {
+      writer.uint32(40).bool(message.kurrentRules);
+    }
+    if (message.reset !== false) {
+      writer.uint32(48).bool(message.reset);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReplaceProjectionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReplaceProjectionRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.etag = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.script = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.emit = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.kurrentRules = reader.bool();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.reset = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseReplaceProjectionResponse(): ReplaceProjectionResponse {
+  return { etag: "" };
+}
+
+export const ReplaceProjectionResponse: MessageFns<ReplaceProjectionResponse> = {
+  encode(message: ReplaceProjectionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.etag !== "") {
+      writer.uint32(10).string(message.etag);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ReplaceProjectionResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseReplaceProjectionResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.etag = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTryProjectionRequest(): TryProjectionRequest {
+  return { name: "", script: "", emit: false, kurrentRules: false, limit: undefined, from: 0 };
+}
+
+export const TryProjectionRequest: MessageFns<TryProjectionRequest> = {
+  encode(message: TryProjectionRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.script !== "") {
+      writer.uint32(18).string(message.script);
+    }
+    if (message.emit !== false) {
+      writer.uint32(24).bool(message.emit);
+    }
+    if (message.kurrentRules !== false) {
+      writer.uint32(32).bool(message.kurrentRules);
+    }
+    if (message.limit !== undefined) {
+      writer.uint32(40).uint32(message.limit);
+    }
+    if (message.from !== 0) {
+      writer.uint32(48).uint64(message.from);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TryProjectionRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTryProjectionRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.script = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.emit = reader.bool();
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.kurrentRules = reader.bool();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.limit = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.from = longToNumber(reader.uint64());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTryProjectionResponse(): TryProjectionResponse {
+  return { steps: [], outcome: 0, nextPosition: 0, error: undefined, fault: undefined, faultLogs: [], warnings: [] };
+}
+
+export const TryProjectionResponse: MessageFns<TryProjectionResponse> = {
+  encode(message: TryProjectionResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.steps) {
+      TrialStep.encode(v!, writer.uint32(10).fork()).join();
+    }
+    if (message.outcome !== 0) {
+      writer.uint32(16).int32(message.outcome);
+    }
+    if (message.nextPosition !== 0) {
+      writer.uint32(24).uint64(message.nextPosition);
+    }
+    if (message.error !== undefined) {
+      writer.uint32(34).string(message.error);
+    }
+    if (message.fault !== undefined) {
+      ProjectionFault.encode(message.fault, writer.uint32(42).fork()).join();
+    }
+    for (const v of message.faultLogs) {
+      writer.uint32(50).string(v!);
+    }
+    for (const v of message.warnings) {
+      writer.uint32(58).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TryProjectionResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTryProjectionResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.steps.push(TrialStep.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.outcome = reader.int32() as any;
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.nextPosition = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.error = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.fault = ProjectionFault.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.faultLogs.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.warnings.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTrialStep(): TrialStep {
+  return {
+    position: 0,
+    streamId: "",
+    revision: 0,
+    type: "",
+    partition: "",
+    state: "",
+    result: undefined,
+    sharedState: undefined,
+    emitted: [],
+    logs: [],
+  };
+}
+
+export const TrialStep: MessageFns<TrialStep> = {
+  encode(message: TrialStep, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.position !== 0) {
+      writer.uint32(8).uint64(message.position);
+    }
+    if (message.streamId !== "") {
+      writer.uint32(18).string(message.streamId);
+    }
+    if (message.revision !== 0) {
+      writer.uint32(24).uint64(message.revision);
+    }
+    if (message.type !== "") {
+      writer.uint32(34).string(message.type);
+    }
+    if (message.partition !== "") {
+      writer.uint32(42).string(message.partition);
+    }
+    if (message.state !== "") {
+      writer.uint32(50).string(message.state);
+    }
+    if (message.result !== undefined) {
+      writer.uint32(58).string(message.result);
+    }
+    if (message.sharedState !== undefined) {
+      writer.uint32(66).string(message.sharedState);
+    }
+    for (const v of message.emitted) {
+      TrialOutput.encode(v!, writer.uint32(74).fork()).join();
+    }
+    for (const v of message.logs) {
+      writer.uint32(82).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TrialStep {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTrialStep();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.position = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.streamId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.revision = longToNumber(reader.uint64());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.type = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.partition = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.result = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.sharedState = reader.string();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.emitted.push(TrialOutput.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 10: {
+            if (tag !== 82) {
+              break;
+            }
+
+            message.logs.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseTrialOutput(): TrialOutput {
+  return { streamId: "", type: "", data: "", metadata: "" };
+}
+
+export const TrialOutput: MessageFns<TrialOutput> = {
+  encode(message: TrialOutput, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.streamId !== "") {
+      writer.uint32(10).string(message.streamId);
+    }
+    if (message.type !== "") {
+      writer.uint32(18).string(message.type);
+    }
+    if (message.data !== "") {
+      writer.uint32(26).string(message.data);
+    }
+    if (message.metadata !== "") {
+      writer.uint32(34).string(message.metadata);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): TrialOutput {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseTrialOutput();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.streamId = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.type = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.data = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.metadata = reader.string();
             continue;
           }
         }
@@ -1651,6 +2390,8 @@ function createBaseServerProjection(): ServerProjection {
     kurrentRules: false,
     emitFrom: 0,
     imported: false,
+    etag: "",
+    declaredBy: "",
   };
 }
 
@@ -1706,6 +2447,12 @@ export const ServerProjection: MessageFns<ServerProjection> = {
     }
     if (message.imported !== false) {
       writer.uint32(136).bool(message.imported);
+    }
+    if (message.etag !== "") {
+      writer.uint32(146).string(message.etag);
+    }
+    if (message.declaredBy !== "") {
+      writer.uint32(154).string(message.declaredBy);
     }
     return writer;
   },
@@ -1859,6 +2606,22 @@ export const ServerProjection: MessageFns<ServerProjection> = {
             message.imported = reader.bool();
             continue;
           }
+          case 18: {
+            if (tag !== 146) {
+              break;
+            }
+
+            message.etag = reader.string();
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.declaredBy = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1981,6 +2744,35 @@ export const ProjectionsService = {
       Buffer.from(UpdateProjectionResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): UpdateProjectionResponse => UpdateProjectionResponse.decode(value),
   },
+  /**
+   * Like UpdateProjection, but fails with PROJECTION_CHANGED if the projection was updated, or
+   * deleted and created again, since the caller read it. UNIMPLEMENTED before release 0.6.0.
+   */
+  replaceProjection: {
+    path: "/graveyar.v1.Projections/ReplaceProjection" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: ReplaceProjectionRequest): Buffer =>
+      Buffer.from(ReplaceProjectionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): ReplaceProjectionRequest => ReplaceProjectionRequest.decode(value),
+    responseSerialize: (value: ReplaceProjectionResponse): Buffer =>
+      Buffer.from(ReplaceProjectionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): ReplaceProjectionResponse => ReplaceProjectionResponse.decode(value),
+  },
+  /**
+   * Runs a script as a new projection of the caller would, and stores nothing. One trial runs at a
+   * time; OVERLOADED when three more wait. UNIMPLEMENTED before release 0.6.0.
+   */
+  tryProjection: {
+    path: "/graveyar.v1.Projections/TryProjection" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: TryProjectionRequest): Buffer => Buffer.from(TryProjectionRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): TryProjectionRequest => TryProjectionRequest.decode(value),
+    responseSerialize: (value: TryProjectionResponse): Buffer =>
+      Buffer.from(TryProjectionResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): TryProjectionResponse => TryProjectionResponse.decode(value),
+  },
   /** Starts a stopped projection. A faulted projection tries its event again. */
   startProjection: {
     path: "/graveyar.v1.Projections/StartProjection" as const,
@@ -2090,6 +2882,16 @@ export interface ProjectionsServer extends UntypedServiceImplementation {
   createProjection: handleUnaryCall<CreateProjectionRequest, CreateProjectionResponse>;
   /** Changes a projection. It keeps its states and its position. The caller becomes its owner. */
   updateProjection: handleUnaryCall<UpdateProjectionRequest, UpdateProjectionResponse>;
+  /**
+   * Like UpdateProjection, but fails with PROJECTION_CHANGED if the projection was updated, or
+   * deleted and created again, since the caller read it. UNIMPLEMENTED before release 0.6.0.
+   */
+  replaceProjection: handleUnaryCall<ReplaceProjectionRequest, ReplaceProjectionResponse>;
+  /**
+   * Runs a script as a new projection of the caller would, and stores nothing. One trial runs at a
+   * time; OVERLOADED when three more wait. UNIMPLEMENTED before release 0.6.0.
+   */
+  tryProjection: handleUnaryCall<TryProjectionRequest, TryProjectionResponse>;
   /** Starts a stopped projection. A faulted projection tries its event again. */
   startProjection: handleUnaryCall<StartProjectionRequest, StartProjectionResponse>;
   /** Stops a projection. Its states stay readable. */
@@ -2147,6 +2949,44 @@ export interface ProjectionsClient extends Client {
     metadata: Metadata,
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: UpdateProjectionResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Like UpdateProjection, but fails with PROJECTION_CHANGED if the projection was updated, or
+   * deleted and created again, since the caller read it. UNIMPLEMENTED before release 0.6.0.
+   */
+  replaceProjection(
+    request: ReplaceProjectionRequest,
+    callback: (error: ServiceError | null, response: ReplaceProjectionResponse) => void,
+  ): ClientUnaryCall;
+  replaceProjection(
+    request: ReplaceProjectionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: ReplaceProjectionResponse) => void,
+  ): ClientUnaryCall;
+  replaceProjection(
+    request: ReplaceProjectionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: ReplaceProjectionResponse) => void,
+  ): ClientUnaryCall;
+  /**
+   * Runs a script as a new projection of the caller would, and stores nothing. One trial runs at a
+   * time; OVERLOADED when three more wait. UNIMPLEMENTED before release 0.6.0.
+   */
+  tryProjection(
+    request: TryProjectionRequest,
+    callback: (error: ServiceError | null, response: TryProjectionResponse) => void,
+  ): ClientUnaryCall;
+  tryProjection(
+    request: TryProjectionRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: TryProjectionResponse) => void,
+  ): ClientUnaryCall;
+  tryProjection(
+    request: TryProjectionRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: TryProjectionResponse) => void,
   ): ClientUnaryCall;
   /** Starts a stopped projection. A faulted projection tries its event again. */
   startProjection(

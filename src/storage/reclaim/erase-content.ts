@@ -8,7 +8,7 @@ import type { ErasedRevisions } from '../state/erased-revisions.ts';
 import { pageKey } from '../state/keys.ts';
 import { covering } from '../state/position-ranges.ts';
 import type { PositionRange, PositionRanges } from '../state/position-ranges.ts';
-import { placeOf } from '../state/read/read-stream.ts';
+import { locateRecord } from '../state/read/read-stream.ts';
 import type { ReclaimableState } from '../state/reclaimable-state.ts';
 import { pageWith, readHeads } from '../state/state-view.ts';
 import { onConsistentState } from './consistent-work.ts';
@@ -109,9 +109,9 @@ async function* placesOf(
   let next = 0;
   for (const [from, to] of ranges) {
     if (to < next) continue;
-    const place = await onConsistentState(state, wait, () => placeOf(state.view(), { streamId, head }, from));
+    const first = await onConsistentState(state, wait, () => locateRecord(state.view(), { streamId, head }, from));
     next = from;
-    for await (const records of recordsFrom(state.view(), head, place?.firstRevision ?? from, to + 1)) {
+    for await (const records of recordsFrom(state.view(), head, first?.firstRevision ?? from, to + 1)) {
       for (const { firstRevision, count } of records) {
         hasGaps ||= firstRevision > next;
         next = firstRevision + count;

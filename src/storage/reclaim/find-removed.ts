@@ -15,12 +15,13 @@ import type { KeyValueEntry } from '../key-value/key-value.ts';
 import { keyAfter, kindRange, pageKey, positionOfKey, readStreamHeadKey, typeKey } from '../state/keys.ts';
 import type { KeyRange } from '../state/keys.ts';
 import { positionAtTime } from '../state/read/position-at-time.ts';
+import { recordWith } from '../state/read/read-stream.ts';
 import type { ReclaimableState } from '../state/reclaimable-state.ts';
 import { retentionsIn } from '../state/retentions.ts';
 import { itemsInPages, itemWith, pageWith, readHeads } from '../state/state-view.ts';
 import type { StateView } from '../state/state-view.ts';
 import type { RecordLocation } from '../state/values.ts';
-import { recordsFrom, recordWith, revisionAt, searchEach } from './stream-records.ts';
+import { recordsFrom, revisionAt, searchEach } from './stream-records.ts';
 
 const ENTRIES_AT_ONCE = 64;
 /** The positions of this many times are cached, because most streams share their maximum age. */

@@ -4,10 +4,10 @@
  */
 import type { StreamHead } from '../../domain/append.ts';
 import { keyAfter, readStreamIndexKey, streamIndexKey } from '../state/keys.ts';
-import { earliestStart } from '../state/read/read-stream.ts';
+import { recordWith } from '../state/read/read-stream.ts';
+import type { IndexedRecord } from '../state/read/read-stream.ts';
 import type { StateView } from '../state/state-view.ts';
 import { decodePlace } from '../state/values.ts';
-import type { RecordLocation } from '../state/values.ts';
 
 const ENTRIES_AT_ONCE = 1024;
 /**
@@ -18,11 +18,6 @@ const STREAMS_AT_ONCE = 32;
 
 /** Pages found before they are rewritten: a stream may have more than fit into memory. */
 export const FOUND_PAGES_MAX = 65_536;
-
-/** An entry of the stream index. */
-export interface IndexedRecord extends RecordLocation {
-  readonly firstRevision: number;
-}
 
 /** Yields the records that begin at from <= revision < to, in chunks. */
 export async function* recordsFrom(
@@ -40,19 +35,6 @@ export async function* recordsFrom(
     if (last === undefined) return;
     gte = keyAfter(last.key);
   }
-}
-
-/** Returns the record that contains the revision, or null if it is forgotten. */
-export async function recordWith(
-  view: StateView,
-  { streamNumber }: StreamHead,
-  revision: number,
-): Promise<IndexedRecord | null> {
-  const gte = streamIndexKey(streamNumber, earliestStart(revision));
-  const lt = streamIndexKey(streamNumber, revision + 1);
-  const [entry] = await view.keyValue.scan({ gte, lt }, { limit: 1, reverse: true });
-  const record = entry && { ...readStreamIndexKey(entry.key), ...decodePlace(entry.value) };
-  return record !== undefined && revision < record.firstRevision + record.count ? record : null;
 }
 
 /**

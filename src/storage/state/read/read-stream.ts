@@ -28,25 +28,33 @@ const CHUNK_BYTES_MAX = 2 * 1024 * 1024;
 /** A chunk holds only records, not their pages, so it may have many. */
 const CHUNK_REVISIONS_MAX = 1024;
 
+/** An entry of the stream index. */
+export interface IndexedRecord extends RecordLocation {
+  readonly firstRevision: number;
+}
+
+/** Returns the entry of the record that contains the revision, or null if the index has none. */
+export async function recordWith(view: StateView, head: StreamHead, revision: number): Promise<IndexedRecord | null> {
+  const range = revisions(head, earliestStart(revision), revision);
+  const [entry] = await view.keyValue.scan(range, { limit: 1, reverse: true });
+  if (entry === undefined) return null;
+  const record = { firstRevision: readStreamIndexKey(entry.key).firstRevision, ...decodePlace(entry.value) };
+  return revision < record.firstRevision + record.count ? record : null;
+}
+
 /**
  * Locates the record that contains a revision, removed or not. Null if the stream has no such
- * revision, or if this member has forgotten it.
+ * revision, or if this member has forgotten it. Any other gap throws STORAGE_CORRUPT.
  */
-export async function placeOf(
+export async function locateRecord(
   view: StateView,
   stream: FoundStream,
   revision: number,
-): Promise<{ readonly firstRevision: number; readonly place: RecordLocation } | null> {
+): Promise<IndexedRecord | null> {
   if (revision > stream.head.lastRevision) return null;
-  const range = revisions(stream.head, earliestStart(revision), revision);
-  const [entry] = await view.keyValue.scan(range, { limit: 1, reverse: true });
-  if (entry !== undefined) {
-    const { firstRevision } = readStreamIndexKey(entry.key);
-    const place = decodePlace(entry.value);
-    if (revision < firstRevision + place.count) return { firstRevision, place };
-  }
-  await assertForgotten(view, stream, revision);
-  return null;
+  const record = await recordWith(view, stream.head, revision);
+  if (record === null) await assertForgotten(view, stream, revision);
+  return record;
 }
 
 /**
@@ -93,7 +101,7 @@ export async function* readStreamForwards(
 ): AsyncGenerator<readonly StoredRecord[]> {
   const { head } = stream;
   if (from > head.lastRevision) return;
-  const start = from === 0 ? 0 : ((await placeOf(view, stream, from))?.firstRevision ?? from);
+  const start = from === 0 ? 0 : ((await locateRecord(view, stream, from))?.firstRevision ?? from);
   let next = start;
   for await (const items of itemChunks(view, stream, start, head.lastRevision, false)) {
     for (const item of items) {

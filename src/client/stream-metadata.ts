@@ -2,7 +2,8 @@
  * Converts stream metadata and deletions to and from their messages.
  */
 import { randomUUID } from 'node:crypto';
-import { ACL_LISTS } from '../domain/removal/metadata-document.ts';
+import { ACL_LISTS, allLists, givenLists } from '../domain/removal/metadata-document.ts';
+import { FIELD_NAMES, givenFields, METADATA_FIELDS } from '../domain/removal/metadata-fields.ts';
 import { parseWithDigits, stringifyWithDigits } from '../lib/text/exact-json.ts';
 import { errorMessage } from '../lib/error-message.ts';
 import type {
@@ -135,26 +136,16 @@ export function deletionMessage(
 
 /** Converts metadata to its message. Throws InvalidArgumentError. */
 export function metadataMessage(metadata: StreamMetadata): MetadataMessage {
-  checkKeys(metadata, ['maxCount', 'maxAgeSeconds', 'truncateBefore', 'forgetRemovedIds', 'acl', 'custom'], 'metadata');
-  const { maxCount, maxAgeSeconds, truncateBefore, forgetRemovedIds, acl, custom } = metadata;
+  checkKeys(metadata, [...FIELD_NAMES, 'acl', 'custom'], 'metadata');
+  const { acl, custom } = metadata;
   if (acl !== undefined) checkKeys(acl, ACL_LISTS, 'metadata.acl');
   const roles = (list: keyof StreamAcl): Roles | undefined =>
     acl?.[list] === undefined ? undefined : { names: checkList(acl[list], `metadata.acl.${list}`, checkText) };
-  return {
-    maxCount: checkOptionalWhole(maxCount, 'metadata.maxCount'),
-    maxAgeSeconds: checkOptionalWhole(maxAgeSeconds, 'metadata.maxAgeSeconds'),
-    truncateBefore: checkOptionalWhole(truncateBefore, 'metadata.truncateBefore'),
-    forgetRemovedIds:
-      forgetRemovedIds === undefined ? undefined : checkBoolean(forgetRemovedIds, 'metadata.forgetRemovedIds'),
-    acl: acl && {
-      read: roles('read'),
-      write: roles('write'),
-      delete: roles('delete'),
-      metadataRead: roles('metadataRead'),
-      metadataWrite: roles('metadataWrite'),
-    },
-    custom: customText(custom),
-  };
+  const fields = givenFields((name) => {
+    const check = METADATA_FIELDS[name].min === null ? checkBoolean : checkOptionalWhole;
+    return metadata[name] === undefined ? undefined : check(metadata[name], `metadata.${name}`);
+  });
+  return { ...fields, acl: acl && allLists(roles), custom: customText(custom) };
 }
 
 function customText(custom: StreamMetadata['custom']): string {
@@ -172,17 +163,10 @@ function customText(custom: StreamMetadata['custom']): string {
 }
 
 function fromMessage(message: MetadataMessage): StreamMetadata {
-  const { maxCount, maxAgeSeconds, truncateBefore, forgetRemovedIds, acl, custom } = message;
-  const lists = ACL_LISTS.flatMap((list) => {
-    const names = acl?.[list]?.names;
-    return names === undefined ? [] : [[list, names] as const];
-  });
+  const { acl, custom } = message;
   return {
-    ...(maxCount === undefined ? {} : { maxCount }),
-    ...(maxAgeSeconds === undefined ? {} : { maxAgeSeconds }),
-    ...(truncateBefore === undefined ? {} : { truncateBefore }),
-    ...(forgetRemovedIds === undefined ? {} : { forgetRemovedIds }),
-    ...(acl === undefined ? {} : { acl: Object.fromEntries(lists) }),
+    ...givenFields((name) => message[name]),
+    ...(acl === undefined ? {} : { acl: givenLists((list) => acl[list]?.names) }),
     ...(custom === '' ? {} : { custom: parseWithDigits(custom) }),
   };
 }

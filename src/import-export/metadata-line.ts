@@ -10,8 +10,10 @@ import { InvalidArgumentError } from '../client/index.ts';
 import { metadataMessage } from '../client/stream-metadata.ts';
 import { isStoreError } from '../domain/errors.ts';
 import type { RecordedEvent } from '../domain/event.ts';
-import { ACL_LISTS, readDocument, writeDocument } from '../domain/removal/metadata-document.ts';
 import type { StreamAcl } from '../domain/removal/metadata-document.ts';
+import { givenLists, readDocument, writeDocument } from '../domain/removal/metadata-document.ts';
+import { FIELD_NAMES, givenFields, METADATA_FIELDS } from '../domain/removal/metadata-fields.ts';
+import type { GivenFields } from '../domain/removal/metadata-fields.ts';
 import { decodeRetention } from '../domain/removal/retention.ts';
 import { isSystemStream, METADATA_EVENT_TYPE, subjectOf } from '../domain/removal/stream-metadata.ts';
 import { validateEventId, validateUserStreamId } from '../domain/validate/validate-text.ts';
@@ -29,16 +31,13 @@ export interface MetadataLine {
   readonly tombstone: boolean;
 }
 
-interface LineMetadata {
-  readonly maxCount?: number;
-  readonly maxAgeSeconds?: number;
-  readonly forgetRemovedIds?: boolean;
+interface LineMetadata extends GivenFields {
   readonly acl?: { readonly [List in keyof StreamAcl]?: readonly string[] };
   readonly custom?: Readonly<Record<string, unknown>>;
 }
 
 const KEYS = new Set(['stream', 'id', 'revision', 'position', 'createdAt', 'streamMetadata', 'tombstone']);
-const METADATA_KEYS = new Set(['maxCount', 'maxAgeSeconds', 'forgetRemovedIds', 'acl', 'custom']);
+const METADATA_KEYS = new Set([...FIELD_NAMES.filter((name) => METADATA_FIELDS[name].isExported), 'acl', 'custom']);
 
 /**
  * The line for an event of a metadata stream, without a newline. Null when there is nothing to
@@ -69,13 +68,10 @@ export function formatMetadataLine(event: RecordedEvent, { late = false } = {}):
 
 /** The members of a document that mean the same in another store: all but the truncation. */
 export function portableMetadata(document: Uint8Array): LineMetadata {
-  const { maxCount, maxAgeSeconds, forgetRemovedIds, acl, custom } = readDocument(document);
-  const lists = ACL_LISTS.flatMap((key) => (acl?.[key] == null ? [] : [[key, acl[key]] as const]));
+  const { acl, custom, ...fields } = readDocument(document);
   return {
-    ...(maxCount === null ? {} : { maxCount }),
-    ...(maxAgeSeconds === null ? {} : { maxAgeSeconds }),
-    ...(forgetRemovedIds === true ? { forgetRemovedIds } : {}),
-    ...(acl === null ? {} : { acl: Object.fromEntries(lists) }),
+    ...givenFields((name) => (METADATA_FIELDS[name].isExported ? fields[name] : null)),
+    ...(acl === null ? {} : { acl: givenLists((list) => acl[list]) }),
     ...(custom === '' ? {} : { custom: parseExactJson(custom) as Record<string, unknown> }),
   };
 }
@@ -98,13 +94,10 @@ export function parseMetadataLine(line: string, idOfLine: IdOfLine): MetadataLin
   }
   refuseUnknown(streamMetadata, METADATA_KEYS);
   const metadata = streamMetadata as LineMetadata;
-  const { maxCount = null, maxAgeSeconds = null, forgetRemovedIds, acl = null, custom } = metadata;
   try {
     validateUserStreamId(stream, () => '"stream"');
     metadataMessage(metadata);
-    const lists = acl === null ? null : { ...NO_LISTS, ...acl };
-    const text = custom === undefined ? '' : JSON.stringify(custom);
-    writeDocument({ maxCount, maxAgeSeconds, truncateBefore: null, forgetRemovedIds, acl: lists, custom: text });
+    writeDocument({ ...metadata, custom: metadata.custom === undefined ? '' : JSON.stringify(metadata.custom) });
     const given =
       id === undefined ? idOfLine(stream, line) : validateEventId(typeof id === 'string' ? id : '', () => '"id"');
     return { stream, id: given, metadata, tombstone };
@@ -113,8 +106,6 @@ export function parseMetadataLine(line: string, idOfLine: IdOfLine): MetadataLin
     throw error;
   }
 }
-
-const NO_LISTS: StreamAcl = { read: null, write: null, delete: null, metadataRead: null, metadataWrite: null };
 
 function refuseUnknown(members: object, known: ReadonlySet<string>): void {
   const unknown = Object.keys(members).find((key) => !known.has(key));

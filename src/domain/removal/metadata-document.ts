@@ -5,8 +5,10 @@
  */
 import { parseObject, rawMembers } from '../../lib/text/raw-members.ts';
 import { limits } from '../limits.ts';
-import { readMetadataRules, withMember } from './stream-metadata.ts';
+import { FIELD_NAMES, METADATA_FIELDS } from './metadata-fields.ts';
+import type { GivenFields, StoredFields } from './metadata-fields.ts';
 import { invalidArgument, validateCount, validateInteger, validateText } from '../validate/validate-text.ts';
+import { objectText, readMetadataRules, withMember } from './stream-metadata.ts';
 
 /** Users and roles that may access a stream. Null leaves the decision to the users' roles. */
 export interface StreamAcl {
@@ -20,12 +22,8 @@ export interface StreamAcl {
 /** An ACL that decides nothing. */
 export const NO_LISTS: StreamAcl = { read: null, write: null, delete: null, metadataRead: null, metadataWrite: null };
 
-/** Null: no limit of this kind. */
-export interface StreamMetadata {
-  readonly maxCount: number | null;
-  readonly maxAgeSeconds: number | null;
-  readonly truncateBefore: number | null;
-  readonly forgetRemovedIds?: boolean | undefined;
+/** A decoded document. */
+export interface StreamMetadata extends StoredFields {
   readonly acl: StreamAcl | null;
   /** The text of a JSON object with all other members, unchanged; empty when there are none. */
   readonly custom: string;
@@ -39,33 +37,42 @@ export const ACL_MEMBERS = {
   metadataRead: '$mr',
   metadataWrite: '$mw',
 } as const;
-const RESERVED = ['$maxCount', '$maxAge', '$tb', '$acl'] as const;
-/** This name is not reserved, because earlier releases accept it in custom metadata. */
-const FORGET_REMOVED_IDS = '$forgetRemovedIds';
+const FIELDS = FIELD_NAMES.map((name) => ({ name, ...METADATA_FIELDS[name] }));
+const RESERVED_FIELDS = FIELDS.filter(({ isReserved }) => isReserved);
+const RESERVED = [...RESERVED_FIELDS.map(({ member }) => member), '$acl'];
 
 type AclList = keyof typeof ACL_MEMBERS;
 /** The lists of an ACL, in the order in which they are written. */
 export const ACL_LISTS = Object.keys(ACL_MEMBERS) as readonly AclList[];
 
+/** Returns a value for each list of an ACL. */
+export function allLists<T>(valueOf: (list: AclList) => T): Record<AclList, T> {
+  return Object.fromEntries(ACL_LISTS.map((list) => [list, valueOf(list)])) as Record<AclList, T>;
+}
+
+/** Collects the lists of an ACL for which `valueOf` returns a value. */
+export function givenLists<T>(valueOf: (list: AclList) => T | null | undefined): Partial<Record<AclList, T>> {
+  return Object.fromEntries(Object.entries(allLists(valueOf)).filter(([, one]) => one != null));
+}
+
 /** Encodes metadata as a document. Throws INVALID_ARGUMENT; field paths begin with `metadata.`. */
-export function writeDocument(metadata: StreamMetadata): Uint8Array {
-  const { maxCount, maxAgeSeconds, truncateBefore, acl, custom } = metadata;
-  if (maxCount !== null) validateInteger(maxCount, 1, () => 'metadata.max_count');
-  if (maxAgeSeconds !== null) validateInteger(maxAgeSeconds, 1, () => 'metadata.max_age_seconds');
-  if (truncateBefore !== null) validateInteger(truncateBefore, 0, () => 'metadata.truncate_before');
+export function writeDocument(
+  metadata: GivenFields<null | undefined> & { readonly acl?: Partial<StreamAcl> | null; readonly custom: string },
+): Uint8Array {
   const members = new Map<string, string>();
-  const put = (name: string, value: unknown): void => {
-    if (value !== null) members.set(name, JSON.stringify(value));
+  const put = ({ name, member, min }: (typeof FIELDS)[number]): void => {
+    const value = metadata[name];
+    const path = (): string => `metadata.${name.replace(/[A-Z]/g, '_$&').toLowerCase()}`;
+    if (typeof value === 'number') validateInteger(value, min ?? 0, path);
+    if (value === false) members.delete(member);
+    else if (value != null) members.set(member, JSON.stringify(value));
   };
-  put('$maxCount', maxCount);
-  put('$maxAge', maxAgeSeconds);
-  put('$tb', truncateBefore);
-  put('$acl', acl === null ? null : writeAcl(acl));
-  for (const [name, value] of customMembers(custom)) members.set(name, value);
-  if (metadata.forgetRemovedIds === false) members.delete(FORGET_REMOVED_IDS);
-  if (metadata.forgetRemovedIds === true) put(FORGET_REMOVED_IDS, true);
-  const text = [...members].map(([name, value]) => `${JSON.stringify(name)}:${value}`).join(',');
-  const document = new TextEncoder().encode(`{${text}}`);
+  RESERVED_FIELDS.forEach(put);
+  if (metadata.acl != null) members.set('$acl', JSON.stringify(writeAcl(metadata.acl)));
+  for (const [name, value] of customMembers(metadata.custom)) members.set(name, value);
+  // The other fields come last, because they override custom members of their names.
+  FIELDS.filter(({ isReserved }) => !isReserved).forEach(put);
+  const document = new TextEncoder().encode(objectText(members));
   validateMetadataSize(document);
   return document;
 }
@@ -87,21 +94,14 @@ export function validateMetadataSize({ length }: Uint8Array): void {
  * @param mayForget False leaves `$forgetRemovedIds` among the custom members.
  */
 export function readDocument(document: Uint8Array, mayForget: boolean = true): StreamMetadata {
-  const { maxCount, maxAgeSeconds, truncateBefore, deletes, forgetRemovedIds: isAsked } = readMetadataRules(document);
-  const forgetRemovedIds = isAsked && mayForget;
+  const { deletes, ...fields } = readMetadataRules(document);
+  if (deletes) fields.truncateBefore = null;
+  if (!mayForget) fields.forgetRemovedIds = null;
   const text = new TextDecoder().decode(document);
   const parsed = parseObject(text);
-  const isRule = (name: string): boolean => isReserved(name) || (forgetRemovedIds && name === FORGET_REMOVED_IDS);
-  const others = parsed === null ? [] : [...rawMembers(text)].filter(([name]) => !isRule(name));
-  const custom = others.map(([name, value]) => `${JSON.stringify(name)}:${value}`).join(',');
-  return {
-    maxCount,
-    maxAgeSeconds,
-    truncateBefore: deletes ? null : truncateBefore,
-    ...(forgetRemovedIds ? { forgetRemovedIds } : {}),
-    acl: readAcl(parsed?.['$acl']),
-    custom: custom === '' ? '' : `{${custom}}`,
-  };
+  const rules = [...RESERVED, ...FIELDS.filter(({ name }) => fields[name] !== null).map(({ member }) => member)];
+  const others = parsed === null ? [] : [...rawMembers(text)].filter(([name]) => !rules.includes(name));
+  return { ...fields, acl: readAcl(parsed?.['$acl']), custom: others.length === 0 ? '' : objectText(others) };
 }
 
 function customMembers(custom: string): ReadonlyMap<string, string> {
@@ -120,11 +120,11 @@ function customMembers(custom: string): ReadonlyMap<string, string> {
   return members;
 }
 
-function writeAcl(acl: StreamAcl): Record<string, readonly string[]> {
+function writeAcl(acl: Partial<StreamAcl>): Record<string, readonly string[]> {
   const written: Record<string, readonly string[]> = {};
   for (const list of ACL_LISTS) {
     const names = acl[list];
-    if (names === null) continue;
+    if (names == null) continue;
     validateCount(names.length, 0, limits.aclNames, 'names', () => `metadata.acl.${list}`);
     for (const [i, name] of names.entries()) {
       validateText(name, 1, limits.aclNameBytes, () => `metadata.acl.${list}[${i}]`);
@@ -144,15 +144,5 @@ function readAcl(value: unknown): StreamAcl | null {
     if (typeof found === 'string') return [found];
     return Array.isArray(found) ? found.filter((name) => typeof name === 'string') : null;
   };
-  return {
-    read: names('read'),
-    write: names('write'),
-    delete: names('delete'),
-    metadataRead: names('metadataRead'),
-    metadataWrite: names('metadataWrite'),
-  };
-}
-
-function isReserved(name: string): boolean {
-  return RESERVED.some((reserved) => reserved === name);
+  return allLists(names);
 }

@@ -4,6 +4,8 @@
  * store acts on. All other members belong to the user and are kept unchanged. Pure.
  */
 import { parseObject, rawMembers } from '../../lib/text/raw-members.ts';
+import { FIELD_NAMES, METADATA_FIELDS } from './metadata-fields.ts';
+import type { StoredFields } from './metadata-fields.ts';
 
 /** Every id of a system stream begins with this. Not every id that begins with it is one. */
 export const SYSTEM_PREFIX = '$';
@@ -24,18 +26,10 @@ export const METADATA_EVENT_TYPE = '$metadata';
 const DELETED_TRUNCATION = Number.MAX_SAFE_INTEGER;
 const DELETED_TRUNCATION_TEXT = '9223372036854775807';
 
-/** The rules in a document. A member that is missing or has the wrong type is null. */
-export interface MetadataRules {
-  /** `$tb`: events below this revision are removed. */
-  readonly truncateBefore: number | null;
+/** The rules in a document. */
+export interface MetadataRules extends StoredFields {
   /** `$tb` is so large that it can only mean a deletion. */
   readonly deletes: boolean;
-  /** `$maxCount`: only the newest events are kept, at most this many. At least 1. */
-  readonly maxCount: number | null;
-  /** `$maxAge` in seconds: older events are removed. At least 1. */
-  readonly maxAgeSeconds: number | null;
-  /** `$forgetRemovedIds` is true: the stream does not recognize the retry of a removed append. */
-  readonly forgetRemovedIds: boolean;
 }
 
 /**
@@ -66,14 +60,12 @@ export function subjectOf(streamId: string): string | null {
 /** Decodes the rules of a document. Total: invalid JSON has no rules. */
 export function readMetadataRules(document: Uint8Array): MetadataRules {
   const members = parseDocument(document) ?? {};
-  const truncateBefore = wholeNumber(members['$tb'], 0);
-  return {
-    truncateBefore,
-    deletes: truncateBefore !== null && truncateBefore >= DELETED_TRUNCATION,
-    maxCount: wholeNumber(members['$maxCount'], 1),
-    maxAgeSeconds: wholeNumber(members['$maxAge'], 1),
-    forgetRemovedIds: members['$forgetRemovedIds'] === true,
-  };
+  const entries = FIELD_NAMES.map((name) => {
+    const { member, min } = METADATA_FIELDS[name];
+    return [name, fieldValue(members[member], min)];
+  });
+  const fields = Object.fromEntries(entries) as StoredFields;
+  return { ...fields, deletes: (fields.truncateBefore ?? 0) >= DELETED_TRUNCATION };
 }
 
 /** The document with a `$tb` that deletes the stream. Keeps all other members unchanged. */
@@ -91,8 +83,12 @@ export function withMember(document: Uint8Array | null, key: string, json: strin
   const members = membersOf(document);
   if (json === null) members.delete(key);
   else members.set(key, json);
-  const text = [...members].map(([name, value]) => `${JSON.stringify(name)}:${value}`).join(',');
-  return new TextEncoder().encode(`{${text}}`);
+  return new TextEncoder().encode(objectText(members));
+}
+
+/** The JSON object with these members, whose values are JSON texts. */
+export function objectText(members: Iterable<readonly [string, string]>): string {
+  return `{${Array.from(members, ([name, value]) => `${JSON.stringify(name)}:${value}`).join(',')}}`;
 }
 
 /** The document without any member but its `$acl`. */
@@ -114,8 +110,9 @@ function parseDocument(document: Uint8Array): Readonly<Record<string, unknown>> 
   }
 }
 
-/** An integer of at least `min`, capped at the largest safe integer; null for anything else. */
-function wholeNumber(value: unknown, min: number): number | null {
+/** A flag that is true, or an integer from `min` on, capped at the largest safe one; else null. */
+function fieldValue(value: unknown, min: number | null): number | true | null {
+  if (min === null) return value === true ? true : null;
   if (typeof value !== 'number' || !Number.isInteger(value) || value < min) return null;
   return Math.min(value, Number.MAX_SAFE_INTEGER);
 }

@@ -4,8 +4,9 @@
  */
 import { randomUUID } from 'node:crypto';
 import type { Append, AppendResult, ExpectedVersion, StreamAppend } from '../../domain/append.ts';
-import { readDocument, writeDocument } from '../../domain/removal/metadata-document.ts';
 import type { StreamMetadata } from '../../domain/removal/metadata-document.ts';
+import { allLists, givenLists, readDocument, writeDocument } from '../../domain/removal/metadata-document.ts';
+import { givenFields } from '../../domain/removal/metadata-fields.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
 import { systemEvent } from '../../domain/system-events.ts';
 import { validateExpectedVersion } from '../../domain/validate/validate-append.ts';
@@ -22,7 +23,6 @@ import {
 } from '../../wire/gen/graveyar/v1/event_store.ts';
 import type {
   ExpectedVersion as VersionMessage,
-  StreamAcl as AclMessage,
   StreamMetadata as MetadataMessage,
 } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { toConsistency } from './filter-request.ts';
@@ -58,14 +58,8 @@ export function readSetMetadata(message: Uint8Array): Append {
   const { streamId, metadata, expectedVersion, id } = request;
   validateUserStreamId(streamId, () => 'stream_id');
   if (metadata === undefined) throw invalidArgument('metadata', 'must be set');
-  const document = writeDocument({
-    maxCount: metadata.maxCount ?? null,
-    maxAgeSeconds: metadata.maxAgeSeconds ?? null,
-    truncateBefore: metadata.truncateBefore ?? null,
-    forgetRemovedIds: metadata.forgetRemovedIds,
-    acl: metadata.acl === undefined ? null : fromAcl(metadata.acl),
-    custom: metadata.custom,
-  });
+  const acl = metadata.acl === undefined ? null : givenLists((list) => metadata.acl?.[list]?.names);
+  const document = writeDocument({ ...metadata, acl });
   const part = changePart(streamId, id, 'id', toVersion(expectedVersion, 'expected_version'), document);
   return { streams: [{ ...part, change: 'set', store: toStoreIdentity(request.store, 'store') }], condition: null };
 }
@@ -143,35 +137,7 @@ export function toVersion(message: VersionMessage | undefined, field: string): E
   }
 }
 
-function toMessage(metadata: StreamMetadata): MetadataMessage {
-  const { maxCount, maxAgeSeconds, truncateBefore, forgetRemovedIds, acl, custom } = metadata;
-  const roles = (names: readonly string[] | null): AclMessage['read'] =>
-    names === null ? undefined : { names: [...names] };
-  return {
-    maxCount: maxCount ?? undefined,
-    maxAgeSeconds: maxAgeSeconds ?? undefined,
-    truncateBefore: truncateBefore ?? undefined,
-    forgetRemovedIds,
-    acl:
-      acl === null
-        ? undefined
-        : {
-            read: roles(acl.read),
-            write: roles(acl.write),
-            delete: roles(acl.delete),
-            metadataRead: roles(acl.metadataRead),
-            metadataWrite: roles(acl.metadataWrite),
-          },
-    custom,
-  };
-}
-
-function fromAcl(acl: AclMessage): StreamMetadata['acl'] {
-  return {
-    read: acl.read?.names ?? null,
-    write: acl.write?.names ?? null,
-    delete: acl.delete?.names ?? null,
-    metadataRead: acl.metadataRead?.names ?? null,
-    metadataWrite: acl.metadataWrite?.names ?? null,
-  };
+function toMessage({ acl, custom, ...fields }: StreamMetadata): MetadataMessage {
+  const lists = acl && allLists((list) => (acl[list] === null ? undefined : { names: [...acl[list]] }));
+  return { ...givenFields((name) => fields[name]), acl: lists ?? undefined, custom };
 }

@@ -1,6 +1,6 @@
 /**
  * The settings of members in the spec of a GraveyarCluster, and schema helpers that the rest of the
- * spec shares.
+ * spec shares. A new setting gets no field here, because `spec.config` passes it on.
  */
 import { z } from 'zod';
 

@@ -9,6 +9,7 @@ import type { QuarantineReason } from '../ports/member-health.ts';
 import { IndexBuilder } from '../storage/indexes/index-builder.ts';
 import { localIndexStore } from '../storage/indexes/local-index-store.ts';
 import { ReclaimForecast } from '../storage/reclaim/reclaim-forecast.ts';
+import { CHECK_MILLIS, Reclaimer } from '../storage/reclaim/reclaimer.ts';
 import { RollbackDetector, endOf } from './rollback-detection/rollback-detector.ts';
 import type { MemberStart } from './rollback-detection/attestation.ts';
 import { Handover } from './leadership/handover.ts';
@@ -43,7 +44,6 @@ import { SelfRepair } from './self-repair.ts';
 import type { Rejoining } from './self-repair.ts';
 import type { EventState } from '../storage/state/event-state.ts';
 import { readArchiveCheckpoint } from '../storage/reclaim/read-archive-checkpoint.ts';
-import { Reclaimer } from '../storage/reclaim/reclaimer.ts';
 import { IncomingSnapshots } from './snapshot/incoming-snapshots.ts';
 import { LogCompactor } from './snapshot/log-compactor.ts';
 
@@ -227,9 +227,7 @@ function assembleDriver(memberParts: MemberParts) {
     report: (message, fields) => {
       logger.info(message, fields);
     },
-    bytesPerSecond: settings.reclaimBytesPerSecond,
-    checkMillis: settings.reclaimCheckMillis,
-    everythingMillis: settings.reclaimEverythingMillis,
+    ...settings.reclaim,
     isDiskFull: () => parts.disk.level === 'full',
     archivedEnd: async () => {
       const { checkpoint } = await readArchiveCheckpoint(state.reads, driver.configuration.lineage);
@@ -265,7 +263,7 @@ function assembleIndexBuilder({ state, disk, settings, clock, logger }: MemberPa
     },
     isOnByDefault: true,
     shape: settings.runShape,
-    checkMillis: settings.reclaimCheckMillis,
+    checkMillis: settings.reclaim.checkMillis ?? CHECK_MILLIS,
     clock,
     logger,
   });

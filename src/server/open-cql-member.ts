@@ -1,6 +1,7 @@
 /**
  * Opens the node that a server runs over a CQL database.
  */
+import type { RemovalSettings } from '../storage/cql/removal/remover.ts';
 import { openCqlNode } from '../storage/cql/server/open-cql-node.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { clientAddressOf } from '../config/advertised.ts';
@@ -11,7 +12,6 @@ import { databaseMailbox } from '../storage/cql/driver/database-mailbox.ts';
 import { databaseTables } from '../storage/cql/driver/database-tables.ts';
 import { askWithin } from '../storage/cql/until-answered.ts';
 import { asCommandFailure, connectDatabase } from './connect-database.ts';
-import { archiveSettingsOf } from './open-backups.ts';
 import type { Clock } from '../lib/clock.ts';
 import { randomFraction } from '../lib/random.ts';
 import type { Logger } from '../telemetry/logger.ts';
@@ -35,7 +35,11 @@ interface NodeContext {
 }
 
 /** Rejects with a CommandFailure if the database cannot be reached, or is not fit for a store. */
-export async function openCqlMember(settings: Settings, context: NodeContext): Promise<ReplicatedNode> {
+export async function openCqlMember(
+  settings: Settings,
+  removal: RemovalSettings,
+  context: NodeContext,
+): Promise<ReplicatedNode> {
   const { clock, logger, memory } = context;
   // The driver keeps trying for four timeouts, even if a setting is wrong.
   logger.info('connecting to the database', { contactPoints: settings.cqlContactPoints });
@@ -58,7 +62,7 @@ export async function openCqlMember(settings: Settings, context: NodeContext): P
       idFilterBytes: memory.idFilters,
       leaseMillis: LEASE_TIMEOUTS * settings.electionTimeout,
       answerMillis: 2 * settings.cqlTimeout,
-      removal: { bytesPerSecond: settings.reclaimRate, archiveTarget: archiveSettingsOf(settings)?.target ?? null },
+      removal,
       disconnect: () => session.close(),
     });
     // The lineage keeps the entries of a former store out of the store that replaces it.

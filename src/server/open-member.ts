@@ -55,10 +55,11 @@ export interface MemberContext {
  */
 export async function openMember(settings: Settings, context: MemberContext): Promise<ReplicatedNode> {
   const archiveTarget = archiveSettingsOf(settings)?.target ?? null;
+  const reclaim = { bytesPerSecond: settings.reclaimRate };
   if (settings.storage === 'cql') {
     // Loads the driver, which other servers do not need.
     const { openCqlMember } = await import('./open-cql-member.ts');
-    return openCqlMember(settings, context);
+    return openCqlMember(settings, { ...reclaim, archiveTarget }, context);
   }
   const { logger, clock, observer } = context;
   const { name, owner, heartbeatInterval, electionTimeout } = settings;
@@ -97,7 +98,7 @@ export async function openMember(settings: Settings, context: MemberContext): Pr
         // buffer just before.
         trimBytes: Math.floor(settings.logSize * (0.5 + randomFraction() / 4)),
         keepBytes: settings.logSize,
-        reclaimBytesPerSecond: settings.reclaimRate,
+        reclaim,
         archiveTarget,
         erasureBytesMax: context.memory.erasures,
         tickMillis: heartbeatInterval,

@@ -74,7 +74,7 @@ async function kill(server: SpawnedServer): Promise<void> {
 async function isDoneAtStart(dataDirectory: string, position: number): Promise<boolean> {
   const node = await openReplicatedStore(dataDirectory, {
     segmentBytes: MiB,
-    settings: { reclaimCheckMillis: 3_600_000 },
+    settings: { reclaim: { checkMillis: 3_600_000 } },
   });
   return (await node.admin.erasure(position, AbortSignal.timeout(60_000)).finally(() => node.close())).done;
 }

@@ -9,7 +9,7 @@ import { MiB } from '../../lib/sizes.ts';
 import type { RaftConfig } from '../../raft/config.ts';
 import { RUN_SHAPE } from '../../storage/indexes/index-builder.ts';
 import type { RunShape } from '../../storage/indexes/index-builder.ts';
-import { DEFAULT_RECLAIM_RATE } from '../../storage/reclaim/reclaimer.ts';
+import type { ReclaimOptions } from '../../storage/reclaim/reclaimer.ts';
 
 export interface DriverSettings {
   /** Milliseconds between ticks of logical time. */
@@ -38,22 +38,14 @@ export interface DriverSettings {
   readonly keepBytes: number;
   /** Smallest chunk of a snapshot's records. A chunk ends where a transaction does. */
   readonly snapshotChunkBytes: number;
-  /** I/O of reclaiming space, in bytes per second. 0 pauses it, but not erasures. */
-  readonly reclaimBytesPerSecond: number;
+  readonly reclaim: ReclaimOptions;
   /**
    * Limit on the memory of the erasures that a member has not carried out. While any member has
    * reached it, the leader refuses new ones.
    */
   readonly erasureBytesMax: number;
-  /** How often the member looks for events to erase, and for space to reclaim. */
-  readonly reclaimCheckMillis: number;
   /** The sizes of the indexes' runs. */
   readonly runShape: RunShape;
-  /**
-   * How often it looks through the whole store, which finds what retention by age and count has
-   * removed.
-   */
-  readonly reclaimEverythingMillis: number;
   /** The member's `--archive-to`, or null if it has none. Reclaiming waits for this archive. */
   readonly archiveTarget: string | null;
   /** How long an append waits for a leader before it is refused, in election timeouts. */
@@ -81,11 +73,9 @@ export const DEFAULT_DRIVER_SETTINGS: DriverSettings = {
   keepEntries: 10_000,
   keepBytes: 64 * MiB,
   snapshotChunkBytes: MiB,
-  reclaimBytesPerSecond: DEFAULT_RECLAIM_RATE,
+  reclaim: {},
   erasureBytesMax: DEFAULT_ERASURE_BYTES_MAX,
-  reclaimCheckMillis: 1000,
   runShape: RUN_SHAPE,
-  reclaimEverythingMillis: 3_600_000,
   archiveTarget: null,
   leaderWaitTimeouts: 3,
   absentVoterTimeouts: 3,

@@ -27,11 +27,10 @@ import type { ReclaimProgress } from './progress.ts';
 import { FOUND_PAGES_MAX } from './stream-records.ts';
 import { purgeTextTags } from './text-tags.ts';
 
-export interface ReclaimerParts extends ErasureParts {
-  /** Receives a line for the log when work begins and ends. */
-  readonly report: (message: string, fields: Readonly<Record<string, unknown>>) => void;
+/** What can be tuned. Both engines pass this object on as a whole. */
+export interface ReclaimOptions {
   /** Bytes read and written per second. 0: only erasures are carried out, at the default rate. */
-  readonly bytesPerSecond: number;
+  readonly bytesPerSecond?: number;
   /** How often to check whether there is work. */
   readonly checkMillis?: number;
   /**
@@ -40,6 +39,11 @@ export interface ReclaimerParts extends ErasureParts {
    * took, whichever is longer.
    */
   readonly everythingMillis?: number;
+}
+
+export interface ReclaimerParts extends ErasureParts, ReclaimOptions {
+  /** Receives a line for the log when work begins and ends. */
+  readonly report: (message: string, fields: Readonly<Record<string, unknown>>) => void;
   /**
    * While it is true, the wait before a pass is at most half a minute, and nothing waits for the
    * archive. By default the disk never counts as full.
@@ -118,7 +122,7 @@ export class Reclaimer {
 
   constructor(parts: ReclaimerParts) {
     this.#parts = parts;
-    const { state, clock, bytesPerSecond } = parts;
+    const { state, clock, bytesPerSecond = DEFAULT_RECLAIM_RATE } = parts;
     this.#pace = new Pace(clock, bytesPerSecond || DEFAULT_RECLAIM_RATE, () => state.view().end);
     this.#freed = new FreedSpace(state);
     this.#caughtUpAt = clock.monotonicMillis();

@@ -87,7 +87,7 @@ describe('the records of a store', () => {
 describe('a remote store', () => {
   it('reads from a follower, continues on another member, and tells what was reclaimed', async () => {
     const names = ['a', 'b', 'c'];
-    const cluster = new MemoryCluster({ electionTicks: 100, reclaimBytesPerSecond: 2 ** 40, reclaimCheckMillis: 10 });
+    const cluster = new MemoryCluster({ electionTicks: 100, reclaim: { bytesPerSecond: 2 ** 40, checkMillis: 10 } });
     onTestFinished(() => cluster.stop());
     const ports = await freePorts(names.length);
     for (const [i, name] of names.entries()) cluster.clientAddresses.set(name, `127.0.0.1:${ports[i] ?? 0}`);

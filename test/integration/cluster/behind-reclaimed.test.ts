@@ -25,7 +25,7 @@ async function atLeader(append: Append): Promise<void> {
 it('shows no state in between, and then the same events as the others', async () => {
   cluster = await MemoryCluster.start(NAMES, {
     ...{ trimBytes: 1, keepEntries: 0, keepBytes: 0, snapshotChunkBytes: 1 },
-    ...{ reclaimBytesPerSecond: 2 ** 40, reclaimCheckMillis: 5 },
+    reclaim: { bytesPerSecond: 2 ** 40, checkMillis: 5 },
   });
   for (let id = 1; id <= 4; id += 1) await cluster.append(id);
   await cluster.level(4);
@@ -55,7 +55,7 @@ it('shows no state in between, and then the same events as the others', async ()
 });
 
 it('gets no gaps in bookkeeping while it runs an older release', async () => {
-  cluster = new MemoryCluster({ reclaimBytesPerSecond: 2 ** 40, reclaimCheckMillis: 5, reclaimEverythingMillis: 5 });
+  cluster = new MemoryCluster({ reclaim: { bytesPerSecond: 2 ** 40, checkMillis: 5, everythingMillis: 5 } });
   cluster.levels.set('c', LEVEL_0_4);
   await Promise.all(NAMES.map((name) => cluster.open(name, cluster.initial(NAMES))));
   const { store } = cluster.member('a').node;

@@ -13,7 +13,7 @@ const EVENTS = 100;
 /** The member `c` needs 20 seconds to read the store. */
 async function start() {
   const cluster = await startTimedCluster(({ ownSettings }) =>
-    ownSettings.set('c', { reclaimBytesPerSecond: 200_000 }),
+    ownSettings.set('c', { reclaim: { bytesPerSecond: 200_000 } }),
   );
   const write = (stream: Parameters<typeof transaction>[0][number]) =>
     cluster.outcome(500, cluster.a.pipeline.append(transaction([stream]), SIGNAL));

@@ -66,7 +66,7 @@ export class ArchivedCluster {
     {
       // No stall of a busy machine changes the leader, and a member that was away needs a snapshot.
       ...{ electionTicks: 100, trimBytes: 1, keepEntries: 0, keepBytes: 0 },
-      ...{ reclaimBytesPerSecond: 2 ** 40, reclaimCheckMillis: 10, reclaimEverythingMillis: 10 },
+      reclaim: { bytesPerSecond: 2 ** 40, checkMillis: 10, everythingMillis: 10 },
     },
     this.logger,
   );

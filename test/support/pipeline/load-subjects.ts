@@ -58,7 +58,7 @@ export async function reclaimingNode(cacheBytes = CACHE_BYTES): Promise<LoadSubj
  * With `lags`, the crashed leader stays away until the next disturbance, and then needs a snapshot.
  */
 export async function raftMembers(cacheBytes = CACHE_BYTES, lags = false): Promise<LoadSubject> {
-  const eager = { runShape: TINY_RUNS, reclaimCheckMillis: 5, trimBytes: 1, keepEntries: 1, keepBytes: 1 };
+  const eager = { runShape: TINY_RUNS, reclaim: { checkMillis: 5 }, trimBytes: 1, keepEntries: 1, keepBytes: 1 };
   const cluster = await MemoryCluster.start(['a', 'b', 'c'], lags ? eager : {});
   let away: string | null = null;
   const pipelines = new Map([...cluster.members].map(([name, { node }]) => [name, pipelineOf(node.store, cacheBytes)]));

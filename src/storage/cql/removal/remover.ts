@@ -18,6 +18,7 @@ import type { RunShape } from '../../indexes/index-builder.ts';
 import { Pace } from '../../../lib/flow/pace.ts';
 import { readArchiveCheckpoint } from '../../reclaim/read-archive-checkpoint.ts';
 import { CHECK_MILLIS, DEFAULT_RECLAIM_RATE, Reclaimer } from '../../reclaim/reclaimer.ts';
+import type { ReclaimOptions } from '../../reclaim/reclaimer.ts';
 import type { EventState } from '../../state/event-state.ts';
 import type { ReclaimableState } from '../../state/reclaimable-state.ts';
 import type { CqlTables, NodeRecord } from '../control-table.ts';
@@ -50,11 +51,7 @@ const RETRY_CHECKS = { failure: 5, damage: 60 };
  */
 const SMALL_MEMTABLE: RunShape = { ...RUN_SHAPE, memtableEvents: 1024 };
 
-/** See `ReclaimerParts`. */
-export interface RemovalSettings {
-  readonly bytesPerSecond?: number;
-  readonly checkMillis?: number;
-  readonly everythingMillis?: number;
+export interface RemovalSettings extends ReclaimOptions {
   readonly runShape?: RunShape;
   /** The archive that this server keeps, or null if it keeps none. */
   readonly archiveTarget?: string | null;
@@ -85,12 +82,8 @@ export class Remover {
 
   constructor(parts: RemoverParts) {
     const { term, tables, retries, clock, logger, election, lookMillis } = parts;
-    const {
-      bytesPerSecond = DEFAULT_RECLAIM_RATE,
-      archiveTarget = null,
-      runShape = SMALL_MEMTABLE,
-      ...times
-    } = parts.removal;
+    const { archiveTarget = null, runShape = SMALL_MEMTABLE, ...reclaim } = parts.removal;
+    const { bytesPerSecond = DEFAULT_RECLAIM_RATE } = reclaim;
     this.#parts = parts;
     const pages = new LogPages(tables.log, term.ask);
     this.#removal = { term, tables, pages, reader: new CqlReader({ pages, table: tables.state, ask: term.ask }) };
@@ -125,10 +118,9 @@ export class Remover {
     });
     this.reclaimer = new Reclaimer({
       indexes: this.#indexBuilder,
-      ...times,
+      ...reclaim,
       state: this.#state,
       clock: working,
-      bytesPerSecond,
       report: (message, fields) => {
         logger.info(message, fields);
       },

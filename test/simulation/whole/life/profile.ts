@@ -22,10 +22,7 @@ export interface LifeProfile {
 }
 
 /** How a machine reclaims space. */
-export type Reclaiming = Pick<
-  DriverSettings,
-  'reclaimBytesPerSecond' | 'reclaimCheckMillis' | 'reclaimEverythingMillis'
->;
+export type Reclaiming = Pick<DriverSettings, 'reclaim'>;
 
 /** Null: nothing is ever removed in this run. */
 export function lifeProfileOf(seed: number): LifeProfile | null {
@@ -45,8 +42,10 @@ export function lifeProfileOf(seed: number): LifeProfile | null {
 export function reclaimingOf(seed: number, machine: number): Reclaiming {
   const random = new SeededRandom(seed, `reclaiming of machine ${machine}`);
   return {
-    reclaimBytesPerSecond: random.pick([0, 200_000, 100_000_000, 100_000_000]) ?? 0,
-    reclaimCheckMillis: random.pick([10, 50, 300]) ?? 10,
-    reclaimEverythingMillis: random.pick([100, 500, 2_000]) ?? 100,
+    reclaim: {
+      bytesPerSecond: random.pick([0, 200_000, 100_000_000, 100_000_000]) ?? 0,
+      checkMillis: random.pick([10, 50, 300]) ?? 10,
+      everythingMillis: random.pick([100, 500, 2_000]) ?? 100,
+    },
   };
 }

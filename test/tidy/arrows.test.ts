@@ -8,7 +8,7 @@ import { isProjectFile, operatorSources, productSources, ROOT, serverSources, so
  * The folders of `src` that each folder of `src` may import, besides itself. A subfolder that is
  * listed does not count as part of its parent.
  */
-const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
+const ARROWS: Readonly<Record<string, readonly string[]>> = {
   lib: [],
   domain: ['lib'],
   raft: ['lib'],
@@ -127,7 +127,35 @@ const ARROWS: Readonly<Record<string, readonly string[] | 'all'>> = {
     'lib',
     'telemetry',
   ],
-  cli: 'all',
+  cli: ['client', 'config', 'exit', 'domain', 'net', 'lib'],
+};
+
+/**
+ * What parts of `src/cli` may import besides. All other commands reach a store only through the
+ * SDK.
+ */
+const COMMAND_ARROWS: Readonly<Record<string, readonly string[]>> = {
+  'access/': ['security'],
+  'backup/': ['transfer', 'ports', 'wire', 'record'],
+  'bench/': ['wire'],
+  'certs/': ['certificates'],
+  'check-command.ts': ['storage', 'storage/cql'],
+  'cluster/': ['transfer'],
+  'consumer-groups/': ['import-export'],
+  'copy/': ['server', 'transfer', 'storage', 'storage/cql'],
+  'cql-command.ts': ['server', 'storage/cql'],
+  'events/': ['import-export'],
+  'events/local-filter.ts': ['grpc', 'pipeline', 'record'],
+  'import-export/': [
+    'import-export',
+    'import-export/from-store',
+    'import-export/parquet',
+    'import-export/source',
+    'transfer',
+  ],
+  'projections/': ['jobs/projections'],
+  'restore/': ['import-export', 'transfer', 'transfer/restore', 'ports', 'storage', 'telemetry'],
+  'serve-command.ts': ['server', 'storage', 'telemetry'],
 };
 
 /**
@@ -163,8 +191,8 @@ function mayImport(from: SourceFile, to: string): boolean {
   if (!to.startsWith('src/')) return false;
   const here = folderOf(from.path);
   if (here === 'main.ts' || folderOf(to) === here) return true;
-  const allowed = ARROWS[here];
-  return allowed === 'all' || (allowed ?? []).includes(folderOf(to));
+  const parts = Object.entries(COMMAND_ARROWS).filter(([part]) => from.path.startsWith(`src/cli/${part}`));
+  return [...(ARROWS[here] ?? []), ...parts.flatMap(([, folders]) => folders)].includes(folderOf(to));
 }
 
 function operatorMayImport(from: SourceFile, to: string): boolean {
@@ -225,7 +253,10 @@ describe('imports', () => {
       );
     const arrows = [
       ...Object.entries(ARROWS).flatMap(([from, folders]) =>
-        folders === 'all' ? [] : folders.map((to) => [`src/${from}/`, `src/${to}`] as const),
+        folders.map((to) => [`src/${from}/`, `src/${to}`] as const),
+      ),
+      ...Object.entries(COMMAND_ARROWS).flatMap(([from, folders]) =>
+        folders.map((to) => [`src/cli/${from}`, `src/${to}`] as const),
       ),
       ...Object.entries(OPERATOR_ARROWS).flatMap(([from, folders]) =>
         folders.map((to) => [from === '/' ? 'operator/' : `operator/${from}/`, to] as const),

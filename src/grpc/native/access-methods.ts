@@ -11,37 +11,18 @@ import { changePassword } from '../../security/accounts/change-password.ts';
 import type { Caller } from '../../security/caller.ts';
 import { listsOf } from '../../security/default-acl.ts';
 import { isBuiltIn } from '../../security/directory.ts';
-import {
-  AccessService,
-  ChangePasswordRequest,
-  CreateTokenRequest,
-  CreateTokenResponse,
-  ListRolesResponse,
-  ListTokensResponse,
-  ListUsersResponse,
-  RemoveDefaultAclRequest,
-  RemoveRoleRequest,
-  RemoveUserRequest,
-  RevokeTokenRequest,
-  SetDefaultAclRequest,
-  SetRoleRequest,
-  SetUserRequest,
-  SignInResponse,
-  SwitchUserRequest,
-} from '../../wire/gen/graveyar/v1/access.ts';
+import { AccessService } from '../../wire/gen/graveyar/v1/access.ts';
 import type { Token as TokenMessage } from '../../wire/gen/graveyar/v1/access.ts';
-import { decodeRequest } from '../../wire/request-reader.ts';
-import { leaderCalls } from '../calls/forwarded-method.ts';
+import { bindService } from '../calls/bind-service.ts';
+import type { Binder } from '../calls/bind-service.ts';
 import type { Forwarder } from '../calls/forwarder.ts';
 import type { ServedCall } from '../calls/identified-call.ts';
-import type { CallFactory, UnaryMethod } from '../calls/unary-call.ts';
+import type { CallFactory } from '../calls/unary-call.ts';
 
 const DAY_MILLIS = 24 * 3600 * 1000;
 /** How long a token is valid: the default and the maximum. */
 const TOKEN_MILLIS = 90 * DAY_MILLIS;
 export const TOKEN_MAX_MILLIS = 3650 * DAY_MILLIS;
-
-const nothing = (): Uint8Array => new Uint8Array(0);
 
 /** Creates the calls of each method. */
 export function accessMethods(
@@ -49,23 +30,17 @@ export function accessMethods(
   forwarder: Forwarder | null,
 ): Record<keyof typeof AccessService, CallFactory> {
   const { accounts } = access;
-  const method: Define = (key, definition, repeatable = true) =>
-    leaderCalls(definition, AccessService[key].path, forwarder, repeatable);
+  const method = bindService(AccessService, forwarder);
   return {
     ...users(access, method),
     // After a change has succeeded, a repetition would be refused, because it carries the old
     // password.
-    changePassword: method(
-      'changePassword',
-      {
-        read: (message) => decodeRequest(ChangePasswordRequest, message),
-        target: ({ name }) => name,
-        run: ({ name, currentPassword: current, newPassword: next }, signal, call) =>
-          changePassword(access, { name, current, next }, call.admitted?.caller ?? null, signal),
-        encode: nothing,
-      },
-      false,
-    ),
+    changePassword: method('changePassword', {
+      target: ({ name }) => name,
+      run: ({ name, currentPassword: current, newPassword: next }, signal, call) =>
+        changePassword(access, { name, current, next }, call.admitted?.caller ?? null, signal),
+      repeatable: false,
+    }),
     ...roles(accounts, method),
     ...defaultAcl(accounts, method),
     ...tokens(accounts, method),
@@ -73,29 +48,22 @@ export function accessMethods(
   };
 }
 
-/** `repeatable`: a call whose outcome is unknown may be sent again. Default: true. */
-type Define = <Request, Response>(
-  key: keyof typeof AccessService,
-  definition: UnaryMethod<Request, Response>,
-  repeatable?: boolean,
-) => CallFactory;
+type Define = Binder<typeof AccessService>;
 type Some<Key extends keyof typeof AccessService> = Record<Key, CallFactory>;
 
 function users(
   { accounts, required }: AccessControl,
   method: Define,
 ): Some<'setUser' | 'disableUser' | 'enableUser' | 'removeUser' | 'listUsers'> {
-  const switching = (disabled: boolean): UnaryMethod<string, void> => ({
-    read: (message) => decodeRequest(SwitchUserRequest, message).name,
-    target: String,
-    run: (name, signal, call) => accounts.setDisabled({ name, disabled }, userOf(call), signal),
-    encode: nothing,
-  });
+  const switching = (key: 'disableUser' | 'enableUser', disabled: boolean): CallFactory =>
+    method(key, {
+      target: ({ name }) => name,
+      run: ({ name }, signal, call) => accounts.setDisabled({ name, disabled }, userOf(call), signal),
+    });
   return {
-    disableUser: method('disableUser', switching(true)),
-    enableUser: method('enableUser', switching(false)),
+    disableUser: switching('disableUser', true),
+    enableUser: switching('enableUser', false),
     setUser: method('setUser', {
-      read: (message) => decodeRequest(SetUserRequest, message),
       target: ({ name }) => name,
       run: ({ name, password, roles: names, imported }, signal, call) => {
         const by = userOf(call);
@@ -104,23 +72,20 @@ function users(
         if (password !== undefined) throw invalidArgument('password', 'is set together with imported', 'one of them');
         return accounts.importUser({ ...imported, name, roles: names?.names ?? [] }, by, signal);
       },
-      encode: nothing,
     }),
     removeUser: method('removeUser', {
-      read: (message) => decodeRequest(RemoveUserRequest, message).name,
-      target: String,
-      run: (name, signal, call) => accounts.removeUser(name, userOf(call), signal),
-      encode: nothing,
+      target: ({ name }) => name,
+      run: ({ name }, signal, call) => accounts.removeUser(name, userOf(call), signal),
     }),
     listUsers: method('listUsers', {
       read: () => null,
-      run: (_, signal) => accounts.current(signal),
-      encode: ({ users: all }) => {
+      run: async (_, signal) => {
+        const { users: all } = await accounts.current(signal);
         const found = all.map(({ name, roles: names, password, disabled, imported }) => {
           return { name, roles: [...names], hasPassword: password !== null, disabled, imported };
         });
         found.sort((a, b) => (a.name < b.name ? -1 : 1));
-        return ListUsersResponse.encode({ users: found, authenticationOff: required ? undefined : true }).finish();
+        return { users: found, authenticationOff: required ? undefined : true };
       },
     }),
   };
@@ -129,21 +94,17 @@ function users(
 function roles(accounts: Accounts, method: Define): Some<'setRole' | 'removeRole' | 'listRoles'> {
   return {
     setRole: method('setRole', {
-      read: (message) => decodeRequest(SetRoleRequest, message),
       target: ({ name }) => name,
       run: (role, signal, call) => accounts.setRole(role, userOf(call), signal),
-      encode: nothing,
     }),
     removeRole: method('removeRole', {
-      read: (message) => decodeRequest(RemoveRoleRequest, message).name,
-      target: String,
-      run: (name, signal, call) => accounts.removeRole(name, userOf(call), signal),
-      encode: nothing,
+      target: ({ name }) => name,
+      run: ({ name }, signal, call) => accounts.removeRole(name, userOf(call), signal),
     }),
     listRoles: method('listRoles', {
       read: () => null,
-      run: (_, signal) => accounts.current(signal),
-      encode: ({ roles: all, defaults }) => {
+      run: async (_, signal) => {
+        const { roles: all, defaults } = await accounts.current(signal);
         const found = all.map(({ name, grants }) => ({
           name,
           grants: grants.map(({ actions, streams }) => ({ actions: [...actions], streams })),
@@ -156,7 +117,7 @@ function roles(accounts: Accounts, method: Define): Some<'setRole' | 'removeRole
             names: [...(names ?? [])],
           })),
         );
-        return ListRolesResponse.encode({ roles: found, defaultAcl: lists }).finish();
+        return { roles: found, defaultAcl: lists };
       },
     }),
   };
@@ -165,17 +126,13 @@ function roles(accounts: Accounts, method: Define): Some<'setRole' | 'removeRole
 function defaultAcl(accounts: Accounts, method: Define): Some<'setDefaultAcl' | 'removeDefaultAcl'> {
   return {
     setDefaultAcl: method('setDefaultAcl', {
-      read: (message) => decodeRequest(SetDefaultAclRequest, message),
       target: ({ stream }) => stream,
       run: ({ stream, document }, signal, call) =>
         accounts.setDefaultAcl({ stream, document: Buffer.from(document) }, userOf(call), signal),
-      encode: nothing,
     }),
     removeDefaultAcl: method('removeDefaultAcl', {
-      read: (message) => decodeRequest(RemoveDefaultAclRequest, message),
       target: ({ view }) => view ?? '',
       run: ({ view }, signal, call) => accounts.removeDefaultAcl(view ?? null, userOf(call), signal),
-      encode: nothing,
     }),
   };
 }
@@ -183,31 +140,27 @@ function defaultAcl(accounts: Accounts, method: Define): Some<'setDefaultAcl' | 
 function tokens(accounts: Accounts, method: Define): Some<'createToken' | 'revokeToken' | 'listTokens'> {
   return {
     // Repeating it would create a second token.
-    createToken: method(
-      'createToken',
-      {
-        read: (message) => {
-          const request = decodeRequest(CreateTokenRequest, message);
-          const { validMillis } = request;
-          if (validMillis <= TOKEN_MAX_MILLIS) return { ...request, validMillis: validMillis || TOKEN_MILLIS };
-          throw invalidArgument('valid_millis', `is ${validMillis}`, `at most ${TOKEN_MAX_MILLIS}, ten years`);
-        },
-        target: ({ user }) => user,
-        run: (request, signal, call) => accounts.createToken(request, userOf(call), signal),
-        encode: ({ secret, token }) => CreateTokenResponse.encode({ secret, token: tokenMessage(token) }).finish(),
+    createToken: method('createToken', {
+      check: (request) => {
+        const { validMillis } = request;
+        if (validMillis <= TOKEN_MAX_MILLIS) return { ...request, validMillis: validMillis || TOKEN_MILLIS };
+        throw invalidArgument('valid_millis', `is ${validMillis}`, `at most ${TOKEN_MAX_MILLIS}, ten years`);
       },
-      false,
-    ),
+      target: ({ user }) => user,
+      run: async (request, signal, call) => {
+        const { secret, token } = await accounts.createToken(request, userOf(call), signal);
+        return { secret, token: tokenMessage(token) };
+      },
+      repeatable: false,
+    }),
     revokeToken: method('revokeToken', {
-      read: (message) => checkTokenId(decodeRequest(RevokeTokenRequest, message).id),
+      check: ({ id }) => checkTokenId(id),
       target: String,
       run: (id, signal, call) => accounts.revokeToken(id, userOf(call), signal),
-      encode: nothing,
     }),
     listTokens: method('listTokens', {
       read: () => null,
-      run: (_, signal) => accounts.validTokens(signal),
-      encode: (valid) => ListTokensResponse.encode({ tokens: valid.map(tokenMessage) }).finish(),
+      run: async (_, signal) => ({ tokens: (await accounts.validTokens(signal)).map(tokenMessage) }),
     }),
   };
 }
@@ -221,13 +174,14 @@ function signIns(accounts: Accounts, method: Define): Some<'signIn' | 'signOut'>
     // A repetition leaves a token behind, but nobody has its secret.
     signIn: method('signIn', {
       read: () => null,
-      run: (_, signal, call) => accounts.signIn(callerOf(call), signal),
-      encode: ({ secret, token: { expiresAt } }) => SignInResponse.encode({ secret, expiresAt }).finish(),
+      run: async (_, signal, call) => {
+        const { secret, token } = await accounts.signIn(callerOf(call), signal);
+        return { secret, expiresAt: token.expiresAt };
+      },
     }),
     signOut: method('signOut', {
       read: () => null,
       run: (_, signal, call) => accounts.signOut(callerOf(call), signal),
-      encode: nothing,
     }),
   };
 }

@@ -8,31 +8,16 @@ import type { IndexCatalog } from '../../pipeline/system/index-catalog.ts';
 import * as wire from '../../wire/gen/graveyar/v1/indexes.ts';
 import { indexMessage } from '../../wire/index-status.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
-import { leaderCalls } from '../calls/forwarded-method.ts';
+import { bindService } from '../calls/bind-service.ts';
 import { unary } from '../calls/unary-call.ts';
-import type { CallFactory, UnaryMethod } from '../calls/unary-call.ts';
+import type { CallFactory } from '../calls/unary-call.ts';
 import type { ServedCluster } from './cluster-methods.ts';
-import type { IndexChoices } from '../../domain/query/index-definition.ts';
 
 type Key = keyof typeof wire.IndexesService;
 
 /** Creates the calls of each method. */
 export function indexMethods(catalog: IndexCatalog, cluster: ServedCluster | null): Record<Key, CallFactory> {
-  const change = <Request extends { readonly name: string; readonly on?: boolean | undefined }>(
-    key: Exclude<Key, 'listIndexes'>,
-    type: wire.MessageFns<Request>,
-    edit: (choices: IndexChoices, request: Request) => IndexChoices,
-  ): CallFactory => {
-    const { path, responseSerialize } = wire.IndexesService[key];
-    const definition: UnaryMethod<Request, boolean> = {
-      read: (message) => decodeRequest(type, message),
-      target: ({ name, on }) => (on === undefined ? name : `${name} ${on ? 'on' : 'off'}`),
-      run: (request, signal) => catalog.change((choices) => edit(choices, request), signal),
-      // Only the response of a drop has this field.
-      encode: (hasChanged) => responseSerialize({ existed: hasChanged }),
-    };
-    return leaderCalls(definition, path, cluster?.forwarder ?? null, true);
-  };
+  const atLeader = bindService(wire.IndexesService, cluster?.forwarder ?? null);
   return {
     listIndexes: unary({
       read: (message) => decodeRequest(wire.ListIndexesRequest, message),
@@ -49,15 +34,26 @@ export function indexMethods(catalog: IndexCatalog, cluster: ServedCluster | nul
         }).finish();
       },
     }),
-    createIndex: change('createIndex', wire.CreateIndexRequest, (choices, { name, field, types }) => {
-      if (field === undefined) throw invalidArgument('field', 'is missing', 'a path as data or metadata');
-      const path = field.$case === 'data' ? field.data : field.metadata;
-      return withIndex(choices, { name, source: field.$case, paths: [path], types: types?.names ?? null });
+    createIndex: atLeader('createIndex', {
+      target: ({ name }) => name,
+      run: ({ name, field, types }, signal) =>
+        catalog.change((choices) => {
+          if (field === undefined) throw invalidArgument('field', 'is missing', 'a path as data or metadata');
+          const path = field.$case === 'data' ? field.data : field.metadata;
+          return withIndex(choices, { name, source: field.$case, paths: [path], types: types?.names ?? null });
+        }, signal),
     }),
-    dropIndex: change('dropIndex', wire.DropIndexRequest, (choices, { name }) => withoutIndex(choices, name)),
-    switchIndex: change('switchIndex', wire.SwitchIndexRequest, (choices, { name, on }) => {
-      if (on === undefined) throw invalidArgument('on', 'must be set');
-      return withSwitch(choices, name, on);
+    dropIndex: atLeader('dropIndex', {
+      target: ({ name }) => name,
+      run: async ({ name }, signal) => ({ existed: await catalog.change((all) => withoutIndex(all, name), signal) }),
+    }),
+    switchIndex: atLeader('switchIndex', {
+      target: ({ name, on }) => (on === undefined ? name : `${name} ${on ? 'on' : 'off'}`),
+      run: ({ name, on }, signal) =>
+        catalog.change((choices) => {
+          if (on === undefined) throw invalidArgument('on', 'must be set');
+          return withSwitch(choices, name, on);
+        }, signal),
     }),
   };
 }

@@ -13,6 +13,8 @@ import { eraseEvents, eraseStream, setMetadata } from '../../pipeline/system/str
 import type { StreamChange } from '../../pipeline/system/stream-changes.ts';
 import type { AccessControl } from '../../security/access-control.ts';
 import type { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
+import { bindService } from '../calls/bind-service.ts';
+import type { Binder } from '../calls/bind-service.ts';
 import { accessMethods } from './access-methods.ts';
 import { METHOD_RULES } from '../access/method-rules.ts';
 import { encodeAppendResponse, encodeTransactionResponse } from './append/append-response.ts';
@@ -22,7 +24,6 @@ import type { CallContext } from '../calls/call-context.ts';
 import { clusterMethods } from './cluster-methods.ts';
 import type { ServedCluster } from './cluster-methods.ts';
 import type { DirectMethod } from '../calls/start-call.ts';
-import { leaderCalls } from '../calls/forwarded-method.ts';
 import type { Forwarder } from '../calls/forwarder.ts';
 import { defined } from '../../lib/assert.ts';
 import { AccessService } from '../../wire/gen/graveyar/v1/access.ts';
@@ -64,7 +65,7 @@ import { StreamingCall } from '../calls/streaming-call.ts';
 import type { StreamingMethod } from '../calls/streaming-call.ts';
 import { encodeSubscriptionMessage, readSubscribeRequest } from './subscribe-request.ts';
 import { unary } from '../calls/unary-call.ts';
-import type { CallFactory, UnaryMethod } from '../calls/unary-call.ts';
+import type { CallFactory } from '../calls/unary-call.ts';
 import { readResponses } from './store-identity.ts';
 
 /** How much one session may have in flight. Beyond that, flow control holds its client back. */
@@ -127,14 +128,12 @@ function appends(pipelineOf: PipelineOf, forwarder: Forwarder | null): Appends {
         ? new SessionCall(base, context, name, definition)
         : new SessionRelay(base, context, name, path, forwarder);
   };
-  const sessions = {
+  const atLeader = bindService(EventStoreService, forwarder);
+  return {
     appendSession: session(true, EventStoreService.appendSession.path),
     appendUnordered: session(false, EventStoreService.appendUnordered.path),
-  };
-  return {
-    ...sessions,
-    appendEvent: leaderCalls(appendEvent, EventStoreService.appendEvent.path, forwarder, true),
-    appendTransaction: leaderCalls(appendTransaction, EventStoreService.appendTransaction.path, forwarder, true),
+    appendEvent: atLeader('appendEvent', appendEvent),
+    appendTransaction: atLeader('appendTransaction', appendTransaction),
   };
 }
 
@@ -143,7 +142,11 @@ type MetadataCalls = Pick<
   'getStreamMetadata' | 'setStreamMetadata' | 'deleteStream' | 'eraseEvents' | 'eraseStream'
 >;
 
-function metadataMethods(pipeline: EventPipeline, pipelineOf: PipelineOf, forwarder: Forwarder | null): MetadataCalls {
+function metadataMethods(
+  pipeline: EventPipeline,
+  pipelineOf: PipelineOf,
+  atLeader: Binder<typeof EventStoreService>,
+): MetadataCalls {
   const run = (append: Append, signal: AbortSignal, call: ServedCall): Promise<readonly AppendResult[]> =>
     pipelineOf(call).append(append, signal);
   const making =
@@ -151,28 +154,31 @@ function metadataMethods(pipeline: EventPipeline, pipelineOf: PipelineOf, forwar
     (append, signal, call) =>
       make(append, { caller: pipelineOf(call), system: pipeline }, signal);
   const target = ({ streams }: Append): string => streams.map(subjectOfPart).join(' ');
-  const change = (definition: UnaryMethod<Append, readonly AppendResult[]>, path: string): CallFactory =>
-    leaderCalls(definition, path, forwarder, true);
-  const { setStreamMetadata, deleteStream } = EventStoreService;
   return {
     getStreamMetadata: unary({
       read: readGetMetadata,
       run: ({ streamId, consistency }, signal, call) => pipelineOf(call).metadata(streamId, consistency, signal),
       encode: encodeGetMetadata,
     }),
-    setStreamMetadata: change(
-      { read: readSetMetadata, run: making(setMetadata), encode: encodeSetMetadata, target },
-      setStreamMetadata.path,
-    ),
-    deleteStream: change({ read: readDeleteStream, run, encode: encodeDeleteStream, target }, deleteStream.path),
-    eraseEvents: change(
-      { read: readEraseEvents, run: making(eraseEvents), encode: encodeErased, target },
-      EventStoreService.eraseEvents.path,
-    ),
-    eraseStream: change(
-      { read: readEraseStream, run: making(eraseStream), encode: encodeErased, target },
-      EventStoreService.eraseStream.path,
-    ),
+    setStreamMetadata: atLeader('setStreamMetadata', {
+      read: readSetMetadata,
+      run: making(setMetadata),
+      encode: encodeSetMetadata,
+      target,
+    }),
+    deleteStream: atLeader('deleteStream', { read: readDeleteStream, run, encode: encodeDeleteStream, target }),
+    eraseEvents: atLeader('eraseEvents', {
+      read: readEraseEvents,
+      run: making(eraseEvents),
+      encode: encodeErased,
+      target,
+    }),
+    eraseStream: atLeader('eraseStream', {
+      read: readEraseStream,
+      run: making(eraseStream),
+      encode: encodeErased,
+      target,
+    }),
   };
 }
 
@@ -182,6 +188,7 @@ function eventStore(
   forwarder: Forwarder | null,
   { clock }: CallContext,
 ): Record<keyof typeof EventStoreService, CallFactory> {
+  const atLeader = bindService(EventStoreService, forwarder);
   const acrossStreams = (run: typeof countEvents): CallFactory =>
     streaming({
       read: readAllRequest,
@@ -210,13 +217,8 @@ function eventStore(
       framed: true,
       endless: true,
     }),
-    ...metadataMethods(pipeline, pipelineOf, forwarder),
-    eraseMatching: leaderCalls(
-      eraseMatchingMethod(pipeline, clock),
-      EventStoreService.eraseMatching.path,
-      forwarder,
-      true,
-    ),
+    ...metadataMethods(pipeline, pipelineOf, atLeader),
+    eraseMatching: atLeader('eraseMatching', eraseMatchingMethod(pipeline, clock)),
     listStreams: unary({
       read: readListStreamsRequest,
       run: (request, signal, call) => pipelineOf(call).listStreams(request, signal),

@@ -209,3 +209,11 @@ describe('a refusal', () => {
     expect(await command(service, 'transfer', 'seven')).toEqual([9, words]);
   });
 });
+
+it('a method with the generated codec refuses text that is not UTF-8', async () => {
+  const { service, asked } = await leaderOf(new Set());
+  const answer = await service.raw().unary(method('AddLearner'), Buffer.of(0x0a, 1, 0xff));
+  expect(answer).toMatchObject({ code: status.INVALID_ARGUMENT });
+  expect(answer).toHaveProperty('details', expect.stringContaining('is not valid UTF-8'));
+  expect(asked).toEqual([]);
+});

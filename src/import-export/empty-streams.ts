@@ -5,7 +5,6 @@
  *
  * They end the file, and have no position. A resumed export drops them, and writes them again.
  */
-import { StreamNotFoundError, StreamTombstonedError } from '../client/index.ts';
 import type { GraveyarClient, ReadLimits } from '../client/index.ts';
 import type { RecordedEvent } from '../domain/event.ts';
 import { limits } from '../domain/limits.ts';
@@ -14,6 +13,7 @@ import { isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts'
 import { parseObject } from '../lib/text/raw-members.ts';
 import { EventLineError } from './event-line.ts';
 import { lateMetadata } from './late-metadata.ts';
+import { readEdge } from './read-streams.ts';
 
 export interface EmptyStream {
   readonly stream: string;
@@ -36,12 +36,9 @@ async function ifEmpty(client: GraveyarClient, event: RecordedEvent, options: Re
   const stream = subjectOf(event.streamId);
   const retention = decodeRetention(event.metadata);
   if (stream === null || isSystemStream(stream) || keepsAll(retention)) return null;
-  try {
-    const newest = await client.readStream(stream, { ...options, direction: 'backwards', limit: 1 }).toArray();
-    if (newest.length > 0) return null;
-  } catch (error) {
-    if (error instanceof StreamTombstonedError) return null;
-    if (!(error instanceof StreamNotFoundError)) throw error;
+  const newest = await readEdge(client, stream, options);
+  if (newest.event !== null || newest.state === 'tombstoned') return null;
+  if (newest.state === 'missing') {
     const { state, removedBelow } = retention;
     return state === 'deleted' && removedBelow > 0 ? { stream, nextRevision: removedBelow, deleted: true } : null;
   }

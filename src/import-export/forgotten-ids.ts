@@ -4,7 +4,8 @@
  */
 import { GraveyarError } from '../client/index.ts';
 import type { GraveyarClient } from '../client/index.ts';
-import { forEachStream, readEdge } from './read-streams.ts';
+import { forEachConcurrently } from '../lib/flow/for-each-concurrently.ts';
+import { readEdge, readNewest } from './read-streams.ts';
 
 /**
  * The check ignores errors with these codes. The append reports them itself, or succeeds despite
@@ -32,7 +33,7 @@ export class ForgottenIds {
     // An import into a new store saves the call for each stream.
     this.#wasEmpty ??= await this.#isEmpty().catch(unlessLeftToAppend);
     if (this.#wasEmpty) return found;
-    await forEachStream(new Set(streams.filter((stream) => !this.#checked.has(stream))), async (stream) => {
+    await forEachConcurrently(new Set(streams.filter((stream) => !this.#checked.has(stream))), async (stream) => {
       if (this.#checked.size < CHECKED_MAX) this.#checked.add(stream);
       if (await this.#hasForgotten(stream).catch(unlessLeftToAppend)) found.add(stream);
     });
@@ -40,12 +41,12 @@ export class ForgottenIds {
   }
 
   async #isEmpty(): Promise<boolean> {
-    return (await this.#client.readAll({ direction: 'backwards', limit: 1 }).toArray()).length === 0;
+    return (await readNewest(this.#client)) === undefined;
   }
 
   async #hasForgotten(stream: string): Promise<boolean> {
     if ((await this.#client.streamMetadata(stream)).metadata.forgetRemovedIds !== true) return false;
-    const { state, event } = await readEdge(this.#client, stream, 'forwards');
+    const { state, event } = await readEdge(this.#client, stream, { direction: 'forwards' });
     return state === 'found' && event?.revision !== 0;
   }
 }

@@ -10,15 +10,14 @@ import type { RecordedEvent } from '../domain/event.ts';
 import { metadataStreamOf } from '../domain/removal/stream-metadata.ts';
 import { isSystemEvent } from '../domain/system-events.ts';
 import { parseObject } from '../lib/text/raw-members.ts';
+import { readNewest } from './read-streams.ts';
 
 /** Each round reads only what was appended during the one before, so they soon get short. */
 const ROUNDS_MAX = 5;
 
 /** The position of the newest event; null in an empty store. */
 export async function lastPosition(client: GraveyarClient, limits: ReadLimits): Promise<number | null> {
-  const newest = { direction: 'backwards', limit: 1, includeSystem: true } as const;
-  for await (const event of client.readAll({ ...newest, ...limits })) return event.position;
-  return null;
+  return (await readNewest(client, { ...limits, includeSystem: true }))?.position ?? null;
 }
 
 /** The metadata events from a position on. What is replaced during a round comes in the next. */

@@ -9,6 +9,7 @@ import { PermissionDeniedError, WrongExpectedVersionError } from '../client/inde
 import type { GraveyarClient } from '../client/index.ts';
 import { limits } from '../domain/limits.ts';
 import { isTemporary } from './ordered-writer.ts';
+import { readNewest } from './read-streams.ts';
 
 interface Sought {
   readonly stream: string;
@@ -76,8 +77,7 @@ async function probeTogether(client: GraveyarClient, events: readonly Sought[]):
 /** The time of the newest event that this user may see, in microseconds, or 0 if there is none. */
 export async function newestTime(client: GraveyarClient): Promise<number> {
   try {
-    const [newest] = await client.readAll({ direction: 'backwards', limit: 1, includeSystem: true }).toArray();
-    return newest?.createdAt ?? 0;
+    return (await readNewest(client, { includeSystem: true }))?.createdAt ?? 0;
   } catch (error) {
     // The server still refuses an event that cannot have its time.
     if (error instanceof PermissionDeniedError) return 0;

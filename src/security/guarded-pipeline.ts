@@ -28,7 +28,7 @@ import type {
   Visibility,
 } from '../pipeline/event-pipeline.ts';
 import type { Selection } from '../pipeline/erase/find-targets.ts';
-import { eventsIn } from '../pipeline/system/append-erasure.ts';
+import { eventsIn } from '../pipeline/read/stream-reads.ts';
 import { isOfMove } from '../pipeline/system/move.ts';
 import type { StreamAcls } from '../pipeline/system/stream-acls.ts';
 import { LOAD_BYTES_MAX } from '../pipeline/event-pipeline.ts';

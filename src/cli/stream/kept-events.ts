@@ -1,8 +1,8 @@
 /**
  * Finds which events of a stream can still be read.
  */
+import { firstOf } from '../../client/commands/stream-events.ts';
 import type { GraveyarClient } from '../../client/index.ts';
-import { StreamNotFoundError } from '../../client/index.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** The readable events of a stream. */
@@ -16,16 +16,10 @@ export interface KeptEvents {
  * events left.
  */
 export async function keptEvents(client: GraveyarClient, name: string, terminal: Terminal): Promise<KeptEvents | null> {
-  const edge = async (direction: 'forwards' | 'backwards'): Promise<number | null> => {
-    const options = { direction, limit: 1, signal: terminal.interrupted };
-    for await (const { revision } of client.readStream(name, options)) return revision;
-    return null;
-  };
-  try {
-    const [firstRevision, lastRevision] = await Promise.all([edge('forwards'), edge('backwards')]);
-    return firstRevision === null || lastRevision === null ? null : { firstRevision, lastRevision };
-  } catch (error) {
-    if (error instanceof StreamNotFoundError) return null;
-    throw error;
-  }
+  const signal = terminal.interrupted;
+  const [first, last] = await Promise.all([
+    firstOf(client, name, { signal }),
+    firstOf(client, name, { direction: 'backwards', signal }),
+  ]);
+  return first && last ? { firstRevision: first.revision, lastRevision: last.revision } : null;
 }

@@ -9,7 +9,7 @@ import { isStoreError } from '../../domain/errors.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import type { Search } from '../../domain/query/search.ts';
 import { readMetadataRules, subjectOf } from '../../domain/removal/stream-metadata.ts';
-import { eventsIn } from '../../pipeline/system/append-erasure.ts';
+import { eventsIn } from '../../pipeline/read/stream-reads.ts';
 import { VIEW_PREFIX } from './consumer-groups/group-view.ts';
 import type { StoreParts } from './parts.ts';
 

@@ -10,13 +10,14 @@ import type { RecordedEvent, SourcePosition } from '../../domain/event.ts';
 import { isTakenOver } from '../../domain/move/record.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { ancestorsOf } from '../../jobs/projections/output.ts';
+import { forEachConcurrently } from '../../lib/flow/for-each-concurrently.ts';
 import { SourceError } from '../source/source-calls.ts';
 import { isAfter } from '../source/source-store.ts';
 import type { SourceEvent } from '../source/source-store.ts';
 import { NeedsNewStore } from '../event-times.ts';
 import { OrderedWriter } from '../ordered-writer.ts';
 import type { ImportedEvent } from '../ordered-writer.ts';
-import { forEachStream, readEdge } from '../read-streams.ts';
+import { readEdge } from '../read-streams.ts';
 import { failureAt } from '../refusals.ts';
 import { fingerprint, firstDifference, matches } from './compare-stream.ts';
 import type { EventFingerprint } from './compare-stream.ts';
@@ -154,9 +155,9 @@ export class EventCopy implements EventSink {
   #noteMissing(missing: readonly Sent[]): Promise<void> {
     const { client, ledger } = this.#move;
     const byStream = Map.groupBy(missing, ({ sourceName }) => sourceName);
-    return forEachStream(byStream, async ([stream, events]) => {
+    return forEachConcurrently(byStream, async ([stream, events]) => {
       ledger.add('suspect', stream);
-      const { event: first } = await readEdge(client, fitName(stream), 'forwards');
+      const { event: first } = await readEdge(client, fitName(stream), { direction: 'forwards' });
       for (const { print } of events) {
         if (first !== null && print.revision >= first.revision) reportRepeatedRevision(print, ledger.findings);
       }
@@ -168,7 +169,7 @@ export class EventCopy implements EventSink {
     const streams = [...Map.groupBy(window, ({ sourceName }) => sourceName)];
     const step = Math.ceil(streams.length / wanted);
     const sample = streams.filter((_, at) => at % step === 0);
-    await forEachStream(sample, async ([stream, events]) => {
+    await forEachConcurrently(sample, async ([stream, events]) => {
       const count = Math.min(events.length, EVENTS_PER_SAMPLE);
       try {
         if ((await firstDifference(this.#move, stream, events[0]?.print.revision ?? 0, count)) === null) return;

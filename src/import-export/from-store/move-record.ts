@@ -4,7 +4,8 @@
  *
  * Invariant: a checkpoint is stored after the links and notes that it covers.
  */
-import { StreamNotFoundError, WrongExpectedVersionError } from '../../client/index.ts';
+import { firstOf } from '../../client/commands/stream-events.ts';
+import { WrongExpectedVersionError } from '../../client/index.ts';
 import type { GraveyarClient, TransactionPart } from '../../client/index.ts';
 import type { RecordedEvent, SourcePosition } from '../../domain/event.ts';
 import { limits } from '../../domain/limits.ts';
@@ -176,11 +177,5 @@ function* chunks<T>(items: Iterable<T>, sizeMax: number, sizeOf: (item: T) => nu
 }
 
 async function lastOf(client: GraveyarClient, streamId: string, from?: number): Promise<RecordedEvent | null> {
-  try {
-    const [event = null] = await client.readStream(streamId, { direction: 'backwards', from, limit: 1 }).toArray();
-    return event;
-  } catch (error) {
-    if (error instanceof StreamNotFoundError) return null;
-    throw error;
-  }
+  return (await firstOf(client, streamId, { direction: 'backwards', from })) ?? null;
 }

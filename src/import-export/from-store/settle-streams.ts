@@ -8,9 +8,10 @@ import { isDeepStrictEqual } from 'node:util';
 import { PermissionDeniedError, WrongExpectedVersionError } from '../../client/index.ts';
 import type { GraveyarClient, StreamMetadata } from '../../client/index.ts';
 import { stopIfInterrupted } from '../../exit/failure.ts';
+import { forEachConcurrently } from '../../lib/flow/for-each-concurrently.ts';
 import { stringifyWithDigits } from '../../lib/text/exact-json.ts';
 import { counted } from '../../lib/text/quantities.ts';
-import { forEachStream, readEdge } from '../read-streams.ts';
+import { readEdge } from '../read-streams.ts';
 import { firstDifference, isCopy } from './compare-stream.ts';
 import type { Edge } from '../read-streams.ts';
 import { fitName } from './fit-event.ts';
@@ -68,8 +69,8 @@ export async function settleStreams(move: MoveContext & PlanContext, writes: boo
     settled.differences += 1;
     findings.needsAttention('difference', `stream "${stream}" differs from the source: ${difference}`);
   };
-  await forEachStream(ledger.entries('metadata'), settle);
-  await forEachStream(ledger.entries('suspect'), async (stream) => {
+  await forEachConcurrently(ledger.entries('metadata'), settle);
+  await forEachConcurrently(ledger.entries('suspect'), async (stream) => {
     if (!ledger.has('metadata', stream)) await settle(stream);
   });
   if (deleted > 0) {
@@ -129,7 +130,7 @@ async function compare(move: MoveContext, stream: string, plan: StreamPlan): Pro
   if (last.state !== plan.state) return `it is ${last.state} here, and ${plan.state} there`;
   if (last.state === 'tombstoned') return null;
   const [first, { metadata }] = await Promise.all([
-    last.event === null ? last : readEdge(client, name, 'forwards'),
+    last.event === null ? last : readEdge(client, name, { direction: 'forwards' }),
     client.streamMetadata(name),
   ]);
   if (plan.metadata !== null && !isSame(metadata, plan.metadata)) return 'its metadata is not what was set';

@@ -18,7 +18,7 @@ import type { GroupParts } from './group-runner.ts';
 import { parkedPage } from './parked-page.ts';
 import type { ServedGroup } from './served-group.ts';
 import type { StoredParkedEvent } from './state/parked-events.ts';
-import { lastEvent, LINEARIZABLE, LOCAL } from './state/stream-reads.ts';
+import { lastEvent, LINEARIZABLE, LOCAL } from '../../pipeline/read/stream-reads.ts';
 
 /** The fate of an event in one consumer group. `consumer_groups.proto` explains the states. */
 export interface Fate {

@@ -33,7 +33,7 @@ import { ServedGroup } from './served-group.ts';
 import type { GroupWebhooks } from './served-group.ts';
 import { startPlace } from './feed/start-place.ts';
 import type { GroupStart } from './feed/start-place.ts';
-import { lastEvent, streamEvents } from './state/stream-reads.ts';
+import { lastEvent, streamEvents } from '../../pipeline/read/stream-reads.ts';
 
 /** Consumer groups in one store. */
 export const GROUPS_MAX = 10_000;

@@ -13,7 +13,7 @@ import type { ConsumerGroupGuard } from '../../security/consumer-group-guard.ts'
 import type { GroupAction } from '../../security/role.ts';
 import type { ConsumerGroups, FatePage, FateQuery, GroupCreation, GroupPage } from './consumer-groups.ts';
 import type { Dispatched } from './dispatch/delivery.ts';
-import { streamOf } from './feed/wire-events.ts';
+import { streamOf } from '../../record/wire-events.ts';
 import type { GroupConsumer } from './group-consumer.ts';
 import type { GroupCheck, Redefinition } from './group-directory.ts';
 import type { GroupStatus } from './group-status.ts';

@@ -9,7 +9,7 @@ import type { SourceParts } from './feed/event-source.ts';
 import type { Unsettled } from './lag/group-lag.ts';
 import { readCheckpoint } from './state/checkpoint-event.ts';
 import type { GroupDefinition } from './state/records.ts';
-import { lastEvent, LOCAL } from './state/stream-reads.ts';
+import { lastEvent, LOCAL } from '../../pipeline/read/stream-reads.ts';
 
 /** The last checkpoint of a consumer group. */
 export type IdleGroup = GroupCheckpoint & Unsettled;

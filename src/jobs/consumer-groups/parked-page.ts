@@ -8,7 +8,7 @@ import type { GroupParts } from './group-runner.ts';
 import { parkedReason } from './state/parked-events.ts';
 import type { StoredParkedEvent } from './state/parked-events.ts';
 import type { GroupDefinition } from './state/records.ts';
-import { eventFrom, LOCAL } from './state/stream-reads.ts';
+import { eventFrom, LOCAL } from '../../pipeline/read/stream-reads.ts';
 
 /** A part of the list of parked events. */
 export interface ParkedPage {

@@ -12,7 +12,7 @@ import { KiB, MiB } from '../../lib/sizes.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
 import { countFailures } from '../../telemetry/keep-trying.ts';
 import type { Dispatched } from '../consumer-groups/dispatch/delivery.ts';
-import { messageEvent } from '../consumer-groups/feed/wire-events.ts';
+import { messageEvent } from '../../record/wire-events.ts';
 import type { GroupConsumer } from '../consumer-groups/group-consumer.ts';
 import type { GroupParts } from '../consumer-groups/group-runner.ts';
 import type { Stalls } from '../consumer-groups/stalls.ts';

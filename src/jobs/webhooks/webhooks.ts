@@ -12,7 +12,7 @@ import type { Caller } from '../../security/caller.ts';
 import { readOwner } from '../../security/owner.ts';
 import { FailureLog, isBug } from '../../telemetry/keep-trying.ts';
 import type { WebhookObserver } from '../../telemetry/metrics/consumer-group-metrics.ts';
-import { messageEvent } from '../consumer-groups/feed/wire-events.ts';
+import { messageEvent } from '../../record/wire-events.ts';
 import type { GroupParts } from '../consumer-groups/group-runner.ts';
 import type { GroupWebhooks, ServedGroup } from '../consumer-groups/served-group.ts';
 import type { StoredWebhook, WebhookChange } from '../consumer-groups/state/webhook-record.ts';

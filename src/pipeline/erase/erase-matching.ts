@@ -9,9 +9,11 @@
 import { randomUUID } from 'node:crypto';
 import { isStoreError } from '../../domain/errors.ts';
 import { ERASURES_STREAM, erasureEvent } from '../../domain/removal/erasure.ts';
+import { mapConcurrently } from '../../lib/flow/for-each-concurrently.ts';
+import { lastEvent } from '../read/stream-reads.ts';
 import { eraseSnapshots, eraseSnapshotsIn } from '../system/erase-snapshots.ts';
 import { namedLikeSnapshots } from '../system/find-snapshots.ts';
-import { edgeOf, findTargets, firstCursor, forStreams } from './find-targets.ts';
+import { findTargets, firstCursor } from './find-targets.ts';
 import type { Cursor, Finder, Found, Selection, Target } from './find-targets.ts';
 
 export interface MatchingErasure extends Selection {
@@ -44,12 +46,12 @@ export async function eraseMatching(
     next = found.next;
     targets.push(...found.targets);
     if (request.dryRun) continue;
-    const positions = await forStreams(found.targets, (target) => erase(target, request, finder));
+    const positions = await mapConcurrently(found.targets, (target) => erase(target, request, finder));
     for (const own of positions) if (own !== null) position = Math.max(position ?? 0, own);
   } while (next.phase !== 'done' && targets.length < PAGE_ERASURES && !finder.isLate());
   if (next.phase === 'done' && !request.dryRun) {
     // The status of the newest erasure covers those of an interrupted attempt.
-    position ??= (await edgeOf(ERASURES_STREAM, 'backwards', finder))?.position ?? null;
+    position ??= (await lastEvent(finder.system, ERASURES_STREAM, finder.signal))?.position ?? null;
   }
   return { ...found, targets, position };
 }

@@ -8,7 +8,6 @@
  *   matches that were appended meanwhile.
  */
 import { isStoreError } from '../../domain/errors.ts';
-import type { RecordedEvent } from '../../domain/event.ts';
 import { limits } from '../../domain/limits.ts';
 import type { SearchCondition } from '../../domain/query/search.ts';
 import { mergeRanges } from '../../domain/removal/erasure.ts';
@@ -16,11 +15,12 @@ import type { ErasureRequest, RevisionRange } from '../../domain/removal/erasure
 import { decodeRetention } from '../../domain/removal/retention.ts';
 import { isSystemStream, metadataStreamOf, subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { defined } from '../../lib/assert.ts';
+import { mapConcurrently } from '../../lib/flow/for-each-concurrently.ts';
 import { LOAD_EVENTS_MAX } from '../../ports/store-reads.ts';
-import type { ReadDirection, StreamSummary } from '../../ports/store-reads.ts';
+import type { StreamSummary } from '../../ports/store-reads.ts';
 import { readSummaries } from '../../record/event-summaries.ts';
-import type { CallerPipeline, EventBatch, StreamRead } from '../event-pipeline.ts';
-import { eventsIn } from '../system/append-erasure.ts';
+import type { CallerPipeline } from '../event-pipeline.ts';
+import { eventFrom, eventsIn, lastEvent, streamBatches } from '../read/stream-reads.ts';
 
 /** The events that meet the condition in the streams with the prefix. */
 export interface Selection {
@@ -67,7 +67,7 @@ export interface Finder {
 
 /** Smaller batches begin too many searches. Larger ones could miss the deadline of their call. */
 const BATCH_STREAMS = 256;
-/** This many streams are listed, read or erased concurrently. */
+/** This many streams are listed at once. */
 const STREAMS_AT_ONCE = 64;
 /** An erasure needs one of its ranges for the removed events. */
 const MATCHES_AT_ONCE = limits.erasureRanges - 1;
@@ -86,7 +86,7 @@ export async function firstCursor({ condition }: Selection, { system, signal }: 
 export async function findTargets(selection: Selection, cursor: Cursor, finder: Finder): Promise<Found> {
   if (selection.condition !== null || cursor.phase === 'search') {
     const { matches, ...found } = await search(selection, cursor, finder);
-    const targets = await forStreams([...matches], ([id, revisions]) => withRemoved(id, revisions, finder));
+    const targets = await mapConcurrently([...matches], ([id, revisions]) => withRemoved(id, revisions, finder));
     return { ...found, targets };
   }
   const isDeleted = cursor.phase === 'deleted';
@@ -98,18 +98,6 @@ export async function findTargets(selection: Selection, cursor: Cursor, finder: 
   if (!isDeleted) return wholeStreams(streams, cursor, next, finder);
   const found = await Promise.all(streams.map((stream) => ifDeleted(stream, finder)));
   return { targets: found.flat().filter(({ streamId }) => !isSystemStream(streamId)), next };
-}
-
-/** Runs `work` for the streams of a batch, a few at once. It begins no more after a failure. */
-export async function forStreams<T, Result>(
-  streams: readonly T[],
-  work: (stream: T) => Promise<Result>,
-): Promise<Result[]> {
-  const results: Result[] = [];
-  for (let at = 0; at < streams.length; at += STREAMS_AT_ONCE) {
-    results.push(...(await Promise.all(streams.slice(at, at + STREAMS_AT_ONCE).map(work))));
-  }
-  return results;
 }
 
 async function search(
@@ -142,7 +130,7 @@ async function search(
 
 /** An erased match is not found again, so the removed events must be part of the same erasure. */
 async function withRemoved(streamId: string, revisions: readonly number[], finder: Finder): Promise<Target> {
-  const first = await edgeOf(streamId, 'forwards', finder);
+  const first = await eventFrom(finder.system, streamId, 0, finder.signal);
   // Without a first event, all events were removed after the search had found the matches.
   const below = first?.revision ?? Math.max(await removedBelow(streamId, finder), ...revisions);
   const ranges = revisions.map((revision): RevisionRange => [revision, revision]);
@@ -161,7 +149,7 @@ async function wholeStreams(
   const streams = listed.filter(
     ({ streamId, firstPosition }) => firstPosition < cursor.end && !isSystemStream(streamId),
   );
-  const begun = await forStreams(streams, async (stream) => {
+  const begun = await mapConcurrently(streams, async (stream) => {
     const from: Count = cursor.count?.[0] === stream.firstPosition ? cursor.count : [stream.firstPosition, 0, 0];
     return { stream, first: await countOn(stream, from, LOAD_EVENTS_MAX, finder) };
   });
@@ -187,7 +175,8 @@ async function countOn(
   const [firstPosition, fromRevision, before] = count;
   if (fromRevision > lastRevision) return count;
   let events = before;
-  for await (const { wire } of batchesOf({ streamId, direction: 'forwards', fromRevision, limit }, finder)) {
+  const read = { streamId, direction: 'forwards', fromRevision, limit, consistency } as const;
+  for await (const { wire } of streamBatches(finder.system, read, finder.signal, 'is-empty')) {
     const summaries = readSummaries(wire);
     const last = summaries.at(-1);
     events += summaries.filter(({ erased }) => !erased).length;
@@ -199,7 +188,7 @@ async function countOn(
 async function ifDeleted(metadata: StreamSummary, finder: Finder): Promise<Target[]> {
   const streamId = defined(subjectOf(metadata.streamId), 'the subject of a metadata stream');
   // A tombstone hides the metadata too.
-  const newest = await edgeOf(metadata.streamId, 'backwards', finder);
+  const newest = await lastEvent(finder.system, metadata.streamId, finder.signal);
   const wasDeleted = newest === null || decodeRetention(newest.metadata).forgottenBelow > 0;
   return wasDeleted ? [{ streamId, ranges: null, events: 0 }] : [];
 }
@@ -211,28 +200,5 @@ async function removedBelow(streamId: string, { system, signal }: Finder): Promi
   } catch (error) {
     if (isStoreError(error) && error.is('STREAM_TOMBSTONED')) return Infinity;
     throw error;
-  }
-}
-
-/** Returns the oldest or the newest event of a stream, or null if it has none. */
-export async function edgeOf(
-  streamId: string,
-  direction: ReadDirection,
-  finder: Finder,
-): Promise<RecordedEvent | null> {
-  for await (const event of eventsIn(batchesOf({ streamId, direction, fromRevision: null, limit: 1 }, finder)))
-    return event;
-  return null;
-}
-
-/** Yields nothing if the stream does not exist. */
-async function* batchesOf(
-  read: Omit<StreamRead, 'consistency'>,
-  { system, signal }: Finder,
-): AsyncGenerator<EventBatch> {
-  try {
-    yield* system.readStream({ ...read, consistency }, signal);
-  } catch (error) {
-    if (!isStoreError(error) || !['STREAM_NOT_FOUND', 'STREAM_TOMBSTONED'].includes(error.code)) throw error;
   }
 }

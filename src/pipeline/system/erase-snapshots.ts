@@ -10,14 +10,14 @@ import type { AppendResult, StreamAppend } from '../../domain/append.ts';
 import { isStoreError } from '../../domain/errors.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
 import { NO_SNAPSHOT_TYPE } from '../../domain/removal/command-snapshot.ts';
-import { decodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM, mergeRanges } from '../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
+import { decodeErasure, ERASURE_EVENT_TYPE, ERASURES_STREAM, mergeRanges } from '../../domain/removal/erasure.ts';
 import { readDocument } from '../../domain/removal/metadata-document.ts';
 import { defined } from '../../lib/assert.ts';
 import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
 import type { StreamSummary } from '../../ports/store-reads.ts';
 import type { CallerPipeline } from '../event-pipeline.ts';
-import { erasureAt } from './append-erasure.ts';
+import { eventFrom } from '../read/stream-reads.ts';
 import { eventsOfHandlers, namedLikeSnapshots } from './find-snapshots.ts';
 
 interface Eraser {
@@ -42,7 +42,10 @@ export async function eraseSnapshots(
 ): Promise<AppendResult> {
   const streams = await Array.fromAsync(namedLikeSnapshots(streamId, system, signal));
   if (streams.length === 0) return erased;
-  const cause = defined(await erasureAt(erased.lastRevision, system, signal), 'the event of an erasure');
+  const cause = defined(
+    await eventFrom(system, ERASURES_STREAM, erased.lastRevision, signal),
+    'the event of an erasure',
+  );
   const erasure = defined(decodeErasure(cause.data), 'a valid erasure');
   const eraser = { cause, reason: erasure.reason, system, signal };
   const older = streams.filter(({ firstPosition }) => !erased.duplicate || firstPosition <= erased.lastPosition);

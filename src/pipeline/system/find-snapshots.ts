@@ -2,7 +2,6 @@
  * Finds the snapshots that the SDK's command handlers have made of a stream. A name proves nothing,
  * so callers must also look at the events.
  */
-import { isStoreError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import {
   handlerNameIn,
@@ -14,7 +13,7 @@ import {
 } from '../../domain/removal/command-snapshot.ts';
 import type { StreamSummary } from '../../ports/store-reads.ts';
 import type { CallerPipeline } from '../event-pipeline.ts';
-import { eventsIn } from './append-erasure.ts';
+import { eventsIn, streamBatches } from '../read/stream-reads.ts';
 
 const consistency = { kind: 'linearizable' } as const;
 const STREAMS_AT_ONCE = 200;
@@ -72,15 +71,11 @@ export async function eventsOfHandlers(
   const revisions: number[] = [];
   let count = 0;
   let oldest = 0;
-  try {
-    for await (const event of eventsIn(system.readStream(read, signal))) {
-      count += 1;
-      oldest = event.revision;
-      if (isOfHandler(event)) revisions.push(event.revision);
-    }
-  } catch (error) {
-    // The stream may have been deleted since it was listed.
-    if (!isStoreError(error) || !['STREAM_NOT_FOUND', 'STREAM_TOMBSTONED'].includes(error.code)) throw error;
+  // The stream may have been deleted since it was listed.
+  for await (const event of eventsIn(streamBatches(system, read, signal, 'is-empty'))) {
+    count += 1;
+    oldest = event.revision;
+    if (isOfHandler(event)) revisions.push(event.revision);
   }
   const isWhole = count < read.limit;
   return { revisions, isAll: revisions.length === count && isWhole, removedBelow: isWhole ? oldest : 0 };

@@ -6,7 +6,6 @@
  * decrease.
  */
 import type { Append, AppendResult, StreamAppend } from '../../domain/append.ts';
-import { isStoreError } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { decodeState, MOVE_BEGUN, MOVE_COMPLETED, MOVE_SAVED } from '../../domain/move/record.ts';
 import type { MoveState } from '../../domain/move/record.ts';
@@ -16,7 +15,7 @@ import { systemEvent } from '../../domain/system-events.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { EventPipeline, ReadConsistency } from '../event-pipeline.ts';
-import { eventsIn } from './append-erasure.ts';
+import { eventsIn, streamBatches } from '../read/stream-reads.ts';
 import type { SystemStream } from './system-stream.ts';
 
 /**
@@ -48,11 +47,7 @@ export function sourcePlaces(reads: MoveParts['reads'], signal: AbortSignal): So
       // Each search first reads the end of a stream, and that read brings this member up to date.
       const consistency: ReadConsistency = { kind: revision === undefined ? 'linearizable' : 'local' };
       const read = { streamId, direction, fromRevision: revision ?? null, limit: 1, consistency } as const;
-      try {
-        for await (const event of eventsIn(reads.readStream(read, signal))) return event;
-      } catch (error) {
-        if (!isStoreError(error) || !error.is('STREAM_NOT_FOUND')) throw error;
-      }
+      for await (const event of eventsIn(streamBatches(reads, read, signal, 'rejects'))) return event;
       return null;
     },
     backwards(position, limit) {

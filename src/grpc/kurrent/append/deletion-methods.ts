@@ -7,7 +7,7 @@ import type { Append } from '../../../domain/append.ts';
 import { isStoreError, StoreError, streamTombstoned } from '../../../domain/errors.ts';
 import { decodeRetention } from '../../../domain/removal/retention.ts';
 import { metadataStreamOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
-import { lastEvent } from '../../../jobs/consumer-groups/state/stream-reads.ts';
+import { lastEvent } from '../../../pipeline/read/stream-reads.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import { deletionOf } from '../../native/metadata-request.ts';
 import type { Deletion } from '../../native/metadata-request.ts';

@@ -3,10 +3,11 @@
  * answer, not an error, and a repeated append succeeds only with the expected version that it had.
  */
 import type { AppendResult, StreamAppend, StreamCheck } from '../../../domain/append.ts';
-import { isStoreError, StoreError, streamTombstoned } from '../../../domain/errors.ts';
+import { isStoreError, streamTombstoned } from '../../../domain/errors.ts';
 import { holdsForReadable, isStrictRetry } from '../../../domain/expected-version.ts';
 import { subjectOf } from '../../../domain/removal/stream-metadata.ts';
 import { validateStreamId } from '../../../domain/validate/validate-text.ts';
+import { LINEARIZABLE, LOCAL, streamBatches } from '../../../pipeline/read/stream-reads.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import { defined } from '../../../lib/assert.ts';
 import type { CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
@@ -25,8 +26,6 @@ export type AppendOutcome =
   | { readonly kind: 'appended'; readonly revision: number | null; readonly position: number | null }
   /** Nothing was appended. `revision` is the stream's last one; null when it does not exist. */
   | { readonly kind: 'conflict'; readonly revision: number | null };
-
-const LOCAL = { kind: 'local' } as const;
 
 /** An append as it was requested, not validated. */
 export type RequestedAppend = Pick<StreamAppend, 'streamId' | 'expectedVersion' | 'events'>;
@@ -168,12 +167,7 @@ export async function lastBatch(
   fromRevision: number | null,
   signal: AbortSignal,
 ): Promise<EventBatch | null> {
-  const consistency = { kind: 'linearizable' } as const;
-  const read = { streamId, direction: 'backwards', fromRevision, limit: 1, consistency } as const;
-  try {
-    for await (const batch of pipeline.readStream(read, signal)) return batch;
-  } catch (error) {
-    if (!(error instanceof StoreError && error.is('STREAM_NOT_FOUND'))) throw error;
-  }
+  const read = { streamId, direction: 'backwards', fromRevision, limit: 1, consistency: LINEARIZABLE } as const;
+  for await (const batch of streamBatches(pipeline, read, signal, 'rejects')) return batch;
   return null;
 }

@@ -9,7 +9,7 @@ import { isStoreError } from '../../../domain/errors.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import type { GroupsOf } from '../../access/groups-for-calls.ts';
 import type { DeliveryRefusal } from '../../../jobs/consumer-groups/dispatch/delivery.ts';
-import { messageEvent } from '../../../jobs/consumer-groups/feed/wire-events.ts';
+import { messageEvent } from '../../../record/wire-events.ts';
 import type { GuardedConsumer } from '../../../jobs/consumer-groups/guarded-groups.ts';
 import { CONSUMERS_QUEUE } from '../../../jobs/consumer-groups/group-runner.ts';
 import type { CallContext } from '../../calls/call-context.ts';

@@ -3,8 +3,8 @@
  * without the caller's rights, which the view checks. Links are resolved with them.
  */
 import type { RecordedEvent } from '../../../domain/event.ts';
-import { wireEvents } from '../../../jobs/consumer-groups/feed/wire-events.ts';
-import { isNotFound, lastEvent } from '../../../jobs/consumer-groups/state/stream-reads.ts';
+import { wireEvents } from '../../../record/wire-events.ts';
+import { isNotFound, lastEvent } from '../../../pipeline/read/stream-reads.ts';
 import type { EventBatch, StreamRead, SubscriptionStart } from '../../../pipeline/event-pipeline.ts';
 import { positionsOf } from '../parts.ts';
 import { answer } from '../read/event-answers.ts';

@@ -7,7 +7,7 @@ import type { RecordedEvent } from '../../../domain/event.ts';
 import { decodeRetention } from '../../../domain/removal/retention.ts';
 import { readMetadataRules, subjectOf, withTruncation } from '../../../domain/removal/stream-metadata.ts';
 import { isSystemEvent } from '../../../domain/system-events.ts';
-import { wireEvents } from '../../../jobs/consumer-groups/feed/wire-events.ts';
+import { wireEvents } from '../../../record/wire-events.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import type { AllRead, CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
 import type { ReadResp } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';

@@ -6,6 +6,7 @@
 import type { RecordedEvent, SourcePosition } from '../../../domain/event.ts';
 import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import { SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
+import { readEdge } from '../../read-streams.ts';
 import { isAfter, isKnown } from '../../source/source-store.ts';
 import { RESULTS_PREFIX } from '../../../jobs/projections/output.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
@@ -13,7 +14,6 @@ import type { SourceEvent } from '../../source/source-store.ts';
 import type { TakeOverContext } from './context.ts';
 import { isAhead, NotPortable, positionOf, tagIn, tagOf, textOf } from './projection-records.ts';
 import type { SourceProjection, CheckpointTag } from './projection-records.ts';
-import { existing } from './subscription-start.ts';
 
 export interface SourceProgress {
   /** Null if the projection has no checkpoint. */
@@ -137,11 +137,7 @@ async function lastCopy(
   from: number,
 ): Promise<RecordedEvent | null> {
   const name = streamName(stream);
-  if (name === null) return null;
-  const [last = null] = await Array.fromAsync(
-    existing(client.readStream(name, { direction: 'backwards', from, limit: 1 })),
-  );
-  return last;
+  return name === null ? null : (await readEdge(client, name, { from })).event;
 }
 
 /** Returns our position after the events that a tag includes. */

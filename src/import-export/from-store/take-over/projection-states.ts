@@ -7,7 +7,7 @@ import type { ServerProjectionImport } from '../../../domain/server-projection.t
 import { importedBytes } from '../../../jobs/projections/imported-states.ts';
 import { scriptLimits } from '../../../jobs/projections/sandbox/script.ts';
 import { allEnded } from '../../../lib/flow/all-ended.ts';
-import { forEachStream } from '../../read-streams.ts';
+import { forEachConcurrently } from '../../../lib/flow/for-each-concurrently.ts';
 import type { TakeOverContext } from './context.ts';
 import { noteOutput } from './projection-places.ts';
 import type { SourceProgress } from './projection-places.ts';
@@ -50,22 +50,25 @@ export async function copyStates(
     return earlier;
   };
   try {
-    await forEachStream(
+    await forEachConcurrently(
       partitionStreams(context, projection, '-checkpoint', isPerStream),
       async ([partition, stream]) => {
         await add({ partition, ...(await readState(context, projection, stream, progress.checkpoint)) }, stream);
       },
     );
-    await forEachStream(partitionStreams(context, projection, '-result', isPerStream), async ([partition, stream]) => {
-      const event = await context.source.last(stream);
-      const tag = event && tagOf(projection, event);
-      if (event === null || tag === null) return;
-      noteOutput(progress, tag);
-      // A result under another name would lack its ACL.
-      if (context.streamName(stream) !== stream) return;
-      await context.copyMetadata(event);
-      await add({ partition, revision: event.revision, type: event.type, text: textOf(event.data) }, stream);
-    });
+    await forEachConcurrently(
+      partitionStreams(context, projection, '-result', isPerStream),
+      async ([partition, stream]) => {
+        const event = await context.source.last(stream);
+        const tag = event && tagOf(projection, event);
+        if (event === null || tag === null) return;
+        noteOutput(progress, tag);
+        // A result under another name would lack its ACL.
+        if (context.streamName(stream) !== stream) return;
+        await context.copyMetadata(event);
+        await add({ partition, revision: event.revision, type: event.type, text: textOf(event.data) }, stream);
+      },
+    );
   } finally {
     await sending;
   }

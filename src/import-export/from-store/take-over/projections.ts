@@ -11,6 +11,7 @@ import { Sandbox } from '../../../jobs/projections/sandbox/sandbox.ts';
 import type { ScriptDefinition } from '../../../jobs/projections/sandbox/script.ts';
 import { KURRENT_SCRIPTS, SYSTEM_NAMES, SYSTEM_SCRIPTS } from '../../../jobs/projections/sandbox/system-scripts.ts';
 import { warningText } from '../../../jobs/projections/sandbox/warnings.ts';
+import { readNewest } from '../../read-streams.ts';
 import type { TakeOverContext } from './context.ts';
 import { removeProjections } from './leftovers.ts';
 import { checkPlace, placeAfter, readProgress } from './projection-places.ts';
@@ -273,7 +274,7 @@ async function giveUp(context: TakeOverContext, one: PendingProjection, error: u
 }
 
 async function endOfStore({ client }: TakeOverContext): Promise<number> {
-  const [last] = await client.readAll({ direction: 'backwards', limit: 1 }).toArray();
+  const last = await readNewest(client);
   return last === undefined ? 0 : last.position + 1;
 }
 

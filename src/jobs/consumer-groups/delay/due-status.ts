@@ -6,7 +6,7 @@ import { isStoreError } from '../../../domain/errors.ts';
 import { EventSource } from '../feed/event-source.ts';
 import { placeInStream } from '../feed/start-place.ts';
 import type { GroupDefinition } from '../state/records.ts';
-import { isNotFound } from '../state/stream-reads.ts';
+import { isNotFound } from '../../../pipeline/read/stream-reads.ts';
 import type { DelayParts } from './store-clock.ts';
 
 /** Times are in microseconds since the epoch. */

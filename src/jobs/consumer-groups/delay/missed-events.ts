@@ -18,7 +18,7 @@ import type { GroupCheckpoint, MissedCounts } from '../dispatch/checkpoint.ts';
 import { visibilityOf } from '../feed/event-source.ts';
 import type { SourceStep } from '../feed/event-source.ts';
 import type { GroupDefinition } from '../state/records.ts';
-import { eventFrom, LOCAL } from '../state/stream-reads.ts';
+import { eventFrom, LOCAL } from '../../../pipeline/read/stream-reads.ts';
 import type { DelayParts } from './store-clock.ts';
 
 const WARNING = 'events were removed before a delayed consumer group got to them: keep events longer than its delay';

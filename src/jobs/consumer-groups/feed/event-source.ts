@@ -22,7 +22,7 @@ import type { FeedEvent } from '../dispatch/entry.ts';
 import type { Postponed } from '../dispatch/postponed-keys.ts';
 import { EventKeys } from './event-keys.ts';
 import type { GroupDefinition } from '../state/records.ts';
-import { isNotFound, LOCAL } from '../state/stream-reads.ts';
+import { isNotFound, LOCAL } from '../../../pipeline/read/stream-reads.ts';
 import type { StoredWebhook } from '../state/webhook-record.ts';
 
 /** The pipeline, with the ACLs of its streams and the time of its appends. */

@@ -6,7 +6,7 @@
 import type { Store } from '../../../ports/store.ts';
 import { affectedBy } from '../../../record/stored-append.ts';
 import type { Dispatched } from '../dispatch/delivery.ts';
-import { messageEvent } from './wire-events.ts';
+import { messageEvent } from '../../../record/wire-events.ts';
 
 /** Called with the ids of streams. Must not throw. */
 export type RemovalListener = (streamIds: readonly string[]) => void;

@@ -6,7 +6,7 @@ import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import type { AllRead, EventPipeline, SubscriptionStart } from '../../../pipeline/event-pipeline.ts';
 import type { SourcePipeline } from './event-source.ts';
 import type { GroupDefinition } from '../state/records.ts';
-import { eventFrom, lastEvent, LINEARIZABLE } from '../state/stream-reads.ts';
+import { eventFrom, lastEvent, LINEARIZABLE } from '../../../pipeline/read/stream-reads.ts';
 
 /**
  * Where a consumer group begins. `time`: with the first event created at or after it. `revision`:

@@ -3,13 +3,13 @@
  * its postponed ones, and those that it has not read. All are looked up in the store, because they
  * may have been removed. If time runs out, the remaining events count as if they still existed.
  */
+import { eventFrom, eventsIn, lastEvent, LOCAL } from '../../../pipeline/read/stream-reads.ts';
 import type { DelayParts } from '../delay/store-clock.ts';
 import type { GroupCheckpoint } from '../dispatch/checkpoint.ts';
 import { EventSource, LOAD_PLACES_MAX, visibilityOf } from '../feed/event-source.ts';
 import type { SourceRemovals } from '../feed/removals.ts';
 import { placeInStream } from '../feed/start-place.ts';
 import type { GroupDefinition } from '../state/records.ts';
-import { decoded, eventFrom, lastEvent, LOCAL } from '../state/stream-reads.ts';
 import { NO_EVENTS, sum, tallyOf } from './tally.ts';
 import type { Tally } from './tally.ts';
 import { UnreadEvents } from './unread-events.ts';
@@ -66,7 +66,7 @@ export async function withOldest(
   const from = { kind: 'position', position: lag.first } as const;
   const events = { filter: null, includeSystem: true, ...(visibility !== null && { visibility }) };
   const read = { ...events, from, direction: 'forwards', limit: 1, consistency: LOCAL } as const;
-  const [first] = await Array.fromAsync(decoded(parts.pipeline.readAll(read, signal)));
+  const [first] = await Array.fromAsync(eventsIn(parts.pipeline.readAll(read, signal)));
   const earliest = Math.max(first?.createdAt ?? Infinity, group.startsAt ?? 0);
   return { ...lag, oldest: Math.min(lag.oldest, earliest) };
 }

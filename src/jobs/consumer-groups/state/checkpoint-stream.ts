@@ -19,7 +19,7 @@ import {
   startEvent,
 } from './checkpoint-event.ts';
 import type { GroupDefinition } from './records.ts';
-import { lastEvent } from './stream-reads.ts';
+import { lastEvent } from '../../../pipeline/read/stream-reads.ts';
 
 export class CheckpointStream {
   readonly #fenced: FencedCheckpoint;

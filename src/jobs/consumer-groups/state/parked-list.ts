@@ -11,7 +11,7 @@ import type { EventPipeline } from '../../../pipeline/event-pipeline.ts';
 import { applyParked } from './parked-events.ts';
 import type { StoredParkedEvent } from './parked-events.ts';
 import type { GroupDefinition } from './records.ts';
-import { streamEvents } from './stream-reads.ts';
+import { streamEvents } from '../../../pipeline/read/stream-reads.ts';
 
 interface KeptList {
   /** Of the consumer group: another one may get its name. */

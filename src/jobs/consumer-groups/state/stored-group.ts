@@ -5,7 +5,7 @@
 import type { EventPipeline } from '../../../pipeline/event-pipeline.ts';
 import { GROUPS_STREAM, readChange } from './records.ts';
 import type { GroupDefinition } from './records.ts';
-import { streamEvents } from './stream-reads.ts';
+import { streamEvents } from '../../../pipeline/read/stream-reads.ts';
 
 /** A definition, and the position of its creation. Earlier state belongs to a deleted namesake. */
 export type StoredDefinition = GroupDefinition & { readonly position: number };

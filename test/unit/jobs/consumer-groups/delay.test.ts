@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { GroupSource } from '../../../../src/domain/consumer-group.ts';
 import { ConsumerGroups } from '../../../../src/jobs/consumer-groups/consumer-groups.ts';
-import { messageEvent } from '../../../../src/jobs/consumer-groups/feed/wire-events.ts';
+import { messageEvent } from '../../../../src/record/wire-events.ts';
 import { deletion } from '../../../../src/jobs/consumer-groups/state/records.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';

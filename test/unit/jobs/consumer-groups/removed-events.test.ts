@@ -6,8 +6,8 @@ import { ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../../src/domain/remo
 import type { RecordedEvent } from '../../../../src/domain/event.ts';
 import { jsonEvent } from '../../../../src/jobs/job-events.ts';
 import { deletion } from '../../../../src/jobs/consumer-groups/state/records.ts';
-import { streamEvents } from '../../../../src/jobs/consumer-groups/state/stream-reads.ts';
-import { messageEvent } from '../../../../src/jobs/consumer-groups/feed/wire-events.ts';
+import { streamEvents } from '../../../../src/pipeline/read/stream-reads.ts';
+import { messageEvent } from '../../../../src/record/wire-events.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { ANY, proposed } from '../../../support/events.ts';
 import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';

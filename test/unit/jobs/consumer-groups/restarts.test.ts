@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import type { GroupSettings } from '../../../../src/domain/consumer-group.ts';
 import type { GroupConsumer } from '../../../../src/jobs/consumer-groups/group-consumer.ts';
-import { streamEvents } from '../../../../src/jobs/consumer-groups/state/stream-reads.ts';
+import { streamEvents } from '../../../../src/pipeline/read/stream-reads.ts';
 import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';
 import type { GroupsInMemory } from '../../../support/consumer-groups/groups-in-memory.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';

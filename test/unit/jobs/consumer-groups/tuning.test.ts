@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { expect, it, onTestFinished } from 'vitest';
 import { DEFAULT_GROUP_SETTINGS, groupStreams } from '../../../../src/domain/consumer-group.ts';
 import type { GroupSettings } from '../../../../src/domain/consumer-group.ts';
-import { lastEvent } from '../../../../src/jobs/consumer-groups/state/stream-reads.ts';
+import { lastEvent } from '../../../../src/pipeline/read/stream-reads.ts';
 import { yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';
 import { ANY, proposed } from '../../../support/events.ts';

@@ -1,6 +1,6 @@
 // A stream with a maximum count is never empty, even if it grows while it is read.
 import { expect, it } from 'vitest';
-import { LOCAL } from '../../../../src/jobs/consumer-groups/state/stream-reads.ts';
+import { LOCAL } from '../../../../src/pipeline/read/stream-reads.ts';
 import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';
 
 const { signal } = new AbortController();

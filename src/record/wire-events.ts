@@ -2,10 +2,10 @@
  * Takes the events of a ReadResponse message apart. Each is a field 1: a tag, its length and the
  * event.
  */
-import type { RecordedEvent } from '../../../domain/event.ts';
-import { FieldCursor } from '../../../lib/field-cursor.ts';
-import { EVENT_TAG } from '../../../record/event-fields.ts';
-import { readEvent } from '../../../record/read-event.ts';
+import type { RecordedEvent } from '../domain/event.ts';
+import { FieldCursor } from '../lib/field-cursor.ts';
+import { EVENT_TAG } from './event-fields.ts';
+import { readEvent } from './read-event.ts';
 
 /** One event within a message. */
 export interface WireEvent {

@@ -2,10 +2,10 @@
  * Rewrites a record without the content of erased events. The events keep their ids, types, places
  * and times. Used to answer reads until the record is rewritten on disk, and then to rewrite it.
  */
-import { varintLength, writeVarint } from '../lib/varint.ts';
+import { fieldLength, writeField } from '../lib/protobuf/write-fields.ts';
 import { RECORD_HEADER_BYTES, StoredRecord } from './record.ts';
 import { writeU32 } from '../lib/big-endian.ts';
-import { EVENT_TAG } from './event-fields.ts';
+import { EVENT_TAG } from '../lib/protobuf/event-fields.ts';
 import type { PageItem } from './removed-records.ts';
 
 /**
@@ -45,8 +45,7 @@ function withEvents(record: StoredRecord, parts: readonly Uint8Array[]): StoredR
 }
 
 function withLength(message: Uint8Array): Uint8Array {
-  const part = Buffer.allocUnsafe(1 + varintLength(message.length) + message.length);
-  part[0] = EVENT_TAG;
-  part.set(message, writeVarint(part, 1, message.length));
+  const part = Buffer.allocUnsafe(fieldLength(message.length));
+  writeField(part, 0, EVENT_TAG, message);
   return part;
 }

@@ -3,7 +3,16 @@
  * events with the same stream or type share one string, which is then also hashed only once.
  */
 import type { EventFacts } from '../domain/event.ts';
-import { CREATED_AT, ERASED, EVENT_TAG, POSITION, REVISION, STREAM_ID, TAGS, TYPE } from './event-fields.ts';
+import {
+  CREATED_AT,
+  ERASED,
+  EVENT_TAG,
+  POSITION,
+  REVISION,
+  STREAM_ID,
+  TAGS,
+  TYPE,
+} from '../lib/protobuf/event-fields.ts';
 import { FieldCursor } from '../lib/field-cursor.ts';
 import { asBuffer } from './utf8.ts';
 

@@ -1,5 +1,5 @@
 /**
- * Decodes one event; see `event-fields.ts`. Fields that are not asked for are skipped.
+ * Decodes one event. Fields that are not asked for are skipped.
  */
 import type { EventFacts, EventId, RecordedEvent, SourcePosition } from '../domain/event.ts';
 import { FieldCursor } from '../lib/field-cursor.ts';
@@ -22,7 +22,7 @@ import {
   STREAM_ID,
   TAGS,
   TYPE,
-} from './event-fields.ts';
+} from '../lib/protobuf/event-fields.ts';
 
 /**
  * The offset of the event's message in `bytes`. `at` is the offset of the event's tag, `end` the

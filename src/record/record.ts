@@ -12,10 +12,11 @@ import type { EventFacts, EventId, RecordedEvent } from '../domain/event.ts';
 import { limits } from '../domain/limits.ts';
 import { isSystemEvent } from '../domain/system-events.ts';
 import { assert } from '../lib/assert.ts';
-import { fieldEnd, varintEnd, varintLength, writeVarint } from '../lib/varint.ts';
+import { fieldLength } from '../lib/protobuf/write-fields.ts';
+import { fieldEnd, varintEnd, writeVarint } from '../lib/varint.ts';
 import { readU16, readU32, readU64, writeU16, writeU32, writeU64 } from '../lib/big-endian.ts';
 import { corruption } from './corruption.ts';
-import { EVENT_TAG } from './event-fields.ts';
+import { EVENT_TAG } from '../lib/protobuf/event-fields.ts';
 import {
   erasedMessage,
   eventIdStart,
@@ -81,7 +82,7 @@ export function planRecord(append: DecidedAppend): RecordPlan {
     place.position = firstPosition + ordinal;
     const messageLength = eventLength(event, place);
     messageLengths.push(messageLength);
-    length += 1 + varintLength(messageLength) + messageLength;
+    length += fieldLength(messageLength);
   }
   return { append, streamIdLength, messageLengths, length };
 }

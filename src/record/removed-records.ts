@@ -11,7 +11,7 @@ import { limits } from '../domain/limits.ts';
 import { assert } from '../lib/assert.ts';
 import { readU16, readU32, readU64, writeU64 } from '../lib/big-endian.ts';
 import { corruption } from './corruption.ts';
-import { EVENT_ID_LENGTH } from './event-fields.ts';
+import { EVENT_ID_LENGTH } from '../lib/protobuf/event-fields.ts';
 import { RECORD_HEADER_BYTES, RECORD_VERSION, StoredRecord } from './record.ts';
 import { readUtf8 } from './utf8.ts';
 

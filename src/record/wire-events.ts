@@ -4,7 +4,7 @@
  */
 import type { RecordedEvent } from '../domain/event.ts';
 import { FieldCursor } from '../lib/field-cursor.ts';
-import { EVENT_TAG } from './event-fields.ts';
+import { EVENT_TAG } from '../lib/protobuf/event-fields.ts';
 import { readEvent } from './read-event.ts';
 
 /** One event within a message. */

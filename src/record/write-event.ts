@@ -1,10 +1,20 @@
 /**
- * Encodes one event; see `event-fields.ts`.
+ * Encodes one event.
  */
+import {
+  bytesLength,
+  fieldLength,
+  numberLength,
+  textLength,
+  writeBytes,
+  writeHead,
+  writeNumber,
+  writeText,
+  writeUtf8Field,
+} from '../lib/protobuf/write-fields.ts';
 import { CanonicalEvent } from './canonical-event.ts';
 import type { ProposedEvent, RecordedEvent, SourcePosition } from '../domain/event.ts';
-import { varintLength, writeVarint } from '../lib/varint.ts';
-import { utf8Length, writeUtf8 } from './utf8.ts';
+import { utf8Length } from './utf8.ts';
 import {
   COMMIT,
   CONTENT_TYPE,
@@ -19,7 +29,7 @@ import {
   STREAM_ID,
   TAGS,
   TYPE,
-} from './event-fields.ts';
+} from '../lib/protobuf/event-fields.ts';
 
 /**
  * The fields that an event gets from its place in the store, and the length of the stream id in
@@ -49,7 +59,7 @@ export function writeEvent(target: Buffer, at: number, event: ProposedEvent, pla
   if (event instanceof CanonicalEvent) return copyEvent(target, at, event, place);
   let offset = writeText(target, at, ID, event.id);
   offset = writeText(target, offset, TYPE, event.type);
-  for (const tag of event.tags) offset = writeField(target, offset, TAGS, tag, utf8Length(tag));
+  for (const tag of event.tags) offset = writeUtf8Field(target, offset, TAGS, tag, utf8Length(tag));
   offset = writeText(target, offset, CONTENT_TYPE, event.contentType);
   offset = writePlace(target, offset, place);
   if (event.sourcePosition !== undefined) offset = writeSource(target, offset, event.sourcePosition);
@@ -87,7 +97,7 @@ function copy(target: Buffer, at: number, source: Buffer, start: number, end: nu
 }
 
 function writePlace(target: Buffer, at: number, place: EventPlace): number {
-  let offset = writeField(target, at, STREAM_ID, place.streamId, place.streamIdLength);
+  let offset = writeUtf8Field(target, at, STREAM_ID, place.streamId, place.streamIdLength);
   offset = writeNumber(target, offset, REVISION, place.revision);
   offset = writeNumber(target, offset, POSITION, place.position);
   return writeNumber(target, offset, CREATED_AT, place.createdAt);
@@ -98,46 +108,6 @@ function sourceLength({ commit, prepare }: SourcePosition): number {
 }
 
 function writeSource(target: Buffer, at: number, source: SourcePosition): number {
-  target[at] = SOURCE_POSITION;
-  const offset = writeVarint(target, at + 1, sourceLength(source));
+  const offset = writeHead(target, at, SOURCE_POSITION, sourceLength(source));
   return writeNumber(target, writeNumber(target, offset, COMMIT, source.commit), PREPARE, source.prepare);
-}
-
-function fieldLength(length: number): number {
-  return 1 + varintLength(length) + length;
-}
-
-function textLength(text: string): number {
-  return text === '' ? 0 : fieldLength(utf8Length(text));
-}
-
-function numberLength(value: number): number {
-  return value === 0 ? 0 : 1 + varintLength(value);
-}
-
-function bytesLength(bytes: Uint8Array): number {
-  return bytes.length === 0 ? 0 : fieldLength(bytes.length);
-}
-
-function writeField(target: Buffer, at: number, tag: number, text: string, length: number): number {
-  target[at] = tag;
-  return writeUtf8(target, writeVarint(target, at + 1, length), text, length);
-}
-
-function writeText(target: Buffer, at: number, tag: number, text: string): number {
-  return text === '' ? at : writeField(target, at, tag, text, utf8Length(text));
-}
-
-function writeNumber(target: Buffer, at: number, tag: number, value: number): number {
-  if (value === 0) return at;
-  target[at] = tag;
-  return writeVarint(target, at + 1, value);
-}
-
-function writeBytes(target: Buffer, at: number, tag: number, bytes: Uint8Array): number {
-  if (bytes.length === 0) return at;
-  target[at] = tag;
-  const offset = writeVarint(target, at + 1, bytes.length);
-  target.set(bytes, offset);
-  return offset + bytes.length;
 }

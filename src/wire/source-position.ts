@@ -3,6 +3,7 @@
  * code converts each number through a bigint and a string.
  */
 import type { SourcePosition } from '../domain/event.ts';
+import { COMMIT, PREPARE } from '../lib/protobuf/event-fields.ts';
 import { skip } from './request-reader.ts';
 import type { RequestReader } from './request-reader.ts';
 
@@ -11,8 +12,8 @@ export function decodeSourcePosition(reader: RequestReader, end: number): Source
   const source = { commit: 0, prepare: 0 };
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 8) source.commit = reader.safeInteger();
-    else if (tag === 16) source.prepare = reader.safeInteger();
+    if (tag === COMMIT) source.commit = reader.safeInteger();
+    else if (tag === PREPARE) source.prepare = reader.safeInteger();
     else skip(reader, tag);
   }
   reader.expectEnd(end);

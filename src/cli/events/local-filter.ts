@@ -9,7 +9,7 @@ import type { RecordedEvent } from '../../domain/event.ts';
 import { compileFilter, matchesFilter } from '../../domain/query/compiled-filter.ts';
 import { toReadFilter } from '../../grpc/native/search-request.ts';
 import { testsOf } from '../../pipeline/search/event-tests.ts';
-import { ERASED } from '../../record/event-fields.ts';
+import { ERASED } from '../../lib/protobuf/event-fields.ts';
 import { encodeRecordedEvent } from '../../record/write-event.ts';
 
 /** Returns the test. A null filter matches all events. Throws INVALID_ARGUMENT. */

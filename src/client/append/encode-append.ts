@@ -1,12 +1,24 @@
 /**
  * Encodes AppendEventRequest by hand: first it computes the size, then it writes into one buffer.
  * The generated code grows its buffer step by step and copies it at the end, which costs more than
- * everything else a client does for an append of many events. Knows the field numbers of
- * event_store.proto; a test compares the result with the generated code.
+ * everything else a client does for an append of many events. A test compares the result with the
+ * generated code.
  */
 import type { StoreIdentity } from '../../domain/store-identity.ts';
-import { utf8Length, writeUtf8 } from '../../lib/text/write-utf8.ts';
-import { varintLength, writeVarint } from '../../lib/varint.ts';
+import { CONTENT_TYPE, DATA, ID, METADATA, TAGS, TYPE } from '../../lib/protobuf/event-fields.ts';
+import { REQUEST, STORE } from '../../lib/protobuf/tags.ts';
+import {
+  bytesLength,
+  fieldLength,
+  textLength,
+  writeBytes,
+  writeField,
+  writeHead,
+  writeText,
+  writeUtf8Field,
+} from '../../lib/protobuf/write-fields.ts';
+import { utf8Length } from '../../lib/text/write-utf8.ts';
+import { varintLength } from '../../lib/varint.ts';
 import type { Event, ExpectedVersion } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { ExpectedVersion as ExpectedVersionMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 
@@ -21,25 +33,6 @@ export interface StreamAppendMessage {
   readonly store?: StoreIdentity | undefined;
 }
 
-/** Tag bytes: field number << 3 | 2. */
-const STREAM_ID = 0x0a;
-const EVENTS = 0x12;
-const EXPECTED_VERSION = 0x1a;
-const STORE = 0x32;
-const CLUSTER_ID = 0x0a;
-const LINEAGE = 0x12;
-/** These are the tags of the fields 4 and 5, whose values are varints. */
-const CREATED_AT = 0x20;
-const MISSED_EVENTS = 0x28;
-const ID = 0x0a;
-const TYPE = 0x12;
-const DATA = 0x1a;
-const CONTENT_TYPE = 0x22;
-const METADATA = 0x2a;
-const TAG = 0x32;
-
-const nothing = new Uint8Array(0);
-
 /** The serialized AppendEventRequest, in a buffer of its own. */
 export function encodeAppend(append: StreamAppendMessage): Uint8Array {
   const { streamId, events, expectedVersion, createdAt, missedEvents = false, store } = append;
@@ -52,64 +45,33 @@ export function encodeAppend(append: StreamAppendMessage): Uint8Array {
   const storeLength = store === undefined ? 0 : textLength(store.clusterId) + textLength(store.lineage);
   if (store !== undefined) length += fieldLength(storeLength);
   const target = Buffer.allocUnsafe(length);
-  let at = writeText(target, 0, STREAM_ID, streamId);
+  let at = writeText(target, 0, REQUEST.streamId, streamId);
   for (const [i, event] of events.entries()) {
-    at = writeHead(target, at, EVENTS, lengths[i] ?? 0);
+    at = writeHead(target, at, REQUEST.events, lengths[i] ?? 0);
     at = writeEvent(target, at, event);
   }
-  if (expected !== null) at = writeBytes(target, writeHead(target, at, EXPECTED_VERSION, expected.length), expected);
-  if (createdAt !== undefined) at = writeHead(target, at, CREATED_AT, createdAt);
-  if (missedEvents) at = writeHead(target, at, MISSED_EVENTS, 1);
+  if (expected !== null) at = writeField(target, at, REQUEST.expectedVersion, expected);
+  if (createdAt !== undefined) at = writeHead(target, at, REQUEST.createdAt, createdAt);
+  if (missedEvents) at = writeHead(target, at, REQUEST.missedEvents, 1);
   if (store !== undefined) {
-    at = writeText(target, writeHead(target, at, STORE, storeLength), CLUSTER_ID, store.clusterId);
-    writeText(target, at, LINEAGE, store.lineage);
+    at = writeText(target, writeHead(target, at, REQUEST.store, storeLength), STORE.clusterId, store.clusterId);
+    writeText(target, at, STORE.lineage, store.lineage);
   }
   return target;
 }
 
 function eventLength({ id, type, data, contentType, metadata, tags }: Event): number {
-  let length = textLength(id) + textLength(type) + textLength(contentType);
-  if (data.length > 0) length += fieldLength(data.length);
-  if (metadata.length > 0) length += fieldLength(metadata.length);
+  let length = textLength(id) + textLength(type) + textLength(contentType) + bytesLength(data) + bytesLength(metadata);
   for (const tag of tags) length += fieldLength(utf8Length(tag));
   return length;
 }
 
 function writeEvent(target: Buffer, start: number, { id, type, data, contentType, metadata, tags }: Event): number {
   let at = writeText(target, writeText(target, start, ID, id), TYPE, type);
-  if (data.length > 0) at = writeBytes(target, writeHead(target, at, DATA, data.length), data);
+  at = writeBytes(target, at, DATA, data);
   at = writeText(target, at, CONTENT_TYPE, contentType);
-  if (metadata.length > 0) at = writeBytes(target, writeHead(target, at, METADATA, metadata.length), metadata);
-  for (const tag of tags) {
-    // An empty tag still counts as a tag.
-    at = tag === '' ? writeBytes(target, writeHead(target, at, TAG, 0), nothing) : writeText(target, at, TAG, tag);
-  }
+  at = writeBytes(target, at, METADATA, metadata);
+  // An empty tag still counts as a tag.
+  for (const tag of tags) at = writeUtf8Field(target, at, TAGS, tag, utf8Length(tag));
   return at;
-}
-
-function textLength(text: string): number {
-  return text === '' ? 0 : fieldLength(utf8Length(text));
-}
-
-/** Bytes of a field with its tag, length and value. */
-function fieldLength(length: number): number {
-  return 1 + varintLength(length) + length;
-}
-
-/** Writes a tag and a varint: the length of the field, or its value. */
-function writeHead(target: Buffer, at: number, tag: number, value: number): number {
-  target[at] = tag;
-  return writeVarint(target, at + 1, value);
-}
-
-function writeBytes(target: Buffer, at: number, bytes: Uint8Array): number {
-  target.set(bytes, at);
-  return at + bytes.length;
-}
-
-/** Writes a text field; writes nothing for an empty text. */
-function writeText(target: Buffer, at: number, tag: number, text: string): number {
-  if (text === '') return at;
-  const length = utf8Length(text);
-  return writeUtf8(target, writeHead(target, at, tag, length), text, length);
 }

@@ -2,6 +2,7 @@
  * An event that a consumer group has delivered, and the messages that deliver it.
  */
 import { setMaxListeners } from 'node:events';
+import { DELIVERY } from '../../lib/protobuf/tags.ts';
 import { RequestReader, skip } from '../../wire/request-reader.ts';
 import { GROUP_RANGES } from '../../domain/consumer-group.ts';
 import type { Refusal as RefusalMessage } from '../../wire/gen/graveyar/v1/consumer_groups.ts';
@@ -93,19 +94,16 @@ function checkRefusal(refusal: unknown): void {
   if (typeof delayMillis !== 'number') throw invalid('refusal.delayMillis', 'is not a number', 'milliseconds');
 }
 
-/** Field 2, length-delimited: the deliveries of a ConsumeResponse. */
-const DELIVERIES_TAG = 18;
-
 /** Decodes the deliveries of a ConsumeResponse; null for any other message. */
 export function decodeDeliveries(message: Uint8Array, settler: Settler): Delivery[] | null {
-  if (message[0] !== DELIVERIES_TAG) return null;
+  if (message[0] !== DELIVERY.list) return null;
   const reader = new RequestReader(message);
   reader.uint32();
   const end = reader.uint32() + reader.pos;
   const deliveries: Delivery[] = [];
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 10) deliveries.push(readDelivery(reader, reader.uint32() + reader.pos, settler));
+    if (tag === DELIVERY.item) deliveries.push(readDelivery(reader, reader.uint32() + reader.pos, settler));
     else skip(reader, tag);
   }
   return deliveries;
@@ -117,9 +115,9 @@ function readDelivery(reader: RequestReader, end: number, settler: Settler): Del
   let attempt = 0;
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 10) event = readEvent(reader, reader.uint32() + reader.pos);
-    else if (tag === 16) id = reader.safeInteger();
-    else if (tag === 24) attempt = reader.uint32();
+    if (tag === DELIVERY.event) event = readEvent(reader, reader.uint32() + reader.pos);
+    else if (tag === DELIVERY.id) id = reader.safeInteger();
+    else if (tag === DELIVERY.attempt) attempt = reader.uint32();
     else skip(reader, tag);
   }
   return new Delivery(event ?? new RecordedEvent(), attempt, id, settler);

@@ -5,10 +5,13 @@
 import { isUtf8 } from 'node:buffer';
 import type { RecordedEvent as RecordedEventFields, SourcePosition } from '../../domain/event.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
+import * as fields from '../../lib/protobuf/event-fields.ts';
 import { SearchProgress, StoreIdentity as StoreMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { RequestReader, skip } from '../../wire/request-reader.ts';
 import { decodeSourcePosition } from '../../wire/source-position.ts';
 
+/** The tags of a ReadResponse, apart from its events. */
+const RESPONSE = { store: 0x12, progress: 0x1a, examined: 0x20 } as const;
 const noBytes = new Uint8Array(0);
 const textDecoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
@@ -96,27 +99,27 @@ function readable(bytes: Uint8Array, mayBeJson: boolean): unknown {
   }
 }
 
-/** Decodes the events of a serialized ReadResponse (field 1, repeated). */
+/** Decodes the events of a serialized ReadResponse. */
 export function decodeEvents(message: Uint8Array): RecordedEvent[] {
   const reader = new RequestReader(message);
   return readEvents(reader, reader.len);
 }
 
-/** Returns the store that a serialized ReadResponse names (field 2), or null if it names none. */
+/** Returns the store that a serialized ReadResponse names, or null if it names none. */
 export function decodeStore(message: Uint8Array): StoreIdentity | null {
-  const field = findField(message, 18);
+  const field = findField(message, RESPONSE.store);
   return field === null ? null : StoreMessage.decode(field, field.uint32());
 }
 
-/** Returns the progress in a serialized ReadResponse (field 3), or null if it has none. */
+/** Returns the progress in a serialized ReadResponse, or null if it has none. */
 export function decodeProgress(message: Uint8Array): SearchProgress | null {
-  const field = findField(message, 26);
+  const field = findField(message, RESPONSE.progress);
   return field === null ? null : SearchProgress.decode(field, field.uint32());
 }
 
-/** Returns the examined position in a serialized ReadResponse (field 4), or null if it has none. */
+/** Returns the examined position in a serialized ReadResponse, or null if it has none. */
 export function decodeExamined(message: Uint8Array): number | null {
-  return findField(message, 32)?.safeInteger() ?? null;
+  return findField(message, RESPONSE.examined)?.safeInteger() ?? null;
 }
 
 /** Returns a reader that stands after the tag. */
@@ -135,7 +138,7 @@ export function readEvents(reader: RequestReader, end: number): RecordedEvent[] 
   const events: RecordedEvent[] = [];
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 10) events.push(readEvent(reader, reader.uint32() + reader.pos));
+    if (tag === fields.EVENT_TAG) events.push(readEvent(reader, reader.uint32() + reader.pos));
     // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- skip() rejects invalid wire types
     else reader.skip(tag & 7, tag >>> 3);
   }
@@ -148,18 +151,18 @@ export function readEvent(reader: RequestReader, end: number): RecordedEvent {
   let tags: string[] | null = null;
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 10) event.id = reader.string();
-    else if (tag === 18) event.type = reader.name();
-    else if (tag === 26) event.data = reader.bytes();
-    else if (tag === 34) event.contentType = reader.name();
-    else if (tag === 42) event.metadata = reader.bytes();
-    else if (tag === 50) (tags ??= []).push(reader.name());
-    else if (tag === 58) event.streamId = reader.name();
-    else if (tag === 64) event.revision = reader.safeInteger();
-    else if (tag === 72) event.position = reader.safeInteger();
-    else if (tag === 80) event.createdAt = reader.safeInteger();
-    else if (tag === 88) event.erased = reader.bool();
-    else if (tag === 98) event.sourcePosition = decodeSourcePosition(reader, reader.nestedEnd(end));
+    if (tag === fields.ID) event.id = reader.string();
+    else if (tag === fields.TYPE) event.type = reader.name();
+    else if (tag === fields.DATA) event.data = reader.bytes();
+    else if (tag === fields.CONTENT_TYPE) event.contentType = reader.name();
+    else if (tag === fields.METADATA) event.metadata = reader.bytes();
+    else if (tag === fields.TAGS) (tags ??= []).push(reader.name());
+    else if (tag === fields.STREAM_ID) event.streamId = reader.name();
+    else if (tag === fields.REVISION) event.revision = reader.safeInteger();
+    else if (tag === fields.POSITION) event.position = reader.safeInteger();
+    else if (tag === fields.CREATED_AT) event.createdAt = reader.safeInteger();
+    else if (tag === fields.ERASED) event.erased = reader.bool();
+    else if (tag === fields.SOURCE_POSITION) event.sourcePosition = decodeSourcePosition(reader, reader.nestedEnd(end));
     // eslint-disable-next-line @typescript-eslint/no-unsafe-enum-assignment -- skip() rejects invalid wire types
     else reader.skip(tag & 7, tag >>> 3);
   }

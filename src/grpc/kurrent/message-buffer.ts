@@ -3,7 +3,7 @@
  * each would cost more than the event. Sources: gRPC over HTTP/2, "Length-Prefixed-Message"; the
  * protobuf encoding.
  */
-import { varintLength, writeVarint } from '../../lib/varint.ts';
+import { writeVarint } from '../../lib/varint.ts';
 import { PREFIX_BYTES } from '../../wire/message-prefix.ts';
 
 /** Up to this length, a loop copies faster than a call into the runtime. */
@@ -14,11 +14,6 @@ const EMPTY: Buffer = Buffer.alloc(0);
 export const delimitedTag = (field: number): number => (field << 3) | 2;
 /** The tag of a varint field. */
 export const varintTag = (field: number): number => field << 3;
-
-/** Bytes of a field with this many bytes of content, and a tag of one byte. */
-export function fieldBytes(length: number): number {
-  return 1 + varintLength(length) + length;
-}
 
 /** Invariant: callers write exactly the bytes that they announce with `begin`. */
 export class MessageBuffer {

@@ -6,7 +6,7 @@
  */
 import type { Search } from '../../domain/query/search.ts';
 import { FieldCursor } from '../../lib/field-cursor.ts';
-import { EVENT_ID_LENGTH, ID, POSITION, REVISION } from '../../record/event-fields.ts';
+import { EVENT_ID_LENGTH, ID, POSITION, REVISION } from '../../lib/protobuf/event-fields.ts';
 import type { EventBatch } from '../event-pipeline.ts';
 import { BYTES_AT_ONCE, numberOf, testsOf } from './event-tests.ts';
 import type { EventTest, Pause } from './event-tests.ts';

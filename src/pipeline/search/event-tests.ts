@@ -13,7 +13,7 @@ import type { Search, SearchCondition } from '../../domain/query/search.ts';
 import { TextFinder } from '../../domain/query/text-finder.ts';
 import { FieldCursor } from '../../lib/field-cursor.ts';
 import { KiB } from '../../lib/sizes.ts';
-import { CREATED_AT, DATA, ERASED, ID, METADATA, STREAM_ID, TAGS, TYPE } from '../../record/event-fields.ts';
+import { CREATED_AT, DATA, ERASED, ID, METADATA, STREAM_ID, TAGS, TYPE } from '../../lib/protobuf/event-fields.ts';
 import { readFacts } from '../../record/read-event.ts';
 import { readUtf8 } from '../../record/utf8.ts';
 

@@ -5,6 +5,7 @@
  * protocol buffer encoding, so limits split batches at the same entries as the original does. Its
  * *payload size* is the length of its data, so an empty entry counts as 0. Knows no limits itself.
  */
+import { bytesLength } from '../../lib/protobuf/write-fields.ts';
 import { varintLength } from '../../lib/varint.ts';
 import type { Entry } from '../messages.ts';
 
@@ -13,9 +14,7 @@ import type { Entry } from '../messages.ts';
  * non-empty data.
  */
 export function entrySize(entry: Entry): number {
-  const length = entry.data.length;
-  const dataSize = length === 0 ? 0 : 1 + varintLength(length) + length;
-  return 4 + varintLength(entry.term) + varintLength(entry.index) + dataSize;
+  return 4 + varintLength(entry.term) + varintLength(entry.index) + bytesLength(entry.data);
 }
 
 /** Sum of {@link entrySize}. */

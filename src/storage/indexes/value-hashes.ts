@@ -10,7 +10,7 @@ import { JsonPaths } from '../../domain/query/json-paths.ts';
 import type { ScalarVisitor } from '../../domain/query/json-paths.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { readVarint, varintEnd } from '../../lib/varint.ts';
-import { DATA, EVENT_ID_LENGTH, METADATA } from '../../record/event-fields.ts';
+import { DATA, EVENT_ID_LENGTH, METADATA } from '../../lib/protobuf/event-fields.ts';
 import { RECORD_HEADER_BYTES } from '../../record/record.ts';
 import type { StoredRecord } from '../../record/record.ts';
 

@@ -3,7 +3,7 @@
  * their positions, so the pages are rewritten first, and a repetition does not need the erased
  * values.
  */
-import { ERASED } from '../../record/event-fields.ts';
+import { ERASED } from '../../lib/protobuf/event-fields.ts';
 import { StoredRecord } from '../../record/record.ts';
 import type { PageItem } from '../../record/removed-records.ts';
 import { readRecords } from '../state/read/read-records.ts';

@@ -8,7 +8,8 @@
  * might drop a header.
  */
 import type { AppendResult } from '../../domain/append.ts';
-import { varintLength, writeVarint } from '../../lib/varint.ts';
+import { fieldLength, writeNumber } from '../../lib/protobuf/write-fields.ts';
+import { writeVarint } from '../../lib/varint.ts';
 import {
   AppendFailure,
   AppendSessionResponse,
@@ -49,7 +50,7 @@ export function encodeAnswers(answers: readonly SessionAnswer[]): Buffer {
   });
   let most = 0;
   for (const other of others) {
-    most += other === null ? SUCCESS_BYTES_MAX : 1 + varintLength(other.length) + other.length;
+    most += other === null ? SUCCESS_BYTES_MAX : fieldLength(other.length);
   }
   const target = Buffer.allocUnsafe(most);
   let at = 0;
@@ -80,13 +81,6 @@ function writeSuccess(target: Buffer, start: number, correlationId: number, resu
   target[content + 1] = at - content - 2;
   target[start] = at - start - 1;
   return at;
-}
-
-/** Proto3 leaves out fields with the value 0. */
-function writeNumber(target: Buffer, at: number, tag: number, value: number): number {
-  if (value === 0) return at;
-  target[at] = tag;
-  return writeVarint(target, at + 1, value);
 }
 
 /** The answers of an AppendSessionResponse message. Throws when it is invalid. */

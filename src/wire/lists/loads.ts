@@ -3,9 +3,9 @@
  * once and decoded only by their reader. Knows the field numbers of LoadResponse
  * (event_store.proto); a test compares the results with the generated code.
  */
-import { varintLength, writeVarint } from '../../lib/varint.ts';
 import { AppendFailure } from '../gen/graveyar/v1/event_store.ts';
 import { RequestReader, skip } from '../request-reader.ts';
+import { encodeList } from './requests.ts';
 
 /**
  * A serialized ReadResponse with all events of a read. Null means that the read needs a call of its
@@ -50,28 +50,9 @@ export function failedAnswer(correlationId: number, failure: AppendFailure): Enc
 
 /** Returns the LoadResponse message with these answers. */
 export function encodeLoadAnswers(answers: readonly EncodedAnswer[]): Buffer {
-  let length = 0;
-  for (const answer of answers) {
-    const inner = answerLength(answer);
-    length += 1 + varintLength(inner) + inner;
-  }
-  const target = Buffer.allocUnsafe(length);
-  let at = 0;
-  for (const answer of answers) {
-    target[at] = ANSWERS;
-    at = writeVarint(target, at + 1, answerLength(answer));
-    target[at] = CORRELATION_ID;
-    at = writeVarint(target, at + 1, answer.correlationId);
-    target[at] = answer.tag;
-    at = writeVarint(target, at + 1, answer.content.length);
-    target.set(answer.content, at);
-    at += answer.content.length;
-  }
-  return target;
-}
-
-function answerLength({ correlationId, content }: EncodedAnswer): number {
-  return 1 + varintLength(correlationId) + 1 + varintLength(content.length) + content.length;
+  // The answers have the layout of a list of requests.
+  const items = answers.map(({ correlationId, content, tag }) => ({ correlationId, request: content, tag }));
+  return encodeList(items, ANSWERS);
 }
 
 /** Returns the answers of a LoadResponse message, with views into it. Throws when it is invalid. */

@@ -3,7 +3,8 @@
  * possible. They never wait for more. AppendSessionRequest and LoadRequest (event_store.proto) have
  * the same field numbers; a test compares the results with the generated code.
  */
-import { varintLength, writeVarint } from '../../lib/varint.ts';
+import { fieldLength, writeField, writeHead } from '../../lib/protobuf/write-fields.ts';
+import { varintLength } from '../../lib/varint.ts';
 
 /** Tag bytes (field number << 3 | wire type) of the list, and of its items. */
 export const LIST = { items: 0x1a, correlationId: 0x08, request: 0x12, otherRequest: 0x22 } as const;
@@ -40,19 +41,13 @@ export function* messagesOf(requests: Iterable<ListedRequest>): Generator<Buffer
   if (list.length > 0) yield encodeList(list);
 }
 
-/** Returns the message with these requests, in a buffer of its own. */
-export function encodeList(items: readonly ListedRequest[]): Buffer {
+/** Returns the message with these items as its field `listTag`, in a buffer of its own. */
+export function encodeList(items: readonly ListedRequest[], listTag: number = LIST.items): Buffer {
   let length = 0;
-  for (const item of items) {
-    const inner = itemLength(item);
-    length += 1 + varintLength(inner) + inner;
-  }
+  for (const item of items) length += fieldLength(itemLength(item));
   const target = Buffer.allocUnsafe(length);
   let at = 0;
-  for (const item of items) {
-    target[at] = LIST.items;
-    at = writeItem(target, writeVarint(target, at + 1, itemLength(item)), item);
-  }
+  for (const item of items) at = writeItem(target, writeHead(target, at, listTag, itemLength(item)), item);
   return target;
 }
 
@@ -65,14 +60,10 @@ export function encodeSingleAppend(append: ListedRequest): Buffer {
 
 /** An append in a list has the same fields as a message with one append. */
 function writeItem(target: Buffer, start: number, { correlationId, request, tag }: ListedRequest): number {
-  target[start] = LIST.correlationId;
-  let at = writeVarint(target, start + 1, correlationId);
-  target[at] = tag ?? LIST.request;
-  at = writeVarint(target, at + 1, request.length);
-  target.set(request, at);
-  return at + request.length;
+  const at = writeHead(target, start, LIST.correlationId, correlationId);
+  return writeField(target, at, tag ?? LIST.request, request);
 }
 
 function itemLength({ correlationId, request }: ListedRequest): number {
-  return 1 + varintLength(correlationId) + 1 + varintLength(request.length) + request.length;
+  return 1 + varintLength(correlationId) + fieldLength(request.length);
 }

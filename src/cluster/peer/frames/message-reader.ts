@@ -3,6 +3,7 @@
  * numbers of RaftMessage (graveyar.raft.v1). The receiver checks whether a message makes sense
  * (`src/cluster/checks`).
  */
+import { ENTRY, RAFT, RAFT_MESSAGES } from '../../../lib/protobuf/tags.ts';
 import type { Entry, Message, MessageType, Snapshot } from '../../../raft/messages.ts';
 import { EMPTY_CONF_STATE } from '../../../raft/messages.ts';
 import { Snapshot as SnapshotMessage } from '../../../wire/gen/graveyar/raft/v1/message.ts';
@@ -25,7 +26,7 @@ function readAll(reader: RequestReader): Message[] {
   const messages: Message[] = [];
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
-    if (tag === 18) messages.push(readRaftMessage(reader, reader.nestedEnd(reader.len)));
+    if (tag === RAFT_MESSAGES) messages.push(readRaftMessage(reader, reader.nestedEnd(reader.len)));
     else skip(reader, tag);
   }
   reader.expectEnd(reader.len);
@@ -41,10 +42,10 @@ function readRaftMessage(reader: RequestReader, end: number): Message {
   const numbers = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 58) (entries ??= []).push(readEntry(reader, reader.nestedEnd(end)));
-    else if (tag === 74) snapshot = readSnapshot(reader.bytes());
-    else if (tag === 80) reject = reader.safeInteger() !== 0;
-    else if (tag === 98) context = reader.bytes();
+    if (tag === RAFT.entries) (entries ??= []).push(readEntry(reader, reader.nestedEnd(end)));
+    else if (tag === RAFT.snapshot) snapshot = readSnapshot(reader.bytes());
+    else if (tag === RAFT.reject) reject = reader.safeInteger() !== 0;
+    else if (tag === RAFT.context) context = reader.bytes();
     else if ((tag & 7) === 0 && tag >>> 3 < numbers.length && tag !== 0) numbers[tag >>> 3] = reader.safeInteger();
     else skip(reader, tag);
   }
@@ -73,10 +74,10 @@ function readEntry(reader: RequestReader, end: number): Entry {
   let data: Uint8Array = noBytes;
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 8) type = reader.safeInteger();
-    else if (tag === 16) term = reader.safeInteger();
-    else if (tag === 24) index = reader.safeInteger();
-    else if (tag === 34) data = reader.bytes();
+    if (tag === ENTRY.type) type = reader.safeInteger();
+    else if (tag === ENTRY.term) term = reader.safeInteger();
+    else if (tag === ENTRY.index) index = reader.safeInteger();
+    else if (tag === ENTRY.data) data = reader.bytes();
     else skip(reader, tag);
   }
   reader.expectEnd(end);

@@ -4,6 +4,7 @@
 import { limits } from '../../../domain/limits.ts';
 import type { ProposedEvent } from '../../../domain/event.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
+import { fieldLength } from '../../../lib/protobuf/write-fields.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import type { CallFactory } from '../../calls/unary-call.ts';
 import { AppendReq, AppendResp } from '../../../wire/gen/bigint/kurrent/v1/streams.ts';
@@ -20,7 +21,7 @@ import { appendTooLarge } from '../error-status.ts';
 import { NO_STREAM_REVISION, readExpectedVersion } from '../values/expected-version.ts';
 import { checkLeader } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
-import { fieldBytes, MessageBuffer, varintTag, delimitedTag } from '../message-buffer.ts';
+import { MessageBuffer, varintTag, delimitedTag } from '../message-buffer.ts';
 import { readStreamName } from '../values/stream-name.ts';
 import { readProposedEvent } from './proposed-event.ts';
 import { runAppend } from './run-append.ts';
@@ -80,8 +81,8 @@ function encodeOutcome(outcome: AppendOutcome, options: Options): Uint8Array {
 /** Encodes AppendResp.success. The generated encoder would allocate native memory for each call. */
 function encodeSuccess(revision: number | null, position: number | null): Uint8Array {
   const positionBytes = position === null ? 0 : 2 * (1 + varintLength(position));
-  const length = 1 + varintLength(revision ?? 0) + fieldBytes(positionBytes);
-  const out = new MessageBuffer().begin(fieldBytes(length)).field(delimitedTag(1), length);
+  const length = 1 + varintLength(revision ?? 0) + fieldLength(positionBytes);
+  const out = new MessageBuffer().begin(fieldLength(length)).field(delimitedTag(1), length);
   if (revision === null) out.field(delimitedTag(2), 0);
   else out.field(varintTag(1), revision);
   if (position === null) out.field(delimitedTag(4), 0);

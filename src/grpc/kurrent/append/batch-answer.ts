@@ -5,6 +5,7 @@
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { status as Code } from '@grpc/grpc-js';
 import { isStoreError } from '../../../domain/errors.ts';
+import { fieldLength } from '../../../lib/protobuf/write-fields.ts';
 import { varintLength } from '../../../lib/varint.ts';
 import type { CallStatus } from '../../../wire/status.ts';
 import {
@@ -18,7 +19,7 @@ import {
 } from '../../../wire/gen/bigint/kurrent/v1/shared.ts';
 import { Status } from '../../../wire/gen/google/rpc/status.ts';
 import { exceededSize } from '../error-status.ts';
-import { fieldBytes, varintTag, delimitedTag } from '../message-buffer.ts';
+import { varintTag, delimitedTag } from '../message-buffer.ts';
 import type { MessageBuffer } from '../message-buffer.ts';
 import type { BatchOptions as Options } from './batch-request.ts';
 import type { AppendOutcome } from './run-append.ts';
@@ -56,7 +57,7 @@ export function writeOutcome(out: MessageBuffer, append: BatchedAppend, outcome:
   // By hand, because the generated code allocates a writer and a buffer for each answer.
   const position = outcome.position ?? 0;
   const positionBytes = position === 0 ? 0 : 2 * (1 + varintLength(position));
-  const successBytes = 1 + varintLength(revision ?? 0) + fieldBytes(positionBytes);
+  const successBytes = 1 + varintLength(revision ?? 0) + fieldLength(positionBytes);
   beginAnswer(out, append, successBytes).field(delimitedTag(3), successBytes);
   out.field(revision === null ? delimitedTag(2) : varintTag(1), revision ?? 0);
   if (position === 0) out.field(delimitedTag(4), 0);
@@ -117,10 +118,10 @@ function beginAnswer(
       ? new BinaryWriter().uint32(tag).uint64(expected.streamPosition).finish()
       : null;
   const expectedBytes = large?.length ?? 1 + varintLength(revision);
-  const repeated = fieldBytes(correlationId.length) + fieldBytes(fieldBytes(name.length)) + expectedBytes;
-  out.begin(repeated + fieldBytes(resultBytes));
+  const repeated = fieldLength(correlationId.length) + fieldLength(fieldLength(name.length)) + expectedBytes;
+  out.begin(repeated + fieldLength(resultBytes));
   out.field(delimitedTag(1), correlationId.length).copy(correlationId);
-  out.field(delimitedTag(4), fieldBytes(name.length)).field(delimitedTag(3), name.length).copy(name);
+  out.field(delimitedTag(4), fieldLength(name.length)).field(delimitedTag(3), name.length).copy(name);
   return large === null ? out.field(tag, revision) : out.copy(large);
 }
 

@@ -32,11 +32,20 @@ export interface BatchRequest {
   readonly isFinal: boolean;
 }
 
+/** The tags of BatchAppendReq, and of the messages in it. */
+const REQUEST = { correlationId: 0x0a, options: 0x12, messages: 0x1a, isFinal: 0x20 } as const;
+const OPTIONS = { stream: 0x0a, revision: 0x10, deadlineAt: 0x32, deadlineIn: 0x3a } as const;
+const EXPECTED = { noStream: 0x1a, any: 0x22, streamExists: 0x2a } as const;
+const TIME = { seconds: 0x08, nanos: 0x10 } as const;
+const IDENTIFIER = { streamName: 0x1a } as const;
+const MESSAGE = { id: 0x0a, metadata: 0x12, customMetadata: 0x1a, data: 0x22 } as const;
+const ENTRY = { key: 0x0a, value: 0x12 } as const;
+
 const NO_BYTES: Buffer = Buffer.alloc(0);
 const STATES = new Map<number, BatchOptions['expectedStreamPosition']>([
-  [26, { $case: 'noStream', noStream: {} }],
-  [34, { $case: 'any', any: {} }],
-  [42, { $case: 'streamExists', streamExists: {} }],
+  [EXPECTED.noStream, { $case: 'noStream', noStream: {} }],
+  [EXPECTED.any, { $case: 'any', any: {} }],
+  [EXPECTED.streamExists, { $case: 'streamExists', streamExists: {} }],
 ]);
 const decoder = withLargeNumbers({ decode });
 
@@ -53,10 +62,11 @@ function decode(reader: RequestReader): BatchRequest {
   let isFinal = false;
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
-    if (tag === 10) correlationId = reader.bytes();
-    else if (tag === 18) options = readOptions(reader, reader.nestedEnd(reader.len));
-    else if (tag === 26 && invalid === undefined) invalid = addEvent(reader, reader.nestedEnd(reader.len), events);
-    else if (tag === 32) isFinal = reader.bool();
+    if (tag === REQUEST.correlationId) correlationId = reader.bytes();
+    else if (tag === REQUEST.options) options = readOptions(reader, reader.nestedEnd(reader.len));
+    else if (tag === REQUEST.messages && invalid === undefined)
+      invalid = addEvent(reader, reader.nestedEnd(reader.len), events);
+    else if (tag === REQUEST.isFinal) isFinal = reader.bool();
     else skip(reader, tag);
   }
   if (correlationId.length === 0) throw invalidArgument('correlation_id', 'must be set');
@@ -72,13 +82,13 @@ function readOptions(reader: RequestReader, end: number): BatchOptions {
   };
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 10) {
+    if (tag === OPTIONS.stream) {
       options.streamIdentifier = readIdentifier(reader, reader.nestedEnd(end));
-    } else if (tag === 16) {
+    } else if (tag === OPTIONS.revision) {
       options.expectedStreamPosition = { $case: 'streamPosition', streamPosition: BigInt(reader.uint64()) };
-    } else if (tag === 50 || tag === 58) {
+    } else if (tag === OPTIONS.deadlineAt || tag === OPTIONS.deadlineIn) {
       options.deadlineMillis = readMillis(reader, reader.nestedEnd(end));
-      options.isRelative = tag === 58;
+      options.isRelative = tag === OPTIONS.deadlineIn;
     } else {
       options.expectedStreamPosition = STATES.get(tag) ?? options.expectedStreamPosition;
       skip(reader, tag);
@@ -94,8 +104,8 @@ function readMillis(reader: RequestReader, end: number): number {
   let nanos = 0;
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 8) seconds = Number(reader.int64());
-    else if (tag === 16) nanos = reader.int32();
+    if (tag === TIME.seconds) seconds = Number(reader.int64());
+    else if (tag === TIME.nanos) nanos = reader.int32();
     else skip(reader, tag);
   }
   reader.expectEnd(end);
@@ -106,7 +116,7 @@ function readIdentifier(reader: RequestReader, end: number): StreamIdentifier {
   let streamName = NO_BYTES;
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 26) streamName = asBuffer(reader.bytes());
+    if (tag === IDENTIFIER.streamName) streamName = asBuffer(reader.bytes());
     else skip(reader, tag);
   }
   reader.expectEnd(end);
@@ -121,10 +131,10 @@ function addEvent(reader: RequestReader, end: number, events: ProposedEvent[]): 
   let data = NO_BYTES;
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 10) id = UUID.decode(reader, reader.uint32());
-    else if (tag === 18) readEntry(reader, reader.nestedEnd(end), metadata);
-    else if (tag === 26) customMetadata = asBuffer(reader.bytes());
-    else if (tag === 34) data = asBuffer(reader.bytes());
+    if (tag === MESSAGE.id) id = UUID.decode(reader, reader.uint32());
+    else if (tag === MESSAGE.metadata) readEntry(reader, reader.nestedEnd(end), metadata);
+    else if (tag === MESSAGE.customMetadata) customMetadata = asBuffer(reader.bytes());
+    else if (tag === MESSAGE.data) data = asBuffer(reader.bytes());
     else skip(reader, tag);
   }
   reader.expectEnd(end);
@@ -142,8 +152,8 @@ function readEntry(reader: RequestReader, end: number, metadata: Record<string, 
   let value = '';
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 10) key = reader.name();
-    else if (tag === 18) value = reader.name();
+    if (tag === ENTRY.key) key = reader.name();
+    else if (tag === ENTRY.value) value = reader.name();
     else skip(reader, tag);
   }
   reader.expectEnd(end);

@@ -5,10 +5,11 @@
 import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
 import { TOMBSTONE_TYPE } from '../../../domain/query/filter.ts';
 import { FieldCursor } from '../../../lib/field-cursor.ts';
+import { fieldLength } from '../../../lib/protobuf/write-fields.ts';
 import { varintLength } from '../../../lib/varint.ts';
-import * as stored from '../../../record/event-fields.ts';
+import * as stored from '../../../lib/protobuf/event-fields.ts';
 import { readEvent, readSourcePosition } from '../../../record/read-event.ts';
-import { fieldBytes, varintTag, delimitedTag } from '../message-buffer.ts';
+import { varintTag, delimitedTag } from '../message-buffer.ts';
 import type { MessageBuffer } from '../message-buffer.ts';
 import type { Positions } from '../values/position.ts';
 import { ticks } from '../values/ticks.ts';
@@ -37,12 +38,12 @@ function entry(key: string, value: string): Buffer {
 
 /** The size of an entry of the map `metadata` whose value has this length. */
 function entryBytes(key: Buffer, length: number): number {
-  return fieldBytes(fieldBytes(key.length) + fieldBytes(length));
+  return fieldLength(fieldLength(key.length) + fieldLength(length));
 }
 
 /** Writes an entry of the map `metadata` up to its value, which has this length. */
 function beginEntry(key: Buffer, length: number, out: MessageBuffer): MessageBuffer {
-  out.field(delimitedTag(6), fieldBytes(key.length) + fieldBytes(length));
+  out.field(delimitedTag(6), fieldLength(key.length) + fieldLength(length));
   return out.field(delimitedTag(1), key.length).copy(key);
 }
 
@@ -138,23 +139,23 @@ export class EventCopier {
     measured.id = structured ? this.#readBits(wire) : this.#value(stored.ID);
     measured.contentType = this.#equals(stored.CONTENT_TYPE, JSON_BYTES) ? JSON_ENTRY : BINARY_ENTRY;
 
-    const names = fieldBytes(fieldBytes(measured.id)) + fieldBytes(fieldBytes(this.#value(stored.STREAM_ID)));
+    const names = fieldLength(fieldLength(measured.id)) + fieldLength(fieldLength(this.#value(stored.STREAM_ID)));
     const isLast = this.#isReplaced(stored.REVISION);
     const revision = isLast ? LAST_REVISION.length : 1 + varintLength(this.#value(stored.REVISION));
     const place = revision + 2 + varintLength(measured.prepare) + varintLength(measured.commit);
     const entries = entryBytes(TYPE_KEY, this.#value(stored.TYPE)) + entryBytes(CREATED_KEY, created.ticks.length);
-    const payload = fieldBytes(this.#value(stored.METADATA)) + fieldBytes(this.#value(stored.DATA));
+    const payload = fieldLength(this.#value(stored.METADATA)) + fieldLength(this.#value(stored.DATA));
     measured.length = names + place + entries + measured.contentType.length + payload;
-    return fieldBytes(measured.length);
+    return fieldLength(measured.length);
   }
 
   /** Adds the measured event to `out`, under the number `field`. */
   write(field: number, { structured }: EventForm, out: MessageBuffer): void {
     const { length, id, commit, prepare, contentType } = this.#measured;
-    out.field(delimitedTag(field), length).field(delimitedTag(1), fieldBytes(id));
+    out.field(delimitedTag(field), length).field(delimitedTag(1), fieldLength(id));
     if (structured) out.field(delimitedTag(1), id).copy(this.#bits, 0, id);
     else this.#move(stored.ID, 2, out);
-    this.#move(stored.STREAM_ID, 3, out.field(delimitedTag(2), fieldBytes(this.#value(stored.STREAM_ID))));
+    this.#move(stored.STREAM_ID, 3, out.field(delimitedTag(2), fieldLength(this.#value(stored.STREAM_ID))));
     if (this.#isReplaced(stored.REVISION)) out.copy(LAST_REVISION);
     else out.field(varintTag(3), this.#value(stored.REVISION));
     out.field(varintTag(4), prepare).field(varintTag(5), commit);

@@ -4,10 +4,11 @@
  */
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { limits } from '../../../domain/limits.ts';
+import { fieldLength } from '../../../lib/protobuf/write-fields.ts';
 import { varintLength } from '../../../lib/varint.ts';
 import type { CallerPipeline } from '../../../pipeline/event-pipeline.ts';
 import { encodeRecordedEvent } from '../../../record/write-event.ts';
-import { fieldBytes, MessageBuffer, varintTag, delimitedTag } from '../message-buffer.ts';
+import { MessageBuffer, varintTag, delimitedTag } from '../message-buffer.ts';
 import { EventCopier } from './event-copier.ts';
 import type { EventForm } from './event-copier.ts';
 import { linkedEvent } from './links.ts';
@@ -94,7 +95,7 @@ export class EventMessages extends MessageBuffer {
     const events = (event?.measure(form) ?? 0) + (link?.measure(form) ?? 0);
     const position = original.commitPosition;
     const length = events + 1 + varintLength(position) + (retries === undefined ? 0 : 1 + varintLength(retries));
-    this.begin(fieldBytes(length)).field(delimitedTag(1), length);
+    this.begin(fieldLength(length)).field(delimitedTag(1), length);
     event?.write(1, form, this);
     link?.write(2, form, this);
     this.field(varintTag(3), position);

@@ -1,7 +1,6 @@
 /**
  * Decodes append requests directly to domain objects. No other decoding runs as often, so it is
- * written by hand on the library's reader and creates no intermediate objects. It knows the field
- * numbers of AppendEventRequest and AppendTransactionRequest (event_store.proto); a test checks
+ * written by hand on the library's reader and creates no intermediate objects. A test checks
  * that it agrees with the generated code. Data and metadata are views into the message.
  * `session-request.ts` decodes the requests of sessions. Most requests take the fast path in
  * `canonical/`. The generated code would also replace invalid UTF-8 silently, and miss a nested
@@ -16,6 +15,7 @@ import { leavingEmpty } from '../../../domain/removal/decide-jump.ts';
 import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import { validateStreamAppend, validateTransaction } from '../../../domain/validate/validate-append.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
+import { IMPORTED, REQUEST, TRANSACTION, VERSION } from '../../../lib/protobuf/tags.ts';
 import {
   AppendCondition as ConditionMessage,
   DeleteStreamRequest,
@@ -81,12 +81,14 @@ export function readStreamAppend(
   const events: ProposedEvent[] = [];
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 10) streamId = reader.name();
-    else if (tag === 18) events.push(prepared.take(reader) ?? readEvent(reader, reader.nestedEnd(end)));
-    else if (tag === 26) expectedVersion = readExpectedVersion(reader, reader.nestedEnd(end), prefix);
-    else if (tag === 32) createdAt = reader.safeInteger();
-    else if (tag === 40) missedEvents = reader.bool();
-    else if (tag === 50) store = toStoreIdentity(StoreMessage.decode(reader, reader.uint32()), `${prefix}store`);
+    if (tag === REQUEST.streamId) streamId = reader.name();
+    else if (tag === REQUEST.events) events.push(prepared.take(reader) ?? readEvent(reader, reader.nestedEnd(end)));
+    else if (tag === REQUEST.expectedVersion)
+      expectedVersion = readExpectedVersion(reader, reader.nestedEnd(end), prefix);
+    else if (tag === REQUEST.createdAt) createdAt = reader.safeInteger();
+    else if (tag === REQUEST.missedEvents) missedEvents = reader.bool();
+    else if (tag === REQUEST.store)
+      store = toStoreIdentity(StoreMessage.decode(reader, reader.uint32()), `${prefix}store`);
     else skip(reader, tag);
   }
   reader.expectEnd(end);
@@ -104,10 +106,10 @@ function readExpectedVersion(reader: RequestReader, end: number, prefix: string)
   let version: ExpectedVersion | null = null;
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 10) version = readEmpty(reader, end, any);
-    else if (tag === 18) version = readEmpty(reader, end, noStream);
-    else if (tag === 26) version = readEmpty(reader, end, streamExists);
-    else if (tag === 32) version = { kind: 'revision', revision: reader.safeInteger() };
+    if (tag === VERSION.any) version = readEmpty(reader, end, any);
+    else if (tag === VERSION.noStream) version = readEmpty(reader, end, noStream);
+    else if (tag === VERSION.streamExists) version = readEmpty(reader, end, streamExists);
+    else if (tag === VERSION.revision) version = { kind: 'revision', revision: reader.safeInteger() };
     else skip(reader, tag);
   }
   reader.expectEnd(end);
@@ -129,9 +131,9 @@ function readImported(reader: RequestReader, end: number, prefix: string, prepar
   const sources: SourcePosition[] = [];
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 10) part = readStreamAppend(reader, reader.nestedEnd(end), prefix, prepared);
-    else if (tag === 16) firstRevision = reader.safeInteger();
-    else if (tag === 26) sources.push(decodeSourcePosition(reader, reader.nestedEnd(end)));
+    if (tag === IMPORTED.append) part = readStreamAppend(reader, reader.nestedEnd(end), prefix, prepared);
+    else if (tag === IMPORTED.firstRevision) firstRevision = reader.safeInteger();
+    else if (tag === IMPORTED.sourcePositions) sources.push(decodeSourcePosition(reader, reader.nestedEnd(end)));
     else skip(reader, tag);
   }
   reader.expectEnd(end);
@@ -160,14 +162,14 @@ function readTransaction(reader: RequestReader, prepared: PreparedEvents): Appen
   let store: StoreIdentity | undefined;
   while (reader.pos < reader.len) {
     const tag = reader.uint32();
-    if (tag === 10) {
+    if (tag === TRANSACTION.appends) {
       streams.push(readStreamAppend(reader, reader.nestedEnd(reader.len), `appends[${streams.length}].`, prepared));
-    } else if (tag === 42) {
+    } else if (tag === TRANSACTION.imports) {
       imports.push(readImported(reader, reader.nestedEnd(reader.len), `appends[${imports.length}].`, prepared));
-    } else if (tag === 18) condition = toCondition(ConditionMessage.decode(reader, reader.uint32()));
-    else if (tag === 26) store = toStoreIdentity(StoreMessage.decode(reader, reader.uint32()), 'store');
-    else if (tag === 32) isSequence = reader.bool();
-    else if (tag === 162) {
+    } else if (tag === TRANSACTION.condition) condition = toCondition(ConditionMessage.decode(reader, reader.uint32()));
+    else if (tag === TRANSACTION.store) store = toStoreIdentity(StoreMessage.decode(reader, reader.uint32()), 'store');
+    else if (tag === TRANSACTION.sequence) isSequence = reader.bool();
+    else if (tag === TRANSACTION.deletions) {
       const message = DeleteStreamRequest.decode(reader, reader.uint32());
       deletions.push(deletionPart(message, `deletions[${deletions.length}].`));
     } else skip(reader, tag);

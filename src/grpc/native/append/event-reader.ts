@@ -1,9 +1,9 @@
 /**
  * Decodes one event of an append request. Written by hand like `append-request.ts`, which says why.
- * Knows the field numbers of Event (event_store.proto). Data and metadata are views into the
- * message.
+ * Data and metadata are views into the message.
  */
 import type { ProposedEvent } from '../../../domain/event.ts';
+import { CONTENT_TYPE, DATA, ID, METADATA, TAGS, TYPE } from '../../../lib/protobuf/event-fields.ts';
 import { skip } from '../../../wire/request-reader.ts';
 import type { RequestReader } from '../../../wire/request-reader.ts';
 
@@ -20,12 +20,12 @@ export function readEvent(reader: RequestReader, end: number): ProposedEvent {
   let tags: string[] | null = null;
   while (reader.pos < end) {
     const tag = reader.uint32();
-    if (tag === 10) id = reader.string();
-    else if (tag === 18) type = reader.name();
-    else if (tag === 26) data = reader.bytes();
-    else if (tag === 34) contentType = reader.name();
-    else if (tag === 42) metadata = reader.bytes();
-    else if (tag === 50) (tags ??= []).push(reader.name());
+    if (tag === ID) id = reader.string();
+    else if (tag === TYPE) type = reader.name();
+    else if (tag === DATA) data = reader.bytes();
+    else if (tag === CONTENT_TYPE) contentType = reader.name();
+    else if (tag === METADATA) metadata = reader.bytes();
+    else if (tag === TAGS) (tags ??= []).push(reader.name());
     else skip(reader, tag);
   }
   reader.expectEnd(end);

@@ -11,6 +11,8 @@ import type { CheckedEvents } from '../../../domain/validate/validate-append.ts'
 import { validateEvent } from '../../../domain/validate/validate-append.ts';
 import { systemClock } from '../../../lib/clock.ts';
 import { WorkSlices } from '../../../lib/flow/work-slices.ts';
+import { IMPORTED, REQUEST, TRANSACTION } from '../../../lib/protobuf/tags.ts';
+import { LIST } from '../../../wire/lists/requests.ts';
 import { RequestReader, skip } from '../../../wire/request-reader.ts';
 import { readEvent } from './event-reader.ts';
 
@@ -22,13 +24,13 @@ interface EventPath {
   readonly [tag: number]: EventPath | 'event';
 }
 
-const APPEND: EventPath = { 18: 'event' };
+const APPEND: EventPath = { [REQUEST.events]: 'event' };
 
 /** The fields that lead to the events of each kind of request. */
 export const EVENT_PATHS = {
   append: APPEND,
-  transaction: { 10: APPEND, 42: { 10: APPEND } },
-  session: { 18: APPEND },
+  transaction: { [TRANSACTION.appends]: APPEND, [TRANSACTION.imports]: { [IMPORTED.append]: APPEND } },
+  session: { [LIST.request]: APPEND },
 } as const satisfies Readonly<Record<string, EventPath>>;
 
 /** Shared by all large requests, and by nothing else: searches of others cannot hold them up. */

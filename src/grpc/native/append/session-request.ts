@@ -12,7 +12,7 @@ import { readVarint, varintEnd } from '../../../lib/varint.ts';
 import { LIST } from '../../../wire/lists/requests.ts';
 import { asBuffer, invalidRequest, RequestReader, skip } from '../../../wire/request-reader.ts';
 import { readAppendTransaction, readStreamAppend } from './append-request.ts';
-import { isCanonicalItem, isChecked, SESSION } from './canonical/checked-messages.ts';
+import { isCanonicalItem, isChecked } from './canonical/checked-messages.ts';
 import { readCanonicalAppend } from './canonical/read-append.ts';
 import { EVENT_PATHS, LARGE_REQUEST_BYTES, NOTHING_PREPARED, prepareEvents } from './prepared-events.ts';
 import type { PreparedEvents } from './prepared-events.ts';
@@ -25,8 +25,7 @@ export interface SessionAppend {
   readonly isTransaction: boolean;
 }
 
-const { correlationId: CORRELATION_ID, append: APPEND, appends: APPENDS } = SESSION;
-const TRANSACTION = LIST.otherRequest;
+const { correlationId: CORRELATION_ID, request: APPEND, items: APPENDS, otherRequest: TRANSACTION } = LIST;
 
 export class SessionRequest {
   /** Whether the message is a list, even if of one append. */

@@ -5,7 +5,9 @@
 import { CREDITS_MAX, validateGroupName } from '../../../domain/consumer-group.ts';
 import { invalidArgument, validateText } from '../../../domain/validate/validate-text.ts';
 import type { Dispatched, DeliveryRefusal } from '../../../jobs/consumer-groups/dispatch/delivery.ts';
-import { varintLength, writeVarint } from '../../../lib/varint.ts';
+import { DELIVERY } from '../../../lib/protobuf/tags.ts';
+import { fieldLength, writeField, writeHead } from '../../../lib/protobuf/write-fields.ts';
+import { varintLength } from '../../../lib/varint.ts';
 import { ConsumeRequest } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type { Refusal as RefusalMessage } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
@@ -57,9 +59,6 @@ function toRefused({ delivery, action, reason }: RefusalMessage, index: number):
   }
 }
 
-/** Tags of ConsumeResponse.deliveries, Deliveries.deliveries and the fields of Delivery. */
-const TAG = { deliveries: 0x12, delivery: 0x0a, event: 0x0a, id: 0x10, attempt: 0x18, deadline: 0x20 } as const;
-
 /**
  * The ConsumeResponse message with these deliveries. `now` in milliseconds of the monotonic clock.
  */
@@ -68,30 +67,17 @@ export function encodeDeliveries(dispatched: readonly Dispatched[], now: number)
     const deadline = Math.max(0, Math.round(one.dueAt - now));
     const { content, delivery, attempt } = one;
     const numbers = 3 + varintLength(delivery) + varintLength(attempt) + varintLength(deadline);
-    return {
-      content,
-      delivery,
-      attempt,
-      deadline,
-      length: 1 + varintLength(content.length) + content.length + numbers,
-    };
+    return { content, delivery, attempt, deadline, length: fieldLength(content.length) + numbers };
   });
-  const body = parts.reduce((sum, { length }) => sum + 1 + varintLength(length) + length, 0);
-  const bytes = Buffer.allocUnsafe(1 + varintLength(body) + body);
-  let at = put(bytes, 0, TAG.deliveries, body);
+  const body = parts.reduce((sum, { length }) => sum + fieldLength(length), 0);
+  const bytes = Buffer.allocUnsafe(fieldLength(body));
+  let at = writeHead(bytes, 0, DELIVERY.list, body);
   for (const { content, delivery, attempt, deadline, length } of parts) {
-    at = put(bytes, at, TAG.delivery, length);
-    at = put(bytes, at, TAG.event, content.length);
-    bytes.set(content, at);
-    at = put(bytes, at + content.length, TAG.id, delivery);
-    at = put(bytes, at, TAG.attempt, attempt);
-    at = put(bytes, at, TAG.deadline, deadline);
+    at = writeHead(bytes, at, DELIVERY.item, length);
+    at = writeField(bytes, at, DELIVERY.event, content);
+    at = writeHead(bytes, at, DELIVERY.id, delivery);
+    at = writeHead(bytes, at, DELIVERY.attempt, attempt);
+    at = writeHead(bytes, at, DELIVERY.deadline, deadline);
   }
   return bytes;
-}
-
-/** Writes a tag and a varint. Returns the offset after them. */
-function put(bytes: Buffer, at: number, tag: number, value: number): number {
-  bytes[at] = tag;
-  return writeVarint(bytes, at + 1, value);
 }

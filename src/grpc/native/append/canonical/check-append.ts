@@ -9,23 +9,13 @@
 import { limits } from '../../../../domain/limits.ts';
 import { UUID_LENGTH } from '../../../../domain/validate/validate-text.ts';
 import { assert } from '../../../../lib/assert.ts';
+import { CONTENT_TYPE, DATA, ID, METADATA, TAGS, TYPE } from '../../../../lib/protobuf/event-fields.ts';
+import { REQUEST, STORE, VERSION } from '../../../../lib/protobuf/tags.ts';
 import { readVarint } from '../../../../lib/varint.ts';
 import { STORE_ID_BYTES_MAX } from '../../store-identity.ts';
 
 /** Checking a larger request would block the event loop for too long. */
 export const CANONICAL_BYTES_MAX = 256 * 1024;
-
-/** Tag bytes of AppendEventRequest, ExpectedVersion, Event and StoreIdentity. */
-export const REQUEST = {
-  streamId: 0x0a,
-  events: 0x12,
-  expectedVersion: 0x1a,
-  missedEvents: 0x28,
-  store: 0x32,
-} as const;
-export const VERSION = { any: 0x0a, noStream: 0x12, streamExists: 0x1a, revision: 0x20 } as const;
-export const EVENT = { id: 0x0a, type: 0x12, data: 0x1a, contentType: 0x22, metadata: 0x2a, tag: 0x32 } as const;
-const STORE = { clusterId: 0x0a, lineage: 0x12 } as const;
 
 /** The tag and length of the event and of its id, the id, and a type of one character. */
 const EVENT_BYTES_MIN = 4 + UUID_LENGTH + 3;
@@ -74,15 +64,14 @@ export function isCanonicalAppend(bytes: Uint8Array, start: number, end: number)
 
 /** Returns a hash of the id. */
 function passEvent(bytes: Uint8Array, end: number): number {
-  const idHash = passId(bytes, enter(bytes, EVENT.id, UUID_LENGTH, end));
-  passText(bytes, enter(bytes, EVENT.type, limits.eventTypeBytes, end));
-  if (has(bytes, EVENT.data, end)) at = enter(bytes, EVENT.data, CANONICAL_BYTES_MAX, end);
-  if (has(bytes, EVENT.contentType, end))
-    passText(bytes, enter(bytes, EVENT.contentType, limits.contentTypeBytes, end));
-  if (has(bytes, EVENT.metadata, end)) at = enter(bytes, EVENT.metadata, limits.metadataBytes, end);
+  const idHash = passId(bytes, enter(bytes, ID, UUID_LENGTH, end));
+  passText(bytes, enter(bytes, TYPE, limits.eventTypeBytes, end));
+  if (has(bytes, DATA, end)) at = enter(bytes, DATA, CANONICAL_BYTES_MAX, end);
+  if (has(bytes, CONTENT_TYPE, end)) passText(bytes, enter(bytes, CONTENT_TYPE, limits.contentTypeBytes, end));
+  if (has(bytes, METADATA, end)) at = enter(bytes, METADATA, limits.metadataBytes, end);
   let tags = 0;
-  while (tags < limits.tagsPerEvent && has(bytes, EVENT.tag, end)) {
-    tagHashes[tags++] = passText(bytes, enter(bytes, EVENT.tag, limits.tagBytes, end));
+  while (tags < limits.tagsPerEvent && has(bytes, TAGS, end)) {
+    tagHashes[tags++] = passText(bytes, enter(bytes, TAGS, limits.tagBytes, end));
   }
   if (at !== end || !areDistinct(tagHashes, tags)) at = FAILED;
   return idHash;

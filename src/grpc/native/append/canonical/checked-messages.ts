@@ -5,10 +5,8 @@
  */
 import { EventStoreService } from '../../../../wire/gen/graveyar/v1/event_store.ts';
 import { readVarint, varintEnd } from '../../../../lib/varint.ts';
+import { LIST } from '../../../../wire/lists/requests.ts';
 import { CANONICAL_BYTES_MAX, isCanonicalAppend, NUMBER_BYTES_MAX } from './check-append.ts';
-
-/** Tag bytes of AppendSessionRequest. Items of `appends` also use the first two. */
-export const SESSION = { correlationId: 0x08, append: 0x12, appends: 0x1a } as const;
 
 /** Says whether all appends in a message are valid and canonical. Never throws. */
 export type MessageCheck = (message: Uint8Array) => boolean;
@@ -27,10 +25,10 @@ const LENGTH_BYTES_MAX = 3;
 
 function isCanonicalSessionRequest(message: Uint8Array): boolean {
   if (message.length > CANONICAL_BYTES_MAX) return false;
-  if (message[0] !== SESSION.appends) return isCanonicalItem(message, 0, message.length);
+  if (message[0] !== LIST.items) return isCanonicalItem(message, 0, message.length);
   for (let at = 0; at < message.length;) {
     const start = varintEnd(message, at + 1);
-    if (message[at] !== SESSION.appends || start - at - 1 > LENGTH_BYTES_MAX) return false;
+    if (message[at] !== LIST.items || start - at - 1 > LENGTH_BYTES_MAX) return false;
     at = start + readVarint(message, at + 1);
     if (at > message.length || !isCanonicalItem(message, start, at)) return false;
   }
@@ -39,8 +37,8 @@ function isCanonicalSessionRequest(message: Uint8Array): boolean {
 
 /** Whether the bytes are an optional correlation id, and then a canonical append. */
 export function isCanonicalItem(message: Uint8Array, start: number, end: number): boolean {
-  const at = message[start] === SESSION.correlationId ? varintEnd(message, start + 1) : start;
-  if (at - start - 1 > NUMBER_BYTES_MAX || at >= end || message[at] !== SESSION.append) return false;
+  const at = message[start] === LIST.correlationId ? varintEnd(message, start + 1) : start;
+  if (at - start - 1 > NUMBER_BYTES_MAX || at >= end || message[at] !== LIST.request) return false;
   const appendAt = varintEnd(message, at + 1);
   if (appendAt - at - 1 > LENGTH_BYTES_MAX || appendAt + readVarint(message, at + 1) !== end) return false;
   return isCanonicalAppend(message, appendAt, end);

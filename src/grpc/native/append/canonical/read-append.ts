@@ -3,11 +3,12 @@
  * leaves the fields of events in the message.
  */
 import type { Append, ExpectedVersion, StreamAppend } from '../../../../domain/append.ts';
+import { CONTENT_TYPE, DATA, METADATA } from '../../../../lib/protobuf/event-fields.ts';
+import { REQUEST, VERSION } from '../../../../lib/protobuf/tags.ts';
 import { CanonicalEvent } from '../../../../record/canonical-event.ts';
 import type { FieldOffsets } from '../../../../record/canonical-event.ts';
 import { readRepeatedText } from '../../../../lib/text/repeated-text.ts';
 import { fieldEnd, readVarint, varintEnd } from '../../../../lib/varint.ts';
-import { EVENT, REQUEST, VERSION } from './check-append.ts';
 
 /** The expected versions that have no value. */
 export const VERSIONS = {
@@ -27,9 +28,9 @@ export function readCanonicalAppend(message: Buffer, start: number, end: number)
     offsets.start = varintEnd(message, at + 1);
     offsets.end = at = fieldEnd(message, at);
     offsets.dataAt = fieldEnd(message, fieldEnd(message, offsets.start));
-    offsets.contentTypeAt = after(message, offsets.dataAt, at, EVENT.data);
-    offsets.metadataAt = after(message, offsets.contentTypeAt, at, EVENT.contentType);
-    offsets.tagsAt = after(message, offsets.metadataAt, at, EVENT.metadata);
+    offsets.contentTypeAt = after(message, offsets.dataAt, at, DATA);
+    offsets.metadataAt = after(message, offsets.contentTypeAt, at, CONTENT_TYPE);
+    offsets.tagsAt = after(message, offsets.metadataAt, at, METADATA);
     events.push(new CanonicalEvent(message, offsets));
   }
   const versionEnd = after(message, at, end, REQUEST.expectedVersion);

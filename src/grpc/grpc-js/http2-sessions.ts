@@ -64,9 +64,12 @@ export function keepAlive(session: Http2Session, clock: Clock): void {
   let cancel: CancelTimer;
   const ping = (): void => {
     if (session.destroyed) return;
-    cancel = clock.setTimer(KEEPALIVE_TIMEOUT_MILLIS, () => {
-      session.destroy(new Error(`the client did not answer a ping within ${KEEPALIVE_TIMEOUT_MILLIS / 1000} s`));
-    });
+    const limit = `${KEEPALIVE_TIMEOUT_MILLIS / 1000} s`;
+    // After a GOAWAY, Node sends no pings. A dead client would go unnoticed, so the limit stays.
+    const reason = session.closed
+      ? `the connection was still draining more than ${limit} after a GOAWAY`
+      : `the client did not answer a ping within ${limit}`;
+    cancel = clock.setTimer(KEEPALIVE_TIMEOUT_MILLIS, () => session.destroy(new Error(reason)));
     session.ping((error) => {
       if (error !== null) return;
       cancel();

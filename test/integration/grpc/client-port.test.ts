@@ -249,6 +249,24 @@ describe('a connection is closed, and the log says why', () => {
     clock.advance(1);
     expect(String(await once(session, 'error'))).toContain('did not answer a ping within 20 s');
   });
+
+  it('when it keeps a call open after its GOAWAY', async () => {
+    const clock = new ManualClock();
+    const [near, far] = duplexPair();
+    const session = performServerHandshake(far).on('stream', (stream) => stream.on('error', () => undefined));
+    const client = connect('http://localhost', { createConnection: () => near }).on('error', () => undefined);
+    onTestFinished(() => client.destroy());
+    keepAlive(session, clock);
+    client.request({ ':method': 'POST' }).on('error', () => undefined);
+    await once(session, 'stream');
+    client.close();
+    await once(session, 'goaway');
+    clock.advance(KEEPALIVE_MILLIS);
+    clock.advance(KEEPALIVE_TIMEOUT_MILLIS - 1);
+    expect(session.destroyed).toBe(false);
+    clock.advance(1);
+    expect(String(await once(session, 'error'))).toContain('was still draining more than 20 s after a GOAWAY');
+  });
 });
 
 it('a client that leaves is not logged', async () => {

@@ -3,11 +3,12 @@
 // projects. Deadlines are generous because machines are shared and busy.
 import { globSync } from 'node:fs';
 import { matchesGlob, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import type { TestProjectInlineConfiguration } from 'vitest/config';
 import { DIRECT_IMPORTS, shareCompileCache } from './tooling/compile-cache.ts';
 
-const ROOT = new URL('..', import.meta.url).pathname;
+const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const TIERS = ['quick', 'slow', 'system', 'long'] as const;
 type Tier = (typeof TIERS)[number];
 

@@ -21,3 +21,12 @@ jobs:
           fetch-depth: 0
       - uses: ./.github/actions/set-up
       - run: bash .ci/run
+  macos:
+    timeout-minutes: 30
+    runs-on: macos-15
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm ci && npm test

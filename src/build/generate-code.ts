@@ -8,11 +8,12 @@ import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { chartFiles } from './charts/chart-files.ts';
 import { versionedFiles } from './versioned-files.ts';
 import { fieldComments } from './field-comments.ts';
 
-const root = new URL('../..', import.meta.url).pathname;
+const root = fileURLToPath(new URL('../..', import.meta.url));
 const TARGET = 'src/wire/gen';
 /** Definitions with a template of their own. */
 const COMPATIBLE = 'proto/kurrent';

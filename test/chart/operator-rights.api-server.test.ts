@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { customResourceDefinition } from '../../operator/api/custom-resource-definition.ts';
 import { operatorKubeconfig } from '../tooling/charts/operator-rights.ts';
@@ -12,7 +13,7 @@ import type { ControlPlane } from '../tooling/kubernetes/control-plane.ts';
 
 /** The first run also builds the programs. */
 const BUILD_MILLIS = 45 * 60_000;
-const MAIN = new URL('../../operator/main.ts', import.meta.url).pathname;
+const MAIN = fileURLToPath(new URL('../../operator/main.ts', import.meta.url));
 const SOON = { timeout: 180_000, interval: 500 };
 const TEST_MILLIS = 10 * 60_000;
 

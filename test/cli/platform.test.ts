@@ -14,7 +14,7 @@ it('serve and check name the cause in one line, and client commands run', { time
   const preload = join(path, 'no-addons.cjs');
   await writeFile(preload, `process.dlopen = () => { throw new Error('libatomic.so.1: No such file or directory'); };`);
   await writeFile(join(path, 'identity.json'), '');
-  const run = (...args: string[]) => runGraveyar(args, { env: { NODE_OPTIONS: `--require ${preload}` } });
+  const run = (...args: string[]) => runGraveyar(args, { env: { NODE_OPTIONS: `--require "${preload}"` } });
 
   for (const args of [
     ['serve', '--data-directory', join(path, 'data')],

@@ -3,13 +3,14 @@
  * planted or found.
  */
 import { execFile } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 import type { PlantedFault } from './fault.ts';
 import type { HuntResult } from './hunt.ts';
 
 const run = promisify(execFile);
-const ROOT = new URL('../../', import.meta.url).pathname;
+const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 /** The longest hunts run over a thousand seeds of whole members, at about a second each. */
 const TIMEOUT_MILLIS = 60 * 60_000;
 const PROCESSES = 2;

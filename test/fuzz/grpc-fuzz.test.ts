@@ -5,6 +5,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import http2 from 'node:http2';
 import { connect } from 'node:net';
+import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import {
   AppendEventRequest,
@@ -175,7 +176,7 @@ describe(`a server with invalid input (seed ${seed})`, () => {
 
 describe('memory', () => {
   it('is released after 10,000 concurrent calls, and after clients that disappear during calls', async () => {
-    const child = fork(new URL('storm-server.ts', import.meta.url).pathname, {
+    const child = fork(fileURLToPath(new URL('storm-server.ts', import.meta.url)), {
       execArgv: ['--expose-gc'],
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],
     });

@@ -17,7 +17,7 @@ import '../support/processes/fast-rotation.ts';
 /** The first run also builds the API server. */
 const BUILD_MILLIS = 45 * 60_000;
 const SETTLE_MILLIS = 300_000;
-const FAST_ROTATION = new URL('../support/processes/fast-rotation.ts', import.meta.url).pathname;
+const FAST_ROTATION = new URL('../support/processes/fast-rotation.ts', import.meta.url).href;
 const SECRETS = '/api/v1/namespaces/secure/secrets';
 const MEMBERS = 3;
 const soon = { timeout: SETTLE_MILLIS, interval: 100 } as const;

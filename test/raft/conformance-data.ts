@@ -1,16 +1,17 @@
 /**
  * Reads the public conformance data of etcd-raft from the folder that RAFT_CONFORMANCE_DATA names,
- * or else from `../shared/raft-conformance`. If the variable is set or `../shared` exists, the data
- * is required. Otherwise its tests count as skipped.
+ * or else from `../shared/raft-conformance`. If the variable is set, the data is required. Without
+ * the variable and that folder, its tests count as skipped.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import type { Program, ProgramStep } from './harness/program.ts';
 
 const GIVEN = process.env['RAFT_CONFORMANCE_DATA'];
-const FOLDER = GIVEN ?? new URL('../../../shared/raft-conformance', import.meta.url).pathname;
+const FOLDER = GIVEN ?? fileURLToPath(new URL('../../../shared/raft-conformance', import.meta.url));
 
-export const HAS_CONFORMANCE_DATA = GIVEN !== undefined || existsSync(dirname(FOLDER));
+export const HAS_CONFORMANCE_DATA = GIVEN !== undefined || existsSync(FOLDER);
 
 function readLines(path: string): string[] {
   return readFileSync(join(FOLDER, path), 'utf8')

@@ -4,6 +4,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { enterJoint, leaveJoint, simpleChange } from '../../src/raft/conf-change/changer.ts';
 import type { ChangeOutcome, Membership } from '../../src/raft/conf-change/changer.ts';
@@ -140,7 +141,7 @@ function compareWithData(): void {
 describe.runIf(HAS_CONFORMANCE_DATA)('etcd-raft 3.6', compareWithData);
 
 describe('run-programs', () => {
-  const script = new URL('run-programs.ts', import.meta.url).pathname;
+  const script = fileURLToPath(new URL('run-programs.ts', import.meta.url));
 
   function run(lines: readonly string[]): { status: number | null; output: string } {
     const folder = mkdtempSync(join(tmpdir(), 'raft-programs-'));

@@ -50,6 +50,14 @@ describe('names', () => {
 });
 
 describe('code', () => {
+  it('takes no `pathname` for the path of a file, because a URL encodes spaces and umlauts', () => {
+    const withFileUrls = sources.filter(({ text }) => /import\.meta\.(url|resolve)|pathToFileURL/.test(text));
+    const found = findAll(withFileUrls, (node) =>
+      ts.isIdentifier(node) && node.text === 'pathname' ? 'use fileURLToPath or import.meta.dirname' : null,
+    );
+    expect(found).toEqual([]);
+  });
+
   it('imports types with `import type`, and writes no-ops as `() => undefined`', () => {
     const others = findAll(sources, (node) => {
       if (ts.isImportSpecifier(node) && node.isTypeOnly) return node.getText();

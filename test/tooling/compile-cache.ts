@@ -2,10 +2,11 @@
  * The tests start the program hundreds of times. With Node's compile cache, a start takes less than
  * half of the processor time.
  */
+import { fileURLToPath } from 'node:url';
 
 /** Lets all processes that this one starts from now on use one cache. */
 export function shareCompileCache(): void {
-  process.env['NODE_COMPILE_CACHE'] ??= new URL('../../node_modules/.cache/node', import.meta.url).pathname;
+  process.env['NODE_COMPILE_CACHE'] ??= fileURLToPath(new URL('../../node_modules/.cache/node', import.meta.url));
 }
 
 /** The argument with which Node preloads `direct-imports.ts`. */

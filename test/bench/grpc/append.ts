@@ -9,6 +9,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { randomUUID } from 'node:crypto';
+import { fileURLToPath } from 'node:url';
 import { Client, credentials } from '@grpc/grpc-js';
 import { AppendEventRequest, EventStoreService } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { median } from '../median.ts';
@@ -19,7 +20,7 @@ const ROUNDS = 3;
 const payload = Buffer.alloc(256, 'x');
 
 async function start(file: string, ...flags: string[]): Promise<{ port: number; stop: () => void }> {
-  const child = spawn(process.execPath, [...flags, new URL(file, import.meta.url).pathname], {
+  const child = spawn(process.execPath, [...flags, fileURLToPath(new URL(file, import.meta.url))], {
     stdio: ['pipe', 'pipe', 'inherit'],
   });
   const [line] = (await once(child.stdout, 'data')) as [Buffer];

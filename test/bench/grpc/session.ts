@@ -7,6 +7,7 @@
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { fileURLToPath } from 'node:url';
 import { GraveyarClient } from '../../../src/client/index.ts';
 
 const total = Number(process.argv[2] ?? 100_000);
@@ -14,7 +15,7 @@ const file = process.argv[3] ?? 'local-server.ts';
 const data = Buffer.alloc(256, 'x');
 
 const flags = process.env['PROFILE'] === undefined ? [] : ['--cpu-prof', '--cpu-prof-dir=/tmp/grpc-prof'];
-const child = spawn(process.execPath, [...flags, new URL(file, import.meta.url).pathname], {
+const child = spawn(process.execPath, [...flags, fileURLToPath(new URL(file, import.meta.url))], {
   stdio: ['pipe', 'pipe', 'inherit'],
 });
 const [line] = (await once(child.stdout, 'data')) as [Buffer];

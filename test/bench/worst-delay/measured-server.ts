@@ -3,7 +3,7 @@
  */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { fileURLToPath, pathToFileURL } from 'node:url';
+import { pathToFileURL } from 'node:url';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import type { AbuseContext } from '../../abuse/abuse-case.ts';
 import { startHonestClient } from '../../abuse/honest-client.ts';
@@ -34,7 +34,7 @@ export async function startMeasured(context: AbuseContext, root: string, events:
   context.defer(directory.remove);
   const file = join(directory.path, 'turns');
   process.env['TURN_METER'] = file;
-  process.env['NODE_OPTIONS'] = `--import ${fileURLToPath(new URL('turn-meter.ts', import.meta.url))}`;
+  process.env['NODE_OPTIONS'] = `--import ${new URL('turn-meter.ts', import.meta.url).href}`;
   const module = pathToFileURL(join(root, 'test', 'abuse', 'victim-server.ts')).href;
   const start = ((await import(module)) as { readonly startVictim: typeof startVictim }).startVictim;
   const server = await start(context);

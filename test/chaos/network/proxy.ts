@@ -10,7 +10,6 @@
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
-import { fileURLToPath } from 'node:url';
 import { pause } from '../../support/within.ts';
 import type { Link } from '../../support/nemesis/partitions.ts';
 import type { Delay, Host, Network } from './network.ts';
@@ -61,7 +60,7 @@ export class ProxyNetwork implements Network {
 
   /** `net` is from 1 to 254. Concurrent runs must have different ones. */
   constructor(hosts: number, net: number) {
-    const preload = fileURLToPath(new URL('bind-source.ts', import.meta.url));
+    const preload = new URL('bind-source.ts', import.meta.url).href;
     this.hosts = Array.from({ length: hosts }, (_, index) => {
       const number = index + 1;
       const listen = `127.${net}.1.${number}`;

@@ -2,6 +2,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chmodSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import pg from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
 import { IS_LONG_TIER } from '../../support/runs.ts';
@@ -11,7 +12,7 @@ import { startCluster } from '../../support/processes/cluster-processes.ts';
 import { listReadModel, postgresList } from '../../support/read-models/postgres-list.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-const INSTANCE = new URL('../../support/read-models/postgres-list.ts', import.meta.url).pathname;
+const INSTANCE = fileURLToPath(new URL('../../support/read-models/postgres-list.ts', import.meta.url));
 
 it('applies each event once while instances and the leader are killed', async () => {
   const directory = await temporaryDirectory();

@@ -1,6 +1,7 @@
 // Read models in a real PostgreSQL.
 import { spawn } from 'node:child_process';
 import { chmodSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
 import pg from 'pg';
 import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient, postgresDatabase } from '../../../src/client/index.ts';
@@ -17,7 +18,7 @@ import { listReadModel, postgresList } from '../../support/read-models/postgres-
 import { readModelSuite } from '../../support/read-models/suite.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-const INSTANCE = new URL('../../support/read-models/postgres-list.ts', import.meta.url).pathname;
+const INSTANCE = fileURLToPath(new URL('../../support/read-models/postgres-list.ts', import.meta.url));
 const directory = await temporaryDirectory();
 chmodSync(directory.path, 0o755);
 let server = await startPostgres(directory.path);

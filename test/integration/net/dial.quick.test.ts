@@ -7,7 +7,7 @@ import { dialTcp, DialTimeout, interleaved } from '../../../src/net/dial.ts';
 import { eventually } from '../../support/eventually.ts';
 import { openSockets } from '../../support/net/open-sockets.ts';
 import { resolveNamesWith } from '../../support/net/fake-resolver.ts';
-import { silentAddress } from '../../support/net/silent-address.ts';
+import { IS_LINUX, silentAddress } from '../../support/net/silent-address.ts';
 
 const names = new Map<string, () => Promise<readonly string[]>>();
 resolveNamesWith(async (name) => (await names.get(name)?.()) ?? []);
@@ -43,7 +43,7 @@ describe('dialling', () => {
     await expect(dialTcp({ host: '127.0.0.1', port: 1 }, options)).rejects.toMatchObject({ code: 'ECONNREFUSED' });
   });
 
-  it('skips addresses that refuse or do not answer, and leaves no attempt open', async () => {
+  it.runIf(IS_LINUX)('skips addresses that refuse or do not answer, and leaves no attempt open', async () => {
     const silent = await silentAddress('127.0.0.2');
     onTestFinished(silent.stop);
     const { port, open } = await listener('127.0.0.4', silent.port);
@@ -55,7 +55,7 @@ describe('dialling', () => {
     await eventually('all to be closed', () => open() === 0 && openSockets() <= before);
   });
 
-  it('reports an address that does not answer after the time limit of an attempt', async () => {
+  it.runIf(IS_LINUX)('reports an address that does not answer after the time limit of an attempt', async () => {
     const silent = await silentAddress('127.0.0.2');
     onTestFinished(silent.stop);
     const dialled = dialTcp({ host: '127.0.0.2', port: silent.port }, { ...options, attemptMillis: 100 });
@@ -93,7 +93,7 @@ describe('dialling', () => {
     expect(asked).toBe(1);
   });
 
-  it("rejects with the signal's reason while it connects", async () => {
+  it.runIf(IS_LINUX)("rejects with the signal's reason while it connects", async () => {
     const silent = await silentAddress('127.0.0.2');
     onTestFinished(silent.stop);
     const controller = new AbortController();

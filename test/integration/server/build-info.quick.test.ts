@@ -6,7 +6,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { BUILD, readBuildInfo } from '../../../src/lib/build-info.ts';
 import { runGraveyar } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { ROOT } from '../../tooling/source-tree.ts';
+import { IS_CLONE, ROOT } from '../../tooling/source-tree.ts';
 
 async function sources(): Promise<string> {
   const { path, remove } = await temporaryDirectory();
@@ -20,7 +20,8 @@ function git(cwd: string, ...args: string[]): string {
   return execFileSync('git', [...identity, ...args], { cwd, encoding: 'utf8', stdio: 'pipe' });
 }
 
-it('finds the commit of a branch, a packed branch, a worktree and a detached head', async () => {
+// Whoever has unpacked an archive may have no git.
+it.runIf(IS_CLONE)('finds the commit of a branch, a packed branch, a worktree and a detached head', async () => {
   const root = await sources();
   expect(readBuildInfo(root)).toEqual({ version: '7.1.0', commit: 'unknown' });
   git(root, 'init');
@@ -45,10 +46,8 @@ it.each([
 });
 
 it('prints both for --version', async () => {
+  const commit = IS_CLONE ? git(ROOT, 'rev-parse', 'HEAD').slice(0, 12) : 'unknown';
   const { code, stdout } = await runGraveyar(['--version']);
-  expect([code, stdout]).toEqual([
-    0,
-    `graveyar ${BUILD.version} (commit ${git(ROOT, 'rev-parse', 'HEAD').slice(0, 12)})\n`,
-  ]);
+  expect([code, stdout]).toEqual([0, `graveyar ${BUILD.version} (commit ${commit})\n`]);
   expect(BUILD.version).toMatch(/^\d+\.\d+\.\d+$/);
 });

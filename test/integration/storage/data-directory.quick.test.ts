@@ -81,7 +81,7 @@ describe('data directory', () => {
   });
 
   it('is unlocked when its holder is killed', async () => {
-    const source = new URL('../../../src/storage/files/directory/data-directory.ts', import.meta.url).pathname;
+    const source = new URL('../../../src/storage/files/directory/data-directory.ts', import.meta.url).href;
     const code = `import { DataDirectory } from ${JSON.stringify(source)};
       globalThis.held = await DataDirectory.open({ path: ${JSON.stringify(root)} });
       console.log('open');

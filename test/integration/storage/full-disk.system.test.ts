@@ -4,6 +4,7 @@ import { execFile, execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 import { describe, expect, it } from 'vitest';
@@ -36,7 +37,7 @@ const itOnASmallDisk = (name: string, test: () => Promise<void>): void => {
 describe('segment log on a full disk', () => {
   itOnASmallDisk('fails clearly, keeps acknowledged records, and continues when there is space', async () => {
     const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'graveyar-full-'));
-    const child = new URL('../../support/disk/full-disk-child.ts', import.meta.url).pathname;
+    const child = fileURLToPath(new URL('../../support/disk/full-disk-child.ts', import.meta.url));
     const script = `${MOUNT} && head -c 300000 /dev/zero > "$1/ballast" && exec "$2" "$3" "$1"`;
     try {
       const { stdout } = await promisify(execFile)(

@@ -16,7 +16,7 @@ import { startService } from '../../support/grpc/grpc-service.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { Cutter } from '../../support/net/connection-cutter.ts';
 import { openSockets } from '../../support/net/open-sockets.ts';
-import { silentAddress } from '../../support/net/silent-address.ts';
+import { IS_LINUX, silentAddress } from '../../support/net/silent-address.ts';
 import { nth } from '../../support/nth.ts';
 
 const open: Connection[] = [];
@@ -143,17 +143,20 @@ describe('a connection', () => {
     expect(endpoints.next('read', heard).ready).not.toBeNull();
   });
 
-  it('gives up on a host that stops answering after the first connection, and leaves no socket open', async () => {
-    const silent = await silentAddress('127.0.0.2', { taken: 1 });
-    onTestFinished(silent.stop);
-    const before = openSockets();
-    const connection = connectionTo(silent.port, '127.0.0.2');
-    await expect(connection.open()).rejects.toBeInstanceOf(NotConnected);
-    // The system would retry for two minutes.
-    await eventually('its sockets to be closed', () => openSockets() <= before);
-  });
+  it.runIf(IS_LINUX)(
+    'gives up on a host that stops answering after the first connection, and leaves no socket open',
+    async () => {
+      const silent = await silentAddress('127.0.0.2', { taken: 1 });
+      onTestFinished(silent.stop);
+      const before = openSockets();
+      const connection = connectionTo(silent.port, '127.0.0.2');
+      await expect(connection.open()).rejects.toBeInstanceOf(NotConnected);
+      // The system would retry for two minutes.
+      await eventually('its sockets to be closed', () => openSockets() <= before);
+    },
+  );
 
-  it.each([0, 1])(
+  it.runIf(IS_LINUX).each([0, 1])(
     'that is closed while it is being opened leaves no socket open (%i connections accepted before)',
     async (taken) => {
       const silent = await silentAddress('127.0.0.2', { taken });

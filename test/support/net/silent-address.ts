@@ -7,6 +7,9 @@ import type { Socket } from 'node:net';
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 
+/** macOS binds no loopback address but 127.0.0.1, and has other rules for the queue. */
+export const IS_LINUX = process.platform === 'linux';
+
 /** Listens, then blocks its thread, so it never accepts. */
 const PROGRAM = `
   const { createServer } = require('node:net');

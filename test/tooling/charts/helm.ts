@@ -6,14 +6,15 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { parseAllDocuments } from 'yaml';
 import { helmProgram } from '../kubernetes/binaries.ts';
 import type { KubernetesObject } from '../kubernetes/kubernetes-api.ts';
 
 /** The two charts, as paths. */
 export const CHART = {
-  operator: new URL('../../../charts/graveyar-db-operator', import.meta.url).pathname,
-  cluster: new URL('../../../charts/graveyar-db', import.meta.url).pathname,
+  operator: fileURLToPath(new URL('../../../charts/graveyar-db-operator', import.meta.url)),
+  cluster: fileURLToPath(new URL('../../../charts/graveyar-db', import.meta.url)),
 } as const;
 
 /** An object that a chart renders. */

@@ -82,6 +82,7 @@ export function parseEventLine(line: string, idOfLine: IdOfLine, stream?: string
   const streamId = members['stream'] === undefined && stream !== undefined ? stream : text(members, 'stream');
   return checked({
     ...(typeof members['createdAt'] === 'string' ? { createdAt: members['createdAt'] } : {}),
+    ...(typeof members['createdAt'] === 'number' ? { createdAt: rawMembers(line).get('createdAt') } : {}),
     revision: typeof members['revision'] === 'number' ? members['revision'] : undefined,
     linkTarget: linkedEvent(members['linkTarget']),
     stream: streamId,

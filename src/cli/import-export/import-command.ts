@@ -12,6 +12,7 @@ import { grouped } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { describeChanges } from '../../import-export/event-times.ts';
+import { TIME_FORMATS } from '../../import-export/input/time-format.ts';
 import { linesForPerson, linesOfOutcome } from './report.ts';
 import type { StoreImportFlags } from './run-store-import.ts';
 import type { ImportResult } from '../../import-export/import-events.ts';
@@ -22,7 +23,16 @@ interface ImportFlags extends StoreImportFlags, FileImportFlags {
   readonly json?: boolean;
 }
 
-const FILE_FLAGS = ['name', 'format', 'column', 'ignoreOtherColumns', 'allowShortRows', 'dataFrom', 'type', 'timeZone'];
+const COLUMN_FLAGS = [
+  'column',
+  'ignoreOtherColumns',
+  'allowShortRows',
+  'dataFrom',
+  'type',
+  'addStreamPrefix',
+  'tagColumn',
+];
+const FILE_FLAGS = [...COLUMN_FLAGS, 'name', 'format', 'array', 'trim', 'timeZone', 'timeFormat'];
 
 const HELP = `
 The file has one JSON object per line, or is a JSON array of them. It may be compressed with gzip:
@@ -39,12 +49,13 @@ column holds a field. "dataHex" and "metadataHex" take a bytea column. Ids that 
 The events are appended in the order of the file. --keep-times also keeps their "createdAt". Event times never go back, so
 the store must have no newer event: with authentication or an archive, start a new store with --await-import. An event that
 is older than the one before it gets that event's time, and a time in the future becomes the current time. The result
-lists these changes, and --dry-run shows them beforehand.
+lists these changes, and --dry-run shows them beforehand. Times look like 2026-01-31T12:00:00Z or 2026/01/31 12:00.
+--time-format also reads Unix times, and dates like 31.01.2026, 31-Jan-26 or 1/31/2026 1:45 PM.
 
 An invalid line stops the import, and no later line is imported. Correct or delete the line and import the file again: the
 store skips the events whose ids it has. A line without "id" gets one derived from the name of the file, the line's place
-in its stream, and its text. If one of these changes, the event is appended again. Use --name to give a renamed file its
-original name, or to name standard input.
+in its stream, and its text. If one of these changes, also by a flag such as --trim or --tag-column, the event is appended
+again. Use --name to give a renamed file its original name, or to name standard input.
 
 --from copies a running KurrentDB or EventStoreDB instead: events with their ids, times, revisions and positions, metadata,
 and the scripts of projections, which arrive stopped. --take-over also brings users, persistent subscriptions and the states
@@ -57,6 +68,7 @@ Examples:
   graveyar import events.ndjson
   graveyar import events.csv --column stream=stream_id --column data=payload --ignore-other-columns --dry-run
   graveyar import activity.json.gz --column stream=repo.name --data-from row
+  graveyar import quakes.geojson --array features --column stream=id --add-stream-prefix quake- --data-from row
   graveyar import events.ndjson --keep-times --address new-store:4000`;
 
 /** Adds the command. */
@@ -84,8 +96,36 @@ export function addImportCommand(program: Command, terminal: Terminal): void {
     .option('--name <name>', "name to derive ids from, for lines without an id (default: the file's name)")
     .option('--keep-times', 'keep the times of the events; the store must have no newer event')
     .option('--keep-revisions', 'give each event the "revision" of its line, and leave links as they are')
-    .option('--original-times', 'add the time of each event in the source to its metadata, as "originalCreatedAt"')
+    .option('--original-times', 'add the time of each event in the source to its metadata, as "originalCreatedAt"');
+  addInputFlags(command)
+    .option('--dry-run', 'write nothing, and report what would be refused or changed')
+    .option('--json', 'print the result as JSON')
+    .addHelpText('after', HELP);
+  addServerFlags(command).action((file: string | undefined, flags: ImportFlags) => {
+    const { from, eventsOnly, exclude, follow, takeOver } = flags;
+    if (file === undefined && from !== undefined) return importFromStore(from, flags, terminal);
+    if (file !== undefined && (from ?? eventsOnly ?? exclude ?? follow ?? takeOver) === undefined)
+      return importFile(file, flags, terminal);
+    throw new CommandFailure('give either a file, or --from with its flags', EXIT.usage);
+  });
+}
+
+/** Adds the flags that say how a file is read. */
+function addInputFlags(command: Command): Command {
+  return command
     .option('--time-zone <zone>', 'time zone for times that have no zone, such as UTC or Europe/Berlin')
+    .addOption(
+      new Option('--time-format <format>', 'the unit of Unix times, or the order of day, month and year').choices(
+        Object.keys(TIME_FORMATS),
+      ),
+    )
+    .addOption(
+      new Option(
+        '--array <key>',
+        'import the items of this array in a JSON object; dots lead into objects, as in hits.hits',
+      ).conflicts('format'),
+    )
+    .option('--trim', 'remove the spaces and tabs around the cells of CSV, except between quotes')
     .option(
       '--column <field=column>',
       'the column of a table that holds a field; dots lead into JSON, as in repo.name; repeatable',
@@ -100,21 +140,24 @@ export function addImportCommand(program: Command, terminal: Terminal): void {
     )
     .option('--type <type>', 'the type of all events, for a table that has no column for it')
     .addOption(
+      new Option('--add-stream-prefix <text>', 'put this text before each stream id of a table').conflicts(
+        'keepRevisions',
+      ),
+    )
+    .addOption(
+      new Option(
+        '--tag-column <[name=]column>',
+        'add the tag name:value for each value in this column of a table; --data-from keeps the column; repeatable',
+      )
+        .argParser(listArgument)
+        .conflicts('keepRevisions'),
+    )
+    .addOption(
       new Option(
         '--format <format>',
         "copy-text is the text format of psql's \\copy (default: detect JSON or CSV)",
       ).choices(['csv', 'copy-text']),
-    )
-    .option('--dry-run', 'write nothing, and report what would be refused or changed')
-    .option('--json', 'print the result as JSON')
-    .addHelpText('after', HELP);
-  addServerFlags(command).action((file: string | undefined, flags: ImportFlags) => {
-    const { from, eventsOnly, exclude, follow, takeOver } = flags;
-    if (file === undefined && from !== undefined) return importFromStore(from, flags, terminal);
-    if (file !== undefined && (from ?? eventsOnly ?? exclude ?? follow ?? takeOver) === undefined)
-      return importFile(file, flags, terminal);
-    throw new CommandFailure('give either a file, or --from with its flags', EXIT.usage);
-  });
+    );
 }
 
 async function importFromStore(from: string, flags: ImportFlags, terminal: Terminal): Promise<void> {

@@ -20,13 +20,12 @@ import { openInput } from '../../import-export/input/input-format.ts';
 import { LineParser } from '../../import-export/input/line-parser.ts';
 
 /** The flags, as commander passes them. */
-export interface FileImportFlags extends ServerFlags, ColumnFlags {
+export interface FileImportFlags extends ServerFlags, ColumnFlags, Omit<InputOptions, 'columns'> {
   readonly name?: string;
   readonly keepTimes?: boolean;
   readonly keepRevisions?: boolean;
   readonly originalTimes?: boolean;
   readonly dryRun?: boolean;
-  readonly format?: InputOptions['format'];
   readonly timeZone?: string;
 }
 
@@ -38,17 +37,17 @@ export async function runFileImport(
   flags: FileImportFlags,
   terminal: Terminal,
 ): Promise<ImportResult & { readonly seconds: number }> {
-  const { keepTimes = false, keepRevisions = false, originalTimes = false, dryRun = false, format } = flags;
+  const { keepTimes = false, keepRevisions = false, originalTimes = false, dryRun = false } = flags;
   const { clock, interrupted } = terminal;
-  const columns = new Columns(flags);
+  const input: InputOptions = { ...flags, columns: new Columns(flags) };
   const zone = flags.timeZone === undefined ? null : timeZoneOf('--time-zone', flags.timeZone);
   const { source, bytes } = open(file, terminal);
   const progress = new CommandProgress({ clock, stream: terminal.stderr, unit: 'events' });
   try {
     const result = await withClient(flags, terminal, async (client) => {
-      const { batches, isGzip, isPlain } = await openInput(chunksOf(source, interrupted), { format, columns });
+      const { batches, isGzip, isPlain } = await openInput(chunksOf(source, interrupted), input);
       // A file has the same ids whether it is packed or not.
-      const parser = new LineParser(flags.name ?? basename(file, isGzip ? '.gz' : ''), { format, columns }, zone);
+      const parser = new LineParser(flags.name ?? basename(file, isGzip ? '.gz' : ''), input, zone);
       const onProgress = (events: number, read: number): void =>
         progress.update(events, bytes === null || !isPlain ? null : read / bytes);
       return importEvents(batches, client, {

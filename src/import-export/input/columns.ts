@@ -11,10 +11,17 @@ import { EventLineError, parseLineObject } from '../event-line.ts';
 import { derivedId } from '../line-ids.ts';
 import { DOUBLED_BACKSLASHES, GarbledLineError, unescapeCopy } from './copy-text.ts';
 import { nestedValue } from './nested-value.ts';
+import { TagColumn } from './tag-column.ts';
+import type { TimeFormat } from './time-format.ts';
 
 /** What the user has said about the input. */
 export interface InputOptions {
-  readonly format: 'csv' | 'copy-text' | undefined;
+  readonly format?: 'csv' | 'copy-text';
+  readonly timeFormat?: TimeFormat;
+  /** The path of the array that holds the events, in a JSON object. */
+  readonly array?: string;
+  /** Whether to remove the spaces around the cells of CSV. */
+  readonly trim?: boolean;
   readonly columns: Columns;
 }
 
@@ -27,12 +34,21 @@ export interface ColumnFlags {
   readonly dataFrom?: 'others' | 'row';
   /** The type of all events, for a table without such a column. */
   readonly type?: string;
+  readonly addStreamPrefix?: string;
+  readonly tagColumn?: readonly string[];
+}
+
+/** The index of a column, and the whole path if the value is nested there. */
+interface Place {
+  readonly at: number;
+  readonly path?: string;
 }
 
 /** Where a row has its fields. */
 interface Layout {
-  /** By field: the index of its column, and the whole path if the value is nested there. */
-  readonly fields: ReadonlyMap<string, { readonly at: number; readonly path?: string }>;
+  readonly fields: ReadonlyMap<string, Place>;
+  /** The tag columns that the row has. */
+  readonly tags: ReadonlyMap<TagColumn, Place>;
   /** The indexes of the columns that a field takes as a whole. */
   readonly taken: ReadonlySet<number>;
 }
@@ -64,6 +80,8 @@ export class Columns {
   readonly keepsAll: boolean;
   /** The user must allow short rows, because a footer or a row that was cut off looks the same. */
   readonly allowsShortRows: boolean;
+  readonly streamPrefix: string;
+  readonly tagColumns: readonly TagColumn[];
   /** The columns that were left out, as text for a message. */
   ignored = '';
   /** Whether a payload was a JSON string that itself holds a JSON object. */
@@ -73,13 +91,16 @@ export class Columns {
   /** By field: the name of its column. */
   readonly #mapped = new Map<string, string>();
   readonly #flags: ColumnFlags;
-  /** The last result of {@link layoutOf}, because all rows of a table have the same columns. */
+  /** The last layout, because all rows of a table have the same columns. */
   #last: (Layout & { readonly key: string }) | null = null;
 
   /** Throws a usage error. */
   constructor(flags: ColumnFlags) {
-    const { column: mappings = [], ignoreOtherColumns, dataFrom, type } = flags;
-    this.isGiven = mappings.length > 0 || (ignoreOtherColumns ?? dataFrom ?? type) !== undefined;
+    const { column: mappings = [], ignoreOtherColumns, dataFrom, type, addStreamPrefix, tagColumn } = flags;
+    this.isGiven =
+      mappings.length > 0 || (ignoreOtherColumns ?? dataFrom ?? type ?? addStreamPrefix ?? tagColumn) !== undefined;
+    this.streamPrefix = addStreamPrefix ?? '';
+    this.tagColumns = (tagColumn ?? []).map((mapping) => new TagColumn(mapping));
     this.keepsAll = dataFrom !== undefined;
     this.allowsShortRows = flags.allowShortRows === true;
     this.#flags = flags;
@@ -97,23 +118,36 @@ export class Columns {
     }
   }
 
-  /** Throws EventLineError, with `hint` if a column is missing. */
-  layoutOf(names: readonly string[], hint = ''): Layout {
+  /** Checks the header of CSV. Throws EventLineError, with `hint` if a column is missing. */
+  checkHeader(names: readonly string[], hint: string): void {
+    const { tags } = this.#layoutOf(names, hint);
+    // Unlike a header, a row of JSON may leave out a column without a value.
+    const missing = this.tagColumns.find((one) => !tags.has(one));
+    if (missing !== undefined) throw noColumn(missing.column, names, `correct --tag-column${hint}`);
+  }
+
+  #layoutOf(names: readonly string[], hint = ''): Layout {
     const key = names.join('\0');
     if (this.#last?.key === key) return this.#last;
     const fields = this.#fieldsOf(names, hint);
-    const places = [...fields.values()];
-    const taken = new Set(places.flatMap(({ at, path }) => (path === undefined ? at : [])));
+    const tags = new Map<TagColumn, Place>();
+    for (const one of this.tagColumns) {
+      const place = placeOf(names, one.column);
+      if (place !== null) tags.set(one, place);
+    }
+    const places = [...fields.values(), ...tags.values()];
+    const taken = wholeColumns([...fields.values()]);
+    const stored = wholeColumns(places);
     const { keepsAll } = this;
     const used = keepsAll ? names : places.map(({ at }) => names[at] ?? '');
     const twice = used.find((name) => names.indexOf(name) !== names.lastIndexOf(name));
     if (twice !== undefined) throw new EventLineError(`two columns are named ${quoted(twice)}`);
-    const others = names.filter((name, at) => !keepsAll && !taken.has(at) && !IGNORED.includes(name));
+    const others = names.filter((name, at) => !keepsAll && !stored.has(at) && !IGNORED.includes(name));
     if (others.length > 0 && this.#flags.ignoreOtherColumns !== true) {
       throw new EventLineError(`no field takes ${others.map(quoted).join(', ')}; use ${TABLE_FLAGS}`);
     }
     if (others.length > 0) this.ignored = others.map(quoted).join(', ');
-    this.#last = { key, fields, taken };
+    this.#last = { key, fields, tags, taken };
     return this.#last;
   }
 
@@ -122,7 +156,7 @@ export class Columns {
     if (!isText) parseLineObject(row);
     const { dataFrom, type } = this.#flags;
     const cells = rawChildren(row, Infinity);
-    const { fields, taken } = this.layoutOf(cells.map(([name]) => JSON.parse(name ?? '') as string));
+    const { fields, tags, taken } = this.#layoutOf(cells.map(([name]) => JSON.parse(name ?? '') as string));
     const members = new Map<string, string>(type === undefined ? [] : [['type', quoted(type)]]);
     if (dataFrom !== undefined) {
       const kept = cells.filter(([, raw], at) => (dataFrom === 'row' || !taken.has(at)) && !(isText && isEmpty(raw)));
@@ -133,6 +167,13 @@ export class Columns {
       if (path === undefined) this.#add(members, field, cell, isText);
       else if (!isEmpty(cell)) this.#add(members, field, nestedValue(cell, path), false);
     }
+    const added = [...tags].flatMap(([column, { at, path = '' }]) =>
+      column.tagsOf(nestedValue(cells[at]?.[1] ?? 'null', path, 'null')),
+    );
+    if (added.length > 0) {
+      const own: unknown = JSON.parse(members.get('tags') ?? '[]');
+      members.set('tags', JSON.stringify([...new Set([own ?? [], added].flat())]));
+    }
     return `{${Array.from(members, ([field, value]) => `"${field}":${value}`).join(',')}}`;
   }
 
@@ -142,27 +183,22 @@ export class Columns {
   }
 
   #fieldsOf(names: readonly string[], hint: string): Layout['fields'] {
-    // PostgreSQL turns unquoted names into lower case.
-    const lower = names.map((name) => name.toLowerCase());
-    const find = (name: string): number =>
-      names.includes(name) ? names.indexOf(name) : lower.indexOf(name.toLowerCase());
+    const find = (name: string): number => indexOf(names, name);
     const taken = [...this.#mapped.values()].map(find);
     const filled = [...this.#mapped.keys()].map(partOf);
+    if (this.tagColumns.some(({ column }) => column.toLowerCase() === 'tags')) filled.push('tags');
     // In a file that was not made for us, a column such as "id" or "tags" has its own meaning.
     const byName = (this.keepsAll ? NAMES : FIELDS).filter(
       (field) => !taken.includes(find(field)) && !filled.includes(partOf(field)),
     );
-    const fields = new Map<string, { at: number; path?: string }>();
+    const fields = new Map<string, Place>();
     for (const field of FIELDS.filter((one) => !this.#isSetByFlag(one))) {
       const column = this.#mapped.get(field);
-      const at = find(column ?? field);
-      const outer = find(column?.split('.')[0] ?? field);
-      if (at >= 0 && (column !== undefined || byName.includes(field))) fields.set(field, { at });
-      else if (column !== undefined && outer >= 0) fields.set(field, { at: outer, path: column });
+      const place = column !== undefined || byName.includes(field) ? placeOf(names, column ?? field) : null;
+      if (place !== null) fields.set(field, place);
       else if (column !== undefined || NAMES.includes(field)) {
-        const found = names.map(quoted).join(', ').slice(0, 500);
         const advice = `name it with --column ${field}=NAME${field === 'type' ? ', or give --type' : ''}${hint}`;
-        throw new EventLineError(`no column "${column ?? field}" among ${found}; ${advice}`);
+        throw noColumn(column ?? field, names, advice);
       }
     }
     return fields;
@@ -176,6 +212,7 @@ export class Columns {
     if (field === 'id') {
       members.set(field, quoted(UUID.test(text) ? text : derivedId(`id\n${members.get('stream') ?? ''}\n${text}`)));
     } else if (field === 'tags') members.set(field, tagsOf(text));
+    else if (field === 'stream' && text !== '') members.set(field, quoted(this.streamPrefix + text));
     else if (field === 'erased') members.set(field, String(/^t(rue)?$/i.test(text)));
     else if (!PAYLOADS.includes(field)) members.set(field, quoted(text));
     else this.#addPayload(members, field, text, isText ? text : raw);
@@ -196,6 +233,27 @@ export class Columns {
     const example = `--column ${field}=${this.#mapped.get(field) ?? field}.KEY`;
     throw new EventLineError(`"${field}" must be text or a number, but is an object; choose a key with ${example}`);
   }
+}
+
+function indexOf(names: readonly string[], name: string): number {
+  // PostgreSQL turns unquoted names into lower case.
+  const lower = name.toLowerCase();
+  return names.includes(name) ? names.indexOf(name) : names.findIndex((one) => one.toLowerCase() === lower);
+}
+
+function placeOf(names: readonly string[], column: string): Place | null {
+  const at = indexOf(names, column);
+  if (at >= 0) return { at };
+  const outer = indexOf(names, column.split('.')[0] ?? '');
+  return outer >= 0 ? { at: outer, path: column } : null;
+}
+
+function wholeColumns(places: readonly Place[]): ReadonlySet<number> {
+  return new Set(places.flatMap(({ at, path }) => (path === undefined ? at : [])));
+}
+
+function noColumn(column: string, names: readonly string[], advice: string): EventLineError {
+  return new EventLineError(`no column "${column}" among ${names.map(quoted).join(', ').slice(0, 500)}; ${advice}`);
 }
 
 /** JSON becomes text too, which keeps the whitespace around it. */
@@ -231,6 +289,6 @@ function tagsOf(text: string): string {
   try {
     return JSON.stringify(JSON.parse(text));
   } catch {
-    throw new EventLineError('"tags" must be an array like {a,b} or ["a","b"]');
+    throw new EventLineError('"tags" must be an array like {a,b} or ["a","b"]; for plain values, use --tag-column');
   }
 }

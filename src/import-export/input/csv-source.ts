@@ -10,8 +10,10 @@ import { counted } from '../../lib/text/quantities.ts';
 import { EventLineError } from '../event-line.ts';
 import type { InputOptions } from './columns.ts';
 import { DOUBLED_BACKSLASHES, GarbledLineError, unescapeCopy } from './copy-text.ts';
+import { spaceFilter, trimEnd } from './csv-spaces.ts';
 import { LINE_BYTES_MAX } from './line-source.ts';
 import type { LineBatch } from './line-source.ts';
+import { TotalsRow } from './totals-row.ts';
 
 /** The cells are in Latin-1, so that invalid UTF-8 is found and not replaced. */
 type Row = readonly (string | null)[];
@@ -20,6 +22,8 @@ const NO_HEADER = 'the first row must name the columns: delete any title above i
 const QUOTES = 'a value with a quote must be enclosed in quotes, and its own quotes must be doubled';
 const MAY_BE_CUT =
   'the last row has no line end; if the input was cut off, its last value is incomplete, and a second import does not correct it';
+const TRIM = '--trim removes the spaces around cells';
+const PADDED = /^[ \t]|[ \t]$/;
 const QUOTE = 0x22;
 const END_OF_COPY = '\\.';
 
@@ -38,6 +42,9 @@ export async function* readTable(
   const table = new Table(options, mayBeCopy, declared !== undefined);
   const rows: Row[] = [];
   let hasQuotes = false;
+  let isPadded = false;
+  const { trim = false } = options;
+  const filter = trim ? spaceFilter(delimiter, !isCopy) : null;
   const parser = parse({
     delimiter,
     encoding: 'latin1',
@@ -45,10 +52,20 @@ export async function* readTable(
     record_delimiter: ['\r\n', '\n', '\r'],
     relax_column_count: true,
     max_record_size: LINE_BYTES_MAX,
-    // PostgreSQL writes NULL as nothing, and an empty text as two quotes.
-    cast: (value, { quoting }) => (value === (isCopy ? '\\N' : '') && !quoting ? null : value),
+    cast: (value, { quoting }) => {
+      if (quoting) return value;
+      const cell = trim ? trimEnd(value) : value;
+      isPadded ||= !isCopy && PADDED.test(cell);
+      // PostgreSQL writes NULL as nothing, and an empty text as two quotes.
+      return cell === (isCopy ? '\\N' : '') ? null : cell;
+    },
     // The stream would drop the rows before an error.
-    on_record: (row) => void rows.push(row),
+    on_record: (row) => {
+      rows.push(row);
+      if (isPadded) table.padded.add(row);
+      isPadded = false;
+      return null;
+    },
   });
   // The callbacks below get the same error.
   parser.on('error', () => undefined);
@@ -58,7 +75,9 @@ export async function* readTable(
     yield table.take(rows.splice(0), bytesRead);
     if (!(error instanceof Error)) return;
     const isLong = error instanceof CsvError && error.code === 'CSV_MAX_RECORD_SIZE';
-    const problem = isLong ? `longer than ${LINE_BYTES_MAX} bytes` : `not valid CSV: ${QUOTES}`;
+    const problem = isLong
+      ? `longer than ${LINE_BYTES_MAX} bytes`
+      : `not valid CSV: ${QUOTES}${trim ? '' : `; ${TRIM}`}`;
     const cause = mayBeCopy ? new GarbledLineError(`${problem}; ${DOUBLED_BACKSLASHES}`) : new EventLineError(problem);
     throw new CommandFailure(`line ${table.line}: ${cause.message}`, EXIT.failed, { cause });
   }
@@ -67,7 +86,8 @@ export async function* readTable(
     bytesRead += chunk.length;
     hasQuotes ||= chunk.includes(QUOTE);
     if (chunk.length > 0) endsWithinRow = !Buffer.from('\r\n').includes(chunk.at(-1) ?? 0);
-    yield* taken(await new Promise((resolve) => void parser.write(chunk.subarray(hasMark ? 3 : 0), resolve)));
+    const bytes = chunk.subarray(hasMark ? 3 : 0);
+    yield* taken(await new Promise((resolve) => void parser.write(filter?.(bytes) ?? bytes, resolve)));
   }
   yield* taken(await new Promise((resolve) => void parser.end((error?: unknown) => resolve(error))));
   // CSV with other delimiters than tabs is common and may have backslashes, so it is not refused.
@@ -78,6 +98,7 @@ export async function* readTable(
       note: `escapes are stored as they are written, as in line ${table.escapedAt}: ${DOUBLED_BACKSLASHES}`,
     };
   }
+  for (const note of table.notes()) yield { lines: [], bytesRead, note };
   // PostgreSQL ends every row, but valid CSV need not, so this is no reason to refuse the row.
   if (endsWithinRow) yield { lines: [], bytesRead, note: MAY_BE_CUT };
 }
@@ -88,6 +109,10 @@ class Table {
   /** Whether the next row is the line that names the delimiter. */
   #skipsRow: boolean;
   #header: readonly string[] | null = null;
+  readonly #totals = new TotalsRow();
+  #paddedAt: number | null = null;
+  /** The rows in which a cell without quotes has spaces around it. */
+  readonly padded = new WeakSet<Row>();
   /** The line on which the next row begins. */
   line = 1;
   /** The first line with an escape of COPY. False after a backslash that COPY would not write. */
@@ -99,22 +124,36 @@ class Table {
     this.#mayBeCopy = mayBeCopy;
   }
 
+  /** Yields what the rows so far may hold against the user's intention. */
+  *notes(): Generator<string, void, undefined> {
+    if (this.#paddedAt !== null) {
+      const again = 'rows that are already imported are not corrected, and may be appended again';
+      yield `names or values keep the spaces around them, as in line ${this.#paddedAt}; ${TRIM}, but ${again}`;
+    }
+    const { line } = this.#totals;
+    if (line !== null) yield `line ${line} looks like a row of totals, but is read as an event`;
+  }
+
   take(rows: readonly Row[], bytesRead: number): LineBatch {
     const numbers: number[] = [];
     const problems = new Map<number, EventLineError>();
     const lines = rows.map((row, at) => {
-      numbers.push(this.line);
+      const { line } = this;
+      numbers.push(line);
       const all = row.join(' ');
       if (all.includes('\\') && all !== END_OF_COPY) {
         const isEscaped = !all.replaceAll(/\\[bfnrtvN\\]/g, '').includes('\\');
         this.escapedAt = isEscaped && (this.escapedAt ?? this.line);
       }
       this.line += all.split('\n').length;
+      if (/^[ \t]*$/.test(all) || all === END_OF_COPY) return '';
+      if (this.padded.has(row)) this.#paddedAt ??= line;
+      if (this.#header !== null) this.#totals.take(row, line);
       try {
-        return /^[ \t]*$/.test(all) || all === END_OF_COPY ? '' : this.#convert(row.map(this.#decode));
+        return this.#convert(row.map(this.#decode));
       } catch (error) {
         if (!(error instanceof EventLineError)) throw error;
-        if (this.#header === null) throw new CommandFailure(`line ${numbers[at] ?? 1}: ${error.message}`);
+        if (this.#header === null) throw new CommandFailure(`line ${line}: ${error.message}`);
         problems.set(at, error);
         return '';
       }
@@ -132,11 +171,9 @@ class Table {
       const names = cells.map((name) => name ?? '');
       const padded = names.find((name) => name !== name.trim());
       if (padded !== undefined && !this.#options.columns.keepsAll) {
-        throw new EventLineError(
-          `"${padded}" has spaces around it, which count in CSV: remove them in all rows; ${NO_HEADER}`,
-        );
+        throw new EventLineError(`"${padded}" has spaces around it, which count in CSV: ${TRIM}; ${NO_HEADER}`);
       }
-      this.#options.columns.layoutOf(names.filter(Boolean), `; ${NO_HEADER}`);
+      this.#options.columns.checkHeader(names.filter(Boolean), `; ${this.#paddedAt === null ? NO_HEADER : TRIM}`);
       this.#header = names;
       return '';
     }

@@ -8,13 +8,13 @@ import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { EventLineError } from '../event-line.ts';
 import { GarbledLineError } from './copy-text.ts';
-import { LINE_BYTES_MAX } from './line-source.ts';
+import { LINE_BYTES_MAX, TOO_LONG } from './line-source.ts';
 import type { LineBatch } from './line-source.ts';
 
 const [QUOTE, BACKSLASH, OPEN, CLOSE, OPEN_ARRAY, CLOSE_ARRAY, NEWLINE] = Buffer.from('"\\{}[]\n');
-/** Includes the bytes of a byte order mark. */
-const BETWEEN = new Set(Buffer.from(' \t\r\n,\ufeff'));
-const ENDS_EARLY = 'the input ends early: a closing bracket is missing';
+/** The bytes that may stand between objects, with those of a byte order mark. */
+export const BETWEEN = new Set(Buffer.from(' \t\r\n,\ufeff'));
+export const ENDS_EARLY = 'the input ends early: a closing bracket is missing';
 
 /** Throws when the input has anything else or ends early, after the objects before that place. */
 export async function* readElements(source: AsyncIterable<Uint8Array>): AsyncGenerator<LineBatch, void, undefined> {
@@ -116,6 +116,6 @@ class ElementSplitter {
     if (this.#depth === 0) return null;
     this.#pieces.push(chunk.subarray(start));
     this.#waiting += chunk.length - start;
-    return this.#waiting > LINE_BYTES_MAX ? new EventLineError(`longer than ${LINE_BYTES_MAX} bytes`) : null;
+    return this.#waiting > LINE_BYTES_MAX ? new EventLineError(TOO_LONG) : null;
   }
 }

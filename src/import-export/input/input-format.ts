@@ -11,6 +11,7 @@ import { unescapeChunks } from './copy-text.ts';
 import { readElements, readRows } from './element-source.ts';
 import { readLines } from './line-source.ts';
 import type { LineBatch } from './line-source.ts';
+import { nestedArray } from './nested-array.ts';
 
 type Bytes = AsyncIterable<Uint8Array>;
 
@@ -42,6 +43,10 @@ export async function openInput(source: Bytes, options: InputOptions): Promise<I
   const text = head.toString('utf8', 0, HEAD_BYTES).trimStart();
   const isPlain = !isGzip && !isUtf16;
   const isCopy = options.format === 'copy-text';
+  if (options.array !== undefined) {
+    const elements = readElements(nestedArray(bytes, options.array));
+    return { batches: options.columns.isGiven ? asRows(elements) : elements, isGzip, isPlain: false };
+  }
   const declared = SEP_LINE.exec(text)?.[2];
   if (options.format === 'csv' || declared !== undefined || hasHeader(text, options)) {
     const { readTable } = await import('./csv-source.ts');

@@ -2,8 +2,10 @@
  * Parses the lines of one import, in order: counts them, reads their times, and derives the ids
  * that they lack.
  */
+import { LINK_TYPE } from '../../domain/query/derived-stream.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
+import { shellQuoted } from '../../lib/text/shell-quoted.ts';
 import { EventLineError, ForeignLineError, parseEventLine } from '../event-line.ts';
 import type { EventLine } from '../event-line.ts';
 import { parseEventTime, readingsIn } from '../../lib/text/parse-time.ts';
@@ -17,6 +19,8 @@ import { TABLE_FLAGS } from './columns.ts';
 import type { Columns, InputOptions } from './columns.ts';
 import { DOUBLED_BACKSLASHES, GarbledLineError, unescapeCopy } from './copy-text.ts';
 import type { LineBatch } from './line-source.ts';
+import { TIME_FORMATS } from './time-format.ts';
+import type { TimeFormat } from './time-format.ts';
 
 /** A line with an event. */
 export interface ParsedEvent extends EventLine {
@@ -26,6 +30,10 @@ export interface ParsedEvent extends EventLine {
 
 /** Concurrent writers leave times that go back by this much without a change of the clocks. */
 const JITTER_MICROS = 60_000_000;
+/** A Unix time that is read in too small a unit falls into these first days of 1970. */
+const EARLY_MICROS = 31 * 86_400_000_000;
+const LINK_WITH_PREFIX =
+  '--add-stream-prefix cannot import a link, which would still name the stream without the prefix';
 const JSON_IN_TEXT =
   'a text that holds a JSON object is stored as one JSON string; to store the object, cast its column with ::json';
 const FOR_TABLES = `for the rows of a table, use ${TABLE_FLAGS}`;
@@ -36,6 +44,8 @@ export class LineParser {
   readonly #ids: LineIds;
   readonly #columns: Columns;
   readonly #zone: TimeZone | null;
+  readonly #timeFormat: TimeFormat | undefined;
+  #hasEvents = false;
   #unit = 'line';
   #isDerived = false;
   #lastTime = 0;
@@ -49,10 +59,11 @@ export class LineParser {
   number = 0;
 
   /** `name`: the name of the source, from which ids are derived. */
-  constructor(name: string, { columns, format }: InputOptions, zone: TimeZone | null) {
+  constructor(name: string, { columns, format, timeFormat }: InputOptions, zone: TimeZone | null) {
     this.#ids = new LineIds(name);
     this.#columns = columns;
     this.#zone = zone;
+    this.#timeFormat = timeFormat;
     if (format !== undefined) this.#doubledAt = false;
   }
 
@@ -62,6 +73,12 @@ export class LineParser {
     const notes = ignored === '' ? [] : [`these columns are ignored: ${ignored}`];
     if (this.#columns.hasJsonInText) notes.push(JSON_IN_TEXT);
     if (this.#columns.hasJsonAsName) notes.push(JSON_AS_NAME);
+    for (const { column, isUsed } of this.#columns.tagColumns) {
+      if (!isUsed && this.#hasEvents) notes.push(`--tag-column: no row has a value in "${column}"`);
+    }
+    if (this.#timeFormat?.startsWith('unix') === true && this.#lastTime > 0 && this.#lastTime < EARLY_MICROS) {
+      notes.push(`the last time is in January 1970; check the unit of --time-format ${this.#timeFormat}`);
+    }
     if (typeof this.#doubledAt === 'number') {
       notes.push(`all backslashes come in pairs, as in ${this.place(this.#doubledAt)}: ${DOUBLED_BACKSLASHES}`);
     }
@@ -91,39 +108,53 @@ export class LineParser {
     if (problem !== undefined) throw problem;
     if (text.trim() === '') return null;
     if (cells !== 'text') this.#noteBackslashes(text);
+    const { streamPrefix } = this.#columns;
     try {
       const metadata = parseMetadataLine(text, this.#idOfLine) ?? (cells === undefined ? parseEmptyStream(text) : null);
-      if (metadata !== null) return metadata;
+      if (metadata !== null) return { ...metadata, stream: streamPrefix + metadata.stream };
       const line = cells === undefined ? text : this.#columns.toLine(text, cells === 'text');
       const { stream, event, createdAt, revision, linkTarget } = parseEventLine(line, this.#idOfLine);
+      if (streamPrefix !== '' && event.type === LINK_TYPE) throw new EventLineError(LINK_WITH_PREFIX);
+      this.#hasEvents = true;
       return { stream, event, createdAt, revision, linkTarget, isDerived: this.#isDerived };
     } catch (error) {
-      if (!(error instanceof EventLineError)) throw error;
-      if (
-        parseObject(text) === null &&
-        parseObject(unescapeCopy(text)) !== null &&
-        !/\\[^bfnrtv]/.test(unpaired(text))
-      ) {
-        throw new GarbledLineError();
-      }
-      throw error instanceof ForeignLineError ? new EventLineError(`${error.message}; ${FOR_TABLES}`) : error;
+      throw error instanceof EventLineError ? this.#explained(error, text) : error;
     }
   }
 
   /** The time of the last line, in microseconds since the epoch. Throws EventLineError. */
   timeOf({ createdAt: text = '' }: EventLine): number {
-    const exact = parseEventTime(text);
-    const readings = exact === null ? readingsIn(text, this.#zone ?? (() => 0)) : [exact];
+    const format = this.#timeFormat;
+    const standard = (format && TIME_FORMATS[format](text.trim())) ?? text;
+    const exact = parseEventTime(standard);
+    const readings = exact === null ? readingsIn(standard, this.#zone ?? (() => 0)) : [exact];
     const time = readings.find((reading) => reading >= this.#lastTime - JITTER_MICROS) ?? readings.at(-1);
     if (time === undefined) {
       const found = text === '' ? 'missing' : `"${text.slice(0, 50)}"`;
-      throw new EventLineError(`"createdAt" must be a time like "2026-01-31T12:00:00Z", from 1970 on, but is ${found}`);
+      const form = format === undefined ? 'like "2026-01-31T12:00:00Z"' : `that fits --time-format ${format}`;
+      const advice = text === '' ? '' : `; --time-format takes ${Object.keys(TIME_FORMATS).join(', ')}`;
+      throw new EventLineError(`"createdAt" must be a time ${form}, from 1970 on, but is ${found}${advice}`);
     }
     if (exact === null && this.#zone === null) {
       throw new EventLineError(`"createdAt" has no zone: "${text}"; name it, for example with --time-zone UTC`);
     }
     if (readings.length > 1) (this.#ambiguous ??= { first: this.number, count: 0 }).count += 1;
     return (this.#lastTime = time);
+  }
+
+  /** Adds the likely cause to the error about this line. */
+  #explained(error: EventLineError, text: string): EventLineError {
+    const members = parseObject(text);
+    if (members === null && parseObject(unescapeCopy(text)) !== null && !/\\[^bfnrtv]/.test(unpaired(text))) {
+      return new GarbledLineError();
+    }
+    if (error instanceof GarbledLineError) return error;
+    const parts = error instanceof ForeignLineError ? [error.message, FOR_TABLES] : [error.message];
+    const [key] = Object.entries(members ?? {}).find(([, one]) => Array.isArray(one) && one[0] instanceof Object) ?? [];
+    if (key !== undefined && this.number === 1) {
+      parts.push(`if the array "${key}" holds the events, use --array ${shellQuoted(key)}`);
+    }
+    return new EventLineError(parts.join('; '));
   }
 
   #noteBackslashes(text: string): void {

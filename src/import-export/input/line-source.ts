@@ -28,6 +28,7 @@ export interface LineBatch {
 
 /** The maximum length of a line: the largest event in base64, with its other fields. */
 export const LINE_BYTES_MAX = 64 * 1024 * 1024;
+export const TOO_LONG = `longer than ${LINE_BYTES_MAX} bytes; if an array in it holds the events, name it with --array`;
 
 const NEWLINE = 0x0a;
 
@@ -44,7 +45,7 @@ export async function* readLines(source: AsyncIterable<Uint8Array>): AsyncGenera
     if (end < 0) {
       pieces.push(chunk);
       waiting += chunk.length;
-      if (waiting > LINE_BYTES_MAX) throw splitter.mistake(`longer than ${LINE_BYTES_MAX} bytes`);
+      if (waiting > LINE_BYTES_MAX) throw splitter.mistake(TOO_LONG);
       continue;
     }
     yield splitter.split(Buffer.concat([...pieces, chunk.subarray(0, end + 1)]));

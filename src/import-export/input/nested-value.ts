@@ -6,17 +6,19 @@ import { EventLineError } from '../event-line.ts';
 
 /**
  * Returns the JSON at `path`, which begins with the name of the cell's column. A text that holds a
- * JSON object counts as that object. Throws EventLineError if the path leads nowhere.
+ * JSON object counts as that object. If the path leads nowhere, it returns `fallback`, or throws
+ * EventLineError without one.
  */
-export function nestedValue(cell: string, path: string): string {
+export function nestedValue(cell: string, path: string, fallback?: string): string {
   let raw = cell;
   for (const key of path.split('.').slice(1)) {
     if (raw === 'null') break;
     const json = raw.startsWith('"') ? (JSON.parse(raw) as string) : raw;
     const members = parseObject(json) === null ? [] : rawChildren(json, Infinity);
     const member = members.findLast(([name]) => JSON.parse(name ?? '') === key);
-    if (member === undefined) throw new EventLineError(`no value at "${path}": found no object with the key "${key}"`);
-    raw = member[1];
+    const value = member?.[1] ?? fallback;
+    if (value === undefined) throw new EventLineError(`no value at "${path}": found no object with the key "${key}"`);
+    raw = value;
   }
   return raw;
 }

@@ -13,7 +13,7 @@ const names = (text: string): string[] => text.trim().split(/\s+/);
 const LISTS = names(`
   refusals webhook-allow
   acl-delete acl-metadata-read acl-metadata-write acl-read acl-write client column cql-contact-points exclude give-to
-  grant id
+  grant id tag-column
   initial-members join jwt-roles lineage member namespaces prefix revisions roles stream-prefix stream-regex tag trust
   trusted-proxies type type-prefix type-regex web-hosts workload
   export:metadata query:metadata read:metadata tail:metadata text
@@ -29,7 +29,7 @@ const ONE_VALUE = names(`
   correlation-id emit-from event-cache-size event-id since store
   before buffer call-timeout change-timeout
   checkpoint-events checkpoint-interval cluster-id concurrency config connection-directory consumers content-type
-  kurrent-omit-caught-up
+  kurrent-omit-caught-up add-stream-prefix array time-format
   cql-accept-unsynced cql-consistency cql-datacenter cql-keyspace cql-password-file cql-timeout cql-tls-authority
   cql-username create-keyspace custom data data-directory days description directory disk-reserve duration
   election-timeout event-bytes events exec exec-timeout expect first-retry format from from-time grace-period heal

@@ -136,7 +136,7 @@ export class GraveyarClient {
     });
     this.#warn = warn;
     this.cluster = new ClusterClient(this.#caller);
-    this.groups = new GroupsClient(this.#caller);
+    this.groups = new GroupsClient(this.#caller, warn);
     this.indexes = new IndexesClient(this.#caller);
     this.serverProjections = new ServerProjectionsClient(this.#caller);
     this.access = new AccessClient(this.#caller);

@@ -6,6 +6,8 @@
  * reads one stream.
  */
 import { counted, describeDuration } from '../lib/text/quantities.ts';
+import { shellQuoted } from '../lib/text/shell-quoted.ts';
+import { derivedFilter } from './query/derived-stream.ts';
 import type { Filter } from './query/filter.ts';
 import { limits } from './limits.ts';
 import { countText, invalidArgument, validateStreamId, validateText } from './validate/validate-text.ts';
@@ -100,7 +102,7 @@ export interface GroupStall {
 export interface GroupStats {
   /** Events that consumers hold. */
   readonly inFlight: number;
-  /** Refused events that wait for the end of their delay. */
+  /** Refused events that wait for a retry. Events that are not due yet do not count. */
   readonly delayed: number;
   /** Parked events. */
   readonly parked: number;
@@ -205,6 +207,19 @@ export function validateGroupSource(source: GroupSource, field: string): void {
   }
 }
 
+/** Returns a warning if the source is a stream with the name of one of KurrentDB's views. */
+export function sourceWarning(source: GroupSource): string | undefined {
+  if (source.kind === 'all') return undefined;
+  const { streamId } = source;
+  const filter = derivedFilter(streamId);
+  const problem = `"${streamId}" names an ordinary stream here, so the consumer group gets no events of KurrentDB's view`;
+  const advice = `${problem}; delete the consumer group, and create it for`;
+  if (filter?.kind === 'stream-prefix')
+    return `${advice} a stream prefix: --stream-prefix ${shellQuoted(filter.prefix)}`;
+  if (filter?.kind === 'query') return `${advice} a type: --type ${shellQuoted(filter.query.items[0]?.types[0] ?? '')}`;
+  return streamId === '$all' ? `${advice} all events, without --stream` : undefined;
+}
+
 /** Throws INVALID_ARGUMENT with the path of the first invalid setting: `settings.in_flight_max`. */
 export function validateGroupSettings(settings: GroupSettings, field: string): void {
   for (const name of GROUP_NUMBERS) {
@@ -253,6 +268,10 @@ export function retryDelay({ firstRetryMillis, longestRetryMillis }: GroupNumber
 export function removalWarning(stats: Pick<GroupStats, 'removedEvents' | 'possiblyRemovedEvents'>): string | null {
   const { removedEvents: certain = 0, possiblyRemovedEvents: possible = 0 } = stats;
   if (certain + possible === 0) return null;
+  if (certain === 0) {
+    const doubt = 'too little is left to tell whether this consumer group has missed any';
+    return `removed from the store during the delay: ${counted(possible, 'event')}; ${doubt}`;
+  }
   const events = `${possible === 0 ? '' : `${countText(certain)} to `}${counted(certain + possible, 'event')}`;
   return `removed before delivery: ${events}; keep events longer than the delay`;
 }

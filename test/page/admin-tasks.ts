@@ -21,6 +21,24 @@ export const ADMIN_TASKS: Tasks = {
     await visitor.inspect();
   },
 
+  'says why a consumer group delivers nothing': async (visitor) => {
+    const { client } = visitor.site;
+    for (const [name, stream] of Object.entries({ view: '$ce-bill', later: 'bill-1' })) {
+      await client.groups.create(name, { stream, settings: { delayMillis: 86_400_000 } });
+      onTestFinished(() => client.groups.delete(name));
+    }
+    await client.append('bill-1', [{ type: 'sent' }]);
+    await visitor.open('groups');
+    await visitor.sees('check its stream');
+    await visitor.sees('not due yet');
+    await visitor.follow('later');
+    await visitor.sees('no event is due');
+    await visitor.open('group', { name: 'view' });
+    await visitor.sees(/--stream-prefix bill-/);
+    await visitor.inspect();
+    await visitor.open('overview');
+  },
+
   'replays and discards the parked events of a consumer group': async (visitor) => {
     const { client } = visitor.site;
     await client.groups.create('mail/er', { stream: 'mails' });

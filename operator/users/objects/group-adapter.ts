@@ -59,6 +59,7 @@ function storedObjectOf(group: ConsumerGroup): StoredObject<Spec> {
       reason: stall.reason === 'receiver' ? 'ReceiverUnavailable' : 'NotRunning',
       message: stall.message,
     },
+    warnings: group.sourceWarning === undefined ? [] : [group.sourceWarning],
     work: webhook && {
       isIdle: group.lagEvents === 0,
       position: group.settledUntil ?? -1,

@@ -27,27 +27,37 @@ export function groupsTable(groups: readonly ConsumerGroup[]): string {
     age(group.lagMillis),
     grouped(group.parked),
   ]);
-  const stalls = groups.flatMap(({ name, stall }) =>
-    stall === null ? [] : `\n${oneLine(`${name} is stalled: ${stall.message}`, Infinity)}`,
-  );
-  return renderTable(columns, rows) + stalls.join('');
+  return [renderTable(columns, rows), ...groups.flatMap(remarksOn).map((line) => oneLine(line, Infinity))].join('\n');
+}
+
+/** Returns what the numbers in a row of the table do not show. */
+function remarksOn({ name, stall, sourceWarning, nextDueTime }: ConsumerGroup): string[] {
+  return [
+    ...(stall === null ? [] : [`${name} is stalled: ${stall.message}`]),
+    ...(sourceWarning === undefined ? [] : [`${name}: ${sourceWarning}`]),
+    ...(nextDueTime === undefined ? [] : [`${name} has an event that becomes due at ${nextDueTime.toISOString()}`]),
+  ];
 }
 
 /** A consumer group with its consumers. */
 export function groupText(group: ConsumerGroup): string {
-  const { settings, settledUntil, stall, fromTime } = group;
+  const { settings, settledUntil, stall, fromTime, sourceWarning } = group;
+  const hasDelay = settings.delayMillis !== undefined;
+  const events = `${hasDelay ? 'due ' : ''}${group.lagEvents === 1 ? 'event' : 'events'}`;
   const place = 'stream' in group.source ? 'revision' : 'position';
   const lines = [
     ['group', group.name],
     ...(stall === null ? [] : [['stalled', `${stall.reason}: ${stall.message}`]]),
     ['events', describeSource(group)],
+    ...(sourceWarning === undefined ? [] : [['warning', sourceWarning]]),
     ...(fromTime === undefined ? [] : [['from time', fromTime.toISOString()]]),
     ['strategy', settings.strategy === 'by-tag' ? `by-tag, ${settings.tagPrefix}…` : settings.strategy],
     ['settled', settledUntil === null ? 'nothing yet' : `until ${place} ${grouped(settledUntil)}`],
-    ['lag', `${lagText(group)} ${group.lagEvents === 1 ? 'event' : 'events'}, ${age(group.lagMillis)}`],
+    ['lag', `${lagText(group)} ${events}, ${age(group.lagMillis)}`],
     ...delayLines(group),
     ['in flight', grouped(group.inFlight)],
-    ['delayed', grouped(group.delayed)],
+    // Beside a delay, "delayed" would seem to count the events that are not due yet.
+    [hasDelay ? 'to retry' : 'delayed', grouped(group.delayed)],
     ['redelivered', grouped(group.redeliveries)],
     ['parked', grouped(group.parked)],
     ['settings', settingsText(settings)],

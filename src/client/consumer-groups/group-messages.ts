@@ -53,6 +53,8 @@ export type NewGroup = SourceWith<FilterInput> & {
 export interface ConsumerGroup extends GroupStats {
   readonly name: string;
   readonly source: GroupSource;
+  /** It is set if the source is likely a mistake, such as the stream `$ce-order`. */
+  readonly sourceWarning?: string | undefined;
   readonly settings: GroupSettings;
   /** In the order in which they joined. */
   readonly consumers: readonly { readonly name: string; readonly inFlight: number }[];

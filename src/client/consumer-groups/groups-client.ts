@@ -19,17 +19,22 @@ import type { WebhookSettings } from './webhook-messages.ts';
 
 export class GroupsClient {
   readonly #caller: RpcCaller;
+  readonly #warn: (message: string) => void;
 
-  constructor(caller: RpcCaller) {
+  constructor(caller: RpcCaller, warn: (message: string) => void) {
     this.#caller = caller;
+    this.#warn = warn;
   }
 
   /** Creates a consumer group. Rejects with GroupExistsError when its name is taken. */
   async create(name: string, group: NewGroup = {}, options: CallOptions = {}): Promise<void> {
     const request = creationMessage(name, group);
     try {
-      if (request.webhook === undefined) await this.#caller.call(SERVICE.createGroup, request.group, options, 'append');
-      else await this.#caller.call(SERVICE.createWebhook, request, options, 'append');
+      const { sourceWarning } =
+        request.webhook === undefined
+          ? await this.#caller.call(SERVICE.createGroup, request.group, options, 'append')
+          : await this.#caller.call(SERVICE.createWebhook, request, options, 'append');
+      if (sourceWarning !== undefined) this.#warn(sourceWarning);
     } catch (error) {
       // An older server does not know the field that has the source of a delayed consumer group.
       const isOlder = error instanceof InvalidArgumentError && error.field === 'source' && hasDelay(group.settings);
@@ -73,6 +78,7 @@ export class GroupsClient {
       const found = `consumer group "${name}" exists, and cannot ${hasDelay(group.settings) ? 'gain a' : 'lose its'} delay`;
       throw new GroupExistsError(`${found}: use another name, or delete the group`, name);
     }
+    if (existing.sourceWarning !== undefined) this.#warn(existing.sourceWarning);
     const given = (settings: object): object =>
       Object.fromEntries(Object.entries(settings).filter(([, value]) => value !== undefined));
     await this.update(name, { ...DEFAULT_GROUP_SETTINGS, ...given(group.settings ?? {}) }, nextCall());

@@ -1,6 +1,6 @@
 // The delay of a consumer group for a webhook, over HTTP, in the CLI, and in the example.
 import { expect, it } from 'vitest';
-import { groupText } from '../../../src/cli/consumer-groups/group-text.ts';
+import { groupsTable, groupText } from '../../../src/cli/consumer-groups/group-text.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import { DELAY_MILLIS_MAX } from '../../../src/domain/consumer-group.ts';
 import { importFromManual } from '../../support/read-models/manual.ts';
@@ -48,8 +48,14 @@ it('shows a delay, and neither adds nor drops one', async () => {
   expect(await api.ok('GET /streams/s/events/0/fates')).toMatchObject({
     fates: [{ reason: `the event is due at ${due}` }, {}],
   });
-  const text = groupText({ ...(await client.groups.get('g')), removedEvents: 1, possiblyRemovedEvents: 2 });
+  const group = await client.groups.get('g');
+  const text = groupText({ ...group, removedEvents: 1, possiblyRemovedEvents: 2 });
   for (const part of [`next due     ${due}`, '--delay 3650d', '1 to 3 events']) expect(text).toContain(part);
+  expect(text).toContain('0 due events');
+  expect(text).not.toContain('delayed');
+  expect(group.delayed).toBe(0);
+  expect(groupsTable([group])).toContain(`becomes due at ${due}`);
+  expect(groupText({ ...group, possiblyRemovedEvents: 2 })).toContain(': 2 events; too little is left to tell');
 });
 
 interface Orders extends AsyncDisposable {

@@ -1,9 +1,12 @@
 /**
  * The methods of the ConsumerGroups service. The leader answers all of them.
  */
+import { sourceWarning } from '../../../domain/consumer-group.ts';
 import type { GroupsOf } from '../../access/groups-for-calls.ts';
 import {
   ConsumerGroupsService,
+  CreateGroupResponse,
+  CreateWebhookResponse,
   DeleteGroupRequest,
   GetGroupRequest,
   RemoveWebhookRequest,
@@ -50,8 +53,11 @@ function changes(
     createGroup: atLeader('createGroup', {
       read: readCreateGroup,
       target: ({ name }) => name,
-      run: (group, signal, call) => groupsOf(call).create(group, signal),
-      encode,
+      run: async (group, signal, call) => {
+        await groupsOf(call).create(group, signal);
+        return { sourceWarning: sourceWarning(group.source) };
+      },
+      encode: (response) => CreateGroupResponse.encode(response).finish(),
     }),
     updateGroup: atLeader('updateGroup', {
       read: readUpdateGroup,
@@ -77,8 +83,11 @@ function webhooks(
     createWebhook: atLeader('createWebhook', {
       read: readCreateWebhook,
       target: webhookTarget,
-      run: ({ group, change }, signal, call) => groupsOf(call).create(group, signal, change),
-      encode,
+      run: async ({ group, change }, signal, call) => {
+        await groupsOf(call).create(group, signal, change);
+        return { sourceWarning: sourceWarning(group.source) };
+      },
+      encode: (response) => CreateWebhookResponse.encode(response).finish(),
     }),
     setWebhook: atLeader('setWebhook', {
       read: readSetWebhook,

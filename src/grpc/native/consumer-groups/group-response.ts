@@ -2,7 +2,7 @@
  * Encodes what clients see of consumer groups.
  */
 import { hash } from 'node:crypto';
-import { GROUP_NUMBERS } from '../../../domain/consumer-group.ts';
+import { GROUP_NUMBERS, sourceWarning } from '../../../domain/consumer-group.ts';
 import type { GroupNumbers, GroupSettings, GroupSource } from '../../../domain/consumer-group.ts';
 import type { Filter } from '../../../domain/query/filter.ts';
 import type { GroupStatus } from '../../../jobs/consumer-groups/group-status.ts';
@@ -34,6 +34,7 @@ function groupMessage({ definition, consumers, settledUntil, stall, ...counts }:
     ...counts,
     name: definition.name,
     source: sourceMessage(definition.source),
+    sourceWarning: sourceWarning(definition.source),
     settings: settingsMessage(settingsInEffect(definition)),
     consumers: consumers.map((consumer) => ({ ...consumer })),
     settledUntil: settledUntil ?? undefined,

@@ -141,6 +141,7 @@ export interface Group {
   readonly parked: number;
   readonly lagEvents: number;
   readonly lagMillis: number;
+  readonly sourceWarning?: string;
   readonly nextDueTime?: string;
   readonly removedEvents?: number;
   readonly possiblyRemovedEvents?: number;

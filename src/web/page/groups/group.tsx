@@ -62,15 +62,16 @@ export function GroupView({ params }: PageRoute): VNode {
                 <Text of={group.stall.message} />
               </Notice>
             )}
+            {group.sourceWarning && (
+              <Notice tone="warning" title="Check the stream of this consumer group">
+                <Text of={group.sourceWarning} />
+              </Notice>
+            )}
             {isUnattended(group) && <Notice tone="warning" title="This consumer group has work, but no consumer" />}
             <Facts
               as="tiles"
               of={[
-                [
-                  'Lag',
-                  lagText(group),
-                  group.lagMillis === 0 ? 'no event waits' : `the oldest has waited ${age(group.lagMillis)}`,
-                ],
+                ['Lag', lagText(group), lagDetail(group)],
                 ['In flight', grouped(group.inFlight), `${grouped(group.delayed)} waiting for a retry`],
                 [
                   'Parked',
@@ -95,6 +96,13 @@ export function GroupView({ params }: PageRoute): VNode {
       </Await>
     </>
   );
+}
+
+/** With a delay, the lag counts only due events, and others may wait. */
+function lagDetail({ lagMillis, settings }: Group): string {
+  if (settings.delayMillis === undefined)
+    return lagMillis === 0 ? 'no event waits' : `the oldest has waited ${age(lagMillis)}`;
+  return lagMillis === 0 ? 'no event is due' : `the oldest has been due for ${age(lagMillis)}`;
 }
 
 function Delay({ group }: { group: Group }): VNode | null {

@@ -65,7 +65,7 @@ export function Groups({ params }: PageRoute): VNode {
                   ['Events', (group) => <Text of={sourceText(group)} />],
                   ['Consumers', ({ consumers }) => grouped(consumers.length), 'number'],
                   ['Lag', lagText, 'number'],
-                  ['Oldest waiting', ({ lagMillis }) => (lagMillis === 0 ? '–' : age(lagMillis)), 'number'],
+                  ['Oldest waiting', oldestText, 'number'],
                   [
                     'Parked',
                     ({ parked }) => (parked === 0 ? '0' : <Badge tone="warning">{grouped(parked)}</Badge>),
@@ -92,6 +92,11 @@ export function lagText({ lagEvents, lagIsUpperBound }: Group): string {
   return `${lagIsUpperBound ? 'at most ' : ''}${grouped(lagEvents)}`;
 }
 
+function oldestText({ lagMillis, nextDueTime }: Group): string {
+  if (lagMillis > 0) return age(lagMillis);
+  return nextDueTime === undefined ? '–' : 'not due yet';
+}
+
 /** Which events a consumer group delivers. */
 export function sourceText({ source: { streamId, all } }: Group): string {
   const { streamPrefix, typePrefix, streamRegex, typeRegex, query } = all?.filter ?? {};
@@ -110,6 +115,7 @@ export function sourceText({ source: { streamId, all } }: Group): string {
 function GroupState({ group }: { group: Group }): VNode {
   const { stall, consumers, webhook } = group;
   if (stall !== undefined) return <Badge tone="bad">stalled</Badge>;
+  if (group.sourceWarning !== undefined) return <Badge tone="warning">check its stream</Badge>;
   if (isUnattended(group)) return <Badge tone="warning">needs a consumer</Badge>;
   if (webhook !== undefined && consumers.length > 0) return <Badge tone="good">pushing</Badge>;
   return consumers.length === 0 ? <Badge>no consumers</Badge> : <Badge tone="good">running</Badge>;

@@ -277,6 +277,8 @@ export interface ImportedGroup_Parked {
 
 /** The consumer group is durable. */
 export interface CreateGroupResponse {
+  /** It is set if the source is likely a mistake, such as the stream $ce-order. It says what to do. */
+  sourceWarning?: string | undefined;
 }
 
 /** Changes the settings of a consumer group. */
@@ -355,7 +357,7 @@ export interface ConsumerGroup {
     | undefined;
   /** Events that consumers hold. */
   inFlight: number;
-  /** Refused events that wait for the end of their delay. */
+  /** Refused events that wait for a retry. For events that are not due yet, see next_due_time. */
   delayed: number;
   /** Parked events. */
   parked: number;
@@ -394,7 +396,11 @@ export interface ConsumerGroup {
    * With a delay: up to this many more were removed. Too little is left of them to tell whether the
    * consumer group would have delivered them.
    */
-  possiblyRemovedEvents?: number | undefined;
+  possiblyRemovedEvents?:
+    | number
+    | undefined;
+  /** It is set if the source is likely a mistake, such as the stream $ce-order. It says what to do. */
+  sourceWarning?: string | undefined;
 }
 
 /** Why a consumer group cannot go on. */
@@ -764,6 +770,8 @@ export interface CreateWebhookRequest {
 
 /** The consumer group and its webhook are durable. */
 export interface CreateWebhookResponse {
+  /** It is set if the source is likely a mistake, such as the stream $ce-order. It says what to do. */
+  sourceWarning?: string | undefined;
 }
 
 /** Adds or changes a webhook. */
@@ -1413,11 +1421,14 @@ export const ImportedGroup_Parked: MessageFns<ImportedGroup_Parked> = {
 };
 
 function createBaseCreateGroupResponse(): CreateGroupResponse {
-  return {};
+  return { sourceWarning: undefined };
 }
 
 export const CreateGroupResponse: MessageFns<CreateGroupResponse> = {
-  encode(_: CreateGroupResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: CreateGroupResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.sourceWarning !== undefined) {
+      writer.uint32(10).string(message.sourceWarning);
+    }
     return writer;
   },
 
@@ -1434,6 +1445,14 @@ export const CreateGroupResponse: MessageFns<CreateGroupResponse> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.sourceWarning = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1864,6 +1883,7 @@ function createBaseConsumerGroup(): ConsumerGroup {
     nextDueTime: undefined,
     removedEvents: undefined,
     possiblyRemovedEvents: undefined,
+    sourceWarning: undefined,
   };
 }
 
@@ -1922,6 +1942,9 @@ export const ConsumerGroup: MessageFns<ConsumerGroup> = {
     }
     if (message.possiblyRemovedEvents !== undefined) {
       writer.uint32(144).uint64(message.possiblyRemovedEvents);
+    }
+    if (message.sourceWarning !== undefined) {
+      writer.uint32(154).string(message.sourceWarning);
     }
     return writer;
   },
@@ -2081,6 +2104,14 @@ export const ConsumerGroup: MessageFns<ConsumerGroup> = {
             }
 
             message.possiblyRemovedEvents = longToNumber(reader.uint64());
+            continue;
+          }
+          case 19: {
+            if (tag !== 154) {
+              break;
+            }
+
+            message.sourceWarning = reader.string();
             continue;
           }
         }
@@ -4240,11 +4271,14 @@ export const CreateWebhookRequest: MessageFns<CreateWebhookRequest> = {
 };
 
 function createBaseCreateWebhookResponse(): CreateWebhookResponse {
-  return {};
+  return { sourceWarning: undefined };
 }
 
 export const CreateWebhookResponse: MessageFns<CreateWebhookResponse> = {
-  encode(_: CreateWebhookResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+  encode(message: CreateWebhookResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.sourceWarning !== undefined) {
+      writer.uint32(10).string(message.sourceWarning);
+    }
     return writer;
   },
 
@@ -4261,6 +4295,14 @@ export const CreateWebhookResponse: MessageFns<CreateWebhookResponse> = {
       while (reader.pos < end) {
         const tag = reader.uint32();
         switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.sourceWarning = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;

@@ -9,15 +9,14 @@ import type { ServerProjection } from '../../domain/server-projection.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { ProjectionCall, Projections } from '../../jobs/projections/projections.ts';
 import * as wire from '../../wire/gen/graveyar/v1/projections.ts';
-import { decodeRequest } from '../../wire/request-reader.ts';
-import { leaderCalls } from '../calls/forwarded-method.ts';
+import { bindService } from '../calls/bind-service.ts';
+import type { RequestOf, ResponseOf } from '../calls/bind-service.ts';
 import type { Forwarder } from '../calls/forwarder.ts';
 import type { ServedCall } from '../calls/identified-call.ts';
-import type { CallFactory, UnaryMethod } from '../calls/unary-call.ts';
+import type { CallFactory } from '../calls/unary-call.ts';
 
-type Key = keyof typeof wire.ProjectionsService;
-
-const NO_FIELDS = new Uint8Array(0);
+type Service = typeof wire.ProjectionsService;
+type Key = keyof Service;
 
 /** Returns what {@link Projections} needs of a call: its signal, and the caller's access check. */
 export function projectionCall(signal: AbortSignal, { admitted }: ServedCall): ProjectionCall {
@@ -29,68 +28,61 @@ export function projectionCall(signal: AbortSignal, { admitted }: ServedCall): P
  * server has read request fields that older releases ignore.
  */
 export function projectionMethods(job: Projections, forwarder: Forwarder | null): Record<Key, CallFactory> {
-  const method = <Request extends object>(
-    key: Key,
-    type: wire.MessageFns<Request>,
-    run: (request: Request, call: ProjectionCall) => Promise<unknown>,
-  ): CallFactory => {
-    const definition: UnaryMethod<Request, unknown> = {
-      read: (message) => decodeRequest(type, message),
-      target: (request) => ('name' in request ? String(request.name) : ''),
+  const atLeader = bindService(wire.ProjectionsService, forwarder);
+  const method = <K extends Key>(
+    key: K,
+    run: (request: RequestOf<Service[K]>, call: ProjectionCall) => Promise<ResponseOf<Service[K]>>,
+  ): CallFactory =>
+    atLeader(key, {
+      target: (request: object) => ('name' in request ? String(request.name) : ''),
       run: (request, signal, call) => run(request, projectionCall(signal, call)),
-      encode: (response) => (response instanceof Uint8Array ? response : NO_FIELDS),
-    };
-    const repeatable = true;
-    return leaderCalls(definition, wire.ProjectionsService[key].path, forwarder, repeatable);
-  };
+    });
   return {
-    createProjection: method('createProjection', wire.CreateProjectionRequest, (one, call) =>
-      job.create(one, call).then(() => wire.CreateProjectionResponse.encode({ knowsRules: true }).finish()),
+    createProjection: method('createProjection', (one, call) =>
+      job.create(one, call).then(() => ({ knowsRules: true })),
     ),
-    updateProjection: method('updateProjection', wire.UpdateProjectionRequest, ({ name, ...change }, call) =>
-      job
-        .update(name, change, call)
-        .then(() => wire.UpdateProjectionResponse.encode({ knowsRules: true, knowsImport: true }).finish()),
+    updateProjection: method('updateProjection', ({ name, ...change }, call) =>
+      job.update(name, change, call).then(() => ({ knowsRules: true, knowsImport: true })),
     ),
-    replaceProjection: method('replaceProjection', wire.ReplaceProjectionRequest, async ({ name, ...change }, call) =>
-      wire.ReplaceProjectionResponse.encode({ etag: await job.update(name, change, call) }).finish(),
-    ),
-    tryProjection: method('tryProjection', wire.TryProjectionRequest, async (request, call) => {
+    replaceProjection: method('replaceProjection', async ({ name, ...change }, call) => ({
+      etag: await job.update(name, change, call),
+    })),
+    tryProjection: method('tryProjection', async (request, call) => {
       const report = await job.try(request, call);
       const outcome = (TRIAL_OUTCOMES.indexOf(report.outcome) + 1) as wire.TrialOutcome;
-      return wire.TryProjectionResponse.encode({ ...report, ...failureOf(report), outcome }).finish();
+      return { ...report, ...failureOf(report), outcome };
     }),
-    startProjection: method('startProjection', wire.StartProjectionRequest, ({ name }, call) => job.start(name, call)),
-    stopProjection: method('stopProjection', wire.StopProjectionRequest, ({ name }, call) => job.stop(name, call)),
-    resetProjection: method('resetProjection', wire.ResetProjectionRequest, ({ name }, call) => job.reset(name, call)),
-    skipProjectionEvent: method('skipProjectionEvent', wire.SkipProjectionEventRequest, async (request, call) => {
+    startProjection: method('startProjection', ({ name }, call) => job.start(name, call)),
+    stopProjection: method('stopProjection', ({ name }, call) => job.stop(name, call)),
+    resetProjection: method('resetProjection', ({ name }, call) => job.reset(name, call)),
+    skipProjectionEvent: method('skipProjectionEvent', async (request, call) => {
       if (request.position === undefined) throw invalidArgument('position', 'is missing', 'the position of the fault');
       await job.skip(request.name, request.position, call);
     }),
-    deleteProjection: method('deleteProjection', wire.DeleteProjectionRequest, ({ name, eraseOutput }, call) =>
+    deleteProjection: method('deleteProjection', ({ name, eraseOutput }, call) =>
       job.delete(name, eraseOutput ? 'output' : 'states', call).catch((error: unknown) => {
         // The request may be a retry.
         if (!isStoreError(error) || !error.is('PROJECTION_NOT_FOUND')) throw error;
       }),
     ),
-    getProjection: method('getProjection', wire.GetProjectionRequest, async ({ name }, call) =>
-      wire.GetProjectionResponse.encode({ projection: messageOf(await job.get(name, call)) }).finish(),
-    ),
-    listProjections: method('listProjections', wire.ListProjectionsRequest, async (_, call) =>
-      wire.ListProjectionsResponse.encode({ projections: (await job.list(call)).map(messageOf) }).finish(),
-    ),
-    getProjectionState: method('getProjectionState', wire.GetProjectionStateRequest, async (request, call) => {
+    getProjection: method('getProjection', async ({ name }, call) => ({
+      projection: messageOf(await job.get(name, call)),
+    })),
+    listProjections: method('listProjections', async (_, call) => ({
+      projections: (await job.list(call)).map(messageOf),
+    })),
+    getProjectionState: method('getProjectionState', async (request, call) => {
       const found = await job.state(
         request.name,
         request.partition,
         request.atLeast ?? (request.wait ? 'end' : null),
         call,
       );
-      return wire.GetProjectionStateResponse.encode({
+      return {
         state: Buffer.from(found.state ?? ''),
         result: Buffer.from(found.result ?? ''),
         position: found.position ?? undefined,
-      }).finish();
+      };
     }),
   };
 }

@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import { secretName } from './kubernetes-fields.ts';
 
-const archivePlace = z.object({
+const archiveLocation = z.object({
   target: z
     .string()
     .max(512)
@@ -44,7 +44,7 @@ const archivePlace = z.object({
     .exactOptional(),
 });
 
-export const backup = archivePlace
+export const backup = archiveLocation
   .extend({
     retention: z
       .string()
@@ -55,7 +55,7 @@ export const backup = archivePlace
   })
   .describe('Archives all events continuously. A change restarts members one at a time. Default: no archive.');
 
-export const fromBackup = archivePlace
+export const fromBackup = archiveLocation
   .extend({
     time: z
       .string()
@@ -83,4 +83,4 @@ export const fromBackup = archivePlace
   );
 
 /** Where an archive is, and how to get at it. */
-export type ArchivePlace = z.output<typeof archivePlace>;
+export type ArchiveLocation = z.output<typeof archiveLocation>;

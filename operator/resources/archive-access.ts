@@ -4,7 +4,7 @@
  * All Secrets are optional, because no failure of an archive may keep a member from starting.
  */
 import type { V1EnvVar, V1Volume, V1VolumeMount } from '@kubernetes/client-node';
-import type { ArchivePlace } from '../api/backup.ts';
+import type { ArchiveLocation } from '../api/backup.ts';
 import type { Plain } from './built-object.ts';
 import { SECRET_MODE } from './security.ts';
 
@@ -22,7 +22,7 @@ export interface ArchiveAccess {
 }
 
 /** Returns what a container needs to reach the archive at `place`, or null if there is no place. */
-export function archiveAccess(use: 'backup' | 'restore', place: ArchivePlace | undefined): ArchiveAccess | null {
+export function archiveAccess(use: 'backup' | 'restore', place: ArchiveLocation | undefined): ArchiveAccess | null {
   if (place === undefined) return null;
   const key = secretFile(`${use}-encryption`, place.encryptionSecretName, 'key');
   const authority = secretFile(`${use}-authority`, place.authoritySecretName, 'ca.crt');
@@ -41,7 +41,7 @@ export function archiveAccess(use: 'backup' | 'restore', place: ArchivePlace | u
   };
 }
 
-function urlOf({ target, endpoint, region, pathStyle }: ArchivePlace): string {
+function urlOf({ target, endpoint, region, pathStyle }: ArchiveLocation): string {
   const given = Object.entries({ endpoint, region, 'path-style': pathStyle });
   const query = given.flatMap(([name, value]) => (value === undefined ? [] : `${name}=${String(value)}`));
   return query.length === 0 ? target : `${target}?${query.join('&')}`;

@@ -2,7 +2,7 @@
  * Rewrites what the server and the restore say about an archive in the words of the chart's values,
  * which are also the fields of the spec. Users of the operator cannot set flags or variables.
  */
-import type { ArchivePlace } from '../api/backup.ts';
+import type { ArchiveLocation } from '../api/backup.ts';
 
 /** The value for each flag. */
 const VALUES: Readonly<Record<string, string>> = {
@@ -21,7 +21,7 @@ const VALUES: Readonly<Record<string, string>> = {
 export function withChartValueNames(
   text: string,
   parent: 'backup' | 'bootstrap.fromBackup',
-  place: ArchivePlace,
+  place: ArchiveLocation,
 ): string {
   const secret = (field: 'credentialsSecretName' | 'encryptionSecretName'): string =>
     place[field] === undefined ? `a Secret (${parent}.${field})` : `Secret ${place[field]} (${parent}.${field})`;

@@ -9,7 +9,7 @@ import { CommandProgress } from './progress.ts';
 import { grouped } from './table.ts';
 import { write, writeJson } from './terminal.ts';
 import type { Terminal } from './terminal.ts';
-import { storePlace } from './copy/store-place.ts';
+import { storeLocation } from './copy/store-location.ts';
 import type { CheckProgress, CheckReport } from '../storage/check/check-directory.ts';
 import type { KeyspaceReport } from '../storage/cql/check/check-keyspace.ts';
 import { counted } from '../lib/text/quantities.ts';
@@ -52,9 +52,9 @@ async function check(place: string, json: boolean, terminal: Terminal): Promise<
 
 /** The engines are large, so only the commands that need one import it. */
 async function reportOn(text: string, terminal: Terminal, onProgress: CheckProgress): Promise<Report> {
-  const place = text.startsWith('cql://') ? storePlace('the keyspace', text, terminal.environment) : null;
+  const place = text.startsWith('cql://') ? storeLocation('the keyspace', text, terminal.environment) : null;
   if (place?.kind === 'cql') {
-    const { checkPlace } = await import('./copy/copy-places.ts');
+    const { checkPlace } = await import('./copy/copy-locations.ts');
     return checkPlace(place.settings, terminal.clock, terminal.interrupted, onProgress);
   }
   const { checkDirectory } = await import('../storage/check/check-directory.ts');

@@ -16,12 +16,12 @@ import { DEFAULT_DRIVER_SETTINGS } from './driver/settings.ts';
 import type { OpenReplicatedStoreOptions } from './member-options.ts';
 import { decodeConfiguration, NO_CONFIGURATION } from './membership/configuration.ts';
 import { openMemberData } from './open-member-data.ts';
-import type { DataPlaces } from './open-member-data.ts';
+import type { DataLocations } from './open-member-data.ts';
 import { ReplicatedMember } from './replicated-member.ts';
 import type { Rejoining } from './self-repair.ts';
 
 /** Where a member's data is stored, and the member's identity. */
-export interface MemberPlaces extends Omit<DataPlaces, 'segmentBytes'> {
+export interface MemberLocations extends Omit<DataLocations, 'segmentBytes'> {
   readonly start: MemberStart;
   readonly noteDamage: (finding: string) => Promise<void>;
   /** By default, the member assumes that its disk never fills. */
@@ -46,7 +46,7 @@ export interface MemberPlaces extends Omit<DataPlaces, 'segmentBytes'> {
  * Opens the member at `places` and takes ownership of them. Rejects as `openReplicatedStore` does.
  */
 export async function openMemberAt(
-  places: MemberPlaces,
+  places: MemberLocations,
   options: OpenReplicatedStoreOptions = {},
 ): Promise<ReplicatedNode> {
   const { clock = systemClock, logger = silentLogger, transport = null } = options;
@@ -114,7 +114,10 @@ export async function openMemberAt(
 }
 
 /** How the member describes itself to the others. */
-export function selfOf({ memberId }: Pick<MemberPlaces, 'memberId'>, options: OpenReplicatedStoreOptions): MemberInfo {
+export function selfOf(
+  { memberId }: Pick<MemberLocations, 'memberId'>,
+  options: OpenReplicatedStoreOptions,
+): MemberInfo {
   const { name = 'node-1', peerAddress = '', clientAddress = '' } = options;
   return { id: memberId, name, peerAddress, clientAddress };
 }

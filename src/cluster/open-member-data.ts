@@ -23,10 +23,10 @@ import { encodeConfiguration } from './membership/configuration.ts';
 import { CONFIGURATION_FILE, ConfigurationCopy } from './membership/configuration-copy.ts';
 import { decodeReason } from './quarantine.ts';
 import { recoverLog } from './recover-log.ts';
-import type { LogPlaces } from './recover-log.ts';
+import type { LogLocations } from './recover-log.ts';
 
 /** Where the data of a member is stored. */
-export interface DataPlaces extends LogPlaces {
+export interface DataLocations extends LogLocations {
   readonly memberId: number;
   /** Directory for small files of the member. */
   readonly path: string;
@@ -63,7 +63,7 @@ const PEERS_FILE = 'peers.json';
  * Opens the data, or the substitute for damaged data. Rejects with the error of the damage when
  * there are no other members to copy the data from.
  */
-export async function openMemberData(places: DataPlaces, options: OpenDataOptions): Promise<MemberData> {
+export async function openMemberData(places: DataLocations, options: OpenDataOptions): Promise<MemberData> {
   const { damage } = places;
   const known = damage === null ? null : decodeReason(damage);
   try {
@@ -79,7 +79,7 @@ export async function openMemberData(places: DataPlaces, options: OpenDataOption
 }
 
 async function openAt(
-  places: DataPlaces,
+  places: DataLocations,
   { self, clock, logger, idFilterBytes, hasTransport }: OpenDataOptions,
 ): Promise<OpenedData> {
   const keyValue = await places.openState();
@@ -109,7 +109,7 @@ type OpenedData = Omit<MemberData, 'quarantine'>;
  * remembers of the others is kept, because they may need it.
  */
 async function openSubstitute(
-  places: DataPlaces,
+  places: DataLocations,
   configuration: Configuration,
   options: OpenDataOptions,
   finding: string,
@@ -131,12 +131,12 @@ async function openSubstitute(
   return { ...(await openAt(substitute, options)), quarantine: { kind: 'unreadable', finding } };
 }
 
-function copyOf({ fileSystem, path }: DataPlaces): ConfigurationCopy {
+function copyOf({ fileSystem, path }: DataLocations): ConfigurationCopy {
   return new ConfigurationCopy(textFile(fileSystem, path, CONFIGURATION_FILE));
 }
 
 /** The error when this member cannot get its data from others. */
-function beyondRepair({ path }: DataPlaces, damage: StoreError, hasTransport: boolean): StoreError {
+function beyondRepair({ path }: DataLocations, damage: StoreError, hasTransport: boolean): StoreError {
   const rejoin = hasTransport
     ? '; if the cluster has other members, start this one with an empty data directory, --join and --join-token-file instead'
     : '';

@@ -18,7 +18,7 @@ import type { OpenReplicatedStoreOptions } from './member-options.ts';
 import { newClusterKey } from './membership/cluster-secrets.ts';
 import { OldData } from './old-data.ts';
 import { openMemberAt, selfOf } from './open-member-at.ts';
-import type { MemberPlaces } from './open-member-at.ts';
+import type { MemberLocations } from './open-member-at.ts';
 import { openReadOnly } from './read-only/open-read-only.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { decodeRejoining, encodeRejoining, REJOIN_FILE } from './self-repair.ts';
@@ -91,7 +91,7 @@ async function openStarted(
   logger.info(directory.fresh ? 'data directory created' : 'data directory opened', fields);
   const rejoin = textFile(nodeFileSystem, path, REJOIN_FILE);
   let discarded: { readonly rejoining: Rejoining | null; readonly mayKeep: boolean } | null = null;
-  const places: MemberPlaces = {
+  const places: MemberLocations = {
     fileSystem: nodeFileSystem,
     path,
     disk,

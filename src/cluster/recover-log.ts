@@ -21,7 +21,7 @@ import {
 import { NO_SECRETS } from './membership/cluster-secrets.ts';
 
 /** Where the log and the state are stored, and which member they belong to. */
-export interface LogPlaces {
+export interface LogLocations {
   readonly fileSystem: FileSystem;
   readonly logPath: string;
   readonly logId: number;
@@ -46,7 +46,7 @@ const QUEUED_BYTES_MAX = 512 * 1024 * 1024;
  * one with `self` as the only voter. Rejects with STORAGE_CORRUPT when durable data is missing or
  * the log does not match the state.
  */
-export async function recoverLog(places: LogPlaces, state: EventState, self: MemberInfo): Promise<RaftLogStore> {
+export async function recoverLog(places: LogLocations, state: EventState, self: MemberInfo): Promise<RaftLogStore> {
   const log = await openLog(places, state);
   const { pendingSnapshot } = log;
   const isUndescribed = state.confState === null && places.clusterId !== null && log.lastIndex() > 0;
@@ -69,7 +69,7 @@ export function singleVoter(
   return { clusterId, lineage, secrets, confState, members: [self] };
 }
 
-async function installPending(places: LogPlaces, state: EventState, snapshot: Snapshot): Promise<void> {
+async function installPending(places: LogLocations, state: EventState, snapshot: Snapshot): Promise<void> {
   const { index, term, confState, data } = snapshot;
   const { clusterId, lineage, secrets, members, nextPosition } = decodeSnapshotFacts(data);
   if (state.appliedEnd < nextPosition) {
@@ -83,7 +83,7 @@ async function installPending(places: LogPlaces, state: EventState, snapshot: Sn
   await state.install({ index, term, confState: configuration, nextPosition });
 }
 
-function openLog(places: LogPlaces, state: EventState): Promise<RaftLogStore> {
+function openLog(places: LogLocations, state: EventState): Promise<RaftLogStore> {
   const configuration = state.confState === null ? null : decodeConfiguration(state.confState);
   return RaftLogStore.open({
     fileSystem: places.fileSystem,

@@ -4,7 +4,7 @@
  * Kubernetes. A reference that sets `optional` itself is left to Kubernetes.
  */
 import type { V1Container, V1Volume } from '@kubernetes/client-node';
-import type { ArchivePlace } from '../../api/backup.ts';
+import type { ArchiveLocation } from '../../api/backup.ts';
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
 import { CREDENTIAL_KEYS } from '../archive-access.ts';
 import type { Plain } from '../built-object.ts';
@@ -52,7 +52,7 @@ function useOf(field: string, reference: Reference | undefined, as: SecretUse['a
   return [{ field, name, keys: key === undefined ? items.map((item) => item.key) : [key], as }];
 }
 
-function archiveUses(parent: string, place: ArchivePlace | undefined): SecretUse[] {
+function archiveUses(parent: string, place: ArchiveLocation | undefined): SecretUse[] {
   const all = [
     { field: 'credentialsSecretName', keys: CREDENTIAL_KEYS, as: 'variables' },
     { field: 'encryptionSecretName', keys: ['key'], as: 'files' },

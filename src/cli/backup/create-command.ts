@@ -11,7 +11,7 @@ import { KiB } from '../../lib/sizes.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { createBackup } from '../../transfer/backup/create-backup.ts';
 import type { BackupReport, BackupSource } from '../../transfer/backup/create-backup.ts';
-import { storePlace } from '../copy/store-place.ts';
+import { storeLocation } from '../copy/store-location.ts';
 import { CommandProgress } from '../progress.ts';
 import { addServerFlags, serverFlagNames } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
@@ -104,9 +104,9 @@ async function withSource(
     const other = flags.address === undefined ? '--connection-directory' : '--address';
     throw new CommandFailure(`give either --from or ${other}, not both`, EXIT.usage);
   }
-  const place = storePlace('--from', flags.from, environment);
+  const place = storeLocation('--from', flags.from, environment);
   // These load RocksDB and the CQL driver.
-  const { useSource } = await import('../copy/copy-places.ts');
+  const { useSource } = await import('../copy/copy-locations.ts');
   const { forksOf, recordsOf } = await import('../../transfer/copy/stored-items.ts');
   return useSource(place, clock, interrupted, async (stored) => {
     const identity = { ...stored.identity, ancestors: ancestorsOf(await forksOf(stored)) };

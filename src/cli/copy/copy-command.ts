@@ -7,7 +7,7 @@ import { countArgument } from '../server-address.ts';
 import { grouped } from '../table.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import { PARAMETER_NAMES, storePlace } from './store-place.ts';
+import { PARAMETER_NAMES, storeLocation } from './store-location.ts';
 import { counted } from '../../lib/text/quantities.ts';
 
 const HELP = `
@@ -61,12 +61,12 @@ export function addCopyCommand(program: Command, terminal: Terminal): void {
 }
 
 async function copy(flags: CopyFlags, { environment, clock, stdout, stderr, interrupted }: Terminal): Promise<void> {
-  const from = storePlace('--from', flags.from, environment);
-  const to = storePlace('--to', flags.to, environment);
+  const from = storeLocation('--from', flags.from, environment);
+  const to = storeLocation('--to', flags.to, environment);
   // Loads RocksDB and the CQL driver, so only this command imports it.
-  const { copyPlaces } = await import('./copy-places.ts');
+  const { copyLocations } = await import('./copy-locations.ts');
   let progress: CommandProgress | null = null;
-  const report = await copyPlaces(from, to, clock, {
+  const report = await copyLocations(from, to, clock, {
     partial: flags.partial === true,
     keepsIdentity: flags.keepIdentity === true,
     events: flags.events ?? null,

@@ -12,8 +12,8 @@ import { listLineages } from '../../transfer/backup/open-archive.ts';
 import type { RestoreOptions, RestoreReport } from '../../transfer/restore/restore-store.ts';
 import { addArchiveFlags, withArchive, withTarget } from '../backup/archive-flags.ts';
 import type { ArchiveFlags } from '../backup/archive-flags.ts';
-import { storePlace } from '../copy/store-place.ts';
-import type { StorePlace } from '../copy/store-place.ts';
+import { storeLocation } from '../copy/store-location.ts';
+import type { StoreLocation } from '../copy/store-location.ts';
 import { CommandProgress } from '../progress.ts';
 import { warningsTo, write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
@@ -85,7 +85,7 @@ export function addRestoreCommand(backup: Command, terminal: Terminal): void {
 
 async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
   const { clock, stdout } = terminal;
-  const into = storePlace('--into', flags.into, terminal.environment);
+  const into = storeLocation('--into', flags.into, terminal.environment);
   momentOf('--to-time', flags.toTime, flags.toPosition, clock);
   const { name, owner = null, clusterId, oldAcls, keepRevisions } = flags;
   checkName('--name', name);
@@ -96,7 +96,7 @@ async function restore(flags: RestoreFlags, terminal: Terminal): Promise<void> {
   const unchanged = (why: string): Promise<void> =>
     flags.json === true ? writeJson(stdout, { unchanged: true }) : write(stdout, `${why}\n`);
   // Loads RocksDB and the CQL driver, so only the commands that need them import it.
-  const { contentOf, fillPlace } = await import('../copy/copy-places.ts');
+  const { contentOf, fillPlace } = await import('../copy/copy-locations.ts');
   const content = await contentOf(into, clock, terminal.interrupted);
   const place = into.kind === 'directory' ? into.path : 'the keyspace';
   if (content === 'store') {
@@ -139,11 +139,11 @@ function checkName(flag: keyof typeof LENGTHS_MAX, text: string | null | undefin
 /** Restores, and shows the progress. */
 export async function restoreInto(
   archive: Archive,
-  into: StorePlace,
+  into: StoreLocation,
   options: Omit<RestoreOptions, 'signal' | 'onProgress'> & { readonly salvage?: boolean },
   { clock, stderr, environment, interrupted: signal }: Terminal,
 ): Promise<RestoreReport> {
-  const { useTarget } = await import('../copy/copy-places.ts');
+  const { useTarget } = await import('../copy/copy-locations.ts');
   const { restoreStore } = await import('../../transfer/restore/restore-store.ts');
   const { salvageStore } = await import('../../transfer/restore/salvage-store.ts');
   const { RestoreMetrics } = await import('./restore-metrics.ts');

@@ -7,7 +7,7 @@ import { printable } from '../../lib/text/printable.ts';
 import type { CopyPurpose } from '../../transfer/copy/ports.ts';
 import type { RestoreReport } from '../../transfer/restore/restore-store.ts';
 import type { Restriction } from '../../transfer/restore/restrictions.ts';
-import type { StorePlace } from '../copy/store-place.ts';
+import type { StoreLocation } from '../copy/store-location.ts';
 import { formatEventTime } from '../events/event-time.ts';
 import { shellQuoted } from '../../lib/text/shell-quoted.ts';
 
@@ -27,7 +27,7 @@ const RESTRICTIONS: Readonly<Record<Restriction['kind'], (name: string, details:
 };
 
 /** Returns the whole report as text, with newlines. */
-export function restoreText(report: RestoreReport, into: StorePlace, member: Member): string {
+export function restoreText(report: RestoreReport, into: StoreLocation, member: Member): string {
   const { position, time, leftOut, erasures, restrictions, warnings } = report;
   const later = leftOut === 0 ? '' : `; left out ${counted(leftOut, 'later event')}`;
   const lines = [
@@ -45,7 +45,7 @@ export function restoreText(report: RestoreReport, into: StorePlace, member: Mem
   return `${lines.map((line) => printable(line)).join('\n')}\n`;
 }
 
-function nextSteps({ administrators }: RestoreReport, into: StorePlace, { name, owner }: Member): readonly string[] {
+function nextSteps({ administrators }: RestoreReport, into: StoreLocation, { name, owner }: Member): readonly string[] {
   const secured = administrators === null ? '' : ' --authentication';
   const directory = into.kind === 'directory' ? shellQuoted(into.path) : 'DIRECTORY --cql';
   const reset = `graveyar users reset-admin ${directory} --password-file FILE`;

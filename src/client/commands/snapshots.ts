@@ -15,7 +15,7 @@ import { InvalidArgumentError, WrongExpectedVersionError } from '../errors.ts';
 import type { Expected } from '../new-event.ts';
 import type { ClientParts } from '../typed/untyped-client.ts';
 import type { EventRef, NextCall } from './boundary.ts';
-import type { Constants, Places } from './state/constants.ts';
+import type { Constants, ConstantIndexes } from './state/constants.ts';
 import type { HeldState } from './state/held-state.ts';
 import { stateFromJson, stateToJson } from './state/state-json.ts';
 import type { StateJson } from './state/state-json.ts';
@@ -56,7 +56,7 @@ interface Next<State> extends CommandSnapshot<State> {
 interface Stored<State> extends StateJson<State>, Omit<CommandSnapshot<State>, 'held'> {
   readonly version: number;
   /** Snapshots of 0.2.0 lack this field. */
-  readonly constants?: Places;
+  readonly constants?: ConstantIndexes;
 }
 
 /** The snapshots of one command handler. */

@@ -20,7 +20,7 @@ export interface MemberStart {
 }
 
 /** A place in a Raft log. The end of a log is compared by term, then by index. */
-export interface LogPlace {
+export interface EntryId {
   readonly term: number;
   readonly index: number;
 }
@@ -31,7 +31,7 @@ export interface PeerRecord extends MemberStart {
    * The newest term in which the member has granted a vote or acknowledged an entry, and the
    * highest index acknowledged in that term. It had both on its disk before it answered.
    */
-  readonly acknowledged: LogPlace;
+  readonly acknowledged: EntryId;
 }
 
 /** Running checksum of the events applied up to a position; see HistorySum. */
@@ -112,6 +112,6 @@ export function decodeAttestation(bytes: Uint8Array): Attestation {
 /**
  * Whether a log that ends at `one` is behind one that ends at `other` (Raft paper, section 5.4.1).
  */
-export function isBehind(one: LogPlace, other: LogPlace): boolean {
+export function isBehind(one: EntryId, other: EntryId): boolean {
   return one.term < other.term || (one.term === other.term && one.index < other.index);
 }

@@ -2,14 +2,14 @@
  * Judges a start of a member by what the others remember of it. Pure. Why this is correct, and what
  * it cannot detect, is in README.md in this folder.
  */
-import type { LogPlace, MemberStart, PeerRecord } from './attestation.ts';
+import type { EntryId, MemberStart, PeerRecord } from './attestation.ts';
 import { isBehind } from './attestation.ts';
 import type { Voters } from './told-voters.ts';
 
 /** The current start of a member. */
 export interface OwnStart extends MemberStart {
   /** Its term, and the last index of its log. */
-  readonly place: LogPlace;
+  readonly place: EntryId;
 }
 
 /**

@@ -14,7 +14,7 @@ import { MessageType } from '../../raft/messages.ts';
 import type { TextFile } from '../../storage/files/directory/text-file.ts';
 import { isOutOfSpace } from '../../storage/files/out-of-space.ts';
 import type { Logger } from '../../telemetry/logger.ts';
-import type { LogPlace, MemberStart, PeerRecord } from './attestation.ts';
+import type { EntryId, MemberStart, PeerRecord } from './attestation.ts';
 import { isBehind } from './attestation.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 
@@ -36,12 +36,12 @@ const FILE = z.object({
     )
     .max(PEERS_MAX),
 });
-const NOTHING: LogPlace = { term: 0, index: 0 };
+const NOTHING: EntryId = { term: 0, index: 0 };
 
 export class PeerRecords {
   readonly #file: TextFile;
   readonly #starts = new Map<number, MemberStart>();
-  readonly #acknowledged = new Map<number, LogPlace>();
+  readonly #acknowledged = new Map<number, EntryId>();
   /** Feature levels; see src/domain/feature-level.ts. */
   readonly #levels = new Map<number, number>();
   #writing: Promise<void> = Promise.resolve();

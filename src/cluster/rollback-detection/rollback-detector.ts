@@ -16,7 +16,7 @@ import type { Failure } from '../driver/failure.ts';
 import { memberIds } from '../membership/configuration.ts';
 import type { Transport } from '../transport.ts';
 import { ANSWER_MILLIS } from '../transport.ts';
-import type { Attestation, LogPlace, MemberStart } from './attestation.ts';
+import type { Attestation, EntryId, MemberStart } from './attestation.ts';
 import { decodeAttestation, encodeAttestation } from './attestation.ts';
 import { HistoryReview } from './history-review.ts';
 import type { HistoryReviewParts } from './history-review.ts';
@@ -286,7 +286,7 @@ export class RollbackDetector {
 }
 
 /** Term and index of the last entry. */
-export function endOf(log: RaftLogStore): LogPlace {
+export function endOf(log: RaftLogStore): EntryId {
   const index = log.lastIndex();
   const term = log.term(index);
   return { term: typeof term === 'number' ? term : 0, index };

@@ -10,7 +10,7 @@ import { TERM_JUMP_MAX } from '../checks/message-check.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { memberIds } from '../membership/configuration.ts';
 import type { Quarantine } from '../quarantine.ts';
-import type { Attestation, LogPlace } from './attestation.ts';
+import type { Attestation, EntryId } from './attestation.ts';
 import { isBehind } from './attestation.ts';
 import { isEverybody, isMajority } from './judge-start.ts';
 import type { ToldVoters } from './told-voters.ts';
@@ -119,11 +119,11 @@ export class StartReview {
    * The end of the longest log among the other voters. Learners do not count: an entry that only
    * they have was never committed.
    */
-  #longestLog(): LogPlace | null {
+  #longestLog(): EntryId | null {
     const { driver, told } = this.#parts;
     const { voters } = driver.configuration.confState;
     const newer = told.newerThan(driver.applier.appliedIndex)?.voters ?? [];
-    let longest: LogPlace | null = null;
+    let longest: EntryId | null = null;
     for (const id of [...voters, ...newer]) {
       const logEnd = this.#answers.get(id)?.logEnd;
       if (logEnd !== undefined && (longest === null || isBehind(longest, logEnd))) longest = logEnd;

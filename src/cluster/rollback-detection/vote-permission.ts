@@ -10,18 +10,18 @@
  * - The _term floor_ is the highest term that another voter had reached. This member may have voted
  *   in any term up to it, so it votes only in later ones.
  */
-import type { LogPlace } from './attestation.ts';
+import type { EntryId } from './attestation.ts';
 import { isBehind } from './attestation.ts';
 
 export class VotePermission {
   #attested = false;
   #withdrawn = false;
-  #floor: LogPlace | null = null;
+  #floor: EntryId | null = null;
   #termFloor = 0;
-  readonly #ownEnd: () => LogPlace;
+  readonly #ownEnd: () => EntryId;
 
   /** @param ownEnd The end of this member's log. */
-  constructor(ownEnd: () => LogPlace) {
+  constructor(ownEnd: () => EntryId) {
     this.#ownEnd = ownEnd;
   }
 
@@ -40,7 +40,7 @@ export class VotePermission {
    * Whether it may vote in `term` for a candidate whose log ends at `end`. Raft's own rules apply
    * in addition.
    */
-  mayVoteFor(end: LogPlace, term: number): boolean {
+  mayVoteFor(end: EntryId, term: number): boolean {
     return this.#attested && term > this.#termFloor && this.#reaches(end);
   }
 
@@ -48,7 +48,7 @@ export class VotePermission {
    * Others have attested this member. `floor` is the end of the longest log among them, or null;
    * `term` the highest term that they have reached.
    */
-  grant(floor: LogPlace | null, term: number): void {
+  grant(floor: EntryId | null, term: number): void {
     if (this.#attested) return;
     this.#attested = true;
     this.#floor = floor;
@@ -59,7 +59,7 @@ export class VotePermission {
    * Drops the floor, because no member that has the entries below it was elected in time. Returns
    * it, or null when there was none.
    */
-  dropFloor(): LogPlace | null {
+  dropFloor(): EntryId | null {
     const floor = this.#floor;
     this.#floor = null;
     return floor;
@@ -74,7 +74,7 @@ export class VotePermission {
   }
 
   /** Whether a log that ends at `end` has everything that this member may have acknowledged. */
-  #reaches(end: LogPlace): boolean {
+  #reaches(end: EntryId): boolean {
     if (this.#floor !== null && !isBehind(this.#ownEnd(), this.#floor)) this.#floor = null;
     return this.#floor === null || !isBehind(end, this.#floor);
   }

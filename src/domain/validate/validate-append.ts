@@ -30,7 +30,7 @@ export type CheckedEvents = ReadonlyMap<ProposedEvent, number>;
 const NONE_CHECKED: CheckedEvents = new Map();
 
 /** The place of a part in its request, and running totals. `prefix` is empty or ends with a dot. */
-interface Place {
+interface PartContext {
   readonly prefix: string;
   readonly isSequence?: boolean;
   events: number;
@@ -91,7 +91,7 @@ export function validateTransaction(append: Append, checked = NONE_CHECKED): App
       const field = part.missedEvents === true ? 'missed_events' : 'created_at';
       throw invalidArgument(`appends[${index}].${field}`, 'is set', 'only outside of a transaction');
     }
-    const place: Place = { prefix: `appends[${index}].`, isSequence, events, bytes };
+    const place: PartContext = { prefix: `appends[${index}].`, isSequence, events, bytes };
     const validated = validatePart(part, place, checked);
     ({ events, bytes } = place);
     return validated;
@@ -126,7 +126,7 @@ export function validateExpectedVersion(version: ExpectedVersion, field: () => s
 }
 
 /** Validates one stream's part, and adds its events and bytes to the totals in `place`. */
-function validatePart(part: StreamAppend, place: Place, checked: CheckedEvents): StreamAppend {
+function validatePart(part: StreamAppend, place: PartContext, checked: CheckedEvents): StreamAppend {
   const { prefix } = place;
   const validateId = place.isSequence === true && isMoveStream(part.streamId) ? validateStreamId : validateUserStreamId;
   validateId(part.streamId, () => `${prefix}stream_id`);

@@ -19,7 +19,7 @@ import { mayLack } from '../state/forgotten-records.ts';
 import type { KeyKind, KeyRange } from '../state/keys.ts';
 import { itemWith } from '../state/state-view.ts';
 import type { StateView } from '../state/state-view.ts';
-import { decodePlace } from '../state/values.ts';
+import { decodeLocation } from '../state/values.ts';
 import type { RecordLocation } from '../state/values.ts';
 import type { RecordCounts } from './check-records.ts';
 import type { ProblemList } from './problem-list.ts';
@@ -82,7 +82,7 @@ export async function checkStreamIndex(
   await eachChunk(view.keyValue, problems, range, KEYS_AT_ONCE, false, async (entries) => {
     for (const { key, value } of entries) {
       const { streamNumber, firstRevision } = readStreamIndexKey(key);
-      const place = await problems.guard(() => Promise.resolve().then(() => decodePlace(value)));
+      const place = await problems.guard(() => Promise.resolve().then(() => decodeLocation(value)));
       if (place === undefined) continue;
       if (isLeftover !== undefined && (await problems.guard(() => isLeftover(firstRevision, place)))) continue;
       records += 1;

@@ -24,7 +24,7 @@ import { INLINE_PAGE_BYTES, PAGE_BYTES } from '../../record/page.ts';
 import { StoredRecord, verifyRecord } from '../../record/record.ts';
 import { recordsIn, RecordStub, RemovedRange } from '../../record/removed-records.ts';
 import type { PageItem } from '../../record/removed-records.ts';
-import { decodeHead, encodePlace, encodeRanges } from '../state/values.ts';
+import { decodeHead, encodeLocation, encodeRanges } from '../state/values.ts';
 import type { EventIdCheck } from './check-event-ids.ts';
 import { ExpectedEntries } from './expected-entries.ts';
 import type { ProblemList } from './problem-list.ts';
@@ -172,7 +172,7 @@ export class RecordCheck {
       this.#problems.add('order', `${name}, revision ${firstRevision}, has stream number ${streamNumber}`);
     }
     counts.records += 1;
-    const place = encodePlace({ firstPosition, count, pagePosition: page });
+    const place = encodeLocation({ firstPosition, count, pagePosition: page });
     this.#expected.expectValue(
       streamIndexKey(streamNumber, firstRevision),
       place,

@@ -15,7 +15,7 @@ import type { NodeRecord } from './control-table.ts';
 import { START_LOOKS } from './removal/older-servers.ts';
 import type { OlderServersParts } from './removal/older-servers.ts';
 import { deposed } from './removal/removal-key-value.ts';
-import type { RowPlace, StateTable } from './state-table.ts';
+import type { RowLocation, StateTable } from './state-table.ts';
 import type { Ask } from './until-answered.ts';
 
 /** No key of the event state begins with this byte. */
@@ -84,7 +84,7 @@ async function excludeOlder({ term, tables, clock, logger, nodes, lookMillis }: 
   if (pauseReason !== null) throw notServing(pauseReason);
 }
 
-function placeOf(run: number, block: number): RowPlace {
+function placeOf(run: number, block: number): RowLocation {
   const part = Buffer.alloc(13, INDEXES);
   writeU64(part, 1, run);
   writeU32(part, 9, Math.floor(block / PART_BLOCKS));

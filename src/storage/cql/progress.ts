@@ -4,10 +4,10 @@
  */
 import type { StoreTail } from '../../ports/store.ts';
 import { decodeApplied, encodeApplied } from '../state/values.ts';
-import type { RowPlace, StateTable } from './state-table.ts';
+import type { RowLocation, StateTable } from './state-table.ts';
 
 /** No key of the event state begins with this byte. */
-const PLACE: RowPlace = { part: Uint8Array.of(0xf0), row: Uint8Array.of(0) };
+const PLACE: RowLocation = { part: Uint8Array.of(0xf0), row: Uint8Array.of(0) };
 const NOTHING: StoreTail = { nextPosition: 0, lastCreatedAt: 0 };
 
 /** The progress that a leader recorded last. */

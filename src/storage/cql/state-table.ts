@@ -17,13 +17,13 @@ export interface Layout {
 }
 
 /** The place of a row. */
-export interface RowPlace {
+export interface RowLocation {
   readonly part: Uint8Array;
   readonly row: Uint8Array;
 }
 
 /** A change of a row; null deletes it. */
-export interface RowChange extends RowPlace {
+export interface RowChange extends RowLocation {
   readonly value: Uint8Array | null;
 }
 
@@ -54,7 +54,7 @@ export interface StateTable {
   readonly layout: Layout;
 
   /** The values of the rows, in the same order; null for a missing one. */
-  get(places: readonly RowPlace[]): Promise<readonly (Uint8Array | null)[]>;
+  get(places: readonly RowLocation[]): Promise<readonly (Uint8Array | null)[]>;
 
   /** The first rows of a range, or the last ones if it is reversed. */
   scan(range: PartRange, options: PartScan): Promise<readonly FoundRow[]>;

@@ -21,7 +21,7 @@ const PAGES_AT_ONCE = 64;
 const RANGES_MAX = 16_384;
 
 /** Where erased events are or were. */
-export interface ErasedPlaces {
+export interface ErasedPages {
   /** Number of pages with erased events. */
   readonly pages: number;
   /** The positions of these pages, and of all that may have had erased events before reclaiming. */
@@ -35,7 +35,7 @@ export async function eraseContent(
   pace: Pick<Pace, 'spend'>,
   wait: ConsistencyWait,
   pagesMax = FOUND_PAGES_MAX,
-): Promise<ErasedPlaces> {
+): Promise<ErasedPages> {
   const found = new Set<number>();
   let pages = 0;
   let ranges: PositionRange[] = [];
@@ -84,7 +84,7 @@ async function rewrite(
   return ranges;
 }
 
-interface StreamPlaces {
+interface StreamPages {
   readonly pages: readonly number[];
   /** Erased events of which this member has no trace were here, if it ever had them. */
   readonly forgotten?: PositionRange;
@@ -96,7 +96,7 @@ async function* placesOf(
   wait: ConsistencyWait,
   streamId: string,
   ranges: readonly RevisionRange[],
-): AsyncGenerator<StreamPlaces> {
+): AsyncGenerator<StreamPages> {
   const [head = null] = await onConsistentState(state, wait, () => readHeads(state.view().keyValue, [streamId]));
   if (head === null) {
     yield { pages: [], forgotten: [0, state.view().end] };

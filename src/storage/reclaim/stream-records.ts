@@ -7,7 +7,7 @@ import { keyAfter, readStreamIndexKey, streamIndexKey } from '../state/keys.ts';
 import { recordWith } from '../state/read/read-stream.ts';
 import type { IndexedRecord } from '../state/read/read-stream.ts';
 import type { StateView } from '../state/state-view.ts';
-import { decodePlace } from '../state/values.ts';
+import { decodeLocation } from '../state/values.ts';
 
 const ENTRIES_AT_ONCE = 1024;
 /**
@@ -30,7 +30,7 @@ export async function* recordsFrom(
   const lt = streamIndexKey(streamNumber, to);
   for (let gte = streamIndexKey(streamNumber, from); ;) {
     const entries = await view.keyValue.scan({ gte, lt }, { limit: ENTRIES_AT_ONCE });
-    yield entries.map(({ key, value }) => ({ ...readStreamIndexKey(key), ...decodePlace(value) }));
+    yield entries.map(({ key, value }) => ({ ...readStreamIndexKey(key), ...decodeLocation(value) }));
     const last = entries[ENTRIES_AT_ONCE - 1];
     if (last === undefined) return;
     gte = keyAfter(last.key);

@@ -14,7 +14,7 @@ import { readStreamIndexKey, streamIndexKey } from './keys.ts';
 import type { Retentions } from './retentions.ts';
 import { itemWith, readHeads } from './state-view.ts';
 import type { StateView } from './state-view.ts';
-import { decodePlace } from './values.ts';
+import { decodeLocation } from './values.ts';
 
 /** See `StateView.idsKeptFrom`. `now` is the time of the newest applied event. */
 export async function readIdsKeptFrom(
@@ -58,7 +58,7 @@ export async function recordAfter(view: StateView, streamId: string, revision: n
     const { streamNumber, lastRevision } = head;
     const range = { gte: streamIndexKey(streamNumber, passed + 1), lt: streamIndexKey(streamNumber, lastRevision + 1) };
     const [entry] = await view.keyValue.scan(range, { limit: 1 });
-    const item = entry && (await itemWith(view, decodePlace(entry.value).firstPosition));
+    const item = entry && (await itemWith(view, decodeLocation(entry.value).firstPosition));
     if (item !== undefined && !(item instanceof RemovedRange)) return item;
     passed = entry === undefined ? lastRevision : readStreamIndexKey(entry.key).firstRevision;
   }

@@ -47,7 +47,7 @@ export function decodeHead(value: Uint8Array): StreamHead {
  * Encodes a stream index entry: 16 bytes. The page may begin at most 2^32 - 1 positions before the
  * record.
  */
-export function encodePlace(place: RecordLocation): Uint8Array {
+export function encodeLocation(place: RecordLocation): Uint8Array {
   const value = Buffer.allocUnsafe(16);
   writeU64(value, 0, place.firstPosition);
   writeU32(value, 8, place.firstPosition - place.pagePosition);
@@ -59,7 +59,7 @@ export function encodePlace(place: RecordLocation): Uint8Array {
  * Decodes a stream index entry. Throws STORAGE_CORRUPT, also if the entry has no events or its page
  * begins before position 0.
  */
-export function decodePlace(value: Uint8Array): RecordLocation {
+export function decodeLocation(value: Uint8Array): RecordLocation {
   const firstPosition = value.length === 16 ? readU64(value, 0) : NaN;
   const pagePosition = firstPosition - readU32(value, 8);
   const count = readU32(value, 12);

@@ -14,7 +14,7 @@ import { StoredRecord } from '../../record/record.ts';
 import { RecordStub, RemovedRange } from '../../record/removed-records.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import { journalOfPages } from './stream-runs/journal-of-pages.ts';
-import { encodeHead, encodePlace } from './values.ts';
+import { encodeHead, encodeLocation } from './values.ts';
 
 const EMPTY = new Uint8Array(0);
 
@@ -91,7 +91,7 @@ function writePlaces(batch: WriteBatch, page: Page, heads: Map<string, StreamHea
     const { streamNumber, firstRevision, firstPosition, count } = append;
     batch.put(
       streamIndexKey(streamNumber, firstRevision),
-      encodePlace({ firstPosition, count, pagePosition: page.position }),
+      encodeLocation({ firstPosition, count, pagePosition: page.position }),
     );
     heads.set(append.streamId, headAfter(append));
   }

@@ -101,7 +101,7 @@ export const CQL_FAULTS: readonly PlantedFault[] = [
   {
     name: 'cql-old-chunks-kept',
     mistake: 'the old chunks of a rewritten page stay',
-    find: 'await emptyUnused(this.#parts, rewrite.chunked.flatMap(chunkPlaces));',
+    find: 'await emptyUnused(this.#parts, rewrite.chunked.flatMap(chunkLocations));',
     replace: '',
     caughtBy: STORE,
   },

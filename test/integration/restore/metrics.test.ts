@@ -1,7 +1,7 @@
 // A restore answers Prometheus while it runs, and leaves the port to its server afterwards.
 import { PassThrough } from 'node:stream';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { storePlace } from '../../../src/cli/copy/store-place.ts';
+import { storeLocation } from '../../../src/cli/copy/store-location.ts';
 import { restoreInto } from '../../../src/cli/restore/restore-command.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { archived, History } from '../../support/backup/histories.ts';
@@ -24,7 +24,7 @@ it('a restore serves its metric at GRAVEYAR_RESTORE_METRICS until it ends', asyn
   const streams = { stdin: new PassThrough(), stdout: new PassThrough(), stderr: new PassThrough() };
   const environment = { GRAVEYAR_RESTORE_METRICS: `127.0.0.1:${port}` };
   const terminal = { ...streams, environment, clock: systemClock, interrupted: NEVER };
-  await restoreInto(archive, storePlace('--into', `${path}/store`, {}), { moment: { position: 1 } }, terminal);
+  await restoreInto(archive, storeLocation('--into', `${path}/store`, {}), { moment: { position: 1 } }, terminal);
   expect(scrapes.at(-1)).toMatch(/^graveyar_restore_advancing 1$/m);
   await expect(scrape()).rejects.toThrow('fetch failed');
 });

@@ -12,7 +12,7 @@ import type { CqlStore } from '../../../src/storage/cql/server/cql-store.ts';
 import { writeProgress } from '../../../src/storage/cql/progress.ts';
 import type { Ask } from '../../../src/storage/cql/until-answered.ts';
 import * as keys from '../../../src/storage/state/keys.ts';
-import { encodeHead, encodePlace } from '../../../src/storage/state/values.ts';
+import { encodeHead, encodeLocation } from '../../../src/storage/state/values.ts';
 import { EAGER, openPatientStore, untilRemoved } from '../../support/cql/cql-subjects.ts';
 import { memoryTables } from '../../support/cql/memory-tables.ts';
 import { RemovingNode } from '../../support/cql/removing-nodes.ts';
@@ -177,7 +177,7 @@ it.each<[string, Plant, RegExp]>([
   ['a lost index entry', lose(keys.streamIndexKey(0, 3)), /entry of "kept" revision 3 is missing/],
   [
     'a surplus index entry',
-    put(keys.streamIndexKey(0, 1), encodePlace({ firstPosition: 1, count: 1, pagePosition: 0 })),
+    put(keys.streamIndexKey(0, 1), encodeLocation({ firstPosition: 1, count: 1, pagePosition: 0 })),
     /has revision 1 instead of 3/,
   ],
   ['a lost type', lose(keys.typeKey('tested', 3)), /type index entry of "tested" for page 3 is missing/],

@@ -4,7 +4,7 @@
  */
 import type { Append } from '../../../src/domain/append.ts';
 import { isStoreError } from '../../../src/domain/errors.ts';
-import { chunkPlaces } from '../../../src/storage/cql/log/group-rows.ts';
+import { chunkLocations } from '../../../src/storage/cql/log/group-rows.ts';
 import { itemsOfPage } from '../../../src/record/page.ts';
 import { RemovedRange } from '../../../src/record/removed-records.ts';
 import { keyKinds } from '../../../src/storage/state/keys.ts';
@@ -70,7 +70,7 @@ export function surplusIn({ log, state }: MemoryTables, secrets: readonly string
   const { content, log: rows, filledChunks } = log;
   const secret = secrets.find((text) => content.includes(text));
   if (secret !== undefined) return secret;
-  const chunks = filledChunks.length - rows.flatMap((row) => (row.data === null ? chunkPlaces(row) : [])).length;
+  const chunks = filledChunks.length - rows.flatMap((row) => (row.data === null ? chunkLocations(row) : [])).length;
   if (chunks !== 0) return `${chunks} chunks`;
   const records = rows.flatMap(({ data }) => {
     // A page in chunks has one record.

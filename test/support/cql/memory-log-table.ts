@@ -6,7 +6,7 @@
 import { bucketOf } from '../../../src/storage/cql/log/buckets.ts';
 import type {
   ChunkList,
-  ChunkPlace,
+  ChunkLocation,
   LogChunk,
   LogCondition,
   LogRow,
@@ -25,7 +25,7 @@ interface Bucket {
 }
 
 const LISTED_AT_ONCE = 2;
-const keyOf = ({ position, group, number }: ChunkPlace): string => `${group} ${position} ${number}`;
+const keyOf = ({ position, group, number }: ChunkLocation): string => `${group} ${position} ${number}`;
 
 export class MemoryLogTable implements LogTable {
   readonly #buckets = new Map<number, Bucket>();
@@ -90,7 +90,7 @@ export class MemoryLogTable implements LogTable {
     return Promise.resolve(stored.data.length > 0);
   }
 
-  emptyChunk(place: ChunkPlace): Promise<void> {
+  emptyChunk(place: ChunkLocation): Promise<void> {
     this.#chunks.set(keyOf(place), { ...place, data: new Uint8Array(0) });
     return Promise.resolve();
   }

@@ -16,7 +16,7 @@ import type {
   PartRange,
   PartScan,
   RowChange,
-  RowPlace,
+  RowLocation,
   StateTable,
 } from '../../../src/storage/cql/state-table.ts';
 import { MemoryLogTable } from './memory-log-table.ts';
@@ -65,7 +65,7 @@ export class MemoryStateTable implements StateTable {
     return { rows, tombstones: cells.length - rows + ofKind(this.#dropped).flat().length };
   }
 
-  get(places: readonly RowPlace[]): Promise<readonly (Uint8Array | null)[]> {
+  get(places: readonly RowLocation[]): Promise<readonly (Uint8Array | null)[]> {
     return Promise.resolve(places.map(({ part, row }) => this.#parts.get(text(part))?.get(text(row))?.value ?? null));
   }
 

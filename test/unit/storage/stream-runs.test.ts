@@ -21,7 +21,7 @@ import {
   streamJournalKey,
 } from '../../../src/storage/state/keys.ts';
 import { BULK_LIMITS, StreamRuns } from '../../../src/storage/state/stream-runs/stream-runs.ts';
-import { encodeHead, encodePlace } from '../../../src/storage/state/values.ts';
+import { encodeHead, encodeLocation } from '../../../src/storage/state/values.ts';
 import { joinGroup } from '../../../src/record/group.ts';
 import type { StoredRecord } from '../../../src/record/record.ts';
 import { recordsIn, RemovedRange, stubOf } from '../../../src/record/removed-records.ts';
@@ -52,7 +52,7 @@ function appender(): (records: readonly { stream: number; count: number; gap: nu
     const entries = records.flatMap(({ stream, count, gap }) => {
       const revision = (next.get(stream) ?? 0) + gap;
       next.set(stream, revision + count);
-      const place = encodePlace({ firstPosition: position, pagePosition: position, count });
+      const place = encodeLocation({ firstPosition: position, pagePosition: position, count });
       const head = encodeHead({ streamNumber: stream, lastRevision: revision + count - 1, lastPosition: position++ });
       return [[streamIndexKey(stream, revision), place] as const, [streamHeadKey(`s${stream}`), head] as const];
     });

@@ -13,7 +13,7 @@ import { StateImage } from './state-image.ts';
  * Maps the number of an object in a state, counted breadth first, to its index among the initial
  * constants.
  */
-export type Places = Readonly<Record<number, number>>;
+export type ConstantIndexes = Readonly<Record<number, number>>;
 
 /** The constants of one decider. */
 export class Constants {
@@ -42,7 +42,7 @@ export class Constants {
   }
 
   /** Returns where the state has constants of the initial state. */
-  placesIn(held: HeldState<unknown>): Places {
+  placesIn(held: HeldState<unknown>): ConstantIndexes {
     const indexes = new Map(this.#initial.map((object, index) => [object, index]));
     const places: Record<number, number> = {};
     for (const [number, object] of objectsOf(held).entries()) {
@@ -53,7 +53,7 @@ export class Constants {
   }
 
   /** Replaces the copies in a parsed state. Returns null if the decider now has other constants. */
-  putBack<State>(state: State, places: Places): HeldState<State> | null {
+  putBack<State>(state: State, places: ConstantIndexes): HeldState<State> | null {
     if (Object.keys(places).length === 0) return hold(state);
     const { objects } = new StateImage(state);
     const originals = new Map<unknown, unknown>();

@@ -3,7 +3,7 @@
  * condition.
  */
 import { asBuffer } from '../../../record/utf8.ts';
-import type { ChunkPlace, LogTable } from '../log/log-table.ts';
+import type { ChunkLocation, LogTable } from '../log/log-table.ts';
 import { bytesIn, numberIn, textIn } from './columns.ts';
 import type { CqlConnection, Row } from './cql-connection.ts';
 
@@ -23,7 +23,7 @@ export function databaseChunks(
   session: CqlConnection,
   store: string,
 ): Pick<LogTable, 'addChunk' | 'emptyChunk' | 'listChunks' | 'chunks'> {
-  const keyOf = ({ position, group, number }: ChunkPlace): unknown[] => [store, BigInt(position), group, number];
+  const keyOf = ({ position, group, number }: ChunkLocation): unknown[] => [store, BigInt(position), group, number];
   return {
     async addChunk(chunk) {
       const { row } = await session.swap([{ query: ADD, params: [...keyOf(chunk), asBuffer(chunk.data)] }]);
@@ -57,6 +57,6 @@ export function databaseChunks(
   };
 }
 
-function placeIn(row: Row): ChunkPlace {
+function placeIn(row: Row): ChunkLocation {
   return { position: numberIn(row, 'pos'), group: textIn(row, 'grp'), number: numberIn(row, 'n') };
 }

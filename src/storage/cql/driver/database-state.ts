@@ -4,7 +4,7 @@
  */
 import { asBuffer } from '../../../record/utf8.ts';
 import { keyText } from '../../state/keys.ts';
-import type { FoundRow, Layout, PartRange, RowChange, RowPlace, StateTable } from '../state-table.ts';
+import type { FoundRow, Layout, PartRange, RowChange, RowLocation, StateTable } from '../state-table.ts';
 import { IN_VALUES_MAX } from './cql-connection.ts';
 import type { CqlConnection, Statement } from './cql-connection.ts';
 import { bytesIn } from './columns.ts';
@@ -77,8 +77,8 @@ function boundsOf({ part, gte, lt }: PartRange): Statement {
 }
 
 /** Returns the queries for these rows, without the value of `store`. */
-function* readsOf(places: readonly RowPlace[]): Generator<Statement> {
-  const alone: RowPlace[] = [];
+function* readsOf(places: readonly RowLocation[]): Generator<Statement> {
+  const alone: RowLocation[] = [];
   for (const some of Map.groupBy(places, ({ part }) => keyText(part)).values()) {
     const rows = [...new Map(some.map(({ row }) => [keyText(row), asBuffer(row)])).values()];
     if (rows.length === 1) alone.push(...some.slice(0, 1));
@@ -137,6 +137,6 @@ function sizeOf({ part, row, value }: RowChange): number {
   return ROW_BYTES + part.length + row.length + (value?.length ?? 0);
 }
 
-function textOfPlace({ part, row }: RowPlace): string {
+function textOfPlace({ part, row }: RowLocation): string {
   return `${part.length} ${keyText(part)}${keyText(row)}`;
 }

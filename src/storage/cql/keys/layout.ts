@@ -17,7 +17,7 @@ import { readU64, writeU32 } from '../../../lib/big-endian.ts';
 import { fnv1a } from '../../../lib/fnv.ts';
 import { keyKinds } from '../../state/keys.ts';
 import type { KeyRange } from '../../state/keys.ts';
-import type { Layout, PartRange, RowPlace } from '../state-table.ts';
+import type { Layout, PartRange, RowLocation } from '../state-table.ts';
 import type { TreeNode } from './spill-tree.ts';
 
 /** How keyspaces of each supported schema are written. */
@@ -48,7 +48,7 @@ export function isIndexTermKey(key: Uint8Array): boolean {
 /**
  * Returns the row of a key. The row of a type or tag may be in a child of this partition instead.
  */
-export function placeOf(key: Uint8Array, layout: Layout): RowPlace {
+export function placeOf(key: Uint8Array, layout: Layout): RowLocation {
   if (isIdKey(key) && layout.schema === 3) return { part: key, row: ONLY_ROW };
   // 256 buckets of a run share a partition.
   if (key[0] === keyKinds.eventId) return { part: key.subarray(0, -1), row: key.subarray(-4) };

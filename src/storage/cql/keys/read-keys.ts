@@ -5,7 +5,7 @@
 import type { KeyValueEntry } from '../../key-value/key-value.ts';
 import { keyAfter, keyKinds } from '../../state/keys.ts';
 import type { KeyRange } from '../../state/keys.ts';
-import type { FoundRow, PartRange, PartScan, RowPlace } from '../state-table.ts';
+import type { FoundRow, PartRange, PartScan, RowLocation } from '../state-table.ts';
 import { idTreeOf, impliedLength, isIdKey, isIndexTermKey, partsOf, placeOf } from './layout.ts';
 import { rowsOf, shardsOf, indexTermTreeOf } from './layout.ts';
 import { mergeParts } from './merge-parts.ts';
@@ -29,7 +29,7 @@ export async function getKeys(
   { table, ask }: AskedTable,
   keys: readonly Uint8Array[],
 ): Promise<readonly (Uint8Array | null)[]> {
-  const places: RowPlace[] = [];
+  const places: RowLocation[] = [];
   const indexes = keys.map((key) => {
     if (key[0] === keyKinds.meta) return null;
     const { part, row } = placeOf(key, table.layout);

@@ -9,7 +9,7 @@
  *
  * No row begins with 0xff. The row 0xff is the node's count, and 0xff with a byte is a link.
  */
-import type { FoundRow, PartRange, PartScan, RowChange, RowPlace, StateTable } from '../state-table.ts';
+import type { FoundRow, PartRange, PartScan, RowChange, RowLocation, StateTable } from '../state-table.ts';
 import type { Ask } from '../until-answered.ts';
 
 const OWN = 0xff;
@@ -52,7 +52,7 @@ export function linkedChild({ node, row }: TreeRow): TreeNode | null {
 }
 
 /** Returns where a writer may keep the number of rows that a node has taken. */
-export function countOf({ part }: TreeNode): RowPlace {
+export function countOf({ part }: TreeNode): RowLocation {
   return { part, row: Uint8Array.of(OWN) };
 }
 
@@ -106,8 +106,8 @@ export async function scanTree(
  * Returns all places that have one of the rows. Deleting only these keeps the tombstones of a node
  * within the number of its rows.
  */
-export async function placesInTree({ table, ask }: AskedTable, wanted: readonly TreeRow[]): Promise<RowPlace[]> {
-  const found: RowPlace[] = [];
+export async function placesInTree({ table, ask }: AskedTable, wanted: readonly TreeRow[]): Promise<RowLocation[]> {
+  const found: RowLocation[] = [];
   for (let level = wanted; level.length > 0;) {
     const places = level.map(({ node, row }) => ({ part: node.part, row }));
     const below = level.flatMap((one) => {

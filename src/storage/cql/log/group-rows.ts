@@ -9,7 +9,7 @@ import { groupOfPages } from '../../../record/group.ts';
 import type { EncodedGroup, ItemGroup } from '../../../record/group.ts';
 import { INLINE_PAGE_BYTES, pagesOf } from '../../../record/page.ts';
 import type { RowGroup } from './fenced-log.ts';
-import type { ChunkPlace, LogChunk, LogRow, LogTable } from './log-table.ts';
+import type { ChunkLocation, LogChunk, LogRow, LogTable } from './log-table.ts';
 
 /** Part of the format. The databases take 16 MiB in one request, and smaller ones sooner. */
 export const CHUNK_BYTES = 256 * KiB;
@@ -37,13 +37,13 @@ export function rowsOf(group: ItemGroup, id: string): RowGroup {
 export type ChunkedPage = Omit<LogRow, 'data'>;
 
 /** Returns the places of a page's chunks. */
-export function chunkPlaces({ position, group, size }: ChunkedPage): ChunkPlace[] {
+export function chunkLocations({ position, group, size }: ChunkedPage): ChunkLocation[] {
   return Array.from({ length: Math.ceil(size / CHUNK_BYTES) }, (_, number) => ({ position, group, number }));
 }
 
 /** Returns the chunks of a page, as views. */
 export function chunksOf(position: number, group: string, bytes: Uint8Array): LogChunk[] {
-  return chunkPlaces({ position, group, size: bytes.length }).map((place) => {
+  return chunkLocations({ position, group, size: bytes.length }).map((place) => {
     return { ...place, data: bytes.subarray(place.number * CHUNK_BYTES, (place.number + 1) * CHUNK_BYTES) };
   });
 }

@@ -33,7 +33,7 @@ export interface LogRow {
   readonly data: Uint8Array | null;
 }
 
-export interface ChunkPlace {
+export interface ChunkLocation {
   readonly position: number;
   readonly group: string;
   /** The chunk's number in its page, from 0. */
@@ -41,13 +41,13 @@ export interface ChunkPlace {
 }
 
 /** A part of a page that is too large for its row. */
-export interface LogChunk extends ChunkPlace {
+export interface LogChunk extends ChunkLocation {
   readonly data: Uint8Array;
 }
 
 /** Some chunks of a store. `next` continues the list, and is null when the list is complete. */
 export interface ChunkList {
-  readonly chunks: readonly ChunkPlace[];
+  readonly chunks: readonly ChunkLocation[];
   readonly next: string | null;
 }
 
@@ -122,7 +122,7 @@ export interface LogTable {
   addChunk(chunk: LogChunk): Promise<boolean>;
 
   /** Leaves a chunk without bytes in this place for good, so that no late write can fill it. */
-  emptyChunk(place: ChunkPlace): Promise<void>;
+  emptyChunk(place: ChunkLocation): Promise<void>;
 
   /** Lists all chunks, in steps and in no useful order. Begin with null. Reads the whole table. */
   listChunks(from: string | null): Promise<ChunkList>;

@@ -7,16 +7,16 @@ import { RemovedRange } from '../../../record/removed-records.ts';
 import { streamIndexKey } from '../../state/keys.ts';
 import { itemWith } from '../../state/state-view.ts';
 import type { StateView } from '../../state/state-view.ts';
-import { decodePlace } from '../../state/values.ts';
+import { decodeLocation } from '../../state/values.ts';
 import { CHUNKS_AT_ONCE } from '../log/fenced-log.ts';
-import type { ChunkPlace } from '../log/log-table.ts';
+import type { ChunkLocation } from '../log/log-table.ts';
 import type { Intent } from './intent-log.ts';
 import type { RemovalDatabase } from './removing-term.ts';
 
 /** Empties the chunks to which no row refers. No write under way may make a row refer to them. */
 export async function emptyUnused(
   { term, tables, pages }: RemovalDatabase,
-  chunks: readonly ChunkPlace[],
+  chunks: readonly ChunkLocation[],
 ): Promise<void> {
   const rows = await pages.rowsAt([...new Set(chunks.map(({ position }) => position))]);
   const unused = chunks.filter(({ position, group }) => rows.get(position)?.group !== group);
@@ -32,7 +32,7 @@ export async function danglingKeys(view: StateView, records: Intent['records']):
   for (const [i, key] of keys.entries()) {
     const value = values[i] ?? null;
     if (value === null) continue;
-    if ((await itemWith(view, decodePlace(value).firstPosition)) instanceof RemovedRange) dangling.push(key);
+    if ((await itemWith(view, decodeLocation(value).firstPosition)) instanceof RemovedRange) dangling.push(key);
   }
   return dangling;
 }

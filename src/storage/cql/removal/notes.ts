@@ -3,7 +3,7 @@
  * value merely repeats work, and no fence is needed.
  */
 import { decodePosition, encodePosition } from '../../state/values.ts';
-import type { RowPlace, StateTable } from '../state-table.ts';
+import type { RowLocation, StateTable } from '../state-table.ts';
 
 /** No key of the event state begins with this byte. */
 const PART = Uint8Array.of(0xf2);
@@ -17,7 +17,7 @@ export const NOTES = {
   sweep: { part: PART, row: Uint8Array.of(2) },
   /** See `Garbage.events`. */
   surplus: { part: PART, row: Uint8Array.of(3) },
-} as const satisfies Record<string, RowPlace>;
+} as const satisfies Record<string, RowLocation>;
 
 /** Returns the position below which no row has the content of any erasure. */
 export function readErased(table: StateTable): Promise<number> {
@@ -29,7 +29,7 @@ export function readSurplus(table: StateTable): Promise<number> {
   return readNumber(table, NOTES.surplus);
 }
 
-async function readNumber(table: StateTable, note: RowPlace): Promise<number> {
+async function readNumber(table: StateTable, note: RowLocation): Promise<number> {
   const [value = null] = await table.get([note]);
   return value === null ? 0 : decodePosition(value);
 }

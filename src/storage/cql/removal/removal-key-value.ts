@@ -21,7 +21,7 @@ import type { KeyRange } from '../../state/keys.ts';
 import { decodePosition, encodePosition } from '../../state/values.ts';
 import { KeyWriter } from '../keys/key-writer.ts';
 import { placeOf } from '../keys/layout.ts';
-import { chunkPlaces } from '../log/group-rows.ts';
+import { chunkLocations } from '../log/group-rows.ts';
 import { deleteEntries } from './delete-entries.ts';
 import { emptyUnused } from './leftovers.ts';
 import { NOTES, writeErased } from './notes.ts';
@@ -109,7 +109,7 @@ export class RemovalKeyValue implements KeyValue {
       if (!(await term.intentLog.allowsRewrite(entry))) throw deposed();
       await this.deleteEntries(words);
       if (!(await writeRewrite(this.#parts, rewrite))) throw deposed();
-      await emptyUnused(this.#parts, rewrite.chunked.flatMap(chunkPlaces));
+      await emptyUnused(this.#parts, rewrite.chunked.flatMap(chunkLocations));
       await this.deleteEntries(places);
     } catch (error) {
       term.end(error);

@@ -25,7 +25,7 @@ import type { CqlTables, NodeRecord } from '../control-table.ts';
 import { CqlReader } from '../cql-reader.ts';
 import { withDatabaseAdvice } from '../database-damage.ts';
 import { cqlIndexStore, indexPauseReason } from '../index-tables.ts';
-import { chunkPlaces } from '../log/group-rows.ts';
+import { chunkLocations } from '../log/group-rows.ts';
 import { LogPages } from '../log/log-pages.ts';
 import type { Retries } from '../until-answered.ts';
 import type { Intent } from './intent-log.ts';
@@ -162,7 +162,7 @@ export class Remover {
 
   async #cleanUp({ buckets, pages, records }: Intent): Promise<void> {
     for (const bucket of buckets) if (!(await rewriteBucket(this.#removal, bucket, ONLY_FENCE))) throw deposed();
-    await emptyUnused(this.#removal, pages.flatMap(chunkPlaces));
+    await emptyUnused(this.#removal, pages.flatMap(chunkLocations));
     const keys = await danglingKeys(this.#state.view(), records);
     if (keys.length === 0) return;
     await this.#untilPassed(0);

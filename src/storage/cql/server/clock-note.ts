@@ -5,10 +5,10 @@
  * wrong clock would block all later writes. Of concurrent writes, any may win.
  */
 import type { ClockNote } from '../../../ports/replicated-node.ts';
-import type { RowPlace, StateTable } from '../state-table.ts';
+import type { RowLocation, StateTable } from '../state-table.ts';
 
 /** No key of the event state begins with this byte. */
-const PLACE: RowPlace = { part: Uint8Array.of(0xf4), row: Uint8Array.of(0) };
+const PLACE: RowLocation = { part: Uint8Array.of(0xf4), row: Uint8Array.of(0) };
 
 /** Returns the note. Its calls reject like those of the table. */
 export function clockNoteIn(table: StateTable): ClockNote {

@@ -10,14 +10,14 @@
 import { assert, defined } from '../../../lib/assert.ts';
 
 /** Where the frame of an entry lies in the segment log, and the length of its payload. */
-export interface EntryPlace {
+export interface EntryLocation {
   readonly segment: number;
   readonly offset: number;
   readonly payloadBytes: number;
 }
 
 /** Frames of one segment, at ascending offsets. */
-interface AdjacentPlaces {
+interface AdjacentFrames {
   readonly segment: number;
   readonly offsets: readonly number[];
   readonly lastPayloadBytes: number;
@@ -83,7 +83,7 @@ export class EntryIndex {
   }
 
   /** The place of an entry; null if it has none yet. */
-  place(index: number): EntryPlace | null {
+  place(index: number): EntryLocation | null {
     const at = this.#at(index);
     const segment = this.#fields[at] ?? NO_SEGMENT;
     if (segment === NO_SEGMENT) return null;
@@ -94,7 +94,7 @@ export class EntryIndex {
    * The places of adjacent entries in [lo, hi) that can be read at once: at least one, and at most
    * one beyond `bytesMax` bytes.
    */
-  adjacent(lo: number, hi: number, bytesMax: number): AdjacentPlaces {
+  adjacent(lo: number, hi: number, bytesMax: number): AdjacentFrames {
     const first = defined(this.place(lo), `the place of entry ${lo}`);
     const offsets = [first.offset];
     let last = first;

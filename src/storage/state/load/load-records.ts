@@ -16,7 +16,7 @@ import { pageKey, positionOfKey } from '../keys.ts';
 import { itemsAt } from '../state-view.ts';
 import type { FoundStream } from '../state-view.ts';
 import type { RecordLocation } from '../values.ts';
-import { findPlaces, LOW_REVISIONS } from './find-places.ts';
+import { findLocations, LOW_REVISIONS } from './find-locations.ts';
 import type { QueryPrefilter } from './query-prefilter.ts';
 
 /** The revisions first <= revision <= last of a stream. The range is never empty. */
@@ -64,7 +64,7 @@ export class RecordLoader {
       return items;
     }
     if (wanted.first === lastRevision && lastRevision >= LOW_REVISIONS) return this.#newest(stream);
-    const places = await findPlaces(this.#reader, streamNumber, missing);
+    const places = await findLocations(this.#reader, streamNumber, missing);
     if (places === null) return null;
     for (let at = 0; at < places.length; at += RECORDS_AT_ONCE) {
       const fetched = await this.#fetch(

@@ -10,7 +10,7 @@ import { StoredRecord } from '../../../record/record.ts';
 import type { PageItem } from '../../../record/removed-records.ts';
 import { keyAfter, streamIndexKey } from '../keys.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
-import { decodePlace } from '../values.ts';
+import { decodeLocation } from '../values.ts';
 import { listStreams } from './list-streams.ts';
 import { rankOf } from './page-source.ts';
 import type { PageSource } from './page-source.ts';
@@ -83,7 +83,7 @@ async function* indexedPages(
     do {
       const found = await Promise.all(ranges.map((range) => keyValue.scan(range, { limit: ENTRIES_AT_ONCE })));
       yield found
-        .flatMap((entries) => entries.map(({ value }) => decodePlace(value)))
+        .flatMap((entries) => entries.map(({ value }) => decodeLocation(value)))
         .filter(({ firstPosition, count }) => firstPosition + count > first && firstPosition <= last)
         .map(({ pagePosition }) => pagePosition);
       ranges = ranges.flatMap(({ lt }, at) => {

@@ -17,7 +17,7 @@ import { recordsIn, RemovedRange } from '../../../record/removed-records.ts';
 import type { PageItem, StreamItem } from '../../../record/removed-records.ts';
 import { bytesOf } from '../load/load-records.ts';
 import type { RecordLoader, Revisions } from '../load/load-records.ts';
-import { decodePlace } from '../values.ts';
+import { decodeLocation } from '../values.ts';
 import type { RecordLocation } from '../values.ts';
 import { ChunkSize } from './chunk-size.ts';
 import { currentItems, itemsAt, rechecked } from '../state-view.ts';
@@ -38,7 +38,7 @@ export async function recordWith(view: StateView, head: StreamHead, revision: nu
   const range = revisions(head, earliestStart(revision), revision);
   const [entry] = await view.keyValue.scan(range, { limit: 1, reverse: true });
   if (entry === undefined) return null;
-  const record = { firstRevision: readStreamIndexKey(entry.key).firstRevision, ...decodePlace(entry.value) };
+  const record = { firstRevision: readStreamIndexKey(entry.key).firstRevision, ...decodeLocation(entry.value) };
   return revision < record.firstRevision + record.count ? record : null;
 }
 
@@ -194,7 +194,7 @@ async function* itemsOf(
   stream: FoundStream,
   entries: readonly KeyValueEntry[],
 ): AsyncGenerator<StreamItem[]> {
-  const places = entries.map(({ key, value }) => ({ key, place: decodePlace(value) }));
+  const places = entries.map(({ key, value }) => ({ key, place: decodeLocation(value) }));
   const positions = [...new Set(places.map(({ place }) => place.pagePosition))];
   const values = await view.keyValue.getMany(positions.map(pageKey));
   const pages = new Map(positions.map((position, i) => [position, values[i] ?? null]));

@@ -5,7 +5,7 @@ import { win32 } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { BackupError } from '../backup-error.ts';
 import { directoryTarget } from './directory-target.ts';
-import type { BackupTarget, S3Place, TargetOptions, TargetPlace } from './target.ts';
+import type { BackupTarget, S3Location, TargetOptions, TargetLocation } from './target.ts';
 
 const PARAMETERS = ['endpoint', 'region', 'path-style'];
 
@@ -22,9 +22,9 @@ export async function openTarget(url: string, options: TargetOptions): Promise<B
  * Parses a path or URL, without I/O. Throws INVALID_ARGUMENT. The error does not quote the text,
  * which may contain a password.
  */
-export function parseTarget(url: string, platform: NodeJS.Platform = process.platform): TargetPlace {
+export function parseTarget(url: string, platform: NodeJS.Platform = process.platform): TargetLocation {
   if (platform === 'win32' && win32.parse(url).root !== '') return { kind: 'directory', path: url };
-  if (/^s3:\/\//i.test(url)) return s3Place(url.slice('s3://'.length));
+  if (/^s3:\/\//i.test(url)) return s3Location(url.slice('s3://'.length));
   if (/^file:\/\/\//i.test(url) && !/[?#]|%(?![\da-f]{2})|%2f/i.test(url)) {
     return { kind: 'directory', path: fileURLToPath(url) };
   }
@@ -32,7 +32,7 @@ export function parseTarget(url: string, platform: NodeJS.Platform = process.pla
   throw invalid('must be a directory or s3://bucket/prefix; for other providers, add ?endpoint=https://host');
 }
 
-function s3Place(text: string): S3Place {
+function s3Location(text: string): S3Location {
   const [, bucket = '', path = '', query = ''] = /^([^/?]*)([^?]*)\??(.*)$/s.exec(text) ?? [];
   if (bucket.includes('@')) throw invalid('must not have credentials: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY');
   if (!/^[\w.-]+$/.test(bucket)) {

@@ -16,7 +16,7 @@ import { s3Proxy } from './s3-proxy.ts';
 import type { S3Proxy } from './s3-proxy.ts';
 import { s3Requests } from './s3-requests.ts';
 import type { Ask } from './s3-requests.ts';
-import type { BackupTarget, Listing, S3Place, TargetOptions } from './target.ts';
+import type { BackupTarget, Listing, S3Location, TargetOptions } from './target.ts';
 
 /** The deadline for reading a whole file assumes this size. */
 const READ_BYTES = 16 * 1024 * 1024;
@@ -30,7 +30,7 @@ interface Connection {
 }
 
 /** Creates the target object. It sends no request yet. */
-export function s3Target(place: S3Place, options: TargetOptions): BackupTarget {
+export function s3Target(place: S3Location, options: TargetOptions): BackupTarget {
   const { bucket: Bucket, prefix } = place;
   const url = `s3://${Bucket}/${prefix}`.slice(0, -1);
   const { client, proxy, isGoogle } = connect(place, options.environment);
@@ -79,7 +79,7 @@ export function s3Target(place: S3Place, options: TargetOptions): BackupTarget {
   };
 }
 
-function connect(place: S3Place, variables: TargetOptions['environment']): Connection {
+function connect(place: S3Location, variables: TargetOptions['environment']): Connection {
   const variable = (name: string): string | undefined => (variables[name] === '' ? undefined : variables[name]);
   const endpoint = place.endpoint ?? variable('AWS_ENDPOINT_URL_S3') ?? variable('AWS_ENDPOINT_URL');
   const named = place.region ?? variable('AWS_REGION') ?? variable('AWS_DEFAULT_REGION');

@@ -56,7 +56,7 @@ export interface TargetOptions {
 }
 
 /** A prefix in a bucket. Where a field is null, the configuration of the AWS SDK applies. */
-export interface S3Place {
+export interface S3Location {
   readonly kind: 's3';
   readonly bucket: string;
   /** The prefix is empty, or ends with `/`. */
@@ -67,4 +67,4 @@ export interface S3Place {
 }
 
 /** Where a target is. */
-export type TargetPlace = { readonly kind: 'directory'; readonly path: string } | S3Place;
+export type TargetLocation = { readonly kind: 'directory'; readonly path: string } | S3Location;

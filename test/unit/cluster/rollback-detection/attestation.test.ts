@@ -1,7 +1,7 @@
 // The pure parts of attestation: which records contradict the disk, who may vote, and whose history
 // differs.
 import { describe, expect, it } from 'vitest';
-import type { LogPlace, PeerRecord } from '../../../../src/cluster/rollback-detection/attestation.ts';
+import type { EntryId, PeerRecord } from '../../../../src/cluster/rollback-detection/attestation.ts';
 import { decodeAttestation, encodeAttestation } from '../../../../src/cluster/rollback-detection/attestation.ts';
 import { HistoryComparison } from '../../../../src/cluster/rollback-detection/history-comparison.ts';
 import { contradiction, isEverybody, isMajority } from '../../../../src/cluster/rollback-detection/judge-start.ts';
@@ -12,7 +12,7 @@ import { MessageType, newMessage } from '../../../../src/raft/messages.ts';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';
 import { SOUND_REPORT } from '../../../support/cluster/member-report.ts';
 
-const place = (term: number, index: number): LogPlace => ({ term, index });
+const place = (term: number, index: number): EntryId => ({ term, index });
 
 describe('the record that another member has', () => {
   const own = { generation: 5, startId: 'this', place: place(3, 10) };

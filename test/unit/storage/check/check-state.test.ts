@@ -22,7 +22,7 @@ import {
   typeKey,
 } from '../../../../src/storage/state/keys.ts';
 import type { StoredAppend } from '../../../../src/record/stored-append.ts';
-import { encodeApplied, encodeHead, encodePlace } from '../../../../src/storage/state/values.ts';
+import { encodeApplied, encodeHead, encodeLocation } from '../../../../src/storage/state/values.ts';
 import { encodeRetention, KEEP_ALL } from '../../../../src/domain/removal/retention.ts';
 import { Decider } from '../../../support/store/decided.ts';
 import type { Wanted } from '../../../support/store/decided.ts';
@@ -139,7 +139,7 @@ describe('the check of a state', () => {
   });
 
   it('detects any surplus entry', async () => {
-    const place = encodePlace({ firstPosition: 3, pagePosition: 0, count: 2 });
+    const place = encodeLocation({ firstPosition: 3, pagePosition: 0, count: 2 });
     const page = (await sound()).entries.find(({ key }) => kindOf(key) === 'page')?.value ?? new Uint8Array(0);
     const extra: readonly (readonly [Uint8Array, Uint8Array])[] = [
       [pageKey(11), page],

@@ -9,7 +9,7 @@ import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import type { Terminal } from '../terminal.ts';
 
-export type StorePlace =
+export type StoreLocation =
   | { readonly kind: 'directory'; readonly path: string }
   | { readonly kind: 'cql'; readonly settings: Settings };
 
@@ -24,7 +24,7 @@ const PARAMETERS = new Map(
 export const PARAMETER_NAMES = [...PARAMETERS.keys()].join(', ');
 
 /** Throws a CommandFailure or a SettingsError. `flag` names the argument in errors. */
-export function storePlace(flag: string, text: string, variables: Terminal['environment']): StorePlace {
+export function storeLocation(flag: string, text: string, variables: Terminal['environment']): StoreLocation {
   // Never quotes the text, which may have a password.
   const invalid = (why: string): Error => new CommandFailure(`${flag}: ${why}`, EXIT.usage);
   const [, cqlContactPoints, cqlKeyspace, query] = /^cql:\/\/([^/?@]+)\/([^/?@]+)(?:\?(.*))?$/.exec(text) ?? [];

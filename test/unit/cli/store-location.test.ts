@@ -1,14 +1,14 @@
 // How `graveyar copy` names stores.
 import { expect, it } from 'vitest';
-import { storePlace } from '../../../src/cli/copy/store-place.ts';
+import { storeLocation } from '../../../src/cli/copy/store-location.ts';
 
 it('takes a path for a data directory', () => {
-  expect(storePlace('--to', './a:b', {})).toEqual({ kind: 'directory', path: './a:b' });
+  expect(storeLocation('--to', './a:b', {})).toEqual({ kind: 'directory', path: './a:b' });
 });
 
 it('takes the settings of a database from its URL, and then from the variables', () => {
   const variables = { GRAVEYAR_CQL_DATACENTER: 'far', GRAVEYAR_CQL_USERNAME: 'me', GRAVEYAR_CQL_PASSWORD: 'other' };
-  expect(storePlace('--to', 'cql://a:1,b:1/shop?datacenter=near&password-file=/p', variables)).toMatchObject({
+  expect(storeLocation('--to', 'cql://a:1,b:1/shop?datacenter=near&password-file=/p', variables)).toMatchObject({
     settings: {
       cqlContactPoints: ['a:1', 'b:1'],
       cqlKeyspace: 'shop',
@@ -25,5 +25,5 @@ it.each([
   ['cql://a:1/shop?password=secret', 'no parameter "password"'],
   ['cql://a:1/shop', 'datacenter='],
 ])('refuses %s', (text, message) => {
-  expect(() => storePlace('--to', text, {})).toThrow(message);
+  expect(() => storeLocation('--to', text, {})).toThrow(message);
 });

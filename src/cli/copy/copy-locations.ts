@@ -27,7 +27,7 @@ import { checkDatabase, checkTables } from '../../storage/cql/driver/check-datab
 import { databaseTables } from '../../storage/cql/driver/database-tables.ts';
 import { askWithin } from '../../storage/cql/until-answered.ts';
 import { fillDirectory } from '../../storage/files/directory/fill-directory.ts';
-import type { StorePlace } from './store-place.ts';
+import type { StoreLocation } from './store-location.ts';
 
 /** How long a database may be unreachable. Longer than in servers, as no client is waiting. */
 const ANSWER_MILLIS = 120_000;
@@ -36,7 +36,12 @@ const ANSWER_MILLIS = 120_000;
 type OpenTarget = (purpose: CopyPurpose) => Promise<CopyTarget>;
 
 /** Rejects with errors that `describeFailure` can explain, and with the signal's reason. */
-export function copyPlaces(from: StorePlace, to: StorePlace, clock: Clock, options: CopyOptions): Promise<CopyReport> {
+export function copyLocations(
+  from: StoreLocation,
+  to: StoreLocation,
+  clock: Clock,
+  options: CopyOptions,
+): Promise<CopyReport> {
   return fillPlace(to, () =>
     useSource(from, clock, options.signal, (source) =>
       useTarget(to, clock, options.signal, (open) => copyStore(source, open, options)),
@@ -45,13 +50,13 @@ export function copyPlaces(from: StorePlace, to: StorePlace, clock: Clock, optio
 }
 
 /** Runs the whole of a command that fills the place, as `fillDirectory` does. */
-export function fillPlace<T>(place: StorePlace, work: () => Promise<T>): Promise<T> {
+export function fillPlace<T>(place: StoreLocation, work: () => Promise<T>): Promise<T> {
   return place.kind === 'directory' ? fillDirectory(place.path, work) : work();
 }
 
-/** Runs `work` with a store that it only reads. Rejects like {@link copyPlaces}. */
+/** Runs `work` with a store that it only reads. Rejects like {@link copyLocations}. */
 export function useSource<T>(
-  from: StorePlace,
+  from: StoreLocation,
   clock: Clock,
   signal: AbortSignal,
   work: (source: CopySource) => Promise<T>,
@@ -66,9 +71,9 @@ export function useSource<T>(
   });
 }
 
-/** Runs `work`, which opens and closes the target. Rejects like {@link copyPlaces}. */
+/** Runs `work`, which opens and closes the target. Rejects like {@link copyLocations}. */
 export function useTarget<T>(
-  to: StorePlace,
+  to: StoreLocation,
   clock: Clock,
   signal: AbortSignal,
   work: (open: OpenTarget) => Promise<T>,
@@ -80,7 +85,7 @@ export function useTarget<T>(
   );
 }
 
-/** Checks the store in a keyspace, which it only reads. Rejects like {@link copyPlaces}. */
+/** Checks the store in a keyspace, which it only reads. Rejects like {@link copyLocations}. */
 export function checkPlace(
   settings: Settings,
   clock: Clock,
@@ -97,7 +102,7 @@ export function checkPlace(
 }
 
 /** What the place holds. Changes nothing. */
-export async function contentOf(place: StorePlace, clock: Clock, signal: AbortSignal): Promise<PlaceContent> {
+export async function contentOf(place: StoreLocation, clock: Clock, signal: AbortSignal): Promise<PlaceContent> {
   if (place.kind === 'directory') return contentAt(place.path);
   const record = await asking(clock, signal, ({ ask }) =>
     useTables(place.settings, ({ control }) => ask(() => control.read())),

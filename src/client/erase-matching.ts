@@ -1,6 +1,8 @@
 /**
  * Erasing by selection: checks the selector, and asks for page after page.
  */
+import { addFindings, findingWarnings } from '../domain/query/search-findings.ts';
+import type { SearchFindings } from '../domain/query/search-findings.ts';
 import { EventStoreService } from '../wire/gen/graveyar/v1/event_store.ts';
 import type { EraseMatchingRequest } from '../wire/gen/graveyar/v1/event_store.ts';
 import { checkBoolean, checkKeys, checkText, invalid } from './arguments.ts';
@@ -68,6 +70,7 @@ export async function erasePages(
   const onDoubt = (): void => void warnings.add(LOST_ANSWER);
   const purpose = request.dryRun ? 'read' : 'append';
   let events = 0;
+  let findings: SearchFindings | undefined;
   for (;;) {
     const page = await caller
       .call(EventStoreService.eraseMatching, request, { ...options, ...left(), onDoubt }, purpose)
@@ -78,11 +81,13 @@ export async function erasePages(
       });
     const { position = null, appendedMeanwhile, progress, nextPageToken } = page;
     events += page.events;
+    findings = addFindings(findings, progress?.findings);
     for (const streamId of page.streamIds) streamIds.add(streamId);
     for (const warning of page.warnings) warnings.add(warning);
     const fraction = progress && 1 - progress.remaining / Math.max(1, progress.examined + progress.remaining);
     options.onProgress?.({ events, fraction: fraction ?? null, advice: progress?.advice });
     if (nextPageToken === '') {
+      for (const warning of findingWarnings(findings, events === 0)) warnings.add(warning);
       return { events, streamIds: [...streamIds], position, appendedMeanwhile, warnings: [...warnings] };
     }
     request.pageToken = nextPageToken;

@@ -86,6 +86,9 @@ export interface StreamPage {
   readonly nextPageToken: string;
 }
 
+/** A client remembers this many kinds of warnings, because keys may come from its users. */
+const WARNING_KINDS_MAX = 100;
+
 /**
  * Appends to, reads from and subscribes to a store. Connects on first use and allows any number of
  * concurrent calls. Every method rejects with a {@link GraveyarError}, or with the reason of the
@@ -106,7 +109,7 @@ export class GraveyarClient {
   readonly #caller: RpcCaller;
   readonly #removals = new ClientRemovals();
   readonly #warn: (message: string) => void;
-  readonly #keyWarnings = new Set<string>();
+  readonly #searchWarnings = new Set<string>();
 
   /**
    * `addresses` is the `host:port` of one or more members, in an array or separated by commas; a
@@ -217,19 +220,19 @@ export class GraveyarClient {
   /** Reads the whole store, with an optional filter. */
   readAll(options: ReadAllOptions = {}): EventStream {
     this.#warnOfKeys(options);
-    return new EventStream(this.#caller, allRead(options), options);
+    return new EventStream(this.#caller, allRead(options, this.#warnOnce), options);
   }
 
   /** Counts the events that {@link readAll} would return, without fetching them. */
   countEvents(options: SummaryOptions = {}): Promise<number> {
     this.#warnOfKeys(options);
-    return countEvents(this.#caller, options);
+    return countEvents(this.#caller, options, this.#warnOnce);
   }
 
   /** Yields the newest event of each type that the caller may read, newest first. It scans. */
   listEventTypes(options: SummaryOptions = {}): AsyncGenerator<RecordedEvent> {
     this.#warnOfKeys(options);
-    return listEventTypes(this.#caller, options);
+    return listEventTypes(this.#caller, options, this.#warnOnce);
   }
 
   /**
@@ -383,10 +386,17 @@ export class GraveyarClient {
   #warnOfKeys(options: object): void {
     const filter = (options as ReadAllOptions | null)?.filter;
     const warning = filter?.kind === 'search' ? searchWarning(filter) : undefined;
-    if (warning === undefined || this.#keyWarnings.has(warning)) return;
-    this.#keyWarnings.add(warning);
-    this.#warn(warning);
+    if (warning !== undefined) this.#warnOnce(warning);
   }
+
+  /** Warnings that differ only in their numbers are of one kind. */
+  readonly #warnOnce = (warning: string): void => {
+    const kind = warning.replace(/\d[\d,]*(?: values?)?/gu, '');
+    if (this.#searchWarnings.has(kind)) return;
+    if (this.#searchWarnings.size === WARNING_KINDS_MAX) this.#searchWarnings.clear();
+    this.#searchWarnings.add(kind);
+    this.#warn(warning);
+  };
 
   /** Makes a call that can remove events without changing the version that an append expects. */
   async #remove<Request extends object, Response>(

@@ -5,6 +5,7 @@
 import type { Append, AppendResult } from '../domain/append.ts';
 import type { MoveState } from '../domain/move/record.ts';
 import type { Filter } from '../domain/query/filter.ts';
+import type { SearchFindings } from '../domain/query/search-findings.ts';
 import type { Search } from '../domain/query/search.ts';
 import type { ForkPoint, StoreIdentity } from '../domain/store-identity.ts';
 import type { ReadDirection, StreamDocument, StreamSummary } from '../ports/store-reads.ts';
@@ -93,6 +94,7 @@ export interface EventBatch {
     readonly remaining: number;
     readonly advice?: string | undefined;
     readonly count?: number;
+    readonly findings?: SearchFindings;
   };
   /** The position up to which the read has returned every match. It is -1 in an empty store. */
   readonly examined?: number;

@@ -49,3 +49,24 @@ it('0.4.0 refuses where, counts and event types', async () => {
     expect(answers.map(({ status }) => status)).toEqual([400, 400, 404, 404]);
   });
 });
+
+it('claims no missing field when 0.5.0 answers, and still warns of what it knows', async () => {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  await whileServing('5e7bbda1', { dataDirectory: path }, async ({ address }) => {
+    using client = new GraveyarClient(address);
+    await client.append('s', [{ type: 't', data: { n: '1,5' } }]);
+    const { stdout, stderr } = await runInProcess([
+      'read',
+      '--count',
+      '--where',
+      'n>1',
+      '--where',
+      'n!=x,y',
+      '--address',
+      address,
+    ]);
+    expect(stdout).toBe('0\n');
+    expect(stderr).toMatch(/not a in x,y\nA comparison skips values.*\nno event matches\n$/);
+  });
+});

@@ -8,7 +8,7 @@ import { createEventPrinter } from './event-printer.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { addSearchFlags, noMatchText, searchOf } from './search-flags.ts';
-import type { SearchFlags, SearchSelection } from './search-flags.ts';
+import type { CommandSearch, SearchFlags } from './search-flags.ts';
 import { SearchStatus, storeOf } from './search-status.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
@@ -81,12 +81,13 @@ async function read(stream: string | undefined, flags: ReadFlags, terminal: Term
   if (flags.count === true) await write(terminal.stdout, `${count}\n`);
   const isSearch = filter?.kind === 'search' || matches !== undefined;
   if (count === 0 && isSearch && flags.limit !== 0) terminal.stderr.write(noMatchText(flags));
+  selection.printWarnings(count === 0 && flags.limit !== 0);
 }
 
 /** Returns the number of events, and prints them unless they are only counted. */
 async function readEvents(
   stream: string | undefined,
-  { filter, matches }: SearchSelection,
+  { filter, matches, onWarning, printWarnings }: CommandSearch,
   flags: ReadFlags,
   terminal: Terminal,
 ): Promise<number> {
@@ -110,6 +111,7 @@ async function readEvents(
       ...(filter && { filter }),
       includeSystem: flags.system === true,
       onProgress: status?.update,
+      onWarning,
     };
     if (serverCounts) return client.countEvents(all);
     const events =
@@ -134,6 +136,7 @@ async function readEvents(
       return count;
     } catch (error) {
       status?.end(printer !== null);
+      printWarnings(false);
       throw error;
     }
   });

@@ -11,6 +11,7 @@ import type { RecordedEvent } from '../../domain/event.ts';
 import { parseCondition } from '../../domain/query/parse-condition.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { printable } from '../../lib/text/printable.ts';
 import { warningsTo } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import type { FilterSelection } from './combine-filters.ts';
@@ -37,6 +38,14 @@ export interface SearchSelection {
   readonly filter: ReadFilter | null;
   /** Tests what the filter leaves to the command. */
   readonly matches?: (event: RecordedEvent) => boolean;
+}
+
+/** A selection that keeps its warnings until the command has removed its status line. */
+export interface CommandSearch extends SearchSelection {
+  /** Pass this to the read. */
+  readonly onWarning: (warning: string) => void;
+  /** Prints the warnings. `isEmpty` says that the search is complete, and has no match. */
+  readonly printWarnings: (isEmpty: boolean) => void;
 }
 
 type Test = NonNullable<FilterSelection['matches']>;
@@ -76,15 +85,23 @@ export async function searchOf(
   flags: SearchFlags,
   stream: string | undefined,
   terminal: Terminal,
-): Promise<SearchSelection> {
+): Promise<CommandSearch> {
   const selection = await selectionInStore(flags, terminal);
   const warning = selection.filter?.kind === 'search' ? searchWarning(selection.filter) : undefined;
   if (warning !== undefined) warningsTo(terminal)(warning);
-  if (stream === undefined || selection.filter === null) return selection;
+  const isLocal = stream !== undefined && selection.filter !== null;
   // This loads parts of the server, which other reads do not need.
-  const { localFilter } = await import('./local-filter.ts');
-  const passes = localFilter(selection.filter);
-  return { filter: null, matches: (event) => passes(event) && selection.matches?.(event) !== false };
+  const passes = isLocal ? (await import('./local-filter.ts')).localFilter(selection.filter) : null;
+  const warnings = new Set<string>();
+  return {
+    ...(passes
+      ? { filter: null, matches: (event) => selection.matches?.(event) !== false && passes(event) }
+      : selection),
+    onWarning: (text) => void warnings.add(text),
+    printWarnings: (isEmpty) => {
+      for (const text of passes?.warnings?.(isEmpty) ?? warnings) warningsTo(terminal)(printable(text));
+    },
+  };
 }
 
 async function selectionInStore(flags: SearchFlags, terminal: Terminal): Promise<SearchSelection> {

@@ -53,7 +53,7 @@ export function addTailCommand(program: Command, terminal: Terminal): void {
 }
 
 async function tail(stream: string | undefined, flags: TailFlags, terminal: Terminal): Promise<void> {
-  const { filter, matches } = await searchOf(flags, stream, terminal);
+  const { filter, matches, printWarnings } = await searchOf(flags, stream, terminal);
   const target = targetOf(stream, filter, flags);
   const before = flags.before === undefined ? null : eventTimeOf('--before', flags.before);
   const printer = createEventPrinter(terminal, flags.json === true);
@@ -75,6 +75,7 @@ async function tail(stream: string | undefined, flags: TailFlags, terminal: Term
       if (!interrupted.aborted) throw error;
     }
   });
+  printWarnings(false);
 }
 
 function targetOf(stream: string | undefined, filter: ReadFilter | null, flags: TailFlags): SubscriptionTarget {

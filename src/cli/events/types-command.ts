@@ -30,7 +30,7 @@ export function addTypesCommand(program: Command, terminal: Terminal): void {
 }
 
 async function types(flags: TypesFlags, terminal: Terminal): Promise<void> {
-  const { filter, matches } = await searchOf(flags, undefined, terminal);
+  const { filter, matches, onWarning, printWarnings } = await searchOf(flags, undefined, terminal);
   if (matches !== undefined) {
     throw new CommandFailure('the server cannot combine these prefixes and patterns; give each flag once', EXIT.usage);
   }
@@ -42,6 +42,7 @@ async function types(flags: TypesFlags, terminal: Terminal): Promise<void> {
       ...(flags.timeout !== undefined && { silenceMillis: flags.timeout }),
       includeSystem: flags.system === true,
       onProgress: status.update,
+      onWarning,
       signal: terminal.interrupted,
     });
     let isEmpty = true;
@@ -55,5 +56,6 @@ async function types(flags: TypesFlags, terminal: Terminal): Promise<void> {
       status.end(false);
     }
     if (isEmpty) terminal.stderr.write(noMatchText(flags));
+    printWarnings(isEmpty);
   });
 }

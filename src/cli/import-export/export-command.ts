@@ -109,7 +109,7 @@ export function addExportCommand(program: Command, terminal: Terminal): void {
 
 async function runExport(file: string, flags: ExportFlags, terminal: Terminal): Promise<void> {
   if (flags.archive !== undefined) throw new CommandFailure('--archive needs --format parquet', EXIT.usage);
-  const { filter, matches } = await searchOf(flags, undefined, terminal);
+  const { filter, matches, onWarning, printWarnings } = await searchOf(flags, undefined, terminal);
   const { keepRevisions = false } = flags;
   if (keepRevisions && filter !== null)
     throw new CommandFailure('--keep-revisions cannot be used with a filter', EXIT.usage);
@@ -139,11 +139,12 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
         correct: (from) => correctExport(correction, from),
       };
       const { output, from } = await openOutput(file, flags, terminal, resumption);
-      const options = { output, from, last, filter, matches, progress, limits, notes, keepRevisions };
+      const options = { output, from, last, filter, matches, progress, limits, notes, keepRevisions, onWarning };
       return writeTo(file, output, terminal, () => copy(client, options));
     });
     const seconds = progress.seconds.toFixed(1);
     terminal.stderr.write(`exported ${counted(count, 'event')} in ${seconds} s\n${notes.text()}`);
+    printWarnings(count === 0);
   } finally {
     progress.finish();
   }
@@ -183,6 +184,7 @@ interface CopyOptions {
   readonly limits: ReadLimits;
   readonly notes: ExportNotes;
   readonly keepRevisions: boolean;
+  readonly onWarning: (warning: string) => void;
 }
 
 /** --timeout limits the time without data, not the whole export. */
@@ -193,7 +195,7 @@ function limitsOf({ timeout }: ExportFlags, { interrupted: signal }: Terminal): 
 async function copy(client: GraveyarClient, options: CopyOptions): Promise<number> {
   const { output, from, last, filter, matches, progress, limits, notes } = options;
   // Metadata are events of system streams, which a filter for events does not match.
-  const selected = filter === null ? { includeSystem: true } : { filter };
+  const selected = filter === null ? { includeSystem: true } : { filter, onWarning: options.onWarning };
   const selection = { ...(from === null ? {} : { from }), ...selected };
   let count = 0;
   const end = last === null ? 0 : last + 1;

@@ -2,6 +2,8 @@
  * A read as a stream: yields events one by one or in batches, and resumes after the last event when
  * a member fails. It never resumes in a store that has lost what it has read.
  */
+import { addFindings } from '../../domain/query/search-findings.ts';
+import type { SearchFindings } from '../../domain/query/search-findings.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
 import type { SearchProgress as ProgressMessage } from '../../wire/gen/graveyar/v1/event_store.ts';
@@ -40,6 +42,8 @@ export interface ReadMethod {
    */
   readonly tag: () => number | null;
   readonly onProgress?: (progress: SearchProgress) => unknown;
+  /** Called when a search ends, even early. `isEmpty` says that it is complete without a match. */
+  readonly onFindings?: (findings: SearchFindings, isEmpty: boolean) => void;
   readonly reportsPosition?: () => boolean;
 }
 
@@ -97,7 +101,7 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
     const time = new ReadTimer(settings, this.#limits);
     const signal = time.isLimited ? time.signal : undefined;
     const backoff = new Backoff(settings.backoff);
-    const progress: Received = { last: null, count: 0, next: null, examined: 0 };
+    const progress: Received = { last: null, count: 0, next: null, examined: 0, matches: 0 };
     this.#store = null;
     this.#examined = null;
     try {
@@ -139,7 +143,12 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
       }
     } finally {
       time.end();
+      this.#reportFindings(progress);
     }
+  }
+
+  #reportFindings({ findings, next, matches }: Received): void {
+    if (findings !== undefined) this.#method.onFindings?.(findings, next === -1 && matches === 0);
   }
 
   /** Decodes a message, and adds its events to `progress`. `isFirst` refers to the current call. */
@@ -151,6 +160,10 @@ export class EventStream implements AsyncIterable<RecordedEvent> {
     if (isFirst) this.#learnStore(message, searched?.nextPosition ?? events[0]?.position ?? reported ?? -1, progress);
     progress.last = events.at(-1) ?? progress.last;
     progress.count += events.length;
+    if (searched !== null) {
+      progress.matches += searched.count ?? events.length;
+      progress.findings = addFindings(progress.findings, searched.findings);
+    }
     const position = this.#method.reportsPosition?.() === true ? (reported ?? progress.last?.position ?? null) : null;
     return { events, searched, position };
   }
@@ -190,6 +203,9 @@ interface Received {
   count: number;
   next: number | null;
   examined: number;
+  /** The events that a search has returned or counted. */
+  matches: number;
+  findings?: SearchFindings;
 }
 
 interface DecodedMessage {

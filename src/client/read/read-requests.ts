@@ -1,6 +1,8 @@
 /**
  * The options of reads, and their request messages. A request can continue an interrupted read.
  */
+import { findingWarnings } from '../../domain/query/search-findings.ts';
+import type { SearchFindings } from '../../domain/query/search-findings.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { LIST } from '../../wire/lists/requests.ts';
 import {
@@ -79,6 +81,11 @@ export interface ReadAllOptions extends ReadOptions {
    * loop has taken all events that the progress includes. If it throws, the read fails.
    */
   readonly onProgress?: ((progress: SearchProgress) => unknown) | undefined;
+  /**
+   * When a search ends, gets each reason why it may have missed events. A warning may quote a value
+   * of an event. By default, a search with `where` tells the client's `onWarning`, and quotes none.
+   */
+  readonly onWarning?: ((message: string) => void) | undefined;
   /** Also returns events of system streams, such as `$users`. Default: false. */
   readonly includeSystem?: boolean;
   /** Also returns a `$removal` notice for each deletion, truncation and erasure. */
@@ -93,8 +100,8 @@ export function streamRead(streamId: string, options: ReadStreamOptions): ReadMe
   return { path, request: readStreamRequests(streamId, options), tag: () => LIST.request };
 }
 
-/** A read of the whole store. */
-export function allRead(options: ReadAllOptions): ReadMethod {
+/** A read of the whole store. `warn` is the default of `onWarning`. */
+export function allRead(options: ReadAllOptions, warn?: ReadAllOptions['onWarning']): ReadMethod {
   const tag = (): number | null => (isOftenShort(options) ? LIST.otherRequest : null);
   const onProgress = (progress: SearchProgress): unknown => options.onProgress?.(progress);
   return {
@@ -102,18 +109,31 @@ export function allRead(options: ReadAllOptions): ReadMethod {
     request: readAllRequests(options),
     tag,
     onProgress,
+    onFindings: (findings, isEmpty) => {
+      const { onWarning, filter } = options;
+      if (onWarning !== undefined) {
+        for (const warning of findingWarnings(findings, isEmpty)) onWarning(warning);
+      } else if (filter?.kind === 'search' && filter.where !== undefined) {
+        for (const warning of findingWarnings(withoutExamples(findings), isEmpty)) warn?.(warning);
+      }
+    },
     reportsPosition: () => options.reportPosition === true,
   };
 }
 
+/** The client's warnings end up in logs, which no erasure reaches. */
+function withoutExamples(findings: SearchFindings): SearchFindings {
+  return { ...findings, unreadable: findings.unreadable.map((values) => ({ ...values, example: '' })) };
+}
+
 /**
  * Returns whether to try the read as a load. Queries and searches for a value are often short, but
- * a load reports no position and no progress.
+ * a load reports no position, progress or findings.
  */
-function isOftenShort({ filter, reportPosition, onProgress }: ReadAllOptions): boolean {
+function isOftenShort({ filter, reportPosition, onProgress, onWarning }: ReadAllOptions): boolean {
   if (reportPosition === true) return false;
   if (filter?.kind !== 'search') return filter?.kind === 'query';
-  return onProgress === undefined && (filter.eventId ?? filter.metadata ?? filter.data) !== undefined;
+  return (onProgress ?? onWarning) === undefined && (filter.eventId ?? filter.metadata ?? filter.data) !== undefined;
 }
 
 /** Builds the ReadStreamRequest messages of a read. */
@@ -145,6 +165,8 @@ function readAllRequests(options: ReadAllOptions): ReadRequestBuilder {
     checkReadOptions(options);
     if (options.filter?.kind === 'search' && options.onProgress !== undefined)
       checkFunction(options.onProgress, 'onProgress');
+    if (options.filter?.kind === 'search' && options.onWarning !== undefined)
+      checkFunction(options.onWarning, 'onWarning');
     const first = options.from ?? undefined;
     if (typeof first === 'object') checkTime(first, 'from');
     else checkFrom(first, options);

@@ -6,7 +6,7 @@
 import { isDate } from 'node:util/types';
 import { OPERATORS } from '../../domain/query/field-condition.ts';
 import type { Operator } from '../../domain/query/field-condition.ts';
-import { keyWarning } from '../../domain/query/key-warnings.ts';
+import { exclusionWarning, keyWarning } from '../../domain/query/key-warnings.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import type { MetadataValue, SearchCondition } from '../../wire/gen/graveyar/v1/event_store.ts';
 import { asArray, checkBoolean, checkKeys, checkList, checkText, checkWord, invalid } from '../arguments.ts';
@@ -121,11 +121,12 @@ export function conditionMessages(search: Search): SearchCondition[] {
     .map((kind) => ({ kind }));
 }
 
-/** Returns a sentence if a key is probably a mistake. The search need not be valid. */
+/** Returns a sentence if a key or value is probably a mistake. The search need not be valid. */
 export function searchWarning({ data, metadata, where }: Search): string | undefined {
   const conditions = [data, metadata, where].flat() as (Partial<Record<string, unknown>> | undefined)[];
   const keys = conditions.flatMap((one) => one?.['key'] ?? one?.['data'] ?? one?.['metadata']);
-  return keyWarning(keys.filter((key) => typeof key === 'string'));
+  const tests = conditions.map((one) => ({ op: one?.['op'], negated: one?.['not'], values: one?.['value'] }));
+  return keyWarning(keys.filter((key) => typeof key === 'string')) ?? exclusionWarning(tests);
 }
 
 /** Explains how an older server refuses a search. Returns any other error unchanged. */

@@ -16,6 +16,7 @@ const OPTIONS = [
   'includeSystem',
   'consistency',
   'onProgress',
+  'onWarning',
   'signal',
   'deadlineMillis',
   'silenceMillis',
@@ -24,27 +25,33 @@ const OPTIONS = [
 /** The options of a count, or of a list of event types. */
 export type SummaryOptions = Pick<ReadAllOptions, (typeof OPTIONS)[number]>;
 
+type Warn = SummaryOptions['onWarning'];
+
 /** Resolves with the number of matching events. */
-export async function countEvents(caller: RpcCaller, options: SummaryOptions): Promise<number> {
+export async function countEvents(caller: RpcCaller, options: SummaryOptions, warn: Warn): Promise<number> {
   checkKeys(options, OPTIONS, 'options');
   let count = 0;
   const onProgress = (progress: SearchProgress): unknown => {
     count += progress.count ?? 0;
     return options.onProgress?.({ ...progress, count });
   };
-  await open(caller, EventStoreService.countEvents.path, { ...options, onProgress })
+  await open(caller, EventStoreService.countEvents.path, { ...options, onProgress }, warn)
     .toArray()
     .catch(explain);
   return count;
 }
 
 /** Yields the newest matching event of each type, newest first. */
-export async function* listEventTypes(caller: RpcCaller, options: SummaryOptions): AsyncGenerator<RecordedEvent> {
+export async function* listEventTypes(
+  caller: RpcCaller,
+  options: SummaryOptions,
+  warn: Warn,
+): AsyncGenerator<RecordedEvent> {
   checkKeys(options, OPTIONS, 'options');
   // The server repeats types when a read resumes, and when there are very many.
   const seen = new Set<string>();
   try {
-    for await (const event of open(caller, EventStoreService.listEventTypes.path, options)) {
+    for await (const event of open(caller, EventStoreService.listEventTypes.path, options, warn)) {
       if (seen.has(event.type)) continue;
       seen.add(event.type);
       yield event;
@@ -55,8 +62,8 @@ export async function* listEventTypes(caller: RpcCaller, options: SummaryOptions
 }
 
 /** Backwards, a read that resumes does not meet the events that were appended meanwhile. */
-function open(caller: RpcCaller, path: string, options: SummaryOptions): EventStream {
-  const read = allRead({ ...options, direction: 'backwards' });
+function open(caller: RpcCaller, path: string, options: SummaryOptions, warn: Warn): EventStream {
+  const read = allRead({ ...options, direction: 'backwards' }, warn);
   return new EventStream(caller, { ...read, path, tag: () => null }, options);
 }
 

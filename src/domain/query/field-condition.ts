@@ -55,8 +55,16 @@ export function validateValues({ op, values }: FieldTest, field: string): void {
   if (compareNumbers(low, high) > 0) throw invalidArgument(field, 'is an empty range', 'the lower bound first');
 }
 
-/** Returns the test of one scalar, given without quotes. The values must be valid. */
-export function valueTest(op: Exclude<Operator, 'has'>, values: readonly string[]): (value: string) => boolean {
+/**
+ * Returns the test of one scalar, given without quotes. The values must be valid. A scalar that a
+ * comparison cannot read fails, and is passed to `onUnreadable`.
+ */
+export function valueTest(
+  op: Operator,
+  values: readonly string[],
+  onUnreadable?: (value: string) => void,
+): (value: string) => boolean {
+  if (op === 'has') return () => true;
   if (op === '=' || op === 'in' || op === '!=') {
     const wanted = new Set(values);
     return (value) => wanted.has(value) !== (op === '!=');
@@ -65,13 +73,19 @@ export function valueTest(op: Exclude<Operator, 'has'>, values: readonly string[
   const bounds = values.map(read);
   return (value) => {
     const number = value.length > limits.searchTextBytes ? null : read(value);
+    if (number === null) onUnreadable?.(value);
     return number !== null && COMPARISONS[op]((bound) => compareNumbers(number, bounds[bound] ?? ''));
   };
 }
 
-/** The first bound decides between numbers and times. The reader returns null for other text. */
-function readerFor([first = '']: readonly string[]): (text: string) => string | null {
-  return NUMBER.test(first) ? (text) => (NUMBER.test(text) ? text : null) : secondsOf;
+/** Returns what a comparison with these bounds reads. The first bound decides. */
+export function comparedKind([first = '']: readonly string[]): 'number' | 'time' {
+  return NUMBER.test(first) ? 'number' : 'time';
+}
+
+/** The reader returns null for text of another kind. */
+function readerFor(bounds: readonly string[]): (text: string) => string | null {
+  return comparedKind(bounds) === 'number' ? (text) => (NUMBER.test(text) ? text : null) : secondsOf;
 }
 
 /** A time without a zone is read as UTC, so that all members answer alike. */

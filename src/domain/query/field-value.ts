@@ -10,27 +10,40 @@ const decoder = new TextDecoder();
 /** Finds the strings and, in its group, the other scalars of valid JSON. */
 const SCALARS = /"[^"\\]*(?:\\.[^"\\]*)*"|([\w.+-]+)/g;
 
-/** A whole value, a test of scalars, or null for anything, even an object or an empty array. */
-export type WantedValue = string | ((value: string) => boolean) | null;
+/** A whole value, or a test of scalars. */
+export type WantedValue = string | ((value: string) => boolean);
+
+/** Tests a value that is no scalar: an object, an array in an array, or an empty array. */
+export type ShapeTest = (shape: '{…}' | '[…]' | '[]') => boolean;
 
 /**
  * Returns whether the document is a JSON object in which one of the keys has the value, or has an
  * array with the value. A dot in a key is part of a name, or leads into a nested object, which
  * may be an item of an array.
  */
-export function hasFieldValue(document: Uint8Array, keys: readonly string[], value: WantedValue): boolean {
+export function hasFieldValue(
+  document: Uint8Array,
+  keys: readonly string[],
+  value: WantedValue,
+  shapeTest?: ShapeTest,
+): boolean {
   const text = decoder.decode(document);
   if (parseObject(text) === null) return false;
   const quoted = text.replace(SCALARS, (token, bare?: string) => (bare === undefined ? token : `"${bare}"`));
-  return holds(JSON.parse(quoted), keys, typeof value === 'string' ? (one) => one === value : value);
+  const passes = (item: unknown): boolean => {
+    if (typeof item !== 'string') return shapeTest?.(Array.isArray(item) ? '[…]' : '{…}') === true;
+    return typeof value === 'string' ? item === value : value(item);
+  };
+  return holds(JSON.parse(quoted), keys, (items) =>
+    items.length > 0 ? items.some(passes) : shapeTest?.('[]') === true,
+  );
 }
 
-function holds(object: unknown, keys: readonly string[], isWanted: Exclude<WantedValue, string>): boolean {
+function holds(object: unknown, keys: readonly string[], isWanted: (items: unknown[]) => boolean): boolean {
   if (keys.length === 0 || typeof object !== 'object' || object === null || Array.isArray(object)) return false;
   return Object.entries(object).some(([name, member]: [string, unknown]) => {
     const items: unknown[] = Array.isArray(member) ? member : [member];
-    if (keys.includes(name) && (isWanted === null || items.some((item) => typeof item === 'string' && isWanted(item))))
-      return true;
+    if (keys.includes(name) && isWanted(items)) return true;
     const inner = keys.filter((key) => key.startsWith(`${name}.`)).map((key) => key.slice(name.length + 1));
     return items.some((item) => holds(item, inner, isWanted));
   });

@@ -6,6 +6,7 @@
  * validate, so it may find more in invalid JSON, in arrays of arrays, and under a repeated key.
  */
 import { limits } from '../limits.ts';
+import type { ShapeTest } from './field-value.ts';
 
 /** Receives a scalar as UTF-8, without quotes and escapes. Returns true to end the search. */
 export type ScalarVisitor = (bytes: Uint8Array, start: number, end: number) => boolean;
@@ -22,6 +23,8 @@ const COLON = 0x3a;
 const DOT = 0x2e;
 const OPEN = 0x7b;
 const CLOSE = 0x7d;
+const OPEN_ARRAY = 0x5b;
+const CLOSE_ARRAY = 0x5d;
 const SPACE = 0x20;
 const ASCII_END = 0x80;
 /** Marks the bytes of numbers, `true`, `false` and `null`. */
@@ -34,11 +37,7 @@ export class JsonPaths {
   /** Each path begins with a dot here, so that the outermost object is entered like any other. */
   readonly #root: PathNode = { next: [], isEnd: false };
 
-  readonly #visitsKeys: boolean;
-
-  /** With `visitsKeys`, the last key of a path is visited too, whatever its value is. */
-  constructor(paths: readonly string[], visitsKeys = false) {
-    this.#visitsKeys = visitsKeys;
+  constructor(paths: readonly string[]) {
     for (const path of paths) {
       let node = this.#root;
       for (const byte of encoder.encode(`.${path}`)) node = node.next[byte] ??= { next: [], isEnd: false };
@@ -46,8 +45,8 @@ export class JsonPaths {
     }
   }
 
-  /** Visits the scalars in the range. Returns whether the visitor has ended the search. */
-  some(bytes: Uint8Array, start: number, end: number, visit: ScalarVisitor): boolean {
+  /** Visits the values in the range. Returns whether a visitor has ended the search. */
+  some(bytes: Uint8Array, start: number, end: number, visit: ScalarVisitor, visitShape?: ShapeTest): boolean {
     // These are the paths of the open objects, and of the current value. Objects that no path
     // leads into are only counted.
     const objects: PathNode[] = [];
@@ -60,10 +59,11 @@ export class JsonPaths {
         const last = closingQuote(bytes, at, end);
         at = skipSpace(bytes, last + 1, end);
         if (ignored > 0) continue;
-        const isKey = bytes[at] === COLON;
-        if (isKey) path = followKey(objects[objects.length - 1], bytes, first + 1, last);
-        if (isComplete(path) && (!isKey || this.#visitsKeys) && visitString(bytes, first + 1, last, visit)) return true;
-      } else if (byte === OPEN) {
+        if (bytes[at] === COLON) path = followKey(objects[objects.length - 1], bytes, first + 1, last);
+        else if (isComplete(path, ignored) && visitString(bytes, first + 1, last, visit)) return true;
+      } else if (isOpening(byte)) {
+        if (isComplete(path, ignored) && visitOpening(bytes, first, end, visitShape)) return true;
+        if (byte === OPEN_ARRAY) continue;
         if (ignored > 0 || path?.next[DOT] === undefined) ignored += 1;
         else {
           objects.push(path);
@@ -74,15 +74,29 @@ export class JsonPaths {
         else path = objects.pop();
       } else if (IS_BARE[byte] === 1) {
         at = skipBare(bytes, at, end);
-        if (ignored === 0 && isComplete(path) && visit(bytes, first, at)) return true;
+        if (isComplete(path, ignored) && visit(bytes, first, at)) return true;
       }
     }
     return false;
   }
 }
 
-function isComplete(path: PathNode | undefined): boolean {
-  return path?.isEnd === true;
+function isComplete(path: PathNode | undefined, ignored: number): boolean {
+  return ignored === 0 && path?.isEnd === true;
+}
+
+function isOpening(byte: number): boolean {
+  return byte === OPEN || byte === OPEN_ARRAY;
+}
+
+/** The array of a key is visited only if it is empty, because otherwise its items stand for it. */
+function visitOpening(bytes: Uint8Array, at: number, end: number, visit: ShapeTest | undefined): boolean {
+  if (visit === undefined) return false;
+  if (bytes[at] === OPEN) return visit('{…}');
+  let before = at - 1;
+  while ((bytes[before] ?? COLON) <= SPACE) before -= 1;
+  if (bytes[before] !== COLON) return visit('[…]');
+  return bytes[skipSpace(bytes, at + 1, end)] === CLOSE_ARRAY && visit('[]');
 }
 
 function skipSpace(bytes: Uint8Array, start: number, end: number): number {

@@ -1,10 +1,11 @@
 /**
- * Recognizes keys of a search that are probably mistakes. Pure.
+ * Recognizes keys and values of a search that are probably mistakes. Pure.
  *
- * Invariant: such a key is still searched as it is written, because JSON allows any key. A warning
+ * Invariant: they are still searched as they are written, because JSON allows any text. A warning
  * has none of the user's text.
  */
 import { parseObject } from '../../lib/text/raw-members.ts';
+import type { SearchCondition } from './search.ts';
 
 export const JSON_PATH = /^\$\.|\[[\d*]*\]/u;
 
@@ -17,12 +18,35 @@ const MISTAKES: readonly (readonly [RegExp, string])[] = [
   [/^[\s"]|\s$/u, 'A key has spaces or quotes around it, which are searched as part of its name.'],
 ];
 
-/** The sentences that {@link keyWarning} can return. */
-export const KEY_WARNINGS = MISTAKES.map(([, warning]) => warning);
+const ALTERNATIVES = /,| or |\|/iu;
+const FINDS_ONE =
+  'A value with "or", "|" or a comma is searched as one text. To search for any of several, use where and write: a in x,y';
+const EXCLUDES_ONE =
+  'A value with "or", "|" or a comma is excluded as one text. To exclude several, write: not a in x,y';
+
+/** The sentences that {@link keyWarning} and {@link exclusionWarning} can return. */
+export const KEY_WARNINGS = [...MISTAKES.map(([, warning]) => warning), EXCLUDES_ONE];
 
 /** Returns a sentence for people, or undefined if all keys look ordinary. */
 export function keyWarning(keys: readonly string[]): string | undefined {
   return MISTAKES.find(([pattern]) => keys.some((key) => pattern.test(key)))?.[1];
+}
+
+/** Warns of `a!=x,y`, which finds too much, so that no empty result reveals the mistake. */
+export function exclusionWarning(
+  tests: readonly Readonly<Record<'op' | 'negated' | 'values', unknown>>[],
+): string | undefined {
+  const excluded = tests.flatMap(({ op, negated, values }) => (op === (negated === true ? '=' : '!=') ? values : []));
+  return excluded.some((value) => typeof value === 'string' && ALTERNATIVES.test(value)) ? EXCLUDES_ONE : undefined;
+}
+
+/** Returns sentences for people about the values of a search without a match. */
+export function valueHints(conditions: readonly SearchCondition[]): string[] {
+  const wanted = conditions.flatMap((one) => {
+    if (one.kind === 'where') return !one.negated && (one.op === '=' || one.op === 'in') ? one.values : [];
+    return 'value' in one ? one.value : [];
+  });
+  return wanted.some((value) => ALTERNATIVES.test(value)) ? [FINDS_ONE] : [];
 }
 
 /** Real data has such keys too, so they are suspect only if no event has them. */

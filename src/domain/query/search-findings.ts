@@ -17,6 +17,7 @@ interface UnreadableValues extends Field {
   readonly expected: string;
   readonly count: number;
   readonly example: string;
+  readonly examplePosition: number;
 }
 
 interface MissingField extends Field {

@@ -5,6 +5,7 @@
  */
 import { limits } from '../../domain/limits.ts';
 import { keyWarning } from '../../domain/query/key-warnings.ts';
+import { findingWarnings } from '../../domain/query/search-findings.ts';
 import {
   invalidArgument,
   validateStreamId,
@@ -86,21 +87,28 @@ function toSelection({ selector, within }: EraseMatchingRequest): TextSelection 
 
 function answerOf(
   request: Request,
-  { targets, next, position, appendedMeanwhile = false, advice }: Found & Resumption,
+  { targets, next, position, appendedMeanwhile = false, advice, findings }: Found & Resumption,
   key: string,
   streamIds: string[],
 ): EraseMatchingResponse {
   const { condition, dryRun } = request;
   const isDone = next.phase === 'done';
   const examined = isDone ? next.end : Math.min(next.from, next.end);
+  // With several pages, only the client knows all findings.
+  const reasons = isDone && request.pageToken === '' ? findingWarnings(findings, true) : [];
   return {
     events: targets.reduce((sum, { events }) => sum + events, 0),
     streamIds,
     nextPageToken: isDone ? '' : Buffer.from(JSON.stringify({ ...next, position, key })).toString('base64url'),
     position: position ?? undefined,
     appendedMeanwhile,
-    progress: condition === null ? undefined : { examined, remaining: next.end - examined, advice },
-    warnings: [...searchWarnings(request), ...keptTextWarnings(request, streamIds), ...(dryRun ? [CONDITIONS] : [])],
+    progress: condition === null ? undefined : { examined, remaining: next.end - examined, advice, findings },
+    warnings: [
+      ...searchWarnings(request),
+      ...keptTextWarnings(request, streamIds),
+      ...(dryRun ? [CONDITIONS] : []),
+      ...reasons,
+    ],
   };
 }
 

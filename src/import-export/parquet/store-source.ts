@@ -20,10 +20,16 @@ const NOTICES = {
   includeRemovals: true,
 } as const;
 
+interface Selection {
+  readonly filter: ReadFilter | null;
+  readonly matches?: (event: RecordedEvent) => boolean;
+  readonly onWarning?: (warning: string) => void;
+}
+
 /** Opens the source. Rejects if the server is too old to report erasures. */
 export async function storeSource(
   client: GraveyarClient,
-  { filter, matches }: { readonly filter: ReadFilter | null; readonly matches?: (event: RecordedEvent) => boolean },
+  { filter, matches, onWarning }: Selection,
   limits: ReadLimits,
 ): Promise<ExportSource> {
   const isPartial = !(await hasBackupRight(client, limits));
@@ -63,7 +69,7 @@ export async function storeSource(
     },
     async *events(from, to) {
       if (from >= to) return;
-      for await (const batch of client.readAll({ ...options, from, ...(filter && { filter }) }).batches()) {
+      for await (const batch of client.readAll({ ...options, from, ...(filter && { filter, onWarning }) }).batches()) {
         const events = batch.filter(({ position }) => position < to);
         yield matches === undefined ? events : events.filter(matches).map(detached);
         if (events.length < batch.length) return;

@@ -53,7 +53,8 @@ export async function eraseMatching(
     // The status of the newest erasure covers those of an interrupted attempt.
     position ??= (await lastEvent(finder.system, ERASURES_STREAM, finder.signal))?.position ?? null;
   }
-  return { ...found, targets, position };
+  // After a match, the last batch has searched only what was appended meanwhile.
+  return { ...found, targets, position, findings: targets.length === 0 ? found.findings : undefined };
 }
 
 async function erase(

@@ -9,6 +9,7 @@
  */
 import { isStoreError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
+import type { SearchFindings } from '../../domain/query/search-findings.ts';
 import type { SearchCondition } from '../../domain/query/search.ts';
 import { mergeRanges } from '../../domain/removal/erasure.ts';
 import type { ErasureRequest, RevisionRange } from '../../domain/removal/erasure.ts';
@@ -55,6 +56,8 @@ export interface Found {
   readonly appendedMeanwhile?: boolean;
   /** Which index would make the search faster. */
   readonly advice?: string | undefined;
+  /** Why the search of this batch has found nothing. */
+  readonly findings?: SearchFindings | undefined;
 }
 
 /** The pipeline with all rights, for the duration of one call. */
@@ -112,6 +115,7 @@ async function search(
   const done: Cursor = { ...cursor, phase: 'done' };
   const matches = new Map<string, number[]>();
   let count = 0;
+  let findings: SearchFindings | undefined;
   for await (const batch of system.readAll({ direction: 'forwards', from, limit: null, filter, consistency }, signal)) {
     for await (const { streamId, revision, position } of eventsIn([batch])) {
       if (position >= cursor.end) return { matches, next: done, appendedMeanwhile: true };
@@ -123,9 +127,12 @@ async function search(
       if (isFull) return { matches, next: { ...cursor, from: position + 1 } };
     }
     const { nextPosition, advice } = defined(batch.progress, 'the progress of a search');
-    if (nextPosition !== undefined && isLate()) return { matches, next: { ...cursor, from: nextPosition }, advice };
+    // An erasure has no comparison, so the last findings include the earlier ones.
+    findings = batch.progress?.findings;
+    if (nextPosition !== undefined && isLate())
+      return { matches, next: { ...cursor, from: nextPosition }, advice, findings };
   }
-  return { matches, next: count === 0 ? done : { ...cursor, from: cursor.end } };
+  return { matches, next: count === 0 ? done : { ...cursor, from: cursor.end }, findings };
 }
 
 /** An erased match is not found again, so the removed events must be part of the same erasure. */

@@ -117,12 +117,14 @@ export class Loads {
 }
 
 /** Applies the read's filter and limit to the appends that an index has found. */
-async function select(read: AllRead, from: number, shown: readonly StoredAppend[]): Promise<Loaded> {
+async function select(read: AllRead, from: number, shown: readonly StoredAppend[]): Promise<Loaded | null> {
   const { direction, limit, includeSystem = false, filter } = read;
   const plan = { ...wholeScan, direction, from, includeSystem };
   if (filter?.kind !== 'search')
     return { batch: scanChunk({ ...plan, limit, filter: filter && compileFilter(filter) }, shown) };
   const search = new BatchFilter(filter, () => Promise.resolve());
   const candidates = scanChunk(plan, shown);
-  return { batch: candidates && (await search.matching(candidates, limit ?? Infinity)) };
+  const batch = candidates && (await search.matching(candidates, limit ?? Infinity));
+  // Only a streamed read can report the values that a comparison has skipped.
+  return search.watch.hasSkipped ? null : { batch };
 }

@@ -10,18 +10,21 @@ import { EVENT_ID_LENGTH, ID, POSITION, REVISION } from '../../lib/protobuf/even
 import type { EventBatch } from '../event-pipeline.ts';
 import { BYTES_AT_ONCE, numberOf, testsOf } from './event-tests.ts';
 import type { EventTest, Pause } from './event-tests.ts';
+import { FieldWatch } from './field-watch.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
 /** Filters one batch at a time. */
 export class BatchFilter {
+  readonly watch: FieldWatch;
   readonly #tests: readonly EventTest[];
   readonly #noticeTests: readonly EventTest[];
   readonly #pause: Pause;
 
   /** Throws INVALID_ARGUMENT for an invalid regular expression. */
   constructor(search: Search, pause: Pause) {
-    this.#tests = testsOf(search, pause);
+    this.watch = new FieldWatch(search);
+    this.#tests = testsOf(search, pause, this.watch);
     this.#noticeTests = this.#tests.filter(({ isOfStream }) => isOfStream === true);
     this.#pause = pause;
   }

@@ -4,18 +4,29 @@
  */
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { Filter } from '../../domain/query/filter.ts';
-import { valueTest } from '../../domain/query/field-condition.ts';
+import { comparedKind, isComparison, valueTest } from '../../domain/query/field-condition.ts';
 import { hasFieldValue } from '../../domain/query/field-value.ts';
-import type { WantedValue } from '../../domain/query/field-value.ts';
+import type { ShapeTest, WantedValue } from '../../domain/query/field-value.ts';
 import { JsonPaths } from '../../domain/query/json-paths.ts';
 import type { ScalarVisitor } from '../../domain/query/json-paths.ts';
 import type { Search, SearchCondition } from '../../domain/query/search.ts';
 import { TextFinder } from '../../domain/query/text-finder.ts';
 import { FieldCursor } from '../../lib/field-cursor.ts';
 import { KiB } from '../../lib/sizes.ts';
-import { CREATED_AT, DATA, ERASED, ID, METADATA, STREAM_ID, TAGS, TYPE } from '../../lib/protobuf/event-fields.ts';
+import {
+  CREATED_AT,
+  DATA,
+  ERASED,
+  ID,
+  METADATA,
+  POSITION,
+  STREAM_ID,
+  TAGS,
+  TYPE,
+} from '../../lib/protobuf/event-fields.ts';
 import { readFacts } from '../../record/read-event.ts';
 import { readUtf8 } from '../../record/utf8.ts';
+import type { FieldWatch, Skipped, WatchedField } from './field-watch.ts';
 
 /** A search examines this many bytes between two chances to pause. */
 export const BYTES_AT_ONCE = 64 * KiB;
@@ -42,16 +53,30 @@ const JSON_COST = 8;
 const PARSED_BYTES_MAX = 1024 * KiB;
 /** A search remembers this many types. It passes every event of further types. */
 const SEEN_TYPES_MAX = 2000;
+/** These say that a field has no value, so a comparison misses nothing by skipping them. */
+const BLANKS = new Set(['null', '', '[]']);
 
 /**
- * Returns a test for each condition. Without `pause`, no test returns a promise. Throws
- * INVALID_ARGUMENT for an invalid regular expression.
+ * Returns the tests that an event must pass, in this order. Without `pause`, no test returns a
+ * promise. Throws INVALID_ARGUMENT for an invalid regular expression.
  */
-export function testsOf({ conditions }: Search, pause: Pause | null): EventTest[] {
-  return conditions.map((condition, at) => testOf(condition, `filter.search.conditions[${at}]`, pause));
+export function testsOf({ conditions }: Search, pause: Pause | null, watch: FieldWatch): EventTest[] {
+  // A scan overshoots its times only if they contain events, which may be hidden. So the times come
+  // first, and the findings know nothing beyond them.
+  const rank = ({ kind }: SearchCondition): number => (kind === 'since' || kind === 'before' ? 0 : 1);
+  const tests = [...conditions.entries()]
+    .sort(([, one], [, other]) => rank(one) - rank(other))
+    .map(([at, condition]) => testOf(condition, `filter.search.conditions[${at}]`, pause, watch));
+  if (watch.comparisons.length === 0) return tests;
+  // Only a match may mark its type as found.
+  const at = conditions.at(-1)?.kind === 'first-of-type' ? -1 : tests.length;
+  return tests.toSpliced(at, 0, {
+    matches: (wire, start, end) => watch.settle(() => numberOf(POSITION, wire, start, end)),
+    cost: 0,
+  });
 }
 
-function testOf(condition: SearchCondition, field: string, pause: Pause | null): EventTest {
+function testOf(condition: SearchCondition, field: string, pause: Pause | null, watch: FieldWatch): EventTest {
   switch (condition.kind) {
     case 'stream-id':
       return { matches: fieldEquals(STREAM_ID, condition.streamId), isOfStream: true, cost: 1 };
@@ -64,17 +89,12 @@ function testOf(condition: SearchCondition, field: string, pause: Pause | null):
     case 'data':
     case 'metadata': {
       const { kind, keys, value, ignoresCase } = condition;
-      return { matches: hasValue(kind, keys, ignoresCase ? inAnyCase(value) : value), cost: JSON_COST };
+      return { matches: hasValue(watch.field(kind, keys), ignoresCase ? inAnyCase(value) : value), cost: JSON_COST };
     }
     case 'any-value':
-      return { matches: hasValue(condition.source, condition.keys, () => true), cost: JSON_COST };
-    case 'where': {
-      const { source, keys, op, values, negated } = condition;
-      const holds = hasValue(source, keys, op === 'has' ? null : valueTest(op, values));
-      // Nobody knows what an erased event had, so it meets neither a condition nor its opposite.
-      const fails: EventTest['matches'] = (...event) => holds(...event) === false && numberOf(ERASED, ...event) === 0;
-      return { matches: negated ? fails : holds, cost: JSON_COST };
-    }
+      return { matches: hasValue(watch.field(condition.source, condition.keys), () => true), cost: JSON_COST };
+    case 'where':
+      return { matches: whereTest(condition, watch), cost: JSON_COST };
     case 'first-of-type':
       return { matches: firstOfType(condition.found), cost: 1 };
     case 'text':
@@ -136,23 +156,61 @@ function inAnyCase(value: string): WantedValue {
 }
 
 function scalarTest(value: WantedValue): ScalarVisitor {
-  if (value === null) return () => true;
   if (typeof value !== 'string') return (bytes, start, end) => value(readUtf8(bytes, start, end));
   const wanted = Buffer.from(value);
   return (bytes, start, end) => equals(bytes, { start, end }, wanted);
 }
 
-function hasValue(source: 'data' | 'metadata', keys: readonly string[], value: WantedValue): EventTest['matches'] {
-  const tag = source === 'data' ? DATA : METADATA;
-  const paths = new JsonPaths(keys, value === null);
-  const isWanted = scalarTest(value);
+function whereTest(condition: SearchCondition & { kind: 'where' }, watch: FieldWatch): EventTest['matches'] {
+  const { source, keys, op, values, negated } = condition;
+  const field = watch.field(source, keys);
+  const skipped: Skipped = { field, expected: comparedKind(values), negated, count: 0, example: '' };
+  const skip = (value: string): boolean => {
+    if (!BLANKS.has(value) && skipped.count++ === 0) skipped.example = value;
+    return false;
+  };
+  if (isComparison(op)) watch.comparisons.push(skipped);
+  const shapeTest = isComparison(op) ? skip : (): boolean => op === 'has' || op === '!=';
+  const holds = hasValue(field, valueTest(op, values, skip), shapeTest, () => (skipped.count = 0));
   return (wire, start, end) => {
+    skipped.count = 0;
+    if (holds(wire, start, end) === true) {
+      skipped.count = 0;
+      return !negated;
+    }
+    // Nobody knows what an erased event had, so it meets neither a condition nor its opposite.
+    // An event with skipped values goes on to `FieldWatch.settle`.
+    return negated ? numberOf(ERASED, wire, start, end) === 0 : skipped.count > 0;
+  };
+}
+
+/** `onParse` is called before the tests get the values of an event for the second time. */
+function hasValue(
+  watched: WatchedField,
+  value: WantedValue,
+  shapeTest?: ShapeTest,
+  onParse?: () => void,
+): EventTest['matches'] {
+  const { source, keys } = watched;
+  const tag = source === 'data' ? DATA : METADATA;
+  const paths = new JsonPaths(keys);
+  const isWanted = scalarTest(value);
+  const visit: ScalarVisitor = (bytes, start, end) => {
+    watched.isSeen = true;
+    return isWanted(bytes, start, end);
+  };
+  const visitShape: ShapeTest = (shape) => {
+    watched.isSeen = true;
+    return shapeTest?.(shape) === true;
+  };
+  return (wire, start, end) => {
+    watched.isTested = true;
     const field = fieldOf(tag, wire, start, end);
     // Only a likely match is parsed.
-    if (field === null || !paths.some(wire, field.start, field.end, isWanted)) return false;
-    return (
-      field.end - field.start > PARSED_BYTES_MAX || hasFieldValue(wire.subarray(field.start, field.end), keys, value)
-    );
+    if (field === null || !paths.some(wire, field.start, field.end, visit, visitShape)) return false;
+    if (field.end - field.start > PARSED_BYTES_MAX) return true;
+    onParse?.();
+    return hasFieldValue(wire.subarray(field.start, field.end), keys, value, shapeTest);
   };
 }
 

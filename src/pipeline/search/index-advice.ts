@@ -11,6 +11,7 @@ import type { Lookup } from '../../domain/query/lookup.ts';
 import { conditionOf, indexedFilter } from '../../domain/query/search.ts';
 import type { Search } from '../../domain/query/search.ts';
 
+/** Clients before 0.6.0 know no findings, so this sentence is their only warning. */
 const SKIPPED = 'A comparison skips values that are not written like 1234.5 or 2026-01-31T13:45Z.';
 
 /** Returns sentences for people, or undefined if there is nothing to say. */

@@ -6,7 +6,8 @@
  * events that it may read. A listing of all types tells it round positions too, because that may
  * pass hidden events for a long time.
  */
-import { keyWarning } from '../../domain/query/key-warnings.ts';
+import { exclusionWarning, keyWarning } from '../../domain/query/key-warnings.ts';
+import { answers, lookupsOf } from '../../domain/query/lookup.ts';
 import { conditionOf, indexedFilter } from '../../domain/query/search.ts';
 import type { Search } from '../../domain/query/search.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -15,6 +16,7 @@ import type { AllRead, EventBatch } from '../event-pipeline.ts';
 import type { ConsistencyParts } from '../read/consistency.ts';
 import { planAllRead } from '../read/read-plan.ts';
 import type { ScanPlan, ScanStep } from '../read/scan.ts';
+import type { FieldWatch } from './field-watch.ts';
 import { searchAdvice } from './index-advice.ts';
 import { seesAll, spanOf } from './search-span.ts';
 import type { Span } from './search-span.ts';
@@ -58,12 +60,9 @@ export async function* searchRead(
   let steps: Steps | undefined;
   try {
     const plan = await planSearch(parts, read, search, signal);
-    if (plan.scan === null) {
-      yield finished(sizeOf(plan.counted));
-      return;
-    }
-    steps = parts.scan(plan.scan, signal);
-    yield* advised(parts, search, matches(read, plan, steps, running, parts.clock));
+    steps = plan.scan === null ? undefined : parts.scan(plan.scan, signal);
+    const batches = steps ? matches(read, plan, steps, running, parts.clock) : [finished(sizeOf(plan.counted))];
+    yield* advised(parts, search, running.filter.watch, batches);
   } finally {
     running.end();
     await steps?.return();
@@ -73,17 +72,30 @@ export async function* searchRead(
 async function* advised(
   { store, clock }: SearchParts,
   search: Search,
-  batches: AsyncIterable<EventBatch>,
+  watch: FieldWatch,
+  batches: AsyncIterable<EventBatch> | readonly EventBatch[],
 ): AsyncGenerator<EventBatch, void, undefined> {
   let slowAt = clock.monotonicMillis() + (conditionOf(search, 'where') === undefined ? SLOW_MILLIS : 0);
   let advice = keyWarning(search.conditions.flatMap((one) => ('keys' in one ? one.keys : [])));
+  advice ??= exclusionWarning(search.conditions.filter((one) => one.kind === 'where'));
   for await (const batch of batches) {
     if (clock.monotonicMillis() >= slowAt) {
       slowAt = Infinity;
       advice ??= searchAdvice(search, await store.indexes());
     }
-    const { progress } = batch;
-    yield advice === undefined || progress === undefined ? batch : { ...batch, progress: { ...progress, advice } };
+    await markIndexed(store, search, watch);
+    const findings = watch.take();
+    const notes = { ...(advice !== undefined && { advice }), ...(findings && { findings }) };
+    yield batch.progress === undefined ? batch : { ...batch, progress: { ...batch.progress, ...notes } };
+  }
+}
+
+/** An index may be created during the search, so this runs before each report. */
+async function markIndexed(store: SearchParts['store'], search: Search, watch: FieldWatch): Promise<void> {
+  for (const lookup of lookupsOf(search).filter(({ paths }) => paths.length > 0)) {
+    const field = watch.field(lookup.source, lookup.paths);
+    if (field.isSeen || field.isIndexed) continue;
+    field.isIndexed = (await store.indexes()).some((index) => index.state !== 'off' && answers(index, lookup));
   }
 }
 

@@ -7,6 +7,8 @@
  */
 import { fromBinary } from '@bufbuild/protobuf';
 import type { Message } from '@bufbuild/protobuf';
+import { addFindings, findingWarnings } from '../../domain/query/search-findings.ts';
+import type { SearchFindings } from '../../domain/query/search-findings.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { messageType, methodAt } from '../json/descriptors.ts';
@@ -32,6 +34,7 @@ interface ReadResponse extends Message {
     readonly remaining: bigint;
     readonly advice?: string;
     readonly count?: bigint;
+    readonly findings?: SearchFindings;
   };
 }
 
@@ -39,6 +42,7 @@ interface ReadResponse extends Message {
 const PAGE_LENGTH_MAX = 8 * MiB;
 const READ_RESPONSE = messageType('ReadResponse');
 const EVENT = messageType('RecordedEvent');
+const FINDINGS = messageType('SearchFindings');
 const STORE = messageType('StoreIdentity');
 
 /** Answers with `{"events":[…],"next":…}`. Rejects if the read fails before it has advanced. */
@@ -85,6 +89,7 @@ class Page {
   #isExpired = false;
   #store: Message | undefined;
   #progress: ReadResponse['progress'];
+  #findings: SearchFindings | undefined;
   #examinedPosition: bigint | undefined;
   /** Where the read goes on. It is -1 if nothing is left, and null until the read has advanced. */
   next: number | null = null;
@@ -101,9 +106,11 @@ class Page {
     const { parameters, response } = this.#served;
     const step = parameters.get('direction')?.values[0] === 'backwards' ? -1 : 1;
     const place = parameters.has('streamId') ? 'revision' : 'position';
+    // The count of skipped values cannot be divided between two pages.
+    const staysWhole = (progress?.findings?.unreadable.length ?? 0) > 0;
     let text = '';
     for (const event of events) {
-      this.isCut = this.#count === this.#limit || this.#length + text.length > PAGE_LENGTH_MAX;
+      this.isCut = this.#count === this.#limit || this.#length + (staysWhole ? 0 : text.length) > PAGE_LENGTH_MAX;
       if (this.isCut) break;
       text += (this.#count++ === 0 ? '{"events":[\n' : ',\n') + writeMessage(EVENT, event, this.#served);
       this.next = Number(event[place]) + step;
@@ -123,8 +130,10 @@ class Page {
     this.#matches += progress.count ?? 0n;
     if (this.isCut) {
       this.#progress ??= { examined: 0n, remaining: progress.examined + progress.remaining };
+      this.#findings &&= addFindings(this.#findings);
     } else {
       this.#progress = progress;
+      if (progress.findings !== undefined) this.#findings = addFindings(this.#findings, progress.findings);
       this.next = Number(progress.nextPosition ?? -1);
     }
   }
@@ -133,6 +142,14 @@ class Page {
   expire(): void {
     this.#isExpired = true;
     if (this.next !== null && this.next >= 0) this.#served.finish();
+  }
+
+  #findingsText(): string {
+    if (this.#findings === undefined) return '';
+    const isWhole = this.next === -1 && !this.#served.parameters.has('fromPosition');
+    const warnings = findingWarnings(this.#findings, isWhole && this.#count === 0 && this.#matches === 0n);
+    const findings = writeMessage(FINDINGS, { ...this.#findings, $typeName: FINDINGS.typeName }, this.#served);
+    return `,"findings":${findings},"warnings":${JSON.stringify(warnings)}`;
   }
 
   /** Sends what follows the events. */
@@ -146,6 +163,7 @@ class Page {
     if (progress !== undefined) rest += `,"examined":${progress.examined},"remaining":${progress.remaining}`;
     if (progress?.count !== undefined) rest += `,"count":${this.#matches}`;
     if (progress?.advice) rest += `,"advice":${JSON.stringify(progress.advice)}`;
+    rest += this.#findingsText();
     if ((progress !== undefined || reportsPosition) && this.#store !== undefined) {
       rest += `,"store":${writeMessage(STORE, this.#store, this.#served)}`;
     }

@@ -128,6 +128,11 @@ function responseSchema({ answer, method }: ApiRoute, components: Components): J
     examined: { ...COUNT, description: 'For a search: the number of positions that this page has passed.' },
     remaining: { ...COUNT, description: 'For a search: at most this many positions are left.' },
     advice: { type: 'string', description: 'Why a search is slow or may find nothing, as a sentence for people.' },
+    findings: {
+      ...reference(messageType('SearchFindings'), true, components),
+      description: 'For a search by a field: why this page may have missed events.',
+    },
+    warnings: { type: 'array', items: TEXT, description: 'The findings of this page, as sentences for people.' },
     count: { type: 'integer', description: 'Only in a count: the matches of this page. Add up all pages.' },
     store: {
       ...reference(messageType('StoreIdentity'), true, components),

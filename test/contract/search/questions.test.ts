@@ -37,6 +37,8 @@ it('gives the same answers in the command and over HTTP', async () => {
     [['n=35'], [0]],
     [['n==35.0'], [0, 1]],
     [['n!=35'], [1, 2]],
+    [['o!=null'], [0, 2]],
+    [['not o!=null'], [1, 3, 4]],
     [['not n=35'], [1, 2, 3, 4]],
     [['n in 35,100'], [0, 2]],
     [
@@ -78,6 +80,7 @@ it('takes the values of JavaScript, and refuses what would widen a search', asyn
   expect(await count({ data: ['o', 'n'], op: 'in', value: [null, 100n] })).toBe(2);
   await client.append('large', [{ type: 'large', data: { text: 'x'.repeat(MiB), o: {} } }]);
   expect(await count({ data: 'o', op: 'has' })).toBe(4);
+  expect(await count({ data: 'o', op: '!=', value: null })).toBe(3);
   for (const wrong of [
     { op: 'in', value: [] },
     { op: 'in' },

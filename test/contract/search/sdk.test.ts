@@ -65,6 +65,26 @@ it('reports the same progress whether hidden events match or not', async () => {
   }
 });
 
+it('has no findings from hidden or erased events', async () => {
+  const { admin, ann } = await twoUsers();
+  await admin.append('foreign', [{ type: 't', data: { n: 'hidden', secret: 1 } }]);
+  await admin.append(
+    'own-1',
+    ['erased', 'own'].map((n) => ({ type: 't', data: { n } })),
+  );
+  await admin.eraseEvents('own-1', [0], { reason: 'asked' });
+  const warningsOf = async (client: typeof ann, data: string): Promise<string> => {
+    const said: string[] = [];
+    const filter = { kind: 'search', where: { data, op: '>', value: 5 } } as const;
+    await client.countEvents({ filter, onWarning: (warning) => said.push(warning) });
+    return said.join();
+  };
+  expect(await warningsOf(admin, 'n')).toContain('2 values');
+  expect(await warningsOf(ann, 'n')).toContain('1 value of the data field "n", such as "own"');
+  expect(await warningsOf(admin, 'secret')).toBe('');
+  expect(await warningsOf(ann, 'secret')).toBe('No searched event has the data field "secret".');
+});
+
 it('does not match what is erased while it runs, and ends when it is cancelled', async () => {
   const { pipeline, client } = await serviceOfTest();
   const large = { type: 't', data: Buffer.alloc(limits.responseBytes) };

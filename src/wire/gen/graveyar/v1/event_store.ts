@@ -707,10 +707,12 @@ export interface UnreadableValues {
   key: string;
   /** "number" or "time". */
   expected: string;
-  /** Counts only values that could have changed the result, and no null, empty text or empty list. */
+  /** Leaves out null, empty text, empty lists, and the events that another value or condition decides. */
   count: number;
   /** One of the values, cut after 80 characters. An object is "{…}", and a list in a list is "[…]". */
   example: string;
+  /** The position of the event that has the example. */
+  examplePosition: number;
 }
 
 /** A field that no event has, among those that meet the other conditions. */
@@ -3935,7 +3937,7 @@ export const SearchFindings: MessageFns<SearchFindings> = {
 };
 
 function createBaseUnreadableValues(): UnreadableValues {
-  return { source: "", key: "", expected: "", count: 0, example: "" };
+  return { source: "", key: "", expected: "", count: 0, example: "", examplePosition: 0 };
 }
 
 export const UnreadableValues: MessageFns<UnreadableValues> = {
@@ -3954,6 +3956,9 @@ export const UnreadableValues: MessageFns<UnreadableValues> = {
     }
     if (message.example !== "") {
       writer.uint32(42).string(message.example);
+    }
+    if (message.examplePosition !== 0) {
+      writer.uint32(48).uint64(message.examplePosition);
     }
     return writer;
   },
@@ -4009,6 +4014,14 @@ export const UnreadableValues: MessageFns<UnreadableValues> = {
             }
 
             message.example = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.examplePosition = longToNumber(reader.uint64());
             continue;
           }
         }

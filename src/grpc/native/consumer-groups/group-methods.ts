@@ -11,10 +11,11 @@ import {
   GetGroupRequest,
   RemoveWebhookRequest,
 } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
-import { leaderCalls } from '../../calls/forwarded-method.ts';
+import { bindService } from '../../calls/bind-service.ts';
+import type { Binder } from '../../calls/bind-service.ts';
 import type { Forwarder } from '../../calls/forwarder.ts';
 import { EventRelay } from '../append/session-relay.ts';
-import type { CallFactory, UnaryMethod } from '../../calls/unary-call.ts';
+import type { CallFactory } from '../../calls/unary-call.ts';
 import { ConsumeCall } from './consume-call.ts';
 import { encodeFates, readListFates } from './fate-messages.ts';
 import { readCreateGroup, readGroupName, readListGroups, readUpdateGroup } from './group-request.ts';
@@ -22,15 +23,12 @@ import { encodeGroup, encodeGroups } from './group-response.ts';
 import { encodeCount, encodeParked, readListParked, readSelection } from './parked-messages.ts';
 import { readCreateWebhook, readSetWebhook, webhookTarget } from './webhook-requests.ts';
 
-const NO_FIELDS = new Uint8Array(0);
-
 type Key = keyof typeof ConsumerGroupsService;
-type Define = <Request, Response>(key: Key, definition: UnaryMethod<Request, Response>) => CallFactory;
+type Define = Binder<typeof ConsumerGroupsService>;
 
 /** Creates the calls of each method. Without a forwarder, this server runs all consumer groups. */
 export function groupMethods(groupsOf: GroupsOf, forwarder: Forwarder | null): Record<Key, CallFactory> {
-  const atLeader: Define = (key, definition) =>
-    leaderCalls(definition, ConsumerGroupsService[key].path, forwarder, true);
+  const atLeader = bindService(ConsumerGroupsService, forwarder);
   const { path } = ConsumerGroupsService.consume;
   return {
     ...changes(groupsOf, atLeader),
@@ -48,7 +46,6 @@ function changes(
   groupsOf: GroupsOf,
   atLeader: Define,
 ): Record<'createGroup' | 'updateGroup' | 'deleteGroup', CallFactory> {
-  const encode = (): Uint8Array => NO_FIELDS;
   return {
     createGroup: atLeader('createGroup', {
       read: readCreateGroup,
@@ -63,13 +60,11 @@ function changes(
       read: readUpdateGroup,
       target: ({ name }) => name,
       run: ({ name, change }, _, call) => groupsOf(call).redefine(name, change),
-      encode,
     }),
     deleteGroup: atLeader('deleteGroup', {
       read: (message) => readGroupName(DeleteGroupRequest, message),
       target: String,
       run: (name, _, call) => groupsOf(call).delete(name),
-      encode,
     }),
   };
 }
@@ -78,7 +73,6 @@ function webhooks(
   groupsOf: GroupsOf,
   atLeader: Define,
 ): Record<'createWebhook' | 'setWebhook' | 'removeWebhook', CallFactory> {
-  const encode = (): Uint8Array => NO_FIELDS;
   return {
     createWebhook: atLeader('createWebhook', {
       read: readCreateWebhook,
@@ -93,7 +87,6 @@ function webhooks(
       read: readSetWebhook,
       target: webhookTarget,
       run: ({ name, change }, _, call) => groupsOf(call).setWebhook(name, change),
-      encode,
     }),
     removeWebhook: atLeader('removeWebhook', {
       read: (message) => readGroupName(RemoveWebhookRequest, message),
@@ -103,7 +96,6 @@ function webhooks(
           settings,
           ...(webhook !== undefined && { webhook: null }),
         })),
-      encode,
     }),
   };
 }

@@ -14,7 +14,7 @@ import { lastEvent } from '../read/stream-reads.ts';
 import { eraseSnapshots, eraseSnapshotsIn } from '../system/erase-snapshots.ts';
 import { namedLikeSnapshots } from '../system/find-snapshots.ts';
 import { findTargets, firstCursor } from './find-targets.ts';
-import type { Cursor, Finder, Found, Selection, Target } from './find-targets.ts';
+import type { Cursor, ErasureContext, Found, Selection, Target } from './find-targets.ts';
 
 export interface MatchingErasure extends Selection {
   readonly reason: string;
@@ -36,22 +36,22 @@ const PAGE_ERASURES = 500;
 export async function eraseMatching(
   request: MatchingErasure,
   earlier: Resumption | null,
-  finder: Finder,
+  context: ErasureContext,
 ): Promise<Found & Resumption> {
-  let { next, position } = earlier ?? { next: await firstCursor(request, finder), position: null };
+  let { next, position } = earlier ?? { next: await firstCursor(request, context), position: null };
   const targets: Target[] = [];
   let found: Found;
   do {
-    found = await findTargets(request, next, finder);
+    found = await findTargets(request, next, context);
     next = found.next;
     targets.push(...found.targets);
     if (request.dryRun) continue;
-    const positions = await mapConcurrently(found.targets, (target) => erase(target, request, finder));
+    const positions = await mapConcurrently(found.targets, (target) => erase(target, request, context));
     for (const own of positions) if (own !== null) position = Math.max(position ?? 0, own);
-  } while (next.phase !== 'done' && targets.length < PAGE_ERASURES && !finder.isLate());
+  } while (next.phase !== 'done' && targets.length < PAGE_ERASURES && !context.isLate());
   if (next.phase === 'done' && !request.dryRun) {
     // The status of the newest erasure covers those of an interrupted attempt.
-    position ??= (await lastEvent(finder.system, ERASURES_STREAM, finder.signal))?.position ?? null;
+    position ??= (await lastEvent(context.system, ERASURES_STREAM, context.signal))?.position ?? null;
   }
   // After a match, the last batch has searched only what was appended meanwhile.
   return { ...found, targets, position, findings: targets.length === 0 ? found.findings : undefined };
@@ -60,7 +60,7 @@ export async function eraseMatching(
 async function erase(
   { streamId, ranges }: Target,
   { reason, requestedBy, condition }: MatchingErasure,
-  { system, signal }: Finder,
+  { system, signal }: ErasureContext,
 ): Promise<number | null> {
   const event = erasureEvent(randomUUID(), { requestedBy, bySelection: true });
   if (condition !== null) {

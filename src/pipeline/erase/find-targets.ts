@@ -61,7 +61,7 @@ export interface Found {
 }
 
 /** The pipeline with all rights, for the duration of one call. */
-export interface Finder {
+export interface ErasureContext {
   readonly system: CallerPipeline;
   readonly signal: AbortSignal;
   /** Whether the call should leave the rest to the next one. */
@@ -77,7 +77,7 @@ const MATCHES_AT_ONCE = limits.erasureRanges - 1;
 const consistency = { kind: 'linearizable' } as const;
 
 /** Returns the cursor of a selection that begins now. */
-export async function firstCursor({ condition }: Selection, { system, signal }: Finder): Promise<Cursor> {
+export async function firstCursor({ condition }: Selection, { system, signal }: ErasureContext): Promise<Cursor> {
   const from = { kind: 'time', micros: Number.MAX_SAFE_INTEGER } as const;
   const read = { direction: 'forwards', from, limit: 1, filter: null, reportsPosition: true, consistency } as const;
   const batches = await Array.fromAsync(system.readAll(read, signal));
@@ -86,27 +86,27 @@ export async function firstCursor({ condition }: Selection, { system, signal }: 
 }
 
 /** Returns the next batch, which may be empty. Rejects like a read. */
-export async function findTargets(selection: Selection, cursor: Cursor, finder: Finder): Promise<Found> {
+export async function findTargets(selection: Selection, cursor: Cursor, context: ErasureContext): Promise<Found> {
   if (selection.condition !== null || cursor.phase === 'search') {
-    const { matches, ...found } = await search(selection, cursor, finder);
-    const targets = await mapConcurrently([...matches], ([id, revisions]) => withRemoved(id, revisions, finder));
+    const { matches, ...found } = await search(selection, cursor, context);
+    const targets = await mapConcurrently([...matches], ([id, revisions]) => withRemoved(id, revisions, context));
     return { ...found, targets };
   }
   const isDeleted = cursor.phase === 'deleted';
   const prefix = isDeleted ? metadataStreamOf(selection.prefix) : selection.prefix;
   const listing = { prefix, after: cursor.after, limit: STREAMS_AT_ONCE, consistency };
-  const { streams, next: after } = await finder.system.listStreams(listing, finder.signal);
+  const { streams, next: after } = await context.system.listStreams(listing, context.signal);
   const nextPhase = isDeleted ? 'search' : 'deleted';
   const next: Cursor = { ...cursor, after, phase: after === null ? nextPhase : cursor.phase, count: undefined };
-  if (!isDeleted) return wholeStreams(streams, cursor, next, finder);
-  const found = await Promise.all(streams.map((stream) => ifDeleted(stream, finder)));
+  if (!isDeleted) return wholeStreams(streams, cursor, next, context);
+  const found = await Promise.all(streams.map((stream) => ifDeleted(stream, context)));
   return { targets: found.flat().filter(({ streamId }) => !isSystemStream(streamId)), next };
 }
 
 async function search(
   { prefix, condition }: Selection,
   cursor: Cursor,
-  { system, signal, isLate }: Finder,
+  { system, signal, isLate }: ErasureContext,
 ): Promise<Omit<Found, 'targets'> & { readonly matches: ReadonlyMap<string, readonly number[]> }> {
   const conditions: SearchCondition[] = prefix === '' ? [] : [{ kind: 'stream-prefix', prefix }];
   if (condition !== null) conditions.push(condition);
@@ -136,10 +136,10 @@ async function search(
 }
 
 /** An erased match is not found again, so the removed events must be part of the same erasure. */
-async function withRemoved(streamId: string, revisions: readonly number[], finder: Finder): Promise<Target> {
-  const first = await eventFrom(finder.system, streamId, 0, finder.signal);
+async function withRemoved(streamId: string, revisions: readonly number[], context: ErasureContext): Promise<Target> {
+  const first = await eventFrom(context.system, streamId, 0, context.signal);
   // Without a first event, all events were removed after the search had found the matches.
-  const below = first?.revision ?? Math.max(await removedBelow(streamId, finder), ...revisions);
+  const below = first?.revision ?? Math.max(await removedBelow(streamId, context), ...revisions);
   const ranges = revisions.map((revision): RevisionRange => [revision, revision]);
   if (below > 0) ranges.push([0, below - 1]);
   return { streamId, ranges: below === Infinity ? null : mergeRanges(ranges), events: revisions.length };
@@ -150,7 +150,7 @@ async function wholeStreams(
   listed: readonly StreamSummary[],
   cursor: Cursor,
   next: Cursor,
-  finder: Finder,
+  context: ErasureContext,
 ): Promise<Found> {
   // New streams are left out, because a writer could otherwise keep the listing from ending.
   const streams = listed.filter(
@@ -158,11 +158,11 @@ async function wholeStreams(
   );
   const begun = await mapConcurrently(streams, async (stream) => {
     const from: Count = cursor.count?.[0] === stream.firstPosition ? cursor.count : [stream.firstPosition, 0, 0];
-    return { stream, first: await countOn(stream, from, LOAD_EVENTS_MAX, finder) };
+    return { stream, first: await countOn(stream, from, LOAD_EVENTS_MAX, context) };
   });
   const targets: Target[] = [];
   for (const { stream, first } of begun) {
-    const count = await countOn(stream, first, null, finder);
+    const count = await countOn(stream, first, null, context);
     const [, revision, events] = count;
     if (revision <= stream.lastRevision) {
       return { targets, next: { ...cursor, after: targets.at(-1)?.streamId ?? cursor.after, count } };
@@ -177,31 +177,31 @@ async function countOn(
   { streamId, lastRevision }: StreamSummary,
   count: Count,
   limit: number | null,
-  finder: Finder,
+  context: ErasureContext,
 ): Promise<Count> {
   const [firstPosition, fromRevision, before] = count;
   if (fromRevision > lastRevision) return count;
   let events = before;
   const read = { streamId, direction: 'forwards', fromRevision, limit, consistency } as const;
-  for await (const { wire } of streamBatches(finder.system, read, finder.signal, 'is-empty')) {
+  for await (const { wire } of streamBatches(context.system, read, context.signal, 'is-empty')) {
     const summaries = readSummaries(wire);
     const last = summaries.at(-1);
     events += summaries.filter(({ erased }) => !erased).length;
-    if (last !== undefined && (limit !== null || finder.isLate())) return [firstPosition, last.revision + 1, events];
+    if (last !== undefined && (limit !== null || context.isLate())) return [firstPosition, last.revision + 1, events];
   }
   return [firstPosition, lastRevision + 1, events];
 }
 
-async function ifDeleted(metadata: StreamSummary, finder: Finder): Promise<Target[]> {
+async function ifDeleted(metadata: StreamSummary, context: ErasureContext): Promise<Target[]> {
   const streamId = defined(subjectOf(metadata.streamId), 'the subject of a metadata stream');
   // A tombstone hides the metadata too.
-  const newest = await lastEvent(finder.system, metadata.streamId, finder.signal);
+  const newest = await lastEvent(context.system, metadata.streamId, context.signal);
   const wasDeleted = newest === null || decodeRetention(newest.metadata).forgottenBelow > 0;
   return wasDeleted ? [{ streamId, ranges: null, events: 0 }] : [];
 }
 
 /** Returns the revision below which the last change of metadata has removed all events. */
-async function removedBelow(streamId: string, { system, signal }: Finder): Promise<number> {
+async function removedBelow(streamId: string, { system, signal }: ErasureContext): Promise<number> {
   try {
     return (await system.metadata(streamId, consistency, signal))?.removedBelow ?? 0;
   } catch (error) {

@@ -27,8 +27,8 @@ import { MissingPods } from './observe/missing-pods.ts';
 import { OperatorMetrics } from './operator-metrics.ts';
 import { FIELD_MANAGER } from './resources/names.ts';
 import type { OperatorSettings } from './settings.ts';
-import { UserCaches } from './users/user-caches.ts';
-import { UserReconciler } from './users/user-reconciler.ts';
+import { UserCaches } from './declared/user-caches.ts';
+import { UserReconciler } from './declared/user-reconciler.ts';
 
 /** What the process provides. */
 export interface OperatorEnvironment {

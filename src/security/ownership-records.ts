@@ -1,6 +1,6 @@
 /**
  * Finds the roles in which the Kubernetes operator records the objects that it manages. Their
- * format is in operator/users/FORMAT.md. Pure.
+ * format is in operator/declared/FORMAT.md. Pure.
  */
 import { hash } from 'node:crypto';
 import { parseObject } from '../lib/text/raw-members.ts';

@@ -7,8 +7,8 @@ import { beforeAll, expect, it } from 'vitest';
 import { API_GROUP, KIND } from '../../operator/api/graveyar-cluster.ts';
 import { USER_KIND } from '../../operator/api/users/graveyar-user.ts';
 import { OBJECT_RESOURCES } from '../../operator/api/users/object-definitions.ts';
-import { userStatusOf } from '../../operator/users/user-status.ts';
-import type { UserResult } from '../../operator/users/user-status.ts';
+import { userStatusOf } from '../../operator/declared/user-status.ts';
+import type { SyncResult } from '../../operator/declared/user-status.ts';
 import { member, planned, silent, three } from '../simulation/operator/plan-rows.ts';
 import type { Scene } from '../simulation/operator/scene.ts';
 import { CHART } from '../tooling/charts/helm.ts';
@@ -58,7 +58,7 @@ it.each<[string, object, RegExp]>([
 });
 
 it.each([USER_KIND, ...OBJECT_RESOURCES.map(({ kind }) => kind)])('judges a %s', (kind) => {
-  const health = (reason: UserResult['reason'], generation = 1): string => {
+  const health = (reason: SyncResult['reason'], generation = 1): string => {
     const status = userStatusOf({ metadata: { generation: 1 } }, { reason, message: 'why' }, '');
     return healthOf({ metadata: { generation }, status }, kind);
   };

@@ -176,7 +176,7 @@ const OPERATOR_ARROWS: Readonly<Record<string, readonly string[]>> = {
   controller: ['apply', 'observe', 'kubernetes', 'plan', 'resources', 'api']
     .map((folder) => `operator/${folder}`)
     .concat('src/lib', 'src/telemetry'),
-  users: ['controller', 'observe', 'kubernetes', 'resources', 'api']
+  declared: ['controller', 'observe', 'kubernetes', 'resources', 'api']
     .map((folder) => `operator/${folder}`)
     .concat('src/lib', 'src/client', 'src/domain', 'src/security'),
   '/': ['operator', 'src/lib', 'src/config', 'src/telemetry'],

@@ -69,8 +69,8 @@ const WALL_CLOCK_READERS = new Set([
   'src/security/authentication/jwt/jwt-verifier.ts',
   'operator/observe/members/member-tls.ts',
   'operator/controller/reconciler.ts',
-  'operator/users/report-result.ts',
-  'operator/users/user-reconciler.ts',
+  'operator/declared/report-result.ts',
+  'operator/declared/user-reconciler.ts',
   'operator/kubernetes/event-recorder.ts',
   'operator/kubernetes/lease-election.ts',
 ]);

@@ -1,6 +1,6 @@
 // A consumer group on a stream with the name of one of KurrentDB's views says what was meant.
 import { expect, it } from 'vitest';
-import { groupAdapter } from '../../../operator/users/objects/group-adapter.ts';
+import { groupAdapter } from '../../../operator/declared/objects/group-adapter.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
 import { ADMIN } from '../../support/security/secured-service.ts';

@@ -1,7 +1,7 @@
 // What the operator does for declared consumer groups, projections and indexes in a real store.
 import { describe, expect, it } from 'vitest';
 import type { AccessRule } from '../../../operator/api/users/grants.ts';
-import { OWNERSHIP_RECORDS_MAX } from '../../../operator/users/objects/ownership.ts';
+import { OWNERSHIP_RECORDS_MAX } from '../../../operator/declared/objects/ownership.ts';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import { ownershipRole } from '../../../src/security/ownership-records.ts';
 import { SECRET } from '../../support/webhooks/verify.ts';

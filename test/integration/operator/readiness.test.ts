@@ -1,7 +1,7 @@
 // When users and declared objects are ready, and when they are stalled, in a real store.
 import { expect, it } from 'vitest';
-import type { StoredObject, Work } from '../../../operator/users/objects/adapter.ts';
-import { problemOf } from '../../../operator/users/objects/probation.ts';
+import type { StoredObject, Work } from '../../../operator/declared/objects/adapter.ts';
+import { problemOf } from '../../../operator/declared/objects/probation.ts';
 import { ADMIN } from '../../support/security/secured-service.ts';
 import { SECRET } from '../../support/webhooks/verify.ts';
 import { startReceiver } from '../../support/webhooks/webhook-scene.ts';

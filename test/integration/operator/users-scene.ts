@@ -19,9 +19,9 @@ import { MemberTlsSource } from '../../../operator/observe/members/member-tls.ts
 import { textIn } from '../../../operator/observe/read-secret.ts';
 import { clusterLabels, LABEL } from '../../../operator/resources/names.ts';
 import { adminSecret, certificateSecret, operatorSecret } from '../../../operator/resources/secrets.ts';
-import { UserCaches } from '../../../operator/users/user-caches.ts';
-import type { UserObject } from '../../../operator/users/user-caches.ts';
-import { UserReconciler } from '../../../operator/users/user-reconciler.ts';
+import { UserCaches } from '../../../operator/declared/user-caches.ts';
+import type { UserObject } from '../../../operator/declared/user-caches.ts';
+import { UserReconciler } from '../../../operator/declared/user-reconciler.ts';
 import { createAuthority, issueCertificate } from '../../../src/certificates/issue-certificate.ts';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import type { Credentials } from '../../../src/client/index.ts';

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { GRANTABLE_ACTIONS } from '../../../operator/api/users/grants.ts';
 import type { AccessRule } from '../../../operator/api/users/grants.ts';
 import { USER_NAME_MAX } from '../../../operator/api/users/user-definition.ts';
-import { splitGrants } from '../../../operator/users/allowed-grants.ts';
+import { splitGrants } from '../../../operator/declared/allowed-grants.ts';
 import type { GraveyarClient, GraveyarError } from '../../../src/client/index.ts';
 import { ACTIONS } from '../../../src/security/role.ts';
 import { MINIMAL_CQL } from '../../support/operator/cluster-specs.ts';

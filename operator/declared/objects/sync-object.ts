@@ -13,7 +13,7 @@ import type { OpenStore } from '../open-store.ts';
 import { namespaceOfUser } from '../store-users.ts';
 import { policyOf } from '../sync-users.ts';
 import type { SyncContext } from '../sync-users.ts';
-import type { Account, UserResult } from '../user-status.ts';
+import type { Account, SyncResult } from '../user-status.ts';
 import type { Adapter, Change, StoredObject, Target } from './adapter.ts';
 import { formerResources, hasOwned } from './ownership.ts';
 import type { Ownership, OwnershipRecords } from './ownership.ts';
@@ -42,7 +42,7 @@ export async function syncObject(
   sync: ObjectSyncContext,
   declared: Declared,
   account: Account | undefined,
-): Promise<UserResult> {
+): Promise<SyncResult> {
   const { adapter, spec, key } = declared;
   const refusal = refusalOf(sync, declared);
   if (refusal !== null) return { reason: 'NotAllowed', message: refusal };
@@ -70,9 +70,9 @@ export async function syncObject(
  * Deletes the object if this resource has saved it. It acts as the administrator, because a chart
  * removes its GraveyarUser at the same time.
  */
-export async function deleteObject(sync: ObjectSyncContext, declared: Declared): Promise<UserResult> {
+export async function deleteObject(sync: ObjectSyncContext, declared: Declared): Promise<SyncResult> {
   const { adapter, key } = declared;
-  const released = (what: string): UserResult => ({ reason: 'Released', message: `${titleOf(declared)} ${what}` });
+  const released = (what: string): SyncResult => ({ reason: 'Released', message: `${titleOf(declared)} ${what}` });
   const saved = ownRecord(sync, declared)?.saved ?? null;
   if (saved === null) return released('was left alone, because this resource has not saved it');
   const successor = sync.successorOf(key);
@@ -97,7 +97,7 @@ export function targetOf({ admin, limits }: ObjectSyncContext, { name }: Pick<Ow
 /**
  * Creates the object. A recreated object is soon ready, so an Event reports its lost progress.
  */
-async function create(sync: ObjectSyncContext, declared: Declared, account: Account): Promise<UserResult> {
+async function create(sync: ObjectSyncContext, declared: Declared, account: Account): Promise<SyncResult> {
   const saved = ownRecord(sync, declared)?.saved ?? null;
   const result = await save(sync, declared, account, null, 'create');
   if (saved === null) return result;
@@ -112,7 +112,7 @@ async function save(
   account: Account,
   found: StoredObject | null,
   change: Change,
-): Promise<UserResult> {
+): Promise<SyncResult> {
   const { adapter, spec, key } = declared;
   const name = adapter.secretName?.(spec);
   const secret =
@@ -157,7 +157,7 @@ async function judge(
   declared: Declared,
   found: StoredObject,
   ownership: Ownership,
-): Promise<UserResult> {
+): Promise<SyncResult> {
   const { probation, ...passed } = ownership;
   const problem = problemOf(found, probation, now);
   await ownerships.set(problem === null ? passed : ownership);
@@ -176,9 +176,9 @@ export function refusalOf({ cluster }: SyncContext, { adapter, spec, key }: Decl
 }
 
 /** Says why the resource may not have an existing object, or returns null if it may. */
-function conflictOf(sync: ObjectSyncContext, declared: Declared, found: StoredObject): UserResult | null {
+function conflictOf(sync: ObjectSyncContext, declared: Declared, found: StoredObject): SyncResult | null {
   const { spec, key } = declared;
-  const taken = (why: string): UserResult => ({ reason: 'NameTaken', message: `${titleOf(declared)} ${why}` });
+  const taken = (why: string): SyncResult => ({ reason: 'NameTaken', message: `${titleOf(declared)} ${why}` });
   const record = sync.ownerships.of(key);
   const rules = rulesOf(sync.cluster.spec.access ?? [], key.namespace);
   const namespaces = [key.namespace, ...rules.flatMap(({ formerNamespaces = [] }) => formerNamespaces)];
@@ -208,7 +208,7 @@ function ownRecord({ ownerships }: ObjectSyncContext, { key }: Declared): Owners
   return ownership?.namespace === key.namespace && ownership.resource === key.resource ? ownership : null;
 }
 
-function savedResult(declared: Declared, { progress, warnings = [] }: StoredObject): UserResult {
+function savedResult(declared: Declared, { progress, warnings = [] }: StoredObject): SyncResult {
   const message = [`${titleOf(declared)} is as declared`, ...warnings].join('. Warning: ');
   const warning = { reason: 'StoreWarns', message };
   return { reason: 'Saved', message, statusFields: progress, ...(warnings.length > 0 && { warning }) };

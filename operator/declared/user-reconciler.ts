@@ -26,7 +26,7 @@ import { isActive, reportResult } from './report-result.ts';
 import { StoreUsers } from './store-users.ts';
 import { syncUsers } from './sync-users.ts';
 import type { UserCaches, UserObject } from './user-caches.ts';
-import type { UserResult } from './user-status.ts';
+import type { SyncResult } from './user-status.ts';
 import { inactiveResult, notFoundResult } from './without-store.ts';
 
 /** The parts that it shares with the reconciler of clusters. */
@@ -103,7 +103,7 @@ export class UserReconciler {
     const objects = caches.objectsOf(ref);
     const all = this.#users.resourcesOf(key);
     const own = all.filter(isActive);
-    const results = new Map<UserObject, UserResult>();
+    const results = new Map<UserObject, SyncResult>();
     if (objects === null) {
       this.#synced.delete(key);
       this.#progress.delete(key);
@@ -135,7 +135,7 @@ export class UserReconciler {
   /** One deployment may widen `spec.access` and use it, but each kind has its own watch. */
   async #isPolicyOutdated(
     { cluster }: ClusterObjects,
-    results: ReadonlyMap<UserObject, UserResult>,
+    results: ReadonlyMap<UserObject, SyncResult>,
     limits: CallLimits,
   ): Promise<boolean> {
     if (![...results.values()].some(({ reason }) => reason.endsWith('NotAllowed'))) return false;
@@ -153,7 +153,7 @@ export class UserReconciler {
     key: string,
     { cluster: object, pods }: ClusterObjects,
     own: readonly UserObject[],
-    results: Map<UserObject, UserResult>,
+    results: Map<UserObject, SyncResult>,
     limits: () => CallLimits,
   ): Promise<void> {
     const { api, tls: source, clock, observer } = this.#options;
@@ -238,7 +238,7 @@ export class UserReconciler {
   async #report(
     key: string,
     resources: readonly UserObject[],
-    results: ReadonlyMap<UserObject, UserResult>,
+    results: ReadonlyMap<UserObject, SyncResult>,
     limits: () => CallLimits,
   ): Promise<void> {
     const parts = { ...this.#options, users: this.#users };

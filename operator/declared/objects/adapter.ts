@@ -8,7 +8,7 @@ import type { GraveyarClient } from '../../../src/client/graveyar-client.ts';
 import type { AccessRule } from '../../api/users/grants.ts';
 import type { ObjectSpec, ObjectStatus } from '../../api/users/object-specs.ts';
 import type { Secret } from '../../observe/kinds.ts';
-import type { UserResult } from '../user-status.ts';
+import type { SyncResult } from '../user-status.ts';
 
 /** An object's name in the store, and the client through which to reach the object. */
 export interface Target {
@@ -42,7 +42,7 @@ export interface StoredObject<Spec = ObjectSpec> {
   readonly version?: string | undefined;
   readonly progress: Pick<ObjectStatus, 'state' | 'lag' | 'parked'>;
   /** Why the object does not work, or null if it works. */
-  readonly problem: Pick<UserResult, 'reason' | 'message' | 'stalls'> | null;
+  readonly problem: Pick<SyncResult, 'reason' | 'message' | 'stalls'> | null;
   /** It is set if the server runs a script or calls a receiver for the object. */
   readonly work?: Work | undefined;
   /** Why the object may not do what its author expects, although it works. */

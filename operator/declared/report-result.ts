@@ -13,7 +13,7 @@ import { refOf } from '../kubernetes/object.ts';
 import { kindOf } from './user-caches.ts';
 import type { UserCaches, UserObject } from './user-caches.ts';
 import { userStatusOf } from './user-status.ts';
-import type { UserResult } from './user-status.ts';
+import type { SyncResult } from './user-status.ts';
 
 const FINALIZER = 'graveyar.dev/delete-object';
 const WAITING = '. The deletion waits; to keep the object instead, set spec.deletionPolicy to Retain';
@@ -33,7 +33,7 @@ export function isActive({ metadata, spec }: UserObject): boolean {
 export async function reportResult(
   parts: Parts,
   given: UserObject,
-  result: UserResult | undefined,
+  result: SyncResult | undefined,
   limits: CallLimits,
 ): Promise<void> {
   const isDeleted = given.metadata?.deletionTimestamp !== undefined;
@@ -53,7 +53,7 @@ export async function reportResult(
   }
 }
 
-function recordWarning({ recorder }: Parts, resource: UserObject, warning: UserResult['warning']): void {
+function recordWarning({ recorder }: Parts, resource: UserObject, warning: SyncResult['warning']): void {
   if (warning === undefined || warning.message === resource.status?.conditions?.[0]?.message) return;
   recorder.record(resource, { type: 'Warning', ...warning });
 }
@@ -81,7 +81,7 @@ async function withFinalizer(
   return written;
 }
 
-async function writeStatus(parts: Parts, resource: UserObject, result: UserResult, limits: CallLimits): Promise<void> {
+async function writeStatus(parts: Parts, resource: UserObject, result: SyncResult, limits: CallLimits): Promise<void> {
   const { api, users, recorder, clock } = parts;
   const status = userStatusOf(resource, result, time(clock.nowMicros()));
   if (isDeepStrictEqual(status, resource.status)) return;

@@ -12,7 +12,7 @@ import { SecretUnreadable } from '../../observe/read-secret.ts';
 import { unreadable } from '../sync-users.ts';
 import type { SyncContext } from '../sync-users.ts';
 import type { UserObject } from '../user-caches.ts';
-import type { UserResult } from '../user-status.ts';
+import type { SyncResult } from '../user-status.ts';
 import type { Adapter } from './adapter.ts';
 import { hasOwned, OwnershipRecords } from './ownership.ts';
 import { groupAdapter } from './group-adapter.ts';
@@ -35,7 +35,7 @@ export async function syncObjects(
   given: Omit<ObjectSyncContext, 'ownerships' | 'isDeclared' | 'successorOf'> & { readonly clock: Clock },
   objects: readonly UserObject[],
   first: number,
-  results: Map<UserObject, UserResult>,
+  results: Map<UserObject, SyncResult>,
 ): Promise<number | null> {
   const { admin, store, limits, clock, now } = given;
   const ownerships = new OwnershipRecords(admin.access, store?.roles ?? (await admin.access.roles(limits())), limits);
@@ -75,14 +75,14 @@ export async function syncObjects(
 }
 
 /** Returns the mistake of a resource that shows without the store, or null. */
-export function checkObject(sync: SyncContext, object: UserObject): UserResult | null {
+export function checkObject(sync: SyncContext, object: UserObject): SyncResult | null {
   const declared = parse(object);
   if ('reason' in declared) return declared;
   const message = refusalOf(sync, declared);
   return message === null ? null : { reason: 'NotAllowed', message };
 }
 
-function parse(object: UserObject): Declared | UserResult {
+function parse(object: UserObject): Declared | SyncResult {
   const key = keyOf(object);
   const adapter = defined(adapterOf(key), 'an adapter for each kind that is watched');
   const { data: spec, error } = adapter.resource.spec.safeParse(object.spec);
@@ -93,8 +93,8 @@ function parse(object: UserObject): Declared | UserResult {
 async function syncOne(
   sync: ObjectSyncContext,
   object: UserObject,
-  results: ReadonlyMap<UserObject, UserResult>,
-): Promise<UserResult> {
+  results: ReadonlyMap<UserObject, SyncResult>,
+): Promise<SyncResult> {
   const declared = parse(object);
   if ('reason' in declared) return declared;
   const { key, spec } = declared;
@@ -104,7 +104,7 @@ async function syncOne(
   return syncObject(sync, declared, [...results].find(([one]) => isUser(one))?.[1].account);
 }
 
-function failed(sync: SyncContext, error: unknown): UserResult {
+function failed(sync: SyncContext, error: unknown): SyncResult {
   if (error instanceof SecretUnreadable)
     return {
       reason: 'Failed',

@@ -19,7 +19,7 @@ import { newPassword, userName } from './store-users.ts';
 import type { StoreUsers } from './store-users.ts';
 import type { UserObject } from './user-caches.ts';
 import { isSecretOf, passwordIn, secretRef, tokenIn, writeUserSecret } from './user-secret.ts';
-import type { UserResult } from './user-status.ts';
+import type { SyncResult } from './user-status.ts';
 
 /** No store accepts this token. A client looks for a new token only if it has started with one. */
 const PLACEHOLDER_TOKEN = { secret: 'not-issued-while-the-cluster-is-inactive', ids: [] };
@@ -49,10 +49,10 @@ interface Admitted {
 export async function syncUsers(
   sync: SyncContext,
   objects: readonly UserObject[],
-  results: Map<UserObject, UserResult>,
+  results: Map<UserObject, SyncResult>,
 ): Promise<void> {
   const admitted = new Map<UserObject, Admitted>();
-  const refused = new Map<UserObject, UserResult>();
+  const refused = new Map<UserObject, SyncResult>();
   for (const object of objects) {
     const admission = admit(sync, object);
     if ('reason' in admission) refused.set(object, { ...admission, statusFields: {} });
@@ -69,7 +69,7 @@ export async function syncUsers(
  * Does what needs no store: checks the resource, and creates a missing Secret, without which the
  * application's pods cannot start. Resolves to the problem, or to null if there is none.
  */
-export async function prepareUser(sync: SyncContext, object: UserObject): Promise<UserResult | null> {
+export async function prepareUser(sync: SyncContext, object: UserObject): Promise<SyncResult | null> {
   const { api, cluster, authority, limits } = sync;
   const admission = admit(sync, object);
   if ('reason' in admission) return admission;
@@ -87,12 +87,12 @@ export async function prepareUser(sync: SyncContext, object: UserObject): Promis
 }
 
 /** Returns the result for a resource that does not fit the operator's schema. */
-export function unreadable({ issues }: ZodError): UserResult {
+export function unreadable({ issues }: ZodError): SyncResult {
   const problems = issues.map(({ path, message }) => `${path.map(String).join('.')}: ${message}`);
   return { reason: 'Failed', message: `this version of the operator cannot read it: ${problems.join('; ')}` };
 }
 
-function admit({ cluster, store }: SyncContext, object: UserObject): Admitted | UserResult {
+function admit({ cluster, store }: SyncContext, object: UserObject): Admitted | SyncResult {
   const { data: user, error } = graveyarUser.safeParse(object);
   if (user === undefined) return unreadable(error);
   const { namespace } = user.metadata;
@@ -106,7 +106,7 @@ function admit({ cluster, store }: SyncContext, object: UserObject): Admitted | 
   return { reason: 'UserTaken', message };
 }
 
-async function syncUser(sync: SyncContext, { user, limit }: Admitted): Promise<UserResult> {
+async function syncUser(sync: SyncContext, { user, limit }: Admitted): Promise<SyncResult> {
   const { api, cluster, authority, store, now, limits } = sync;
   const name = userName(user);
   const { allowed } = splitGrants(user.spec.grants, limit);
@@ -144,20 +144,20 @@ async function syncUser(sync: SyncContext, { user, limit }: Admitted): Promise<U
 }
 
 /** Disabling a user is an emergency stop, so the operator only reports it. */
-function disabled({ store }: SyncContext, name: string): UserResult | null {
+function disabled({ store }: SyncContext, name: string): SyncResult | null {
   if (store?.isDisabled(name) !== true) return null;
   const message = `the user is disabled in the store; an administrator can run "graveyar users enable ${name}"`;
   return { reason: 'UserDisabled', message };
 }
 
-function refusedGrants({ cluster }: SyncContext, { user, limit }: Admitted): UserResult | null {
+function refusedGrants({ cluster }: SyncContext, { user, limit }: Admitted): SyncResult | null {
   const { refused } = splitGrants(user.spec.grants, limit);
   if (refused.length === 0 || !isSecured(cluster)) return null;
   const message = `the user does not get ${printGrants(refused)}: ${policyOf(cluster)} ${explainRefusal(refused, limit)}`;
   return { reason: 'GrantsNotAllowed', message };
 }
 
-function secretTaken({ now }: SyncContext, { metadata = {} }: Secret): UserResult {
+function secretTaken({ now }: SyncContext, { metadata = {} }: Secret): SyncResult {
   const message = `Secret ${metadata.name} belongs to something else; delete it, or create the GraveyarUser with another secretName`;
   // After a GraveyarUser is renamed, Kubernetes deletes the Secret of its predecessor.
   const mayPass = metadata.ownerReferences?.some(({ kind }) => kind === USER_KIND) === true;
@@ -165,7 +165,7 @@ function secretTaken({ now }: SyncContext, { metadata = {} }: Secret): UserResul
 }
 
 /** Returns the result of an error that concerns one resource. Throws every other error. */
-function failed({ now }: SyncContext, error: unknown): UserResult {
+function failed({ now }: SyncContext, error: unknown): SyncResult {
   const isRefusal = error instanceof GraveyarError && error.code === 'INVALID_ARGUMENT';
   const cause = error instanceof SecretUnreadable ? error.cause : error;
   if (!isRefusal && !(cause instanceof ApiError)) throw error;

@@ -8,7 +8,7 @@ import { findSecret, SecretUnreadable } from '../observe/read-secret.ts';
 import { hashOf } from '../resources/template-hash.ts';
 import type { UserObject } from './user-caches.ts';
 import { tokenIn } from './user-secret.ts';
-import type { UserResult } from './user-status.ts';
+import type { SyncResult } from './user-status.ts';
 
 /**
  * For each user that was given a token, the id of the token in its Secret, or null if that id is
@@ -42,7 +42,7 @@ export async function readTokenIds(
  * Returns the ids as a sync has left them. Reading them again could hide a deletion that came after
  * it.
  */
-export function tokenIdsAfterSync(before: TokenIds, results: ReadonlyMap<UserObject, UserResult>): TokenIds {
+export function tokenIdsAfterSync(before: TokenIds, results: ReadonlyMap<UserObject, SyncResult>): TokenIds {
   const ids = new Map(before);
   for (const [user, { statusFields, tokenId }] of results) {
     // New status fields without a token mean that the user has lost its token.

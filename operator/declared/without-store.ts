@@ -8,10 +8,10 @@ import { checkObject } from './objects/sync-objects.ts';
 import { prepareUser } from './sync-users.ts';
 import type { SyncContext } from './sync-users.ts';
 import type { UserObject } from './user-caches.ts';
-import type { UserResult } from './user-status.ts';
+import type { SyncResult } from './user-status.ts';
 
 /** Reports the mistakes that show without the store, so that they do not wait for a promotion. */
-export async function inactiveResult(sync: SyncContext, resource: UserObject, readOnly: string): Promise<UserResult> {
+export async function inactiveResult(sync: SyncContext, resource: UserObject, readOnly: string): Promise<SyncResult> {
   const { cluster } = sync;
   const isPromoting = isStandby(cluster) && cluster.spec.standby?.promote !== undefined;
   if (isPromoting && cluster.spec.hibernate !== true)
@@ -29,7 +29,7 @@ export async function inactiveResult(sync: SyncContext, resource: UserObject, re
 }
 
 /** A deletion waits only while volumes remain, with which the cluster can be installed again. */
-export function notFoundResult(key: string, { metadata }: UserObject, hasClaims: boolean): UserResult {
+export function notFoundResult(key: string, { metadata }: UserObject, hasClaims: boolean): SyncResult {
   const missing = `there is no GraveyarCluster ${key} in the namespaces that this operator manages`;
   if (hasClaims) return { reason: 'ClusterNotFound', message: `${missing}, but its volume claims remain` };
   if (metadata?.deletionTimestamp === undefined) return { reason: 'ClusterNotFound', message: missing };

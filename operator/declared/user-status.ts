@@ -62,7 +62,7 @@ export interface Account {
 }
 
 /** What a reconciliation has found for a resource. */
-export interface UserResult {
+export interface SyncResult {
   readonly reason: keyof typeof READY;
   readonly message: string;
   /** When the resource is stalled, if its reason alone does not decide that. */
@@ -82,7 +82,7 @@ export interface UserResult {
 }
 
 /** Returns the complete status. `now` is an RFC 3339 time. */
-export function userStatusOf({ kind, metadata, status = {} }: UserObject, result: UserResult, now: string): UserStatus {
+export function userStatusOf({ kind, metadata, status = {} }: UserObject, result: SyncResult, now: string): UserStatus {
   const { reason, message, statusFields = kind === USER_KIND ? status : {} } = result;
   const observedGeneration = metadata?.generation ?? 0;
   const before = status.conditions?.find(({ type }) => type === 'Ready');

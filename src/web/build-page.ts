@@ -7,19 +7,22 @@ import { basename, join } from 'node:path';
 import { build, stop } from 'esbuild';
 
 const SOURCES = join(import.meta.dirname, 'page');
-/** The licenses of these libraries must be included in the bundle. */
-export const PAGE_LIBRARIES = ['preact', 'uplot'];
+/** The page may contain these libraries, and those that they depend on. */
+export const PAGE_LIBRARIES = ['preact', 'uplot', '@codemirror/commands', '@codemirror/lang-javascript'];
+const LIBRARY_FOLDER = /^.*node_modules\/(@[^/]+\/)?[^/]+/;
 
 /** Returns the files of the page, by name. */
 export async function buildPage(): Promise<Map<string, Uint8Array>> {
-  const licenses = await Promise.all(
-    PAGE_LIBRARIES.map((name) => readFile(new URL('LICENSE', import.meta.resolve(`${name}/package.json`)), 'utf8')),
-  );
-  const { outputFiles } = await build({
+  const { outputFiles, metafile } = await build({
     absWorkingDir: SOURCES,
-    entryPoints: ['index.html', 'icon.svg', 'main.tsx', 'main.css'],
+    entryPoints: [
+      'index.html',
+      'icon.svg',
+      'main.tsx',
+      'main.css',
+      { in: 'projections/code-mirror.ts', out: 'editor' },
+    ],
     loader: { '.html': 'copy', '.svg': 'copy' },
-    footer: { js: `/*! Contains ${PAGE_LIBRARIES.join(' and ')}.\n\n${licenses.join('\n')}*/` },
     external: ['icon.svg'],
     bundle: true,
     minify: true,
@@ -27,9 +30,26 @@ export async function buildPage(): Promise<Map<string, Uint8Array>> {
     target: 'es2024',
     outdir: 'built',
     write: false,
+    metafile: true,
     logLevel: 'silent',
   }).finally(stop);
-  return new Map(outputFiles.map(({ path, contents }) => [basename(path), contents]));
+  const files = new Map<string, Uint8Array>();
+  for (const { path, contents } of outputFiles) {
+    const name = basename(path);
+    const inputs = Object.keys(metafile.outputs[`built/${name}`]?.inputs ?? {});
+    files.set(name, Buffer.concat([contents, Buffer.from(await licensesOf(inputs))]));
+  }
+  return files;
+}
+
+/** Returns a comment with the license of each library that one of these files belongs to. */
+async function licensesOf(paths: readonly string[]): Promise<string> {
+  let comments = '';
+  for (const folder of new Set(paths.flatMap((path) => LIBRARY_FOLDER.exec(path)?.[0] ?? []))) {
+    const license = await readFile(join(SOURCES, folder, 'LICENSE'), 'utf8');
+    comments += `/*! Contains ${folder.replace(/.*node_modules\//, '')}.\n\n${license}*/\n`;
+  }
+  return comments;
 }
 
 if (import.meta.main) {

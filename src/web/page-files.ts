@@ -25,6 +25,7 @@ interface Loaded {
 const FILES = new Map([
   ['/', { name: 'index.html', type: 'text/html; charset=utf-8' }],
   ['/main.js', { name: 'main.js', type: 'text/javascript; charset=utf-8' }],
+  ['/editor.js', { name: 'editor.js', type: 'text/javascript; charset=utf-8' }],
   ['/main.css', { name: 'main.css', type: 'text/css; charset=utf-8' }],
   ['/icon.svg', { name: 'icon.svg', type: 'image/svg+xml' }],
 ]);

@@ -69,6 +69,7 @@ async function appendAndRead(main: string, env: Environment, { address, metricsU
   expect(await graveyar('read', 'orders-1')).toContain('{"total":7}');
   await expect(graveyar('read', 'orders-2')).rejects.toMatchObject({ code: 10 });
   expect(await (await fetch(`${metricsUrl}/main.js`)).text()).toContain('Append an event');
+  expect(await (await fetch(`${metricsUrl}/editor.js`)).text()).toContain('Contains @codemirror/view');
 }
 
 beforeAll(async () => {

@@ -7,6 +7,7 @@ import { PASSWORD, startSite } from '../support/page/site.ts';
 import type { Site } from '../support/page/site.ts';
 import { IS_LONG_TIER } from '../support/runs.ts';
 import { ADMIN_TASKS } from './admin-tasks.ts';
+import { EDITOR_TASKS } from './editor-tasks.ts';
 import { EVENT_TASKS } from './event-tasks.ts';
 import type { Tasks } from './event-tasks.ts';
 import { investigates } from './investigations.ts';
@@ -229,6 +230,7 @@ describe('three members with login', () => {
   });
 
   describe('by keyboard', () => {
+    doesByKeyboard(EDITOR_TASKS);
     doesByKeyboard(TENANT_TASKS);
   });
 

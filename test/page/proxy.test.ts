@@ -93,6 +93,8 @@ it('the example serves the page and the API under a sub-path, and no metrics', a
   const page = await openPage('https');
   await submit(page, 'Sign in', { User: 'admin', Password: PASSWORD });
   await append(page, 'a/b');
+  for (const name of ['Projections', 'New projection']) await page.getByRole('link', { name }).click();
+  await page.getByRole('textbox', { name: 'Script' }).waitFor();
   const proxied = new ApiClient(`https://127.0.0.1:${proxyPort}`, { rejectUnauthorized: false }).with(ADMIN);
   const large = JSON.stringify({ events: [{ type: 'noted', dataText: 'x'.repeat(2 * MiB) }] });
   expect((await proxied.open('POST //store/api/v1/streams/a%2Fb/events', large)).statusCode).toBe(200);

@@ -14,6 +14,7 @@ import { useFeed } from './core/use-load.ts';
 import { Frame } from './frame.tsx';
 import { Login } from './login.tsx';
 import { Await, Notice } from './parts/states.tsx';
+import { dropDraftsOfOthers } from './projections/drafts.ts';
 import { setMemberTime, sleep } from './time.ts';
 
 const ASK_MILLIS = 3_000;
@@ -40,6 +41,7 @@ async function followUser(signal: AbortSignal, show: (me: Me | null) => void): P
     const { now, ...caller } = me;
     if (now !== undefined) setMemberTime(now);
     hadCredentials = currentCredentials() !== null;
+    dropDraftsOfOthers(me);
     lineage = me.lineage ?? lineage;
     // The server sees only the sign-in token, but CLI commands need what the user has typed.
     show({ ...caller, lineage, by: (me.by === 'token' ? currentCredentials()?.by : null) ?? me.by ?? '' });

@@ -16,3 +16,12 @@ it('serves the page in less than 150 kB, and nothing again that the browser has'
   expect(bytes).toBeLessThan(150_000);
   expect(await pageFile('/main.tsx', {})).toBeNull();
 });
+
+it('serves the editor apart, and each library with its license', async () => {
+  const librariesOf = async (path: string): Promise<unknown[]> => {
+    const text = (await pageFile(path, {}))?.body.toString() ?? '';
+    return Array.from(text.matchAll(/Contains (\S+)\.\n[^*]*Permission is hereby granted/g), ([, name]) => name);
+  };
+  expect(await librariesOf('/main.js')).toEqual(['preact', 'uplot']);
+  expect(await librariesOf('/editor.js')).toEqual(expect.arrayContaining(['@codemirror/view', 'style-mod']));
+});

@@ -2,7 +2,6 @@
  * One server projection: its status and fault, the state of a partition, its script and its log.
  */
 import type { VNode } from 'preact';
-import { printableLines } from '../../../lib/text/printable.ts';
 import { get, send } from '../core/api.ts';
 import { age, grouped } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
@@ -12,16 +11,24 @@ import { useLoad } from '../core/use-load.ts';
 import { Payload } from '../events/payload.tsx';
 import { CommandButton } from '../parts/copy.tsx';
 import { Action } from '../parts/dialog.tsx';
-import { Field, Form } from '../parts/form.tsx';
+import { Check, Field, Form } from '../parts/form.tsx';
+import type { Values } from '../parts/form.tsx';
 import { Heading } from '../parts/heading.tsx';
-import { Await, Empty, Notice } from '../parts/states.tsx';
+import { Await, Empty } from '../parts/states.tsx';
 import { Facts, Text } from '../parts/text.tsx';
+import { ProjectionEditor } from './editor.tsx';
+import { Declared, Fault, Lines, Script, Warnings } from './projection-parts.tsx';
 import { POLL_MILLIS } from './projections.tsx';
 import type { Projection } from './projections.tsx';
 
-/** Shows the projection and the partition that the URL names. */
+/** Shows the projection that the URL names, or its editor. Without a name, it is a new one. */
 export function ProjectionView({ params }: PageRoute): VNode {
   const name = params.get('name') ?? '';
+  if (name === '' || params.has('edit')) return <ProjectionEditor name={name} />;
+  return <Saved name={name} partition={params.get('partition') ?? ''} />;
+}
+
+function Saved({ name, partition }: { name: string; partition: string }): VNode {
   const mayChange = useSession().mayChangeProjection(name);
   const loaded = useLoad(
     (signal) => get<{ projection: Projection }>('projections/-', { name }, signal),
@@ -30,29 +37,21 @@ export function ProjectionView({ params }: PageRoute): VNode {
   );
   return (
     <>
-      <Heading title={name || 'Server projection'} above={<a href={link('projections')}>Server projections</a>}>
+      <Heading title={name} above={<a href={link('projections')}>Server projections</a>}>
         {mayChange && loaded.value && <Actions {...loaded.value.projection} />}
         <CommandButton command={{ verb: 'projections show', name }} />
       </Heading>
       <Await on={loaded}>
         {({ projection }) => (
           <>
-            {projection.warnings.map((warning) => (
-              <Notice tone="warning" title="Check this projection">
-                <p>
-                  <Text of={warning} />
-                </p>
-              </Notice>
-            ))}
+            <Declared {...projection} />
+            <Warnings of={projection.warnings} />
+            <Fault title={`This projection is ${projection.status}`} {...projection} />
             <Summary {...projection} />
             <h2>State</h2>
-            <Partition name={name} partition={params.get('partition') ?? ''} />
-            <Lines
-              title={projection.kurrentRules ? "Script, under KurrentDB's rules" : 'Script'}
-              lines={projection.script.trimEnd().split(/\r\n?|\n/)}
-              marked={projection.fault?.line}
-            />
-            {projection.logs.length > 0 && <Lines title="Log" lines={projection.logs} />}
+            <Partition name={name} partition={partition} />
+            <Script title="Script" {...projection} />
+            <Lines title="Log" lines={projection.logs} />
           </>
         )}
       </Await>
@@ -60,34 +59,20 @@ export function ProjectionView({ params }: PageRoute): VNode {
   );
 }
 
-function Summary({ status, error, fault, owner, position, handledEvents, lagPositions, lagMillis }: Projection): VNode {
+function Summary({ status, owner, position, handledEvents, lagPositions, lagMillis }: Projection): VNode {
   return (
-    <>
-      {error !== undefined && (
-        <Notice tone="bad" title={`This projection is ${status}`}>
-          <p>
-            <Text of={error} />
-          </p>
-          {fault && (
-            <a href={here({ stream: fault.streamId, revision: fault.revision })}>
-              Event {fault.revision} of <Text of={fault.streamId} />, at position {grouped(fault.position)}
-            </a>
-          )}
-        </Notice>
-      )}
-      <Facts
-        as="tiles"
-        of={[
-          ['Status', status, owner && <Text of={`with the rights of ${owner}`} />],
-          [
-            'Lag in positions',
-            grouped(lagPositions),
-            lagPositions === 0 ? 'no event waits' : `the oldest has waited ${age(lagMillis)}`,
-          ],
-          ['Handled events', grouped(handledEvents), position !== undefined && `up to position ${grouped(position)}`],
-        ]}
-      />
-    </>
+    <Facts
+      as="tiles"
+      of={[
+        ['Status', status, owner && <Text of={`with the rights of ${owner}`} />],
+        [
+          'Lag in positions',
+          grouped(lagPositions),
+          lagPositions === 0 ? 'no event waits' : `the oldest has waited ${age(lagMillis)}`,
+        ],
+        ['Handled events', grouped(handledEvents), position !== undefined && `up to position ${grouped(position)}`],
+      ]}
+    />
   );
 }
 
@@ -98,9 +83,17 @@ function Actions({ name, status, fault }: Projection): VNode {
       await send('POST', `projections/-/${verb}`, { name }, body);
       return done;
     };
+  const remove = async (values: Values): Promise<string> => {
+    await send('DELETE', 'projections/-', { name, eraseOutput: values('output') !== '' });
+    go(link('projections'));
+    return 'The deletion has begun';
+  };
   // The keys close an open dialog when its subject changes, so that it cannot act on another one.
   return (
     <>
+      <a class="button" href={link('projection', { name, edit: true })}>
+        Edit
+      </a>
       {fault && (
         <Action
           key={fault.position}
@@ -131,6 +124,25 @@ function Actions({ name, status, fault }: Projection): VNode {
           <p>Its states stay readable, and fall behind until you start it again.</p>
         </Action>
       )}
+      <Action
+        key="reset"
+        label="Reset"
+        title="Reset this projection?"
+        danger
+        run={change('reset', 'The reset has begun')}
+      >
+        <p>
+          This erases the states, results and emitted events of <Text of={name} /> for good. It then begins again with
+          the first event, so subscribers get all its output again. What it derived from deleted or expired events is
+          lost.
+        </p>
+      </Action>
+      <Action key="delete" label="Delete" title="Delete this projection?" danger run={remove}>
+        <p>
+          This deletes <Text of={name} />, and erases its states for good.
+        </p>
+        <Check name="output">Also erase its results and emitted events</Check>
+      </Action>
     </>
   );
 }
@@ -173,27 +185,6 @@ function Partition({ name, partition }: { name: string; partition: string }): VN
           )
         }
       </Await>
-    </>
-  );
-}
-
-function Lines({
-  title,
-  lines,
-  marked,
-}: {
-  title: string;
-  lines: readonly string[];
-  marked?: number | undefined;
-}): VNode {
-  return (
-    <>
-      <h2>{title}</h2>
-      <ol class="card lines" aria-label={title}>
-        {lines.map((line, at) => (
-          <li>{at + 1 === marked ? <mark>{printableLines(line)}</mark> : printableLines(line)}</li>
-        ))}
-      </ol>
     </>
   );
 }

@@ -46,6 +46,11 @@ export function Projections(): VNode {
     <>
       <Heading title="Server projections">
         <CommandButton command={{ verb: 'projections list' }} />
+        {may('projection-admin') && (
+          <a class="button" href={link('projection')}>
+            New projection
+          </a>
+        )}
       </Heading>
       <Await on={loaded}>
         {({ projections }) =>

@@ -8,8 +8,9 @@ import { InvalidArgumentError } from 'commander';
 import { untilErased } from '../../client/erasure.ts';
 import type { ErasureProgress, GraveyarClient } from '../../client/index.ts';
 import { StreamTombstonedError } from '../../client/index.ts';
+import { derivedData, OTHER_STREAMS } from '../../domain/removal/erasure-advice.ts';
 import { describeWork } from '../../domain/removal/erasure-work.ts';
-import { HIDDEN_NAME, mergeRanges } from '../../domain/removal/erasure.ts';
+import { mergeRanges } from '../../domain/removal/erasure.ts';
 import type { RevisionRange } from '../../domain/removal/erasure.ts';
 import { sizeText } from '../backup/archive-flags.ts';
 import { progressBar } from '../progress.ts';
@@ -22,10 +23,6 @@ import { confirm } from './confirm.ts';
 import { keptEvents } from './kept-events.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
-
-/** The user must find the other stream, because an imported event does not record its origin. */
-const OTHER_STREAMS =
-  'note: if "backup extract --as" copied these events, the content remains in their first stream: erase that too\n';
 
 export const REASON_HELP =
   'reason for the erasure; the store keeps it forever, so do not include the data that you erase';
@@ -130,7 +127,7 @@ async function wait(client: GraveyarClient, position: number, terminal: Terminal
       const { members, archive, caveat } = progress;
       const place = caveat === undefined ? 'the disks of all members' : 'the rows of the database';
       last = `the content is gone from ${place}${archive === undefined ? '' : describeEnd(archive)}`;
-      note = archive === undefined ? '' : OTHER_STREAMS;
+      note = archive === undefined ? '' : `note: ${OTHER_STREAMS}\n`;
       if (caveat !== undefined) last += `\n${printable(caveat)}`;
       last += describeDerived(progress, position);
       const fraction = members.reduce((sum, member) => sum + shareOf(member), 0) / Math.max(1, members.length);
@@ -160,18 +157,11 @@ function slowestWork({ members }: ErasureProgress): string[] {
 
 /** Returns a further line for each server projection that the erasure does not reach. */
 function describeDerived(progress: ErasureProgress, position: number): string {
-  const { projectionsToReset = [], sweepingProjections = [], deletedProjections = [] } = progress;
-  const advice = (name: string, command: string): string =>
-    name === HIDDEN_NAME ? `ask an administrator to run "graveyar stream erasure ${position}"` : command;
-  const lines = projectionsToReset.map((name) =>
-    sweepingProjections.includes(name)
-      ? `\nserver projection "${name}" may hold derived data until the server has swept its old states`
-      : `\nserver projection "${name}" may hold derived data: ${advice(name, `graveyar projections reset '${name}'`)}`,
-  );
-  for (const name of deletedProjections) {
-    const command = `graveyar read --all --tag '$projection:${name}'`;
-    lines.push(`\nthe output of deleted server projection "${name}" may hold derived data: ${advice(name, command)}`);
-  }
+  const lines = derivedData(progress, position).map(({ text, step }) => {
+    if (step === undefined) return `\n${text}`;
+    const command = 'reset' in step ? `projections reset '${step.reset}'` : `read --all --tag '${step.tag}'`;
+    return `\n${text}: graveyar ${command}`;
+  });
   return lines.join('');
 }
 

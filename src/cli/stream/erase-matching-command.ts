@@ -4,10 +4,10 @@
 import type { Command } from 'commander';
 import type { ErasedMatches, EraseSelector, GraveyarClient } from '../../client/index.ts';
 import { listArgument } from '../../config/warnings/flag-warnings.ts';
+import { describeMatches, NO_MATCH } from '../../domain/removal/erasure-advice.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { printable } from '../../lib/text/printable.ts';
-import { counted } from '../../lib/text/quantities.ts';
 import { matchOf } from '../events/search-flags.ts';
 import { CommandProgress } from '../progress.ts';
 import { addServerFlags, withClient } from '../server-address.ts';
@@ -26,8 +26,6 @@ interface Flags extends ServerFlags, SelectorFlags {
   readonly yes?: boolean;
   readonly wait?: boolean;
 }
-
-const NO_MATCH = 'no event matches (case matters, and there are no wildcards), so a wait covers only earlier erasures';
 
 /** Adds the command. */
 export function addEraseCommand(program: Command, terminal: Terminal): void {
@@ -105,7 +103,6 @@ async function run(
   return result;
 }
 
-function describe({ events, streamIds: { length } }: ErasedMatches): string {
-  const streams = length === 0 ? '' : ` in ${counted(length, 'stream')}, and any events that were removed there`;
-  return counted(events, 'event') + streams;
+function describe({ events, streamIds }: ErasedMatches): string {
+  return describeMatches(events, streamIds.length);
 }

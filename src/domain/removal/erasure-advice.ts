@@ -1,0 +1,52 @@
+/**
+ * What the CLI and the page say about an erasure: what it selects, and what remains to do. Pure.
+ */
+import { counted } from '../../lib/text/quantities.ts';
+import { HIDDEN_NAME } from './erasure.ts';
+
+/** The server projections that the status of an erasure names. */
+export interface NamedProjections {
+  readonly projectionsToReset?: readonly string[] | undefined;
+  readonly sweepingProjections?: readonly string[] | undefined;
+  readonly deletedProjections?: readonly string[] | undefined;
+}
+
+/** Data that a server projection may have derived from erased events. */
+export interface DerivedData {
+  readonly text: string;
+  /** What the caller can do: reset this projection, or read the events with this tag. */
+  readonly step?: { readonly reset: string } | { readonly tag: string };
+}
+
+export const NO_MATCH =
+  'no event matches (case matters, and there are no wildcards), so a wait covers only earlier erasures';
+
+/** The user must find the other stream, because an imported event does not record its origin. */
+export const OTHER_STREAMS =
+  'if "backup extract --as" copied these events, the content remains in their first stream: erase that too';
+
+/** Says what a selection with this many events and streams erases. */
+export function describeMatches(events: number, streams: number): string {
+  const places = streams === 0 ? '' : ` in ${counted(streams, 'stream')}, and any events that were removed there`;
+  return counted(events, 'event') + places;
+}
+
+/** Lists what the erasure at `position` does not reach, in the order in which to take the steps. */
+export function derivedData(named: NamedProjections, position: number): DerivedData[] {
+  const { projectionsToReset = [], sweepingProjections = [], deletedProjections = [] } = named;
+  const holds = (name: string): string => `server projection "${name}" may hold derived data`;
+  const ifVisible = (name: string, data: DerivedData): DerivedData =>
+    name === HIDDEN_NAME
+      ? { text: `${data.text}: ask an administrator to run "graveyar stream erasure ${position}"` }
+      : data;
+  return [
+    ...projectionsToReset.map((name) =>
+      sweepingProjections.includes(name)
+        ? { text: `${holds(name)} until the server has swept its old states` }
+        : ifVisible(name, { text: holds(name), step: { reset: name } }),
+    ),
+    ...deletedProjections.map((name) =>
+      ifVisible(name, { text: `the output of deleted ${holds(name)}`, step: { tag: `$projection:${name}` } }),
+    ),
+  ];
+}

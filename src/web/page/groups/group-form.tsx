@@ -6,6 +6,7 @@ import { formatDuration } from '../../../config/duration.ts';
 import { DEFAULT_GROUP_SETTINGS } from '../../../domain/consumer-group.ts';
 import type { GroupNumbers, GroupSettings } from '../../../domain/consumer-group.ts';
 import { counted } from '../../../lib/text/quantities.ts';
+import { isView } from '../../../security/default-acl.ts';
 import { send } from '../core/api.ts';
 import { parseList, parseTime } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
@@ -14,6 +15,7 @@ import type { Group } from '../core/shapes.ts';
 import { Action } from '../parts/dialog.tsx';
 import { Check, Field, Select } from '../parts/form.tsx';
 import type { Values } from '../parts/form.tsx';
+import { Notice } from '../parts/states.tsx';
 import { Text } from '../parts/text.tsx';
 import { requiredCount, requiredMillis } from './required-numbers.ts';
 import { ShownSecret, WebhookFields, webhookOf } from './webhook.tsx';
@@ -53,7 +55,8 @@ export function NewGroup(): VNode {
   const run = async (values: Values): Promise<string | VNode> => {
     const name = values('name');
     const settings = changedSettings(values, DEFAULT_GROUP_SETTINGS);
-    const group = { name, source: sourceOf(values), ...startOf(values), settings };
+    const source = 'delayMillis' in settings ? 'delayedSource' : 'source';
+    const group = { name, [source]: sourceOf(values), ...startOf(values), settings };
     if (values('pushes') !== '') {
       await send('POST', 'webhooks', {}, { group, webhook: webhookOf(values) });
       return <ShownSecret secret={values('secret')} />;
@@ -68,7 +71,7 @@ export function NewGroup(): VNode {
         <>
           <Field label="Name" name="name" required />
           <SourceFields values={values} />
-          <SettingFields values={values} settings={DEFAULT_GROUP_SETTINGS} isOpen={false} />
+          <SettingFields values={values} settings={DEFAULT_GROUP_SETTINGS} isNew />
           {may('group-push') && <Check name="pushes">Push the events to a webhook</Check>}
           {values('pushes') !== '' && <WebhookFields values={values} />}
         </>
@@ -93,7 +96,7 @@ export function GroupActions({ group: { name, settings, parked } }: { group: Gro
       <Action label="Settings" title={<Text of={`Settings of ${name}`} />} button="Save" run={change}>
         {(values) => (
           <>
-            <SettingFields values={values} settings={settings} isOpen />
+            <SettingFields values={values} settings={settings} isNew={false} />
             <p class="note">After a change, the consumers connect again.</p>
           </>
         )}
@@ -118,6 +121,11 @@ function SourceFields({ values }: { values: Values }): VNode {
         {kind === 'query' && <Field label="Tags" name="tags" hint="All of these, separated by commas" />}
         {kind !== 'query' && kind !== 'all' && <Field label={SOURCES[kind] ?? ''} name="selected" required />}
       </div>
+      {kind === 'streamId' && isView(values('selected')) && (
+        <Notice tone="warning" title="This names an ordinary stream here, not KurrentDB’s view">
+          Select events by a stream prefix for a category, by types and tags for a type, or select all events.
+        </Notice>
+      )}
       <div class="columns pairs">
         <Select label="Start" name="start" options={STARTS} />
         {values('start') === 'time' && <Field label="Local time" name="time" type="datetime-local" required />}
@@ -148,8 +156,8 @@ function startOf(values: Values): object {
   return start === 'end' ? { end: true } : {};
 }
 
-function SettingFields(props: { values: Values; settings: GroupSettings; isOpen: boolean }): VNode {
-  const { values, settings, isOpen } = props;
+function SettingFields(props: { values: Values; settings: GroupSettings; isNew: boolean }): VNode {
+  const { values, settings, isNew } = props;
   return (
     <>
       <Select label="Strategy" name="strategy" options={STRATEGIES} value={settings.strategy} />
@@ -157,7 +165,16 @@ function SettingFields(props: { values: Values; settings: GroupSettings; isOpen:
         <Field label="Tag prefix" name="tagPrefix" value={settings.tagPrefix} placeholder="customer:" required />
       )}
       <Select label="After an event is parked" name="parkedPolicy" options={POLICIES} value={settings.parkedPolicy} />
-      <details open={isOpen}>
+      {(isNew || settings.delayMillis !== undefined) && (
+        <Field
+          label="Delay"
+          name="delay"
+          value={settings.delayMillis && formatDuration(settings.delayMillis)}
+          required={!isNew}
+          hint="Each event is delivered when it is this old, such as 30m or 14d. Later, you can change a delay, but not add or remove one."
+        />
+      )}
+      <details open={!isNew}>
         <summary>Retries and limits</summary>
         <div class="columns pairs">
           {NUMBERS.map(([name, label]) => (
@@ -181,8 +198,9 @@ function changedSettings(values: Values, before: GroupSettings): object {
     ...NUMBERS.map(
       ([name, label]) => [name, (isDuration(name) ? requiredMillis : requiredCount)(values(name), label)] as const,
     ),
+    ['delayMillis', requiredMillis(values('delay') || '0', 'Delay')],
   ];
-  return Object.fromEntries(typed.filter(([name, value]) => value !== before[name]));
+  return Object.fromEntries(typed.filter(([name, value]) => value !== (before[name] ?? 0)));
 }
 
 function isDuration(name: string): boolean {

@@ -8,6 +8,7 @@
  */
 import type { Filter } from '../domain/query/filter.ts';
 import type { Search } from '../domain/query/search.ts';
+import { ACL_LISTS } from '../domain/removal/metadata-document.ts';
 import type { StreamAcl } from '../domain/removal/metadata-document.ts';
 import { SYSTEM_PREFIX } from '../domain/removal/stream-metadata.ts';
 
@@ -70,6 +71,19 @@ export function viewReaders(defaults: DefaultAcl, view: string): readonly string
   // KurrentDB opens `$ce-` and `$et-` to every user, until their metadata is replaced.
   if (own === undefined && view !== ALL_VIEW && defaults.has(USER_STREAMS)) return [EVERYBODY];
   return own?.read ?? defaultNames(defaults, view, 'read');
+}
+
+/**
+ * Returns, for each entry, the lists that have one of a user's names. It reveals neither other
+ * names, nor the categories and types whose views are closed to the user.
+ */
+export function admittingLists(defaults: DefaultAcl, names: readonly string[]): Record<string, string[]> {
+  const entries = [...defaults.keys()].flatMap((entry) => {
+    const lists = listsOf(defaults, entry);
+    const own = ACL_LISTS.filter((list) => lists[list]?.some((name) => names.includes(name)));
+    return own.length === 0 && isView(entry) && entry !== ALL_VIEW ? [] : [[entry, own] as const];
+  });
+  return Object.fromEntries(entries);
 }
 
 /** Returns the lists that are in force for an entry, or for a view without one. */

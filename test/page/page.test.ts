@@ -10,6 +10,7 @@ import { ADMIN_TASKS } from './admin-tasks.ts';
 import { EDITOR_TASKS } from './editor-tasks.ts';
 import { EVENT_TASKS } from './event-tasks.ts';
 import type { Tasks } from './event-tasks.ts';
+import { FORGET_TASKS } from './forget-tasks.ts';
 import { investigates } from './investigations.ts';
 import { PROJECTION_TASKS } from './projection-tasks.ts';
 import { TENANT_TASKS } from './tenant-tasks.ts';
@@ -231,6 +232,7 @@ describe('three members with login', () => {
 
   describe('by keyboard', () => {
     doesByKeyboard(EDITOR_TASKS);
+    doesByKeyboard(FORGET_TASKS);
     doesByKeyboard(TENANT_TASKS);
   });
 

@@ -14,7 +14,8 @@ import { unary } from '../../grpc/calls/unary-call.ts';
 import type { CallFactory } from '../../grpc/calls/unary-call.ts';
 import { BUILD } from '../../lib/build-info.ts';
 import type { AccessControl } from '../../security/access-control.ts';
-import { isAdministrator } from '../../security/decide.ts';
+import { aclNamesOf, isAdministrator } from '../../security/decide.ts';
+import { admittingLists } from '../../security/default-acl.ts';
 import { ACTIONS, ALL_STREAMS } from '../../security/role.ts';
 import { SERIES, STEP_SECONDS } from '../history.ts';
 import type { History } from '../history.ts';
@@ -57,6 +58,10 @@ const me = z.object({
   administrator: z.boolean().describe('Whether the caller is an administrator.'),
   roles: z.array(text).describe('The roles of the caller.'),
   grants: z.array(grant).readonly().describe('What these roles allow.'),
+  defaultAcl: z
+    .record(text, z.array(text))
+    .optional()
+    .describe('The lists that admit the caller, by the entry of the default ACL. Not set: there is no default ACL.'),
   endpoint: text.describe('The host:port at which this member serves gRPC.'),
   tls: z.boolean().describe('Whether gRPC has TLS.'),
   storage: engine,
@@ -121,9 +126,10 @@ function describeCaller(facts: MemberFacts, { admitted }: ServedCall, now: numbe
     return { authentication: false, administrator: true, roles: [], grants, ...member };
   }
   const rights = access.rightsOf(caller);
-  const { user, roles, grants } = rights;
+  const { user, roles, grants, defaults } = rights;
+  const defaultAcl = defaults && admittingLists(defaults, aclNamesOf(rights));
   const administrator = isAdministrator(rights);
-  return { authentication: true, user, by: caller.by, administrator, roles: [...roles], grants, ...member };
+  return { authentication: true, user, by: caller.by, administrator, roles: [...roles], grants, defaultAcl, ...member };
 }
 
 function describeServer(facts: MemberFacts, now: number): z.infer<typeof server> {

@@ -12,6 +12,7 @@ import { useSession } from './core/rights.ts';
 import type { Session } from './core/rights.ts';
 import { link, useRoute } from './core/route.ts';
 import type { PageRoute } from './core/route.ts';
+import { Forget } from './erasure/forget.tsx';
 import { AllEvents } from './events/all-events.tsx';
 import { Append } from './events/append.tsx';
 import { EventDrawer } from './events/event-drawer.tsx';
@@ -28,6 +29,7 @@ import { SearchBox } from './search/search-box.tsx';
 import { Timeline } from './search/timeline.tsx';
 import { ProjectionView } from './projections/projection.tsx';
 import { Projections } from './projections/projections.tsx';
+import { OpenByName } from './streams/open-by-name.tsx';
 import { Stream } from './streams/stream.tsx';
 import { Streams } from './streams/streams.tsx';
 
@@ -37,11 +39,13 @@ type View = FunctionComponent<PageRoute>;
 const VIEWS: readonly [string, string, (session: Session) => boolean, View][] = [
   ['overview', 'Overview', ({ may }) => may('cluster-read'), Overview],
   ['streams', 'Streams', ({ maySome }) => maySome('read'), Streams],
+  ['streams', 'Streams', ({ readsOnlyByName }) => readsOnlyByName, OpenByName],
   ['events', 'All events', ({ maySome }) => maySome('read'), AllEvents],
   ['append', 'Append', ({ maySome }) => maySome('append'), Append],
   ['groups', 'Consumer groups', ({ may }) => may('group-consume'), Groups],
   ['projections', 'Projections', ({ may }) => may('projection-read'), Projections],
   ['indexes', 'Indexes', ({ may }) => may('cluster-read'), Indexes],
+  ['forget', 'Forget a person', ({ widestPrefix }) => widestPrefix('erase') !== undefined, Forget],
   ['users', 'Users', ({ may }) => may('users'), Users],
   ['roles', 'Roles', ({ may }) => may('users'), Roles],
   ['tokens', 'Tokens', ({ may }) => may('users'), Tokens],
@@ -61,7 +65,9 @@ export function Frame({ gone }: { gone: ComponentChildren }): VNode {
   const session = useSession();
   const route = useRoute();
   const offered = VIEWS.filter(([, , isOffered]) => isOffered(session));
-  const view = route.view || offered[0]?.[0] || '';
+  // The type of an event links to a search, which such a user may not run.
+  const asked = session.readsOnlyByName && route.view === 'events' ? 'streams' : route.view;
+  const view = asked || offered[0]?.[0] || '';
   const Shown = DETAILS.get(view) ?? offered.find(([name]) => name === view)?.[3] ?? Missing;
   const stream = route.params.get('stream');
   const revision = route.params.get('revision');
@@ -82,7 +88,8 @@ export function Frame({ gone }: { gone: ComponentChildren }): VNode {
         <Account />
       </header>
       <main class="stack">
-        {session.maySome('read') && <SearchBox {...route} />}
+        {/* A search for the person would put the value into the browser's history. */}
+        {session.maySome('read') && view !== 'forget' && <SearchBox {...route} />}
         {gone}
         <Shown key={`${view} ${route.params.get('name') ?? ''}`} {...route} />
         {stream !== null && revision !== null && <EventDrawer stream={stream} revision={revision} />}

@@ -77,7 +77,7 @@ export function get<T>(path: string, query: QueryParameters, signal?: AbortSigna
  * a {@link randomId}.
  */
 export async function send<T>(method: string, path: string, query: QueryParameters, body?: object): Promise<T> {
-  const isRepeatable = method !== 'POST' || path.startsWith('streams/');
+  const isRepeatable = method !== 'POST' || path.startsWith('streams/') || path === 'erasures';
   for (let attempt = 1; ; attempt++) {
     try {
       return await call(path + queryText(query), { method, body: body === undefined ? null : JSON.stringify(body) });

@@ -13,6 +13,8 @@ export interface Me {
   readonly roles: readonly string[];
   readonly administrator: boolean;
   readonly grants: readonly StoredGrant[];
+  /** The lists that admit the user, by the entry of the default ACL. */
+  readonly defaultAcl?: Readonly<Record<string, readonly string[]>>;
   readonly endpoint: string;
   readonly tls: boolean;
   readonly storage: string;

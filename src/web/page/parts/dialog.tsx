@@ -17,17 +17,20 @@ interface DialogProps {
   onClose: () => void;
   /** Whether the dialog opens at the side, over the full height. */
   drawer?: boolean;
+  /** Whether the focus stays at the top, because the first field could scroll the text away. */
+  isReadFirst?: boolean;
   children: ComponentChildren;
 }
 
 /** A modal dialog, open for as long as it is rendered. */
-export function Dialog({ title, onClose, drawer = false, children }: DialogProps): VNode {
+export function Dialog({ title, onClose, drawer = false, isReadFirst = false, children }: DialogProps): VNode {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
   useLayoutEffect(() => {
     const { current } = dialog;
     current?.showModal();
-    (current?.querySelector<HTMLElement>('.field :is(input, textarea, select)') ?? current)?.focus();
+    const field = isReadFirst ? null : current?.querySelector<HTMLElement>('.field :is(input, textarea, select)');
+    (field ?? current)?.focus();
     return () => current?.close();
   }, []);
   const onCancel = (event: Event): void => {

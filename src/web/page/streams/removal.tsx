@@ -2,39 +2,19 @@
  * Deletion and erasure. Each dialog names what is lost.
  */
 import type { VNode } from 'preact';
-import { describeWork } from '../../../domain/removal/erasure-work.ts';
-import type { ErasureWork } from '../../../domain/removal/erasure-work.ts';
-import { HIDDEN_NAME } from '../../../domain/removal/erasure.ts';
 import { counted } from '../../../lib/text/quantities.ts';
-import { get, randomId, send } from '../core/api.ts';
-import { grouped, size } from '../core/format.ts';
+import { randomId, send } from '../core/api.ts';
+import { grouped } from '../core/format.ts';
 import type { StoredEvent } from '../core/shapes.ts';
-import { useLoad } from '../core/use-load.ts';
+import { ErasureProgress } from '../erasure/erasure-progress.tsx';
 import { Action } from '../parts/dialog.tsx';
 import { Check, Field } from '../parts/form.tsx';
 import type { Values } from '../parts/form.tsx';
-import { Await, Notice } from '../parts/states.tsx';
 import { Text } from '../parts/text.tsx';
 import { countOf } from './stream-facts.ts';
 import type { StreamFacts } from './stream-facts.ts';
 
-const POLL_MILLIS = 1_000;
-const STAYS = 'Id, type, position and time stay. This cannot be undone.';
-
-interface Erasure {
-  readonly done: boolean;
-  readonly caveat?: string;
-  readonly projectionsToReset?: readonly string[];
-  readonly sweepingProjections?: readonly string[];
-  readonly deletedProjections?: readonly string[];
-  readonly members: readonly {
-    readonly name: string;
-    readonly done: boolean;
-    readonly active: boolean;
-    readonly work?: ErasureWork;
-  }[];
-  readonly archive?: { readonly done: boolean; readonly error: string; readonly caveat: string };
-}
+export const STAYS = 'Id, type, position and time stay. This cannot be undone.';
 
 /** The action that deletes a stream. */
 export function DeleteStream({ facts }: { facts: StreamFacts }): VNode {
@@ -94,7 +74,8 @@ export function EraseEvent({ event: { streamId, revision, type } }: { event: Sto
   );
 }
 
-function Reason(): VNode {
+/** The field for the reason of an erasure. */
+export function Reason(): VNode {
   return (
     <Field
       label="Reason"
@@ -108,54 +89,5 @@ function Reason(): VNode {
 async function erase(path: string, streamId: string, values: Values, what: object): Promise<VNode> {
   const body = { ...what, id: randomId(), reason: values('reason') };
   const { position } = await send<{ position: number }>('POST', `streams/-/${path}`, { streamId }, body);
-  return <Progress position={position} />;
-}
-
-function Progress({ position }: { position: number }): VNode {
-  const loaded = useLoad((signal) => get<Erasure>(`erasures/${position}`, {}, signal), position, POLL_MILLIS);
-  return (
-    <Await on={loaded}>
-      {({ done, members, archive, caveat: ofStore, ...named }) => {
-        const { projectionsToReset = [], sweepingProjections = [], deletedProjections = [] } = named;
-        const until = (name: string): string => {
-          if (sweepingProjections.includes(name)) return 'its old states are swept';
-          return name === HIDDEN_NAME ? 'an administrator resets it' : 'you reset it';
-        };
-        const copies = [
-          ...projectionsToReset.map(
-            (name) => `Server projection "${name}" may hold derived data until ${until(name)}.`,
-          ),
-          ...deletedProjections.map(
-            (name) => `The output of deleted server projection "${name}" may hold derived data.`,
-          ),
-          ...(archive?.caveat ? [`The archive may keep it: ${archive.caveat}`] : []),
-        ].join(' ');
-        const caveat = copies && <Text of={copies} />;
-        if (done && ofStore)
-          return (
-            <Notice tone="warning" title="The content is gone from the database">
-              <Text of={`But ${ofStore}. `} />
-              {caveat}
-            </Notice>
-          );
-        if (done)
-          return (
-            <Notice tone={caveat ? 'warning' : 'good'} title="The content is gone from the disks of all members">
-              {caveat}
-            </Notice>
-          );
-        const busy = members.flatMap(({ name, done, active, work }) => {
-          if (work !== undefined) return `${name} (${describeWork(work, size)})`;
-          return done ? [] : [active ? name : `${name} (does not answer)`];
-        });
-        if (archive?.done === false) busy.push(archive.error === '' ? 'the archive' : `the archive (${archive.error})`);
-        return (
-          <Notice tone="plain" title="No reader sees the content any more">
-            It is still being removed from <Text of={busy.join(', ') || 'the disks'} />. You can close this dialog;{' '}
-            <code>graveyar stream erasure {position}</code> shows the progress too.
-          </Notice>
-        );
-      }}
-    </Await>
-  );
+  return <ErasureProgress position={position} />;
 }

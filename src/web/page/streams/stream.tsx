@@ -3,6 +3,7 @@
  */
 import type { VNode } from 'preact';
 import { counted, describeDuration } from '../../../lib/text/quantities.ts';
+import { USER_STREAMS } from '../../../security/default-acl.ts';
 import { grouped } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { link } from '../core/route.ts';
@@ -71,6 +72,7 @@ export function Stream({ params }: PageRoute): VNode {
 
 function Summary({ facts }: { facts: StreamFacts }): VNode {
   const { kept, stored } = facts;
+  const fallback = useSession().defaultAcl?.[USER_STREAMS] ? 'and by the default ACL' : 'no ACL';
   const { acl = {}, custom = '', ...limits }: MetadataJson = stored?.metadata ?? {};
   const lists = ACL_LABELS.flatMap(([list, label]) => {
     const names = acl[list];
@@ -85,7 +87,7 @@ function Summary({ facts }: { facts: StreamFacts }): VNode {
   ];
   if (stored !== null) {
     of.push(['Retention', keeps.join(', ') || 'Forever', keeps.length === 0 ? 'no limit' : 'older events are removed']);
-    of.push(['Access', lists.length === 0 ? 'By roles' : 'By ACL', <Text of={lists.join(' · ') || 'no ACL'} />]);
+    of.push(['Access', lists.length === 0 ? 'By roles' : 'By ACL', <Text of={lists.join(' · ') || fallback} />]);
   }
   return (
     <>

@@ -1,0 +1,98 @@
+/**
+ * Follows an erasure to the disks, and lists what remains to do. It keeps asking, so a server
+ * projection leaves the list once it is reset.
+ */
+import type { VNode } from 'preact';
+import { derivedData, OTHER_STREAMS } from '../../../domain/removal/erasure-advice.ts';
+import type { DerivedData, NamedProjections } from '../../../domain/removal/erasure-advice.ts';
+import { describeWork } from '../../../domain/removal/erasure-work.ts';
+import type { ErasureWork } from '../../../domain/removal/erasure-work.ts';
+import { get } from '../core/api.ts';
+import { size } from '../core/format.ts';
+import { useSession } from '../core/rights.ts';
+import { link } from '../core/route.ts';
+import { useLoad } from '../core/use-load.ts';
+import { Await, Notice } from '../parts/states.tsx';
+import { Text } from '../parts/text.tsx';
+
+const POLL_MILLIS = 1_000;
+
+interface Erasure extends NamedProjections {
+  readonly done: boolean;
+  readonly caveat?: string;
+  readonly pendingProjections?: readonly string[];
+  readonly members: readonly {
+    readonly name: string;
+    readonly done: boolean;
+    readonly active: boolean;
+    readonly work?: ErasureWork;
+  }[];
+  readonly archive?: { readonly done: boolean; readonly error: string; readonly caveat: string };
+}
+
+/** Shows the status of the erasure at `position`. */
+export function ErasureProgress({ position }: { position: number }): VNode {
+  const loaded = useLoad((signal) => get<Erasure>(`erasures/${position}`, {}, signal), position, POLL_MILLIS);
+  return (
+    <Await on={loaded}>
+      {(erasure) => (
+        <>
+          <Disks erasure={erasure} position={position} />
+          <h2>What remains to do</h2>
+          <ul class="sentences">
+            {derivedData(erasure, position).map((data) => (
+              <Derived {...data} />
+            ))}
+            {erasure.archive && <li>{OTHER_STREAMS}.</li>}
+            <li>Remove the data from your read models and caches, and tell the receivers of webhooks.</li>
+            <li>Renew or wipe exports, copies of the store, and backups other than the continuous archive.</li>
+            <li>Erase snapshot streams that were deleted, and wipe the disks of removed members.</li>
+          </ul>
+        </>
+      )}
+    </Await>
+  );
+}
+
+function Derived({ text, step }: DerivedData): VNode {
+  const { mayChangeProjection } = useSession();
+  const reset = (name: string): VNode | string =>
+    mayChangeProjection(name) ? (
+      <a href={link('projection', { name })}>Open the projection to reset it</a>
+    ) : (
+      'Ask an administrator to reset it.'
+    );
+  return (
+    <li>
+      <Text of={`${text}. `} />
+      {step && ('reset' in step ? reset(step.reset) : <a href={link('events', step)}>Show its output</a>)}
+    </li>
+  );
+}
+
+function Disks({ erasure, position }: { erasure: Erasure; position: number }): VNode {
+  const { members, archive, caveat, pendingProjections = [] } = erasure;
+  if (erasure.done) {
+    const place = caveat ? 'the database' : 'the disks of all members';
+    const caveats = [caveat && `But ${caveat}.`, archive?.caveat && `The archive may keep it: ${archive.caveat}`];
+    const kept = caveats.filter(Boolean).join(' ');
+    const isClean = kept === '' && derivedData(erasure, position).length === 0;
+    return (
+      <Notice tone={isClean ? 'good' : 'warning'} title={`The content is gone from ${place}`}>
+        {kept && <Text of={kept} />}
+      </Notice>
+    );
+  }
+  const busy = members.flatMap(({ name, done, active, work }) => {
+    if (work !== undefined) return `${name} (${describeWork(work, size)})`;
+    return done ? [] : [active ? name : `${name} (does not answer)`];
+  });
+  busy.push(...pendingProjections.map((name) => `server projection "${name}"`));
+  if (archive?.done === false) busy.push(archive.error === '' ? 'the archive' : `the archive (${archive.error})`);
+  return (
+    <Notice tone="plain" title="No reader sees the content any more">
+      It is still being removed from <Text of={busy.join(', ') || 'the disks'} />. That goes on if you leave;{' '}
+      <code>graveyar stream erasure {position}</code> shows the progress too.
+    </Notice>
+  );
+}

@@ -1,0 +1,143 @@
+/**
+ * Forgetting a person or a tenant in the page.
+ */
+import { expect } from 'vitest';
+import type { Tasks } from './event-tasks.ts';
+import type { Visitor } from './visitor.ts';
+
+/** It looks the same in every encoding of a URL. */
+const PERSON = 'annabelle4711';
+const LONG = 'withaverylongname'.repeat(5);
+const STORED = `Promise.all([indexedDB.databases(), caches.keys()]).then((stores) => JSON.stringify([
+  stores, localStorage, sessionStorage, document.cookie, history.state, navigation.entries().map(({ url }) => url),
+]))`;
+
+function erasedIn({ site }: Visitor, streamId: string): Promise<boolean[]> {
+  return Array.fromAsync(site.client.readStream(streamId), ({ erased }) => erased);
+}
+
+async function confirm(visitor: Visitor, events: number, typed = `erase ${events}`): Promise<void> {
+  await visitor.fill({ [`Type “erase ${events}” to confirm`]: typed });
+  await visitor.press('Erase for good');
+}
+
+/** Holds back the requests for later pages, or for any page. Returns what lets them pass. */
+async function hold({ page }: Visitor, which: 'later' | 'any'): Promise<() => void> {
+  const { promise, resolve } = Promise.withResolvers<null>();
+  await page.route('**/api/v1/erasures', async (route) => {
+    if (which === 'any' || route.request().postData()?.includes('pageToken')) await promise;
+    await route.continue();
+  });
+  return () => resolve(null);
+}
+
+export const FORGET_TASKS: Tasks = {
+  'forgets the person of the dry run, leaves no trace of the value, and lists what remains': async (visitor) => {
+    const { page, site } = visitor;
+    const { client } = site;
+    const projection = `guests-${LONG}`;
+    const stays = [PERSON, 'ben'].map((id) => ({ type: 'stayed', data: { guest: { id } } }));
+    const streams = [`guest-${PERSON}`, `guest-${LONG}`];
+    for (const stream of streams) await client.append(stream, stays);
+    const script = "fromCategory('guest').when({ stayed(s, e) { s[e.data.guest.id] = true; } })";
+    await client.serverProjections.create(projection, script);
+    await visitor.open('projection', { name: projection });
+    await visitor.sees(PERSON);
+    const urls: string[] = [];
+    page.on('request', (request) => urls.push(request.url()));
+    page.on('framenavigated', (frame) => urls.push(frame.url()));
+
+    await visitor.follow('Forget a person');
+    await visitor.choose('Select events by', 'A value in the data');
+    await visitor.fill({ Key: 'data.guest.id', Value: PERSON, Reason: `asked by ${PERSON}` });
+    expect(await page.locator('input:not([autocomplete=off])').count()).toBe(0);
+    await visitor.press('Dry run');
+    await visitor.sees('no event matches');
+    await visitor.sees('stays in the reason');
+    await page.keyboard.press('Escape');
+
+    await visitor.fill({ Key: 'guest.id', Reason: 'request 15' });
+    const release = await hold(visitor, 'any');
+    await visitor.press('Dry run');
+    await visitor.sees('0 events found');
+    await visitor.fill({ Value: 'ben' });
+    release();
+    await visitor.sees(`The value “${PERSON}” at guest.id of the data, in all streams`);
+    await page.unrouteAll({ behavior: 'wait' });
+    await visitor.sees('stays in a stream id');
+    expect(await visitor.front.getByRole('link').count()).toBe(0);
+    expect(await visitor.runCommand()).toContain('would erase 2 events in 2 streams');
+    await confirm(visitor, 2, 'erase');
+    await visitor.sees('To erase these events, type “erase 2”');
+    await visitor.inspect();
+    for (const stream of streams) expect(await erasedIn(visitor, stream)).toEqual([false, false]);
+
+    await confirm(visitor, 2);
+    await visitor.sees('Erased 2 events.');
+    for (const stream of streams) expect(await erasedIn(visitor, stream)).toEqual([true, false]);
+    await visitor.sees('The content is gone from the disks of all members');
+    await visitor.inspect();
+    expect([urls.join(), await page.evaluate(STORED), await page.content()].join()).not.toContain(PERSON);
+
+    const task = page.getByRole('listitem').filter({ hasText: `"${projection}" may hold derived data` });
+    await visitor.activate(task.getByRole('link'));
+    await page.getByRole('heading', { name: projection }).waitFor();
+    await page.goBack();
+    await task.waitFor();
+    await client.serverProjections.reset(projection);
+    await task.waitFor({ state: 'detached' });
+    await page.goBack();
+    expect(await page.getByLabel('Tag', { exact: true }).inputValue()).toBe('');
+    await client.serverProjections.delete(projection);
+  },
+
+  'lets a tenant forget a person only in its own streams': async (admin) => {
+    const event = { type: 'booked', tags: ['guest:9'] };
+    for (const stream of ['inn-1', 'hostel-1']) await admin.site.client.append(stream, [event]);
+    const visitor = await admin.tenant('inn', [{ actions: ['erase', 'backup'], streams: 'inn-*' }]);
+    const within = 'Only in streams that begin with';
+    await visitor.open('forget', { position: '1', lineage: 'of another store' });
+    expect(await visitor.page.getByLabel(within).inputValue()).toBe('inn-');
+    await visitor.fill({ [within]: '', Tag: 'guest:9', Reason: 'request 16' });
+    await visitor.press('Dry run');
+    await visitor.sees(/The dry run has no result: .*all streams/);
+    await visitor.inspect();
+    await visitor.fill({ [within]: 'inn-' });
+    await visitor.press('Dry run');
+    await confirm(visitor, 1);
+    await visitor.sees('What remains to do');
+    expect([await erasedIn(admin, 'inn-1'), await erasedIn(admin, 'hostel-1')]).toEqual([[true], [false]]);
+  },
+
+  'does not report a stopped or overtaken erasure of several pages as complete': async (admin) => {
+    const { client } = admin.site;
+    const streams = Array.from({ length: 520 }, (_, at) => `motel-${at}`);
+    await Promise.all(streams.map((stream) => client.append(stream, [{ type: 'booked' }])));
+    const visitor = await admin.tenant('motel', [{ actions: ['erase'], streams: 'motel-*' }]);
+    await visitor.fill({ 'Stream begins with': 'motel-', Reason: 'contract ended' });
+    expect(await visitor.page.locator('nav a, option').allTextContents()).toEqual([
+      'Forget a person',
+      'A prefix of stream ids',
+    ]);
+    await visitor.press('Dry run');
+    await visitor.page.getByRole('dialog').waitFor();
+
+    let release = await hold(visitor, 'any');
+    await confirm(visitor, 520);
+    await visitor.press('Stop');
+    release();
+    await visitor.sees('The erasure may be incomplete, so repeat it: you have stopped it');
+    expect(await erasedIn(admin, 'motel-99')).toEqual([false]);
+
+    release = await hold(visitor, 'later');
+    const later = visitor.page.waitForRequest((request) => request.postData()?.includes('pageToken') === true);
+    await visitor.press('Erase for good');
+    await later;
+    await client.append('motel-new', [{ type: 'booked' }]);
+    release();
+    await visitor.sees('matching events were appended meanwhile');
+    await visitor.press('Erase for good');
+    await visitor.sees('Erased 1 event. The dry run found 520.');
+    expect(await client.eraseMatching({ streamPrefix: 'motel-' }, { dryRun: true })).toMatchObject({ events: 0 });
+  },
+};

@@ -71,6 +71,7 @@ export const EDITOR_TASKS: Tasks = {
     await tenant.activate(tenant.page.getByLabel('May emit events'), 'Space');
     await tenant.page.reload();
     await seesScript(tenant, SCRIPT);
+    await tenant.fill({ 'From position': String(lastPosition - 2) });
     await tenant.press('Try');
     await tenant.seesColumn('State', ['{"last":1}', '{"last":9007199254740993}']);
     await seesMarked(tenant, HANDLER);
@@ -143,10 +144,10 @@ export const EDITOR_TASKS: Tasks = {
     const { client } = visitor.site;
     const events = Array.from({ length: 52 }, (_, n) => ({ type: 'measured', data: { n } }));
     const states = events.map(({ data }) => JSON.stringify(data));
-    await client.append('gauge', events);
+    const { lastPosition } = await client.append('gauge', events);
     await visitor.open('projection');
     await write(visitor, "fromStream('gauge').when({ measured: (s, e) => e.data });");
-    await visitor.fill({ Name: 'gauge', 'Events at most': '51' });
+    await visitor.fill({ Name: 'gauge', 'From position': String(lastPosition - 51), 'Events at most': '51' });
     await visitor.press('Try');
     await visitor.seesColumn('State', states.slice(0, 50));
     await visitor.press('Later');

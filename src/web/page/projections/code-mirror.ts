@@ -25,7 +25,7 @@ const COLOURS = HighlightStyle.define([
   { tag: tags.comment, color: 'var(--muted)', fontStyle: 'italic' },
 ]);
 const THEME = EditorView.theme({
-  '&': { maxHeight: '60dvh' },
+  '&': { 'max-height': '60dvh' },
   '&.cm-focused': { outline: 'none' },
   '.cm-scroller': { font: 'var(--mono)' },
   '.cm-content, .cm-gutter': { minHeight: '12rem' },
@@ -63,6 +63,8 @@ export function openEditor(host: HTMLElement, text: string, onChange: (text: str
       highlightSpecialChars({ addSpecialChars: /\p{Bidi_Control}/u }),
       keymap.of([...defaultKeymap, ...historyKeymap]),
       EditorView.lineWrapping,
+      // On a phone, the name of the store covers the top of the window.
+      EditorView.scrollMargins.of(() => ({ top: 64 })),
       EditorView.contentAttributes.of({ 'aria-label': 'Script', tabindex: '0' }),
       EditorView.updateListener.of(({ docChanged, state }) => {
         if (docChanged) onChange(state.doc.toString());

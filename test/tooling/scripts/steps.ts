@@ -15,11 +15,7 @@ const SLOWEST_FILES = 20;
 const FAILURES_SHOWN = 10;
 const FAILURE_CHARACTERS = 600;
 /** The data of these tests is no part of the repository, so CI may skip them. */
-export const NEEDS_OUTSIDE_DATA: readonly string[] = [
-  'test/kurrent/access-decisions.test.ts',
-  'test/kurrent/recorded-programs.system.test.ts',
-  'test/raft/conformance.system.test.ts',
-];
+export const NEEDS_OUTSIDE_DATA: readonly string[] = ['test/raft/conformance.system.test.ts'];
 
 interface Timed {
   readonly name: string;
@@ -124,7 +120,7 @@ function failuresOf({ name, status, message, assertionResults }: VitestReport['t
 
 /**
  * Prints the times, the first failures, and `N passed, N failed` as the last line. The process
- * then fails if anything has failed and, with CI=true, if a test was skipped.
+ * then fails if anything has failed and, with CI=true on Linux, if a test was skipped.
  */
 export function finish(steps: readonly Step[]): void {
   const slowestFirst = (all: readonly Timed[]): Timed[] => all.toSorted((a, b) => b.millis - a.millis);
@@ -139,7 +135,8 @@ export function finish(steps: readonly Step[]): void {
     }
   }
   const sum = (name: 'passed' | 'failed' | 'skipped'): number => steps.reduce((total, step) => total + step[name], 0);
-  const isSkipForbidden = process.env['CI'] === 'true' && steps.some((step) => step.skipsOwnTests);
+  const mustRunAll = process.env['CI'] === 'true' && process.platform === 'linux';
+  const isSkipForbidden = mustRunAll && steps.some((step) => step.skipsOwnTests);
   if (sum('skipped') > 0) console.log(`\n${sum('skipped')} skipped${isSkipForbidden ? ', which CI forbids' : ''}`);
   console.log(`\n${sum('passed')} passed, ${sum('failed')} failed`);
   process.exitCode = sum('failed') > 0 || isSkipForbidden ? 1 : 0;

@@ -4,18 +4,22 @@
  * time.
  */
 import { randomUUID } from 'node:crypto';
-import { connect } from 'node:http2';
 import { MessageBuffer } from '../../../src/grpc/kurrent/message-buffer.ts';
 import { assert } from '../../../src/lib/assert.ts';
 import { BatchAppendReq, BatchAppendResp, StreamsService } from '../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
+import type { CountingClient } from './counting-client.ts';
 
 const PREFIX_BYTES = 5;
 
 /** Appends `count` events with this JSON data, each on its own, to `inFlight` streams. */
-export async function loadBatchAppend(address: string, count: number, inFlight: number, data: Buffer): Promise<void> {
-  const session = connect(`http://${address}`);
+export async function loadBatchAppend(
+  client: CountingClient,
+  count: number,
+  inFlight: number,
+  data: Buffer,
+): Promise<void> {
   const headers = { ':method': 'POST', ':path': StreamsService.batchAppend.path, 'content-type': 'application/grpc' };
-  const call = session.request({ ...headers, te: 'trailers' });
+  const call = client.session.request({ ...client.headers, ...headers, te: 'trailers' });
   let [sent, answered] = [0, 0];
   const fill = (): void => {
     const out = new MessageBuffer();
@@ -35,7 +39,6 @@ export async function loadBatchAppend(address: string, count: number, inFlight: 
     if (answered === count) break;
     fill();
   }
-  session.destroy();
   assert(answered === count, 'the call ended early');
 }
 

@@ -1,70 +1,85 @@
 /**
- * Measures what KurrentDB's clients get: reads, links, scripts and appends. With `--against`, the
- * server of another checkout takes turns with this one, and each row ends with the ratio.
+ * Measures what KurrentDB's clients get: reads, links, scripts and appends. With `--against`, a
+ * second server takes turns with the first, and each row ends with the ratio of their rates.
  *
- * A round ends when the server is idle, so that no workload pays for the compactions of another.
+ * npm run bench -- kurrent [--server SERVER] [--against SERVER] [--only REGEX] [--rounds 3]
+ *                          [--orders 2000] [--millis 2000]
  *
- * npm run bench -- kurrent [--only TEXT] [--rounds 3] [--against DIRECTORY]
+ * `test/kurrent/README.md` says how to name a server. A round begins when all servers are idle, so
+ * that no workload pays for the compactions of another.
  */
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
+import { eventually } from '../../support/eventually.ts';
+import { parseEndpoint, plainEndpoint } from '../../support/kurrent/endpoint.ts';
+import type { Endpoint } from '../../support/kurrent/endpoint.ts';
 import { startServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { pause } from '../../support/within.ts';
-import { treeCpuMillis } from '../child-usage.ts';
 import { median, medianRatio } from '../median.ts';
-import { fill, WORKLOADS } from './workloads.ts';
+import { measure, serversMillis } from '../peers/measure.ts';
+import type { Load, Servers } from '../peers/measure.ts';
+import { fill, workloads } from './workloads.ts';
 
 const { values } = parseArgs({
   options: {
+    server: { type: 'string', default: '.' },
+    against: { type: 'string' },
     only: { type: 'string', default: '' },
     rounds: { type: 'string', default: '3' },
-    against: { type: 'string' },
+    orders: { type: 'string', default: '2000' },
+    millis: { type: 'string', default: '2000' },
   },
 });
-/** A server that uses at most two ticks of processor time in this time is idle. */
-const IDLE_MILLIS = 300;
+/** A process that uses at most three ticks of processor time in this time is idle. */
+const IDLE_MILLIS = 150;
 const TICK_MILLIS = 10;
 
-/** Resolves with the processor time of the server so far, once it is idle. */
-async function settledCpuMillis(pid: number): Promise<number> {
-  for (;;) {
-    const before = treeCpuMillis(pid);
-    await pause(IDLE_MILLIS);
-    if (treeCpuMillis(pid) - before <= 2 * TICK_MILLIS) return before;
+await using stack = new AsyncDisposableStack();
+
+/** `name` is the folder of a checkout, or a connection string that may end with `#PID,PID`. */
+async function open(name: string): Promise<Endpoint & Servers> {
+  if (name.includes('://')) {
+    const [text = '', pids] = name.split('#');
+    return { ...parseEndpoint(text), pids: pids?.split(',').map(Number) ?? [] };
   }
+  const directory = await temporaryDirectory();
+  stack.defer(directory.remove);
+  const server = await startServerProcess({ dataDirectory: directory.path, main: resolve(name, 'src/main.ts') });
+  stack.defer(() => server.stop().then(() => undefined));
+  return { ...plainEndpoint(server.address), pids: [server.pid] };
 }
 
-const directory = await temporaryDirectory();
-const checkouts = values.against === undefined ? ['.'] : ['.', values.against];
-const servers = await Promise.all(
-  checkouts.map((checkout, at) =>
-    startServerProcess({ dataDirectory: `${directory.path}/${at}`, main: resolve(checkout, 'src/main.ts') }),
-  ),
-);
-try {
-  for (const { address } of servers) await fill(address);
-  for (const [name, workload] of Object.entries(WORKLOADS)) {
-    if (!name.includes(values.only)) continue;
-    const sides = servers.map((server) => ({ server, rates: [] as number[], micros: [] as number[] }));
-    // Round 0 warms up.
-    for (let round = 0; round <= Number(values.rounds); round++) {
-      for (const { server, rates, micros } of sides) {
-        const [before, started] = [await settledCpuMillis(server.pid), performance.now()];
-        const done = await workload(server.address);
-        const rate = (1000 * done) / (performance.now() - started);
-        const after = await settledCpuMillis(server.pid);
-        if (round === 0) continue;
-        rates.push(rate);
-        micros.push((1000 * (after - before)) / done);
-      }
+function idle(server: Servers): Promise<void> {
+  return eventually(`${server.address} to be idle`, async () => {
+    const before = serversMillis(server);
+    await pause(IDLE_MILLIS);
+    return serversMillis(server) - before <= 3 * TICK_MILLIS * server.pids.length;
+  });
+}
+
+const servers = [await open(values.server)];
+if (values.against !== undefined) servers.push(await open(values.against));
+for (const server of servers) await fill(server, Number(values.orders));
+for (const [name, { run, ...shape }] of Object.entries(workloads(Number(values.orders)))) {
+  if (!new RegExp(values.only).test(name)) continue;
+  const sides = servers.map((server) => ({ server, rates: [] as number[], micros: [] as number[] }));
+  // Round 0 warms up.
+  for (let round = 0; round <= Number(values.rounds); round++) {
+    for (const { server, rates, micros } of round % 2 === 0 ? sides : sides.toReversed()) {
+      await Promise.all(servers.map(idle));
+      const load: Load = (_, timing, window) => run(server, timing, window);
+      const figures = await measure(load, server, { ...shape, warmUpMillis: 0, millis: Number(values.millis) });
+      if (round === 0) continue;
+      rates.push(figures.perSecond);
+      micros.push(figures.serversMicros);
     }
-    const figures = sides.map(({ rates, micros }) => `${median(rates).toFixed(0)}/s, ${median(micros).toFixed(1)} µs`);
-    const [ours, theirs] = sides;
-    if (ours !== undefined && theirs !== undefined) figures.push(`ratio ${medianRatio(ours.rates, theirs.rates)}`);
-    console.log(`${name}: ${figures.join('; ')}`);
   }
-} finally {
-  for (const server of servers) await server.stop();
-  await directory.remove();
+  const cells = sides.map(({ server, rates, micros }) => {
+    const time = server.pids.length === 0 ? '' : `, ${median(micros).toFixed(1)} µs`;
+    return `${median(rates).toFixed(0)}/s${time}`;
+  });
+  const [ours, theirs] = sides;
+  if (ours !== undefined && theirs !== undefined) cells.push(`ratio ${medianRatio(ours.rates, theirs.rates)}`);
+  console.log(`${name}: ${cells.join('; ')}`);
 }

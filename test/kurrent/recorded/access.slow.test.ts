@@ -1,9 +1,12 @@
 // No user may do what a real EventStoreDB 24.10 denied, and the set-ups of teams decide alike.
 import { expect, it } from 'vitest';
+import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
+import { plainEndpoint } from '../../support/kurrent/endpoint.ts';
+import { JsonClient } from '../../support/kurrent/json-client.ts';
+import { ADMIN, startSecured } from '../../support/security/secured-service.ts';
 import { applySetUp, questioner, USER_PASSWORD } from './access-set-up.ts';
 import type { Decision, SetUp } from './access-set-up.ts';
 import { readLines } from './data-files.ts';
-import { startSecuredServer } from './secured-server.ts';
 
 const SET_UPS = readLines<SetUp>('access');
 const OUR_ROLES = ['admin', 'operator', 'writer', 'reader', 'monitor'];
@@ -35,12 +38,15 @@ it('the set-ups have 2,272 decisions', () => {
 });
 
 it.each(SET_UPS)('the recorded decisions hold in $name', async (setUp) => {
-  const { admin, signIn } = await startSecuredServer();
+  // Complete servers would spend more than a minute on hashing the passwords.
+  const { address } = await startSecured({ more: kurrentMethods });
+  using admin = new JsonClient(plainEndpoint(address, ADMIN.username, ADMIN.password));
   await applySetUp(admin, setUp);
   const more: string[] = [];
   const less: string[] = [];
   for (const [user, decisions] of Object.entries(setUp.record)) {
-    const ask = questioner(setUp, admin, user, signIn(user, USER_PASSWORD));
+    using client = new JsonClient(plainEndpoint(address, user, USER_PASSWORD));
+    const ask = questioner(setUp, admin, user, client);
     for (const [question, recorded] of Object.entries(decisions)) {
       const [verb = '', subject = ''] = question.split(' ');
       const [ours, theirs] = [openedBy(await ask(verb, subject), subject), openedBy(recorded, subject)];

@@ -1,9 +1,9 @@
-/** Reads the files in `data`. */
+/** Reads the files in `fixtures`. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 export function readData(name: string): Buffer {
-  return readFileSync(join(import.meta.dirname, 'data', name));
+  return readFileSync(join(import.meta.dirname, 'fixtures', name));
 }
 
 /** Returns the values of a file that has JSON on each line. */

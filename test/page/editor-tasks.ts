@@ -159,6 +159,13 @@ export const EDITOR_TASKS: Tasks = {
     await visitor.seesColumn('State', states.slice(1, 51));
     await client.deleteStream('gauge');
     await visitor.seesColumn('State', []);
+
+    await client.append('dial', events.slice(0, 1));
+    await client.append('gauge', [{ type: '$>', data: Buffer.from('0@dial') }]);
+    await visitor.press('Try');
+    await visitor.seesColumn('State', states.slice(0, 1));
+    await client.eraseEvents('dial', [0], { reason: 'on request' });
+    await visitor.seesColumn('State', []);
   },
 
   'a projection says that Kubernetes declares it, and offers a reader no change': async (admin) => {

@@ -15,7 +15,8 @@ import { useLoad } from '../core/use-load.ts';
 import { PREVIEW_BYTES } from '../events/event-cells.tsx';
 import { CHECK_MILLIS } from '../events/event-window.ts';
 import { Payload } from '../events/payload.tsx';
-import { lookUp, PAGE_EVENTS } from '../events/read-events.ts';
+import { lookUp, PAGE_EVENTS, readPage } from '../events/read-events.ts';
+import type { EventName } from '../events/read-events.ts';
 import { Dialog } from '../parts/dialog.tsx';
 import { Field, Form } from '../parts/form.tsx';
 import type { Values } from '../parts/form.tsx';
@@ -69,8 +70,12 @@ function Outcome(answer: Answer): VNode {
   // A deletion has no event. Only a look tells whether the fault is at a deletion.
   const handled = steps.filter(({ type }) => type !== '$deleted');
   const found = useRef(handled.length);
+  const targets = useRef<EventName[] | null>(null);
   const areIntact = async (signal: AbortSignal): Promise<boolean> => {
     const events = await lookUp(fault ? [...handled, fault] : handled, signal);
+    const links = events.filter(({ type }) => type === '$>');
+    targets.current ??= await targetsOf(links, signal);
+    events.push(...(await lookUp(targets.current, signal)));
     found.current = Math.max(found.current, events.length);
     return events.length >= found.current && !events.some(({ erased }) => erased);
   };
@@ -93,6 +98,18 @@ function Outcome(answer: Answer): VNode {
       )}
     </Await>
   );
+}
+
+/** A step names its link, but the script has got the content of the link's target. */
+async function targetsOf(links: readonly EventName[], signal: AbortSignal): Promise<EventName[]> {
+  const targets: EventName[] = [];
+  for (const { streamId, revision } of links) {
+    const source = { streamId, payloadBytesMax: Number.MAX_SAFE_INTEGER };
+    const { events } = await readPage(source, revision, { limit: 1 }, signal);
+    const [, digits, target] = /^(\d+)@(.+)$/s.exec(events[0]?.dataText ?? '') ?? [];
+    if (target !== undefined) targets.push({ streamId: target, revision: Number(digits) });
+  }
+  return targets;
 }
 
 function Steps({ steps }: Pick<Answer, 'steps'>): VNode {

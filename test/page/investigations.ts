@@ -82,8 +82,10 @@ export function investigates(arrive: () => Promise<Visitor>): void {
     await visitor.press('Filter');
     await visitor.seesColumn('Type', ['mentioned']);
     await visitor.open('events');
-    await page.getByText('Event types').click();
-    await page.locator('.types').getByRole('link', { name: 'begun' }).click();
+    await visitor.row('noted').waitFor();
+    await page.getByRole('combobox').click();
+    await page.getByRole('option', { name: 'begun' }).click();
+    await visitor.press('Filter');
     await visitor.seesColumn('Type', ['begun']);
     await visitor.inspect();
   });

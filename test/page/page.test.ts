@@ -13,6 +13,7 @@ import type { Tasks } from './event-tasks.ts';
 import { FORGET_TASKS } from './forget-tasks.ts';
 import { investigates } from './investigations.ts';
 import { PROJECTION_TASKS } from './projection-tasks.ts';
+import { SEARCH_TASKS } from './search-tasks.ts';
 import { TENANT_TASKS } from './tenant-tasks.ts';
 import { Visitor } from './visitor.ts';
 
@@ -233,6 +234,7 @@ describe('three members with login', () => {
   describe('by keyboard', () => {
     doesByKeyboard(EDITOR_TASKS);
     doesByKeyboard(FORGET_TASKS);
+    doesByKeyboard(SEARCH_TASKS);
     doesByKeyboard(TENANT_TASKS);
   });
 

@@ -2,6 +2,7 @@
  * The parts of the HTTP API's answers that the page uses. `proto/graveyar/v1` describes the fields.
  */
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
+import type { SearchFindings } from '../../../domain/query/search-findings.ts';
 import type { StreamAcl } from '../../../domain/removal/metadata-document.ts';
 import type { SnapshotProgress } from '../../../domain/stuck-member.ts';
 import type { StoredGrant } from '../../../security/role.ts';
@@ -42,6 +43,7 @@ export interface StoredEvent {
   readonly dataBytes?: number;
   readonly metadataText?: string;
   readonly metadataBase64?: string;
+  readonly metadataBytes?: number;
 }
 
 export interface EventPage {
@@ -50,6 +52,8 @@ export interface EventPage {
   /** A search says how many positions this page has passed, and how many are left. */
   readonly examined?: number;
   readonly remaining?: number;
+  readonly count?: number;
+  readonly findings?: SearchFindings;
   /** A slow search says which index would help. */
   readonly advice?: string | undefined;
   readonly store?: { readonly clusterId: string; readonly lineage: string };

@@ -1,79 +1,82 @@
 /**
- * The events of the whole store, filtered by stream, type, tags, data and the search box.
+ * The events of the whole store, filtered by stream, type, tags, fields and the search box.
  */
 import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import { KiB } from '../../../lib/sizes.ts';
 import { listText, parseList } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
 import { go, link } from '../core/route.ts';
 import type { PageRoute } from '../core/route.ts';
 import { CommandButton } from '../parts/copy.tsx';
+import { Dialog } from '../parts/dialog.tsx';
 import { Check, Field, valuesOf } from '../parts/form.tsx';
 import { Heading } from '../parts/heading.tsx';
 import { Empty } from '../parts/states.tsx';
+import { Conditions } from '../search/conditions.tsx';
+import { fieldsOf } from '../search/fields.ts';
+import { SaveResults } from '../search/save-results.tsx';
+import { ScanStatus, useScan } from '../search/scan.tsx';
 import { Shortcuts } from '../search/shortcuts.tsx';
-import { TypeChoice } from '../search/type-choice.tsx';
+import { TypeField } from '../search/type-field.tsx';
+import { Warnings } from '../search/warnings.tsx';
 import { FirstAppend } from './append.tsx';
 import { eventColumns, PREVIEW_BYTES } from './event-cells.tsx';
 import { EventList, listCommand } from './event-list.tsx';
+import type { Shown } from './event-window.ts';
 import { isFiltered } from './read-events.ts';
 
 /** A row can show the match of a search if it lies within this many bytes. */
-const SEARCHED_BYTES = 16 * 1024;
+const SEARCHED_BYTES = 16 * KiB;
+/** A row can show the fields of a payload of up to this many bytes. */
+const FIELD_BYTES = 256 * KiB;
 
 /** Shows the events of the whole store, with the filter that the URL names. */
 export function AllEvents({ params }: PageRoute): VNode {
-  const { administrator } = useSession();
   const text = params.get('text') ?? '';
-  const data = params.get('data') ?? '';
+  const fields = fieldsOf(params);
+  const previewBytes = text === '' ? PREVIEW_BYTES : SEARCHED_BYTES;
   const source = {
-    where: data,
+    where: filled(params, 'data'),
+    whereMetadata: filled(params, 'metadata'),
     text: text === '' ? [] : [text],
     streamPrefix: params.get('prefix') ?? '',
     type: params.getAll('type'),
     tag: params.getAll('tag'),
     includeSystem: params.has('system'),
-    payloadBytesMax: text === '' ? PREVIEW_BYTES : SEARCHED_BYTES,
+    payloadBytesMax: fields.length > 0 ? FIELD_BYTES : previewBytes,
   };
-  const onSubmit = (event: SubmitEvent): void => {
-    event.preventDefault();
-    const values = valuesOf(new FormData(event.target as HTMLFormElement));
-    const type = parseList(values('type'));
-    const tag = parseList(values('tag'));
-    go(
-      link('events', {
-        text,
-        prefix: values('prefix'),
-        type,
-        tag,
-        data: values('data'),
-        system: values('system') !== '',
-      }),
+  const count = useScan(source);
+  const [isSaving, setSaving] = useState(false);
+  const summary = (shown: Shown | undefined): VNode => {
+    // A count has searched the whole store, and the list only as far as its page reaches.
+    const counted = count.state?.status === 'done' ? count.state : null;
+    const beginsAtEnd = !params.get('to') && Number(params.get('since')) === 0;
+    const isEmpty = beginsAtEnd && shown?.progress === null && shown.events.length === 0;
+    return (
+      <>
+        <Warnings findings={(counted ?? shown)?.findings} advice={shown?.advice} isEmpty={isEmpty} />
+        {text !== '' && <Shortcuts text={text} events={shown?.events ?? []} />}
+      </>
     );
   };
   return (
     <>
       <Heading title={text === '' ? 'All events' : `Search for “${text}”`}>
+        <button onClick={count.isRunning ? count.cancel : () => count.start('events/count', {})}>
+          {count.isRunning ? 'Cancel' : 'Count'}
+        </button>
+        <button onClick={() => setSaving(true)}>Save results</button>
         <CommandButton command={listCommand(source, params)} />
       </Heading>
-      <form class="filters" role="search" onSubmit={onSubmit}>
-        <Field label="Stream begins with" name="prefix" value={source.streamPrefix} />
-        <Field label="Any of these types" name="type" value={listText(source.type)} />
-        <Field label="All of these tags" name="tag" value={listText(source.tag)} />
-        <Field label="Data meets" placeholder="amount>=100" name="data" value={data} />
-        {administrator && (
-          <Check key={source.includeSystem} name="system" checked={source.includeSystem}>
-            System streams
-          </Check>
-        )}
-        <button>Filter</button>
-      </form>
-      <TypeChoice includeSystem={source.includeSystem} />
-      <EventList
-        source={source}
-        params={params}
-        columns={eventColumns('position', text)}
-        summary={(events) => text !== '' && <Shortcuts text={text} events={events} />}
-      >
+      {isSaving && (
+        <Dialog title="Save the results" onClose={() => setSaving(false)}>
+          <SaveResults source={source} fields={fields} />
+        </Dialog>
+      )}
+      <Filters params={params} />
+      <ScanStatus of={count} done="counted" />
+      <EventList source={source} params={params} columns={eventColumns('position', text, fields)} summary={summary}>
         {isFiltered(source) ? (
           <Empty title="No event matches">
             <p>
@@ -89,4 +92,53 @@ export function AllEvents({ params }: PageRoute): VNode {
       </EventList>
     </>
   );
+}
+
+function Filters({ params }: Pick<PageRoute, 'params'>): VNode {
+  const { administrator } = useSession();
+  const system = params.has('system');
+  const onSubmit = (event: SubmitEvent): void => {
+    event.preventDefault();
+    const form = new FormData(event.target as HTMLFormElement);
+    const values = valuesOf(form);
+    go(
+      link('events', {
+        text: params.get('text'),
+        prefix: values('prefix'),
+        type: parseList(values('type')),
+        tag: parseList(values('tag')),
+        data: filled(form, 'data'),
+        metadata: filled(form, 'metadata'),
+        column: parseList(values('column')),
+        system: values('system') !== '',
+      }),
+    );
+  };
+  return (
+    <form class="question" role="search" onSubmit={onSubmit}>
+      <Field label="Stream begins with" name="prefix" value={params.get('prefix') ?? ''} />
+      <TypeField value={listText(params.getAll('type'))} includeSystem={system} />
+      <Field label="All of these tags" name="tag" value={listText(params.getAll('tag'))} />
+      <Conditions label="Data meets" name="data" placeholder="amount>=100" of={filled(params, 'data')} />
+      <Conditions label="Metadata meets" name="metadata" placeholder="has userId" of={filled(params, 'metadata')} />
+      <Field
+        label="More columns"
+        name="column"
+        placeholder="items.sku, metadata:userId"
+        value={listText(params.getAll('column'))}
+      />
+      <div class="submit">
+        {administrator && (
+          <Check key={system} name="system" checked={system}>
+            System streams
+          </Check>
+        )}
+        <button>Filter</button>
+      </div>
+    </form>
+  );
+}
+
+function filled(values: FormData | URLSearchParams, name: string): string[] {
+  return values.getAll(name).filter((value): value is string => typeof value === 'string' && value.trim() !== '');
 }

@@ -2,12 +2,15 @@
  * The parts of an event in a table. A stream, type or tag is a link to its other events.
  */
 import type { VNode } from 'preact';
+import { useMemo } from 'preact/hooks';
 import { printable } from '../../../lib/text/printable.ts';
 import { grouped, size } from '../core/format.ts';
 import { here, link } from '../core/route.ts';
 import type { StoredEvent } from '../core/shapes.ts';
 import type { Column } from '../parts/table.tsx';
 import { Badge } from '../parts/text.tsx';
+import { columnName, fieldText } from '../search/fields.ts';
+import type { EventField } from '../search/fields.ts';
 import { nowMillis } from '../time.ts';
 import { contains, exactTime, excerpt, relativeTime, splitAt } from './event-text.ts';
 
@@ -82,7 +85,11 @@ export function EventTime({ of, zone }: { of: string; zone?: string }): VNode {
 }
 
 /** Returns the columns for the events of a stream, or for those of the whole store. */
-export function eventColumns(place: 'revision' | 'position', sought = ''): Column<StoredEvent>[] {
+export function eventColumns(
+  place: 'revision' | 'position',
+  sought = '',
+  fields: readonly EventField[] = [],
+): Column<StoredEvent>[] {
   return [
     [
       place === 'revision' ? 'Revision' : 'Position',
@@ -91,10 +98,27 @@ export function eventColumns(place: 'revision' | 'position', sought = ''): Colum
     ],
     ['Type', (event) => <TypeLink event={event} sought={sought} />, 'name'],
     place === 'position' && ['Stream', ({ streamId }) => <StreamLink name={streamId} sought={sought} />, 'name stream'],
+    ...fields.map((field): Column<StoredEvent> => [
+      printable(columnName(field)),
+      (event) => <FieldValue event={event} field={field} sought={sought} />,
+      'value',
+    ]),
     ['Tags', ({ tags }) => <TagLinks tags={tags} sought={sought} max={TAGS_MAX} />, 'tags'],
     ['Data', (event) => <Preview event={event} sought={sought} />, 'preview'],
     [TIME_TITLE, ({ createdAt }) => <EventTime of={createdAt} />, 'when'],
   ];
+}
+
+function FieldValue({ event, field, sought = '' }: { event: StoredEvent; field: EventField } & Sought): VNode {
+  const value = useMemo(() => fieldText(event, field), [event, field.part, field.key]);
+  const isCut = event[`${field.part}Bytes`] !== undefined;
+  if (value === null) return <span class="note">{isCut ? 'large event: open it' : '–'}</span>;
+  const text = excerpt(value, sought, false);
+  return (
+    <span title={printable(text)}>
+      <Marked text={text} sought={sought} />
+    </span>
+  );
 }
 
 /** One line of the data, or of the id or the metadata if only that explains a match. */

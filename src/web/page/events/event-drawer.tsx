@@ -13,12 +13,14 @@ import { Dialog } from '../parts/dialog.tsx';
 import { Await, Empty } from '../parts/states.tsx';
 import { Facts, Text } from '../parts/text.tsx';
 import { causationId, correlationIds } from '../search/correlation.ts';
+import { ValueLinks } from '../search/value-links.tsx';
 import { EraseEvent } from '../streams/removal.tsx';
 import { sleep } from '../time.ts';
 import { EventTime, StreamLink, TagLinks, TIME_ZONE, TypeLink } from './event-cells.tsx';
 import { Steps } from './event-table.tsx';
 import { eventJson } from './event-text.ts';
 import { CHECK_MILLIS } from './event-window.ts';
+import type { ValueMenu } from './json-tree.tsx';
 import { Payload } from './payload.tsx';
 import { isSameEvent, lookUp, readPage } from './read-events.ts';
 import type { EventName } from './read-events.ts';
@@ -83,6 +85,9 @@ function Details({ event }: { event: StoredEvent }): VNode {
   const { mayOn, maySome } = useSession();
   const { streamId, revision, tags, erased } = event;
   const file = `event-${event.position}`;
+  const system = streamId.startsWith('$');
+  const menuOf = (part: 'data' | 'metadata'): ValueMenu | undefined =>
+    maySome('read') ? (key, json) => <ValueLinks field={{ part, key }} json={json} system={system} /> : undefined;
   return (
     <>
       <Facts
@@ -91,7 +96,7 @@ function Details({ event }: { event: StoredEvent }): VNode {
           ['Type', <TypeLink event={event} />],
           ['Stream', <StreamLink name={streamId} />],
           ['Time', <EventTime of={event.createdAt} zone={TIME_ZONE} />],
-          ...(maySome('read') && !streamId.startsWith('$') ? processFacts(event) : []),
+          ...(maySome('read') && !system ? processFacts(event) : []),
           ['Tags', tags.length === 0 ? 'none' : <TagLinks tags={tags} />],
         ]}
       />
@@ -102,8 +107,14 @@ function Details({ event }: { event: StoredEvent }): VNode {
         </Empty>
       ) : (
         <>
-          <Payload title="Data" file={file} text={event.dataText} base64={event.dataBase64} />
-          <Payload title="Metadata" file={`${file}-metadata`} text={event.metadataText} base64={event.metadataBase64} />
+          <Payload title="Data" file={file} text={event.dataText} base64={event.dataBase64} menu={menuOf('data')} />
+          <Payload
+            title="Metadata"
+            file={`${file}-metadata`}
+            text={event.metadataText}
+            base64={event.metadataBase64}
+            menu={menuOf('metadata')}
+          />
         </>
       )}
       <Facts

@@ -15,6 +15,7 @@ import type { Column } from '../parts/table.tsx';
 import { Badge, Text } from '../parts/text.tsx';
 import { EventTable } from './event-table.tsx';
 import { useEventWindow } from './event-window.ts';
+import type { Shown } from './event-window.ts';
 import { PAGE_EVENTS, placeAt, placeOf } from './read-events.ts';
 import type { Source } from './read-events.ts';
 import { SearchProgress } from './search-progress.tsx';
@@ -23,8 +24,8 @@ interface EventListProps {
   source: Source;
   params: URLSearchParams;
   columns: readonly Column<StoredEvent>[];
-  /** What to show above the controls, given the events. */
-  summary?: (events: readonly StoredEvent[]) => ComponentChildren;
+  /** What to show above the controls, given what the list has found so far. */
+  summary?: (shown: Shown | undefined) => ComponentChildren;
   /** What to show while the source has no events. */
   children: ComponentChildren;
 }
@@ -45,7 +46,7 @@ export function EventList({ source, params, columns, summary, children }: EventL
   const state = isLive ? liveState(loaded.error, isHeld) : 'Paused';
   return (
     <>
-      {summary?.(events)}
+      {summary?.(loaded.isStale ? undefined : loaded.value)}
       <div class="toolbar">
         <button disabled={isLive && newest === undefined} onClick={() => go(at(isLive ? { to: newest ?? 0 } : {}))}>
           {isLive ? 'Pause' : 'Go live'}
@@ -106,13 +107,20 @@ function liveState(error: unknown, isHeld: boolean): string {
   return isHeld ? 'Holding still' : 'Live';
 }
 
+/** Returns the flags with which a command selects the events of the source. */
+export function filterFlags(source: Source): NonNullable<Command['flags']> {
+  const { stream, streamPrefix, type, tag, text, where, whereMetadata, includeSystem: system } = source;
+  return { stream, 'stream-prefix': streamPrefix, type, tag, where, 'where-metadata': whereMetadata, text, system };
+}
+
 /** Returns the command that shows the same events. */
 export function listCommand(source: Source, params: URLSearchParams): Command {
-  const { streamId: name, stream, streamPrefix, type, tag, text, where, includeSystem: system } = source;
-  const filter = { stream, 'stream-prefix': streamPrefix, type, tag, where, text, system };
+  const { streamId: name, text = [], where = [], whereMetadata = [] } = source;
+  const filter = filterFlags(source);
+  const isSearch = text.length + where.length + whereMetadata.length > 0;
   const to = params.get('to');
   const since = params.get('since');
-  if (to === null && since === null && !text?.length && !where) return { verb: 'tail', name, flags: filter };
+  if (to === null && since === null && !isSearch) return { verb: 'tail', name, flags: filter };
   const range = { from: since ?? to, backwards: since === null, limit: PAGE_EVENTS };
   return { verb: 'read', name, flags: { all: name === undefined, ...filter, ...range } };
 }

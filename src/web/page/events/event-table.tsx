@@ -36,7 +36,12 @@ export function EventTable<Row extends StoredEvent>(props: EventTableProps<Row>)
   const open = (event: Row, { target }: MouseEvent): void => {
     if ((target as Element).closest('a') === null && getSelection()?.type !== 'Range') go(eventLink(event));
   };
-  return <Table {...props} keyOf={({ position }) => position} onRowClick={open} current={props.rows.find(isOpen)} />;
+  const values = props.columns.filter((column) => column !== false && column[2] === 'value');
+  return (
+    <div style={{ '--values': String(values.length) }}>
+      <Table {...props} keyOf={({ position }) => position} onRowClick={open} current={props.rows.find(isOpen)} />
+    </div>
+  );
 }
 
 /** Buttons and keys that open the previous and the next row, if the open event is in the table. */

@@ -7,6 +7,8 @@
  * whether there is another page.
  */
 import { useMemo, useState } from 'preact/hooks';
+import { addFindings } from '../../../domain/query/search-findings.ts';
+import type { SearchFindings } from '../../../domain/query/search-findings.ts';
 import { HttpApiError } from '../core/api.ts';
 import { parseCount } from '../core/format.ts';
 import type { EventPage, StoredEvent } from '../core/shapes.ts';
@@ -54,6 +56,8 @@ export interface Shown {
   readonly progress: number | null;
   /** Which index would help, if the search is slow. */
   readonly advice: string | undefined;
+  /** What the server has noticed in the part that was searched. */
+  readonly findings: SearchFindings | undefined;
   /** Whether more events arrive between two polls than the window shows. */
   readonly skips: boolean;
   /** Whether new events wait, because the user is reading. */
@@ -93,6 +97,8 @@ class EventWindow {
   #remaining = 0;
   #skips = false;
   #advice: string | undefined;
+  #findings: SearchFindings | undefined;
+  #wasFilled = false;
 
   constructor(options: WindowOptions) {
     this.#options = options;
@@ -140,6 +146,7 @@ class EventWindow {
       hasMore: this.#events.length > size,
       progress: this.#isFilling ? this.#examined / (this.#examined + this.#remaining || 1) : null,
       advice: this.#advice,
+      findings: this.#findings,
       skips: this.#skips,
       isHeld: this.#isLive && isReading(),
     };
@@ -150,6 +157,8 @@ class EventWindow {
     this.#cursor = 'start';
     this.#store = undefined;
     this.#examined = 0;
+    this.#findings = undefined;
+    this.#wasFilled = false;
   }
 
   async #fill(signal: AbortSignal): Promise<void> {
@@ -163,6 +172,7 @@ class EventWindow {
     this.#remaining = remaining;
     this.#cursor = page.next ?? 'finished';
     this.#keep([...this.#events, ...page.events]);
+    this.#wasFilled ||= !this.#isFilling;
   }
 
   /** Adds the events that were appended since the last poll. Returns whether more may wait. */
@@ -214,6 +224,15 @@ class EventWindow {
     if (firstDropped !== undefined) this.#cursor = placeOf(source, firstDropped);
   }
 
+  /** Once the window was filled, reads may overlap. They add only new fields, to count once. */
+  #note(findings: SearchFindings | undefined): void {
+    const known = this.#wasFilled ? (this.#findings?.unreadable ?? []) : [];
+    const isNew = (one: (typeof known)[number]): boolean =>
+      !known.some(({ source, key }) => source === one.source && key === one.key);
+    const added = findings && { ...findings, unreadable: findings.unreadable.filter(isNew) };
+    this.#findings = addFindings(this.#findings, added);
+  }
+
   async #read(from: number | undefined, direction: string, signal: AbortSignal): Promise<EventPage> {
     const { source, size, uuid, keeps = () => true } = this.#options;
     const query = { direction, limit: size + 1, ...onlyIn(this.#store) };
@@ -223,6 +242,7 @@ class EventWindow {
     const page = found ?? (await readPage(source, from, query, signal));
     signal.throwIfAborted();
     this.#advice ??= page.advice;
+    this.#note(page.findings);
     return { ...page, events: page.events.filter(keeps) };
   }
 }

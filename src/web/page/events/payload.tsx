@@ -5,10 +5,12 @@
 import type { VNode } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { printableLines } from '../../../lib/text/printable.ts';
+import { download } from '../core/download.ts';
 import { size } from '../core/format.ts';
 import { CopyButton } from '../parts/copy.tsx';
 import { isJson } from './event-text.ts';
 import { JsonTree } from './json-tree.tsx';
+import type { ValueMenu } from './json-tree.tsx';
 
 const TEXT_BYTES = 32 * 1024;
 const HEX_BYTES = 4 * 1024;
@@ -20,10 +22,11 @@ interface PayloadProps {
   file: string;
   text: string | undefined;
   base64: string | undefined;
+  menu?: ValueMenu | undefined;
 }
 
 /** Shows a payload, or nothing if it is empty. */
-export function Payload({ title, file, text, base64 }: PayloadProps): VNode | null {
+export function Payload({ title, file, text, base64, menu }: PayloadProps): VNode | null {
   const bytes = useMemo(
     () => (text === undefined ? fromBase64(base64 ?? '') : new TextEncoder().encode(text)),
     [text, base64],
@@ -35,12 +38,7 @@ export function Payload({ title, file, text, base64 }: PayloadProps): VNode | nu
   const [{ form = forms[0], parts }, setView] = useState<{ form?: string | undefined; parts: number }>({ parts: 1 });
   if (bytes.length === 0) return null;
   const end = parts * (form === 'Text' ? TEXT_BYTES : HEX_BYTES);
-  const download = (): void => {
-    const href = URL.createObjectURL(new Blob([bytes], { type: 'application/octet-stream' }));
-    const extension = { JSON: 'json', Text: 'txt' }[forms[0] ?? ''] ?? 'bin';
-    Object.assign(document.createElement('a'), { href, download: `${file}.${extension}` }).click();
-    URL.revokeObjectURL(href);
-  };
+  const extension = { JSON: 'json', Text: 'txt' }[forms[0] ?? ''] ?? 'bin';
   return (
     <section class="card payload" aria-label={title}>
       <div class="toolbar">
@@ -57,10 +55,10 @@ export function Payload({ title, file, text, base64 }: PayloadProps): VNode | nu
           label={text === undefined ? 'Copy as base64' : `Copy ${title.toLowerCase()}`}
           text={() => text ?? base64 ?? ''}
         />
-        <button onClick={download}>Download</button>
+        <button onClick={() => download(`${file}.${extension}`, [bytes])}>Download</button>
       </div>
       <div class={form === 'Binary' ? 'content hex' : 'content'} tabIndex={0}>
-        {form === 'JSON' && <JsonTree text={text ?? ''} />}
+        {form === 'JSON' && <JsonTree text={text ?? ''} menu={menu} />}
         {form === 'Text' &&
           printableLines(
             new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes.subarray(0, end), { stream: true }),

@@ -23,8 +23,9 @@ export interface Source {
   readonly text?: readonly string[];
   readonly eventId?: string;
   readonly correlationId?: string;
-  /** A condition as it was typed. The server reads it with the parser of the command. */
-  readonly where?: string;
+  /** Conditions as they were typed. The server reads them with the parser of the command. */
+  readonly where?: readonly string[];
+  readonly whereMetadata?: readonly string[];
   readonly includeSystem?: boolean;
   /** How much of each payload to load. */
   readonly payloadBytesMax: number;
@@ -38,8 +39,9 @@ export function placeOf({ streamId }: Source, event: StoredEvent): number {
 }
 
 /** Returns whether the source selects events by something that an erasure removes. */
-export function selectsByContent({ tag = [], text = [], where = '', correlationId = '' }: Source): boolean {
-  return [tag, text, where, correlationId].some(({ length }) => length > 0);
+export function selectsByContent(source: Source): boolean {
+  const { tag = [], text = [], where = [], whereMetadata = [], correlationId = '' } = source;
+  return [tag, text, where, whereMetadata, correlationId].some(({ length }) => length > 0);
 }
 
 /** Returns whether the source has any condition. */
@@ -65,6 +67,18 @@ export async function readEnd(signal: AbortSignal, store?: EventPage['store']): 
   return examined + remaining;
 }
 
+/** Gets one page of a route that searches the whole store, such as `events/count`. */
+export function searchPage(
+  path: string,
+  source: Source,
+  more: QueryParameters,
+  signal: AbortSignal,
+): Promise<EventPage> {
+  // Only a search reports its progress, and it needs a condition. Every event meets this one.
+  const streamRegex = !isFiltered(source) && '^';
+  return get(path, { streamRegex, searchMillis: SEARCH_MILLIS, ...source, payloads: 'text', ...more }, signal);
+}
+
 /** Reads from a place on. A page of the whole store may be short or empty although more follows. */
 export async function readPage(
   source: Source,
@@ -72,12 +86,8 @@ export async function readPage(
   more: QueryParameters,
   signal: AbortSignal,
 ): Promise<EventPage> {
+  if (source.streamId === undefined) return searchPage('events', source, { ...more, fromPosition: from }, signal);
   const query = { ...source, payloads: 'text', ...more };
-  if (source.streamId === undefined) {
-    // Only a search reports its progress, and it needs a condition. Every event meets this one.
-    const streamRegex = !isFiltered(source) && '^';
-    return get('events', { streamRegex, searchMillis: SEARCH_MILLIS, ...query, fromPosition: from }, signal);
-  }
   const page = get<EventPage>('streams/-/events', { ...query, fromRevision: from }, signal);
   return (await page.catch(unless('STREAM_NOT_FOUND', 'STREAM_TOMBSTONED'))) ?? { events: [] };
 }

@@ -56,12 +56,17 @@ export function CommandLine({ command }: { command: Command }): VNode {
   return <Copyable text={commandLine({ ...command, flags: { ...command.flags, ...connection } })} />;
 }
 
-/** A button that shows a command; its children explain it. */
-export function CommandButton({ command, children }: { command: Command; children?: ComponentChildren }): VNode {
-  const [isOpen, setOpen] = useState(false);
+/** Names the environment variables that a command needs, if any. */
+export function CommandVariables(): VNode | null {
   const { tls, by, authentication } = useSession();
   const secret = by === 'password' ? 'GRAVEYAR_PASSWORD' : 'GRAVEYAR_TOKEN';
   const variables = [...(tls ? ['GRAVEYAR_CLIENT_TLS_CA'] : []), ...(authentication ? [secret] : [])];
+  return variables.length === 0 ? null : <p class="note">Set {variables.join(' and ')} first.</p>;
+}
+
+/** A button that shows a command; its children explain it. */
+export function CommandButton({ command, children }: { command: Command; children?: ComponentChildren }): VNode {
+  const [isOpen, setOpen] = useState(false);
   return (
     <>
       <button type="button" class="cli" onClick={() => setOpen(true)}>
@@ -71,7 +76,7 @@ export function CommandButton({ command, children }: { command: Command; childre
         <Dialog title="The same in a shell" onClose={() => setOpen(false)}>
           <CommandLine command={command} />
           {children}
-          {variables.length > 0 && <p class="note">Set {variables.join(' and ')} first.</p>}
+          <CommandVariables />
         </Dialog>
       )}
     </>

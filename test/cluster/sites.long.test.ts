@@ -178,13 +178,13 @@ async function loseMainSite(machines: Machines): Promise<void> {
   await expect.poll(() => machines.metric('s', 'graveyar_stuck{cause="leader"}')).toBe(1);
 }
 
-it('a standby takes over, the lost events are saved, and the store goes back', async () => {
+it('a standby is promoted, the lost events are saved, and the store goes back', async () => {
   const machines = await Machines.create();
   await startWithStandby(machines);
   await loseMainSite(machines);
 
   await machines.server('s').stop();
-  await machines.type(...commandsUnder('Take over'));
+  await machines.type(...commandsUnder('Promote the standby'));
   using second = machines.client('s');
   await second.append('orders', [{ type: 'taken-over' }], { expectedVersion: 0 });
 

@@ -86,7 +86,7 @@ class ArrayFinder {
     if (isArray && path === this.#path) {
       this.#inArray = true;
       this.#isFound = true;
-    } else if (!isArray && this.#path.startsWith(`${path}.`)) {
+    } else if (!isArray && `${this.#path}.`.startsWith(`${path}.`)) {
       this.#prefixes.push(`${path}.`);
       this.#depth = 0;
     } else if (this.#others.size < LISTED_MAX) this.#others.add(`the ${isArray ? 'array' : 'object'} "${path}"`);

@@ -50,6 +50,7 @@ it.each([
   [/fits --time-format unix-seconds/, 'case,at\n7,1615284900000\n', `${TIMED} --time-format unix-seconds`],
   [/use --array features/, '{"type":"FeatureCollection","features":[{"case":7}]}', TABLE],
   [/no such array; it has the array "rows"/, '{"rows":[{"case":7}]}', `${TABLE} --array row`],
+  [/it has the array "hits.hits"/, '{"hits":{"hits":[{"case":7}]}}', `${TABLE} --array hits`],
   [/must be a JSON object/, '[{"case":7}]', `${TABLE} --array rows`],
   [/line 1: no column "b"/, 'case,a\n7,x\n', `${TABLE} --tag-column b`],
   [/"a" must be text/, '{"case":7,"a":{}}', `${TABLE} --tag-column a`],

@@ -1,11 +1,15 @@
 // 0.4.0 refuses the conditions that it does not know, and no release stores them.
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { credentials } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
 import type { Search } from '../../src/client/index.ts';
 import { readFilterMessage } from '../../src/client/read/read-requests.ts';
 import { ConsumerGroupsClient, CreateGroupRequest } from '../../src/wire/gen/graveyar/v1/consumer_groups.ts';
+import { serviceOfTest } from '../support/grpc/service-of-test.ts';
 import { runInProcess } from '../support/processes/in-process.ts';
+import { checkOutRelease } from '../support/releases/checkout.ts';
 import { take, whileServing } from '../support/releases/run-release.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
@@ -69,4 +73,26 @@ it('claims no missing field when 0.5.0 answers, and still warns of what it knows
     expect(stdout).toBe('0\n');
     expect(stderr).toMatch(/not a in x,y\nA comparison skips values.*\nno event matches\n$/);
   });
+});
+
+it.each(['json', 'parquet'])('warns whenever it continues a %s export with != that 0.5.0 began', async (format) => {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  const service = await serviceOfTest();
+  await service.client().append('s', [{ type: 't', data: { a: 'x!=y' } }]);
+  const flags = ['--resume', '--format', format, '--address', service.address];
+  const runOld = (words: string[]) =>
+    promisify(execFile)(process.execPath, [checkOutRelease('5e7bbda1').main, ...words]);
+  for (const [name, begin, condition, warns] of [
+    ['old', runOld, 'a!=null', true],
+    ['equal', runOld, 'a="x!=y"', false],
+    ['new', runInProcess, 'a!=null', false],
+  ] as const) {
+    const command = ['export', `${path}/${name}`, '--where', condition, ...flags];
+    await begin(command);
+    for (const { code, stderr } of [await runInProcess(command), await runInProcess(command)]) {
+      expect([code, stderr.includes('!= passed over objects')], name).toEqual([0, warns]);
+    }
+  }
+  await runOld(['export', `${path}/new`, '--where', 'a!=null', ...flags]);
 });

@@ -9,6 +9,7 @@ import { searchWarning } from '../../client/read/search.ts';
 import { listArgument } from '../../config/warnings/flag-warnings.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { parseCondition } from '../../domain/query/parse-condition.ts';
+import { holdsAfterMatches } from '../../domain/query/search-findings.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { printable } from '../../lib/text/printable.ts';
@@ -44,8 +45,11 @@ export interface SearchSelection {
 export interface CommandSearch extends SearchSelection {
   /** Pass this to the read. */
   readonly onWarning: (warning: string) => void;
-  /** Prints the warnings. `isEmpty` says that the search is complete, and has no match. */
-  readonly printWarnings: (isEmpty: boolean) => void;
+  /**
+   * Prints the warnings. `isEmpty` says that the search is complete, and has no match.
+   * `hadMatches` says that it continues an earlier search, which had some.
+   */
+  readonly printWarnings: (isEmpty: boolean, hadMatches?: boolean) => void;
 }
 
 type Test = NonNullable<FilterSelection['matches']>;
@@ -98,8 +102,10 @@ export async function searchOf(
       ? { filter: null, matches: (event) => selection.matches?.(event) !== false && passes(event) }
       : selection),
     onWarning: (text) => void warnings.add(text),
-    printWarnings: (isEmpty) => {
-      for (const text of passes?.warnings?.(isEmpty) ?? warnings) warningsTo(terminal)(printable(text));
+    printWarnings: (isEmpty, hadMatches = false) => {
+      for (const text of passes?.warnings?.(isEmpty) ?? warnings) {
+        if (!hadMatches || holdsAfterMatches(text)) warningsTo(terminal)(printable(text));
+      }
     },
   };
 }
@@ -160,6 +166,14 @@ export function noMatchText({ data = [], metadata = [], where = [], whereMetadat
   const hasComma = [...data, ...metadata, ...where, ...whereMetadata].some((text) => /^[^="]*,.*[<>=]/u.test(text));
   const advice = `; a comma separates alternative keys, except in quotes: --where '"Weight, kg"=40'`;
   return `no event matches${hasComma ? advice : ''}\n`;
+}
+
+/** Warns if the flags may have selected other events in 0.5.0, for an export that may be so old. */
+export function warnOfOldMeaning(path: string, flags: SearchFlags, terminal: Terminal): void {
+  if (whereOf(flags)?.some(({ op }) => op === '!=') !== true) return;
+  warningsTo(terminal)(
+    `${path} may be from 0.5.0, whose != passed over objects and some lists; to correct its earlier part, begin a new export`,
+  );
 }
 
 function whereOf({ where = [], whereMetadata = [] }: SearchFlags): FieldCondition[] | undefined {

@@ -18,7 +18,7 @@ import { formatEventLine } from '../../import-export/event-line.ts';
 import type { LinkedEvent } from '../../import-export/event-line.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { addSearchFlags, searchOf } from '../events/search-flags.ts';
+import { addSearchFlags, searchOf, warnOfOldMeaning } from '../events/search-flags.ts';
 import { CommandProgress } from '../progress.ts';
 import { addServerFlags, countArgument, serverFlagNames, withClient } from '../server-address.ts';
 import { warningsTo, write } from '../terminal.ts';
@@ -35,7 +35,7 @@ import { correctExport } from '../../import-export/resume/correct-export.ts';
 import { lastCompleteLine } from '../../import-export/resume/last-line.ts';
 import type { LastLine } from '../../import-export/resume/last-line.ts';
 import { changesSince } from '../../import-export/resume/later-changes.ts';
-import { saveSelection } from '../../import-export/resume/selection.ts';
+import { savedSelection, saveSelection } from '../../import-export/resume/selection.ts';
 import { digestOf } from './selection-digest.ts';
 
 interface ExportFlags extends ParquetFlags {
@@ -123,6 +123,7 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
   if (/\.parquet$/i.test(file)) notes.say('the file has lines of JSON; for Parquet, use --format parquet');
   if (filter !== null) notes.say('with a filter, the file has no metadata, ACLs and tombstones of streams');
   if ((flags.from ?? 0) > 0) notes.say('with --from, the file lacks earlier metadata, and removals of earlier events');
+  let isContinued = false;
   try {
     const count = await withClient(flags, terminal, async (client) => {
       const limits = limitsOf(flags, terminal);
@@ -134,9 +135,13 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
       const warn = warningsTo(terminal);
       const correction = { client, file, hasFilter: filter !== null, digest, keepDeleted, limits, notes, warn };
       const resumption: Resumption = {
-        begin: () => saveSelection(file, { digest, keepsDeleted: false }, warn),
+        begin: () => saveSelection(file, { digest, keepsDeleted: false, seesObjects: true }, warn),
         check: (end) => assertSameStore(client, end, filter, limits),
-        correct: (from) => correctExport(correction, from),
+        correct: async (from) => {
+          isContinued = true;
+          if ((await savedSelection(file))?.seesObjects !== true) warnOfOldMeaning(file, flags, terminal);
+          await correctExport(correction, from);
+        },
       };
       const { output, from } = await openOutput(file, flags, terminal, resumption);
       const options = { output, from, last, filter, matches, progress, limits, notes, keepRevisions, onWarning };
@@ -144,7 +149,7 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
     });
     const seconds = progress.seconds.toFixed(1);
     terminal.stderr.write(`exported ${counted(count, 'event')} in ${seconds} s\n${notes.text()}`);
-    printWarnings(count === 0);
+    printWarnings(count === 0, isContinued);
   } finally {
     progress.finish();
   }

@@ -10,7 +10,7 @@ import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { localFilter } from '../events/local-filter.ts';
-import { searchOf } from '../events/search-flags.ts';
+import { searchOf, warnOfOldMeaning } from '../events/search-flags.ts';
 import type { SearchFlags } from '../events/search-flags.ts';
 import { CommandProgress } from '../progress.ts';
 import { withClient } from '../server-address.ts';
@@ -52,6 +52,8 @@ export async function exportParquet(
   const exportFrom = (source: ExportSource): Promise<void> =>
     withFolder(path, async (found) => {
       const folder = new ExportFolder(path, await manifestFor(path, found, source, flags));
+      if (folder.manifest.seesObjects !== true) warnOfOldMeaning(path, flags, terminal);
+      const hadMatches = folder.manifest.files.length > 0;
       for (const foreign of await folder.foreignFiles()) {
         warningsTo(terminal)(`${foreign} is not part of the export: queries may read it, and erasures do not reach it`);
       }
@@ -66,7 +68,7 @@ export async function exportParquet(
       } finally {
         progress.finish();
         for (const line of lines) stderr.write(`${line}\n`);
-        selection.printWarnings(false);
+        selection.printWarnings(false, hadMatches);
       }
     });
   if (flags.archive === undefined) {
@@ -95,7 +97,13 @@ async function manifestFor(
   const selection = digestOf(flags, flags.from);
   const conflict = found && (await conflictOf(found, source, selection));
   if (conflict !== null) throw new CommandFailure(`cannot continue ${path}: ${conflict} ${START_OVER}`, EXIT.conflict);
-  const empty = { selection, isPartial: source.mayRead !== null, removalsEnd: 0, next: flags.from ?? 0 };
+  const empty = {
+    selection,
+    seesObjects: true,
+    isPartial: source.mayRead !== null,
+    removalsEnd: 0,
+    next: flags.from ?? 0,
+  };
   // A restore may undo a deletion that happened during the last export, and so lies beyond its end.
   const isCurrent = found?.store.lineage === store.lineage && found.edition === edition;
   const files = found?.files.map((file) => (isCurrent ? file : { ...file, version: 'outdated' })) ?? [];

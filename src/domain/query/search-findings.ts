@@ -32,6 +32,7 @@ export interface SearchFindings {
   readonly hints: string[];
 }
 
+const SKIPPED = 'A comparison skipped';
 const NO_FINDINGS: SearchFindings = { unreadable: [], missing: [], hints: [] };
 
 /** Returns the new total. Begin with undefined, and add every part, even one without findings. */
@@ -60,10 +61,15 @@ export function findingWarnings(findings: SearchFindings | undefined, isEmpty: b
   return [...unreadable.map(unreadableText), ...reasons];
 }
 
+/** Whether a sentence of {@link findingWarnings} still holds if an earlier part had matches. */
+export function holdsAfterMatches(warning: string): boolean {
+  return warning.startsWith(SKIPPED);
+}
+
 function unreadableText(values: UnreadableValues): string {
   const form = values.expected === 'time' ? 'a time like 2026-01-31T13:45Z' : 'a number like 1234.5';
   const example = values.example === '' ? '' : `, such as ${JSON.stringify(values.example)}`;
-  return `A comparison skipped ${counted(values.count, 'value')} of ${nameOf(values)}${example}. It needs ${form}.`;
+  return `${SKIPPED} ${counted(values.count, 'value')} of ${nameOf(values)}${example}. It needs ${form}.`;
 }
 
 function missingText(field: MissingField): string {

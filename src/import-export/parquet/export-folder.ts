@@ -31,6 +31,8 @@ const MANIFEST = z.object({
   format: z.literal(1),
   /** A digest of the filter flags. Their text is not kept, because it may have to be erased. */
   selection: z.string(),
+  /** Missing in the exports of 0.5.0, whose `!=` passed over objects. */
+  seesObjects: z.boolean().optional(),
   /** Whether the user may read only some streams. */
   isPartial: z.boolean(),
   store: z.object({ clusterId: z.string(), lineage: z.string() }),

@@ -13,12 +13,17 @@ export interface SavedSelection {
   readonly digest: string;
   /** Releases up to 0.3.0 kept deleted events in some files, which may be their only copy. */
   readonly keepsDeleted: boolean;
+  /** Missing in the exports of 0.5.0, whose `!=` passed over objects. */
+  readonly seesObjects?: boolean;
 }
 
 /** Returns null if the hidden file is missing or unreadable. The caller must say so. */
 export async function savedSelection(file: string): Promise<SavedSelection | null> {
-  const { digest, keepsDeleted } = parseObject(await readFile(await pathFor(file), 'utf8').catch(() => '')) ?? {};
-  return typeof digest === 'string' ? { digest, keepsDeleted: keepsDeleted === true } : null;
+  const { digest, keepsDeleted, seesObjects } =
+    parseObject(await readFile(await pathFor(file), 'utf8').catch(() => '')) ?? {};
+  return typeof digest === 'string'
+    ? { digest, keepsDeleted: keepsDeleted === true, seesObjects: seesObjects === true }
+    : null;
 }
 
 /** Only warns of a failure, because the export itself may be the only writable file. */

@@ -48,6 +48,20 @@ it('reports skipped values and missing fields in each command, on standard error
   }
 });
 
+it.each(['json', 'parquet'])('calls no field missing that the earlier part of a %s export has', async (format) => {
+  const { run, append } = await scene();
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  const command = ['export', `${path}/out`, '--resume', '--format', format, '--where', 'm>0'];
+  const warnings = async () => (await run(...command)).stderr.match(/^graveyar: .*/gm);
+  await append([{ m: 1 }]);
+  expect(await warnings()).toBeNull();
+  await append([{}]);
+  expect(await warnings()).toBeNull();
+  await append([{ m: 'many' }]);
+  expect(await warnings()).toEqual([expect.stringContaining('skipped 1 value')]);
+});
+
 it('gives hints only for likely mistakes, and searches them as they are written', async () => {
   const { run, page, append } = await scene();
   for (const [condition, count, hint] of [

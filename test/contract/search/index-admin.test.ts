@@ -151,7 +151,7 @@ it('tells a slow search which index would help', async () => {
     status('typed', 'ready', { types: ['t'] }),
   ];
   const service = await serviceWith({ indexes: () => Promise.resolve(all) }, hastyClock(200));
-  await service.client().append('s-1', [{ type: 't' }]);
+  await service.client().append('s-1', [{ type: 't', data: { a: 2 } }]);
   const data = (...key: string[]): Partial<Search> => ({ data: { key, value: 1 } });
   for (const [conditions, expected] of [
     [{ eventId: eventId(1) }, 'graveyar indexes on event-id'],

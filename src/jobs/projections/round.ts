@@ -389,7 +389,7 @@ export class Round implements Reading {
     try {
       for (const [index, { streamId, event, listedIn }] of output.entries()) {
         if (listedIn === undefined && !definition.emit) {
-          throw invalidArgument('emit', 'is off, but the script calls emit or linkTo; update the projection');
+          throw invalidArgument('emit', 'is off, but the script calls emit or linkTo; turn it on');
         }
         validateChain(event);
         validateEvent(event, 'emitted ', index);

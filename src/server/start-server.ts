@@ -47,6 +47,7 @@ import type { Stoppable } from './lifecycle.ts';
 import { watchOlderMembers } from './older-members.ts';
 import { openFilesMax, planDescriptors } from './resources/descriptor-plan.ts';
 import type { DescriptorPlan } from './resources/descriptor-plan.ts';
+import { refuseWithoutRoom } from './resources/room-for-append.ts';
 import { lendToCache } from './resources/cache-loan.ts';
 import { collectBuffers } from './resources/collect-buffers.ts';
 import { watchStalls } from '../telemetry/stall-watch.ts';
@@ -250,6 +251,7 @@ function openPipeline(
       // A CQL database commits one group after the other.
       extraGroupsMax: settings.storage === 'cql' ? 0 : EXTRA_GROUPS_MAX,
       unappliedBytesMax: memory.replication,
+      refuse: refuseWithoutRoom,
       afterLarge: () => untilCompacted(node.store, clock),
     },
     subscribe: {

@@ -54,6 +54,11 @@ export function memoryLimit(read: Read = readText, reported = process.constraine
   return Math.min(...limits.map(Number).filter((bytes) => bytes > 0));
 }
 
+/** The resident bytes that the kernel cannot take back, unlike mapped files. 0 outside Linux. */
+export function anonymousMemory(): number {
+  return 1024 * Number(/^RssAnon:\s+(\d+)/mu.exec(readText('/proc/self/status'))?.[1] ?? 0);
+}
+
 /** Like `memoryLimit`, but for frequent calls. It skips `memory.stat`, which is slow to read. */
 export function visibleMemoryLimit(): number {
   return memoryLimit((path) => (path.endsWith('.stat') ? '' : readText(path)));

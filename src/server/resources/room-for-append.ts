@@ -1,0 +1,31 @@
+/**
+ * Refuses a large append whose copies would get the process killed. The accounts cannot prevent
+ * that, because the allocator keeps memory that earlier calls have released.
+ *
+ * Invariant: only the real limit of a container counts, so a server without one refuses nothing.
+ */
+import { StoreError } from '../../domain/errors.ts';
+import { MiB } from '../../lib/sizes.ts';
+import { anonymousMemory, visibleMemoryLimit } from './available.ts';
+
+/** Smaller appends do not pay for a look at the memory. */
+export const CHECKED_BYTES_MIN = 2 * MiB;
+/** An append that has arrived is still copied to a record, a page, a write batch and a memtable. */
+const COPIES = 4;
+/** The kernel charges the container for sockets and page tables too. */
+const KERNEL_BYTES = 16 * MiB;
+
+/** Returns OVERLOADED if an append of this size does not fit now, and otherwise null. */
+export function refuseWithoutRoom(
+  bytes: number,
+  usedBytes: () => number = anonymousMemory,
+  limitBytes: () => number = visibleMemoryLimit,
+): StoreError | null {
+  if (bytes < CHECKED_BYTES_MIN) return null;
+  const limit = limitBytes();
+  const free = Math.max(0, limit - KERNEL_BYTES - usedBytes());
+  if (COPIES * bytes <= free) return null;
+  const cause = `this append needs ${Math.ceil((COPIES * bytes) / MiB)} MiB of memory, but only ${Math.floor(free / MiB)} MiB are free`;
+  const advice = 'try again later, and if that does not help, restart the server or raise its memory limit';
+  return new StoreError('OVERLOADED', `${cause}; ${advice}`, { queue: 'memory of the process', limit });
+}

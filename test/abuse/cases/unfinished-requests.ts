@@ -17,19 +17,19 @@ export const leaveUnfinished: Attack = async (context, address, millis) => {
   const piece = Buffer.alloc(MiB);
   const session = await connectRaw(address);
   context.defer(() => session.destroy());
-  const end = performance.now() + millis;
+  // The server owes this connection no answer, so each wait ends with the attack.
+  const over = new Promise((resolve) => setTimeout(resolve, millis + 1));
   let bytes = 0;
   const calls = await repeat(CALLS, millis, async () => {
     const { stream, status } = new RawStream(session, 'AppendEvent');
     const answer = { came: false };
-    const ended = status.then(() => (answer.came = true));
+    const ended = Promise.race([status, over]).then(() => (answer.came = true));
     stream.write(announced);
     for (let at = 0; at < SENT && !answer.came; at += piece.length) {
       await Promise.race([new Promise((resolve) => stream.write(piece, resolve)), ended]);
       bytes += piece.length;
     }
-    const left = new Promise((resolve) => setTimeout(resolve, Math.max(0, end - performance.now())));
-    await Promise.race([ended, left]);
+    await ended;
     stream.destroy();
   });
   session.destroy();

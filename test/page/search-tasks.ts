@@ -144,6 +144,23 @@ export const SEARCH_TASKS: Tasks = {
     await visitor.sees(/^3 events counted/);
   },
 
+  'counts and saves by a filter that is typed but not yet submitted': async (admin) => {
+    const visitor = await billingTenant(admin, 'typing');
+    await visitor.fill({ 'Data meets': 'amount>=100' });
+    await visitor.press('Count');
+    expect(await visitor.page.getByText('events counted').innerText()).toBe('3 events counted');
+    await visitor.fill({ 'Metadata meets': 'user=bob' });
+    await visitor.press('Save results');
+    expect(JSON.parse(await save(visitor, JSON_LINES))).toMatchObject({ data: { amount: 900 } });
+    await visitor.page.keyboard.press('Escape');
+
+    await visitor.open('events', { data: 'amount>100', since: '0' });
+    await visitor.seesColumn('amount', [900, 250]);
+    await visitor.press('Count');
+    await visitor.sees(/^2 events counted/);
+    expect(visitor.page.url()).toContain('since=0');
+  },
+
   'saves the results of a search, which its command selects too': async (admin) => {
     const visitor = await billingTenant(admin, 'saving');
     const payloads = [Buffer.of(0xff), Buffer.from('{\n}'), ...Array.from({ length: 997 }, () => Buffer.of())];

@@ -1,12 +1,13 @@
 /**
  * The events of the whole store, filtered by stream, type, tags, fields and the search box.
  */
-import type { VNode } from 'preact';
-import { useState } from 'preact/hooks';
+import type { Ref, VNode } from 'preact';
+import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { KiB } from '../../../lib/sizes.ts';
+import type { QueryParameters } from '../core/api.ts';
 import { listText, parseList } from '../core/format.ts';
 import { useSession } from '../core/rights.ts';
-import { go, link } from '../core/route.ts';
+import { currentRoute, go, link } from '../core/route.ts';
 import type { PageRoute } from '../core/route.ts';
 import { CommandButton } from '../parts/copy.tsx';
 import { Dialog } from '../parts/dialog.tsx';
@@ -48,6 +49,18 @@ export function AllEvents({ params }: PageRoute): VNode {
   };
   const count = useScan(source);
   const [isSaving, setSaving] = useState(false);
+  const [wantsCount, setWantsCount] = useState(false);
+  const form = useRef<HTMLFormElement>(null);
+  const withTypedFilter = (begin: (value: true) => void) => (): void => {
+    submitIfChanged(form.current as HTMLFormElement, params);
+    begin(true);
+  };
+  useLayoutEffect(() => {
+    // A new filter ends a count, so the count waits until this view has the filter of the URL.
+    if (!wantsCount || params.toString() !== currentRoute().params.toString()) return;
+    setWantsCount(false);
+    count.start('events/count', {});
+  });
   const summary = (shown: Shown | undefined): VNode => {
     // A count has searched the whole store, and the list only as far as its page reaches.
     const counted = count.state?.status === 'done' ? count.state : null;
@@ -63,10 +76,10 @@ export function AllEvents({ params }: PageRoute): VNode {
   return (
     <>
       <Heading title={text === '' ? 'All events' : `Search for “${text}”`}>
-        <button onClick={count.isRunning ? count.cancel : () => count.start('events/count', {})}>
+        <button onClick={count.isRunning ? count.cancel : withTypedFilter(setWantsCount)}>
           {count.isRunning ? 'Cancel' : 'Count'}
         </button>
-        <button onClick={() => setSaving(true)}>Save results</button>
+        <button onClick={withTypedFilter(setSaving)}>Save results</button>
         <CommandButton command={listCommand(source, params)} />
       </Heading>
       {isSaving && (
@@ -74,48 +87,37 @@ export function AllEvents({ params }: PageRoute): VNode {
           <SaveResults source={source} fields={fields} />
         </Dialog>
       )}
-      <Filters params={params} />
+      <Filters params={params} form={form} />
       <ScanStatus of={count} done="counted" />
       <EventList source={source} params={params} columns={eventColumns('position', text, fields)} summary={summary}>
-        {isFiltered(source) ? (
-          <Empty title="No event matches">
-            <p>
-              {text === ''
-                ? 'Types, tags and keys must match exactly. Commas separate several of them, so put a key that has a comma in double quotes.'
-                : 'The search covers the stream, type, tags, data, metadata and whole id of the events that you may read.'}{' '}
-              <a href={link('events')}>Show all events</a>
-            </p>
-          </Empty>
-        ) : (
-          <FirstAppend title="There are no events yet" />
-        )}
+        {isFiltered(source) ? <NoMatch text={text} /> : <FirstAppend title="There are no events yet" />}
       </EventList>
     </>
   );
 }
 
-function Filters({ params }: Pick<PageRoute, 'params'>): VNode {
+function NoMatch({ text }: { text: string }): VNode {
+  return (
+    <Empty title="No event matches">
+      <p>
+        {text === ''
+          ? 'Types, tags and keys must match exactly. Commas separate several of them, so put a key that has a comma in double quotes.'
+          : 'The search covers the stream, type, tags, data, metadata and whole id of the events that you may read.'}{' '}
+        <a href={link('events')}>Show all events</a>
+      </p>
+    </Empty>
+  );
+}
+
+function Filters({ params, form }: { params: URLSearchParams; form: Ref<HTMLFormElement> }): VNode {
   const { administrator } = useSession();
   const system = params.has('system');
   const onSubmit = (event: SubmitEvent): void => {
     event.preventDefault();
-    const form = new FormData(event.target as HTMLFormElement);
-    const values = valuesOf(form);
-    go(
-      link('events', {
-        text: params.get('text'),
-        prefix: values('prefix'),
-        type: parseList(values('type')),
-        tag: parseList(values('tag')),
-        data: filled(form, 'data'),
-        metadata: filled(form, 'metadata'),
-        column: parseList(values('column')),
-        system: values('system') !== '',
-      }),
-    );
+    go(link('events', { text: params.get('text'), ...typedFilter(event.target as HTMLFormElement) }));
   };
   return (
-    <form class="question" role="search" onSubmit={onSubmit}>
+    <form class="question" role="search" ref={form} onSubmit={onSubmit}>
       <Field label="Stream begins with" name="prefix" value={params.get('prefix') ?? ''} />
       <TypeField value={listText(params.getAll('type'))} includeSystem={system} />
       <Field label="All of these tags" name="tag" value={listText(params.getAll('tag'))} />
@@ -137,6 +139,27 @@ function Filters({ params }: Pick<PageRoute, 'params'>): VNode {
       </div>
     </form>
   );
+}
+
+/** An unchanged filter is not submitted, so that the list keeps its page and its order. */
+function submitIfChanged(form: HTMLFormElement, params: URLSearchParams): void {
+  const typed = typedFilter(form);
+  const applied = Object.fromEntries(Object.keys(typed).map((name) => [name, params.getAll(name)]));
+  if (link('events', typed) !== link('events', applied)) form.requestSubmit();
+}
+
+function typedFilter(form: HTMLFormElement): QueryParameters {
+  const data = new FormData(form);
+  const values = valuesOf(data);
+  return {
+    prefix: values('prefix'),
+    type: parseList(values('type')),
+    tag: parseList(values('tag')),
+    data: filled(data, 'data'),
+    metadata: filled(data, 'metadata'),
+    column: parseList(values('column')),
+    system: values('system') !== '',
+  };
 }
 
 function filled(values: FormData | URLSearchParams, name: string): string[] {

@@ -66,7 +66,8 @@ function cellsOf(event: StoredEvent, fields: readonly EventField[]): string[] {
   const payloads = PARTS.map((part) => {
     const [text = '', base64] = [event[`${part}Text`], event[`${part}Base64`]];
     if (base64 !== undefined) return `base64:${base64}`;
-    return isJson(text) ? oneLine(text) : text;
+    // An apostrophe would change a string of the JSON, which an escape does not.
+    return isJson(text) ? oneLine(text).replace(FORMULA_START, (start) => start && '\\u003b') : text;
   });
   const values = fields.map((field) => fieldText(event, field) ?? '');
   return [position, createdAt, streamId, revision, id, type, listText(tags), erased, ...values, ...payloads].map(

@@ -31,6 +31,7 @@ import { instancesOf, standbyInstance } from './instance.ts';
 import { podsStuckTerminating, problemsOf } from './problem.ts';
 import { correctRestore, endFork } from './steps/restore.ts';
 import { updateUnhealthy, updateHealthy } from './steps/rolling-update.ts';
+import { untieVolume } from './retention.ts';
 import type { Rules } from './rules.ts';
 import { RULES } from './rules.ts';
 import { scaleDown } from './steps/scale-down.ts';
@@ -89,7 +90,8 @@ function dueMaintenance(state: ReconcileState, view: ClusterView | null): Mainte
   const due = maintenanceOf(state, observed.resource.status.clusterId ?? null, view).filter(
     ({ kind }) => !isPreparingFork(observed) || kind === 'apply-shared-objects',
   );
-  return [...due, ...inspectionMaintenance(state)];
+  // A promoted standby is no member, and cannot be stopped while its StatefulSet owns its volume.
+  return [...due, ...untieVolume(standbyInstance(observed)), ...inspectionMaintenance(state)];
 }
 
 function planHibernation({ observed, instances, rules }: ReconcileState): Plan {

@@ -15,15 +15,19 @@ import type { Instance } from './instance.ts';
 /** Returns an action for each StatefulSet and claim whose retention differs from the spec. */
 export function retentionMaintenance({ observed, instances }: ReconcileState): Maintenance[] {
   return [...instances.values()].flatMap((instance): Maintenance[] => {
-    const { name: member, statefulSet, claim } = instance;
-    const untie: Maintenance[] = deletesVolumeWithSet(instance)
-      ? [{ kind: 'untie-volume', member, statefulSetUid: statefulSet?.uid ?? '' }]
-      : [];
+    const { name: member, claim } = instance;
+    const untie = untieVolume(instance);
     if (claim === null || claim.deleting) return untie;
     const owned = shouldBeOwned(observed, instance, claim);
     if (owned === claim.ownedByCluster) return untie;
     return [...untie, { kind: 'set-claim-owner', member, claimUid: claim.uid, owned }];
   });
+}
+
+/** Returns the action that keeps a volume from going with its StatefulSet, if one is due. */
+export function untieVolume(instance: Instance): Maintenance[] {
+  if (!deletesVolumeWithSet(instance)) return [];
+  return [{ kind: 'untie-volume', member: instance.name, statefulSetUid: instance.statefulSet?.uid ?? '' }];
 }
 
 /** Waits until every claim has the right owners. */

@@ -2,6 +2,7 @@
 // story. TEST_SEED selects the lives, and PLAN_RUNS sets their number.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
+import { defined } from '../../../src/lib/assert.ts';
 import { runs, SAMPLE_SEED } from '../../support/runs.ts';
 import { endDisturbances } from './disturbance.ts';
 import { deviations, Life } from './life.ts';
@@ -15,6 +16,7 @@ import { failure, stories } from './story.ts';
 const options = { endOnFailure: true, numRuns: Number(process.env['PLAN_RUNS'] ?? runs(60)), seed: SAMPLE_SEED };
 const limits = { timeout: 2_000 * options.numRuns };
 const anyStory = fc.oneof(stories('fresh'), stories('stale'));
+const QUIET = { what: 'nothing', pick: 0, mishap: 'none', deaf: 0, stale: [0, 0, 0, 0] } as const;
 const FOLLOWS = { primaryDomain: 'east.test', host: 'foo-0-0.west.test' };
 const PROMOTES = { ...FOLLOWS, promote: 'PrimaryIsStoppedOrCutOff' } as const;
 
@@ -60,9 +62,7 @@ function check(world: World, holds: boolean, what: string): void {
 /** Runs rounds without failures. Returns whether the cluster is Ready then. */
 function rest(life: Life): boolean {
   endDisturbances(life.world);
-  for (let round = 0; round < 50; round++) {
-    life.round({ what: 'nothing', pick: 0, mishap: 'none', deaf: 0, stale: [0, 0, 0, 0] });
-  }
+  for (let round = 0; round < 50; round++) life.round(QUIET);
   return life.world.api.resource.status.conditions?.find(({ type }) => type === 'Ready')?.status === 'True';
 }
 
@@ -96,6 +96,20 @@ it('hibernates and resumes at any moment, and keeps or drops a silent standby', 
     expect(world.bootstraps).toBe(1);
   });
   fc.assert(property, options);
+});
+
+it('promotes a standby whose StatefulSet was edited to own its volume', () => {
+  const world = new World(1, 1);
+  const life = new Life(world, { remembers: true });
+  const primary = new Primary(world);
+  edit(world, { standby: FOLLOWS });
+  expect(rest(life)).toBe(true);
+  primary.leader = null;
+  edit(world, { standby: PROMOTES });
+  life.round(QUIET);
+  expect(world.api.resource.status.standby?.promotedAt).toBeDefined();
+  defined(world.api.statefulSets.get(STANDBY), 'the StatefulSet').deletesVolume = true;
+  check(world, life.calm() !== null, deviations(world).join('; '));
 });
 
 it('promotes a standby once, only on request, and only with a complete copy', limits, () => {

@@ -65,7 +65,11 @@ function condition(): [ours: string, sql: string] {
   const any = (test: string): string =>
     `EXISTS (FROM unnest(${values}) AS items(item) WHERE try_cast(item AS ${sql}) ${test})`;
   const operators = sql === 'TEXT' ? ['=', '!='] : ['==', '<', '<=', '>', '>='];
-  const choices = operators.map((op): [string, string] => [`${path}${op}${a}`, any(`${op} '${a}'::${sql}`)]);
+  const choices = operators.map((op): [string, string] => {
+    const test = any(`${op} '${a}'::${sql}`);
+    // An empty list differs from every value.
+    return [`${path}${op}${a}`, op === '!=' ? `(${test} OR len(${values}) = 0)` : test];
+  });
   choices.push([`has ${path}`, `json_exists(data, '$.${path}')`]);
   if (sql === 'TEXT') choices.push([`${path} in "${a}","${b}"`, any(`IN ('${a}', '${b}')`)]);
   const [low, high] = Number(a) < Number(b) ? [a, b] : [b, a];

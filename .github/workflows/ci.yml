@@ -7,7 +7,8 @@ permissions:
   contents: read
 jobs:
   test:
-    timeout-minutes: 90
+    # The tests may take 60 minutes. A new runner must also download and build their programs.
+    timeout-minutes: 120
     runs-on: ubuntu-24.04
     container:
       # Debian 12 with git, and with Rust for one of KurrentDB's clients.

@@ -5,7 +5,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { drawSeed, IS_LONG_TIER } from '../support/runs.ts';
+import { drawSeed } from '../support/runs.ts';
 import { ROOT } from '../tooling/source-tree.ts';
 import { judgeHistory } from './judge.ts';
 import { parseHistory, parseLog } from '../support/history/history.ts';
@@ -36,7 +36,7 @@ async function runChaos(
 
 describe(`chaos, TEST_SEED=${seed}`, () => {
   it.for([
-    ...(IS_LONG_TIER ? [{ nodes: '1', minutes: '0.2', more: [] }] : []),
+    { nodes: '1', minutes: '0.2', more: [] },
     { nodes: '3', minutes: '0.6', more: ['--archive'] },
   ])('survives with $nodes nodes', { timeout: 900_000 }, async ({ nodes, minutes, more }) => {
     const directory = mkdtempSync(join(tmpdir(), 'graveyar-chaos-'));

@@ -8,7 +8,7 @@ import { huntAll, printRow } from './hunt-all.ts';
 import { SCENARIOS } from './scenarios.ts';
 import { FAULTS } from './table.ts';
 
-const SAMPLE_SIZE = 4;
+const SAMPLE_SIZE = 6;
 
 /** A fault that may take minutes to catch, or needs its own Vitest, is left to the long tier. */
 const SEEDS_MAX = { core: 1000, whole: 60, liveness: 40 };

@@ -8,7 +8,6 @@ import { codeBlocks, commandsOf } from '../docs/markdown.ts';
 import { serviceOfTest } from '../support/grpc/service-of-test.ts';
 import { startPostgres } from '../support/processes/postgres.ts';
 import { checkOutRelease } from '../support/releases/checkout.ts';
-import { IS_LONG_TIER } from '../support/runs.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { CLIENT_PACKAGE, ENTRY_POINTS, OPTIONAL_PEERS } from '../../src/build/client-package/entry-points.ts';
 import { ROOT } from '../tooling/source-tree.ts';
@@ -219,9 +218,8 @@ const MANUALS = [
   ['0.4.0', checkOutRelease('d5dd0d9f').root],
   ['0.5.0', checkOutRelease('5e7bbda1').root],
 ] as const;
-const manuals = IS_LONG_TIER ? MANUALS : [MANUALS[0], MANUALS[1], MANUALS[4]];
 
-it.each(manuals)('the example application of %s compiles, passes its tests and runs', async (manual, root) => {
+it.each(MANUALS)('the example application of %s compiles, passes its tests and runs', async (manual, root) => {
   const folder = join(scratch.path, `accounts-${manual}`);
   await install(folder, { type: 'module' });
   mkdirSync(join(folder, 'node_modules/.bin'), { recursive: true });

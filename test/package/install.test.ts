@@ -5,7 +5,6 @@ import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vites
 import { BUNDLED_COMMANDS } from '../../src/cli/start/load-program.ts';
 import { startServerProcess } from '../support/processes/server-process.ts';
 import type { ServerProcess } from '../support/processes/server-process.ts';
-import { IS_LONG_TIER } from '../support/runs.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { ROOT } from '../tooling/source-tree.ts';
 import { makeSources, run, userShell, VERSIONS } from './sources.ts';
@@ -141,14 +140,11 @@ const OTHER_INSTALLS = [
   ['tarball', 'global', NEWEST],
 ] as const;
 
-it.each(IS_LONG_TIER ? OTHER_INSTALLS : [])(
-  'installed from %s (%s), the command works on Node %s',
-  async (source, place, version) => {
-    const env = shellWith(version);
-    const main = await install(`${source}-${place}`, sources[source], place, env);
-    await appendAndRead(main, env, await serve(main, env));
-  },
-);
+it.each(OTHER_INSTALLS)('installed from %s (%s), the command works on Node %s', async (source, place, version) => {
+  const env = shellWith(version);
+  const main = await install(`${source}-${place}`, sources[source], place, env);
+  await appendAndRead(main, env, await serve(main, env));
+});
 
 it.each(['ci', 'install'])('npm %s in a checkout builds nothing', async (npmCommand) => {
   // Without npm on the PATH, a build would fail.

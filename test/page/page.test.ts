@@ -5,7 +5,6 @@ import { MiB } from '../../src/lib/sizes.ts';
 import { launchBrowser } from '../support/page/browser.ts';
 import { PASSWORD, startSite } from '../support/page/site.ts';
 import type { Site } from '../support/page/site.ts';
-import { IS_LONG_TIER } from '../support/runs.ts';
 import { ADMIN_TASKS } from './admin-tasks.ts';
 import { EDITOR_TASKS } from './editor-tasks.ts';
 import { EVENT_TASKS } from './event-tasks.ts';
@@ -88,7 +87,7 @@ describe('one server without login', () => {
     await visitor.page.getByRole('heading', { name: 'Append an event' }).waitFor();
   });
 
-  if (IS_LONG_TIER) doesAllTasks(false);
+  doesAllTasks(false);
 
   it('works with the keyboard alone', async () => {
     const { page } = visitor;
@@ -156,7 +155,7 @@ describe('one server without login', () => {
 
 describe('one server with login', () => {
   useSite(1, true);
-  if (IS_LONG_TIER) doesAllTasks(false);
+  doesAllTasks(false);
 
   it('offers only what roles and ACLs allow', async () => {
     const { page } = visitor;
@@ -207,7 +206,7 @@ describe('one server with an archive', () => {
 
 describe('three members without login', () => {
   useSite(3, false);
-  if (IS_LONG_TIER) doesAllTasks(false);
+  doesAllTasks(false);
 
   it('says that there is no leader while the majority is down', async () => {
     const others = site.cluster.nodes.filter((node) => !visitor.page.url().startsWith(site.urlOf(node)));

@@ -25,6 +25,3 @@ export function drawSeed(): number {
 
 /** Selects the sample of planted faults, and is the first seed of the simulations. */
 export const SAMPLE_SEED = givenSeed() ?? 1;
-
-/** Whether `npm run test:long` runs this test. It adds the cases that do not fit into CI. */
-export const IS_LONG_TIER = process.env['LONG_TIER'] === '1';

@@ -5,7 +5,6 @@ import { chmodSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import pg from 'pg';
 import { expect, it, onTestFinished } from 'vitest';
-import { IS_LONG_TIER } from '../../support/runs.ts';
 import { startPostgres } from '../../support/processes/postgres.ts';
 import { eventually } from '../../support/eventually.ts';
 import { startCluster } from '../../support/processes/cluster-processes.ts';
@@ -42,7 +41,7 @@ it('applies each event once while instances and the leader are killed', async ()
     appended.push(...Array.from({ length: 200 }, (_, at) => firstPosition + at));
   };
   const isWriting = "select 1 from pg_stat_activity where state <> 'idle' and query like 'insert into list%'";
-  for (let round = 0; round < (IS_LONG_TIER ? 4 : 2); round++) {
+  for (let round = 0; round < 4; round++) {
     const instances = [startInstance(), startInstance()];
     await listReadModel(client, pool).until(appended.at(-1) ?? 0);
     await append();

@@ -16,7 +16,7 @@ import type { EventPipeline, Visibility } from '../../../src/pipeline/event-pipe
 import { startService } from '../../support/grpc/grpc-service.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';
 import { nth } from '../../support/nth.ts';
-import { IS_LONG_TIER, runs } from '../../support/runs.ts';
+import { runs } from '../../support/runs.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 
 const STREAMS = ['order-1', 'order-10', 'order-4711', 'order-hidden', 'pay-Ü', 'pay-hidden', 'erased', 'cut', 'gone'];
@@ -185,7 +185,7 @@ export function searchContract(
           [...newest.values()].sort((a, b) => b.position - a.position),
         );
       });
-      await fc.assert(property, { numRuns: runs(IS_LONG_TIER ? 100 : 25) });
+      await fc.assert(property, { numRuns: runs(100) });
     });
   });
 }

@@ -50,7 +50,7 @@ export function phases(form: 'short' | 'full'): readonly Phase[] {
     { name: 'turn on TLS and users', run: turnOnSecurity, short: true },
     { name: 'kubectl and graveyar report the same status', run: sameStatus, short: true },
     // Applications cannot pause, as the phase above needs.
-    { name: 'example chart: install, remove, install again', run: reinstallExample },
+    { name: 'example chart: install, remove, install again', run: reinstallExample, short: true },
     { name: 'application: get access, delete the authority', run: application.start },
     { name: 'helm test', run: helmTest, short: true },
     { name: 'application: trust the new authority', run: application.trustNewAuthority },
@@ -71,7 +71,7 @@ export function phases(form: 'short' | 'full'): readonly Phase[] {
     { name: 'hibernate and resume', run: hibernate, needs: 1 },
     // This phase has clients of its own.
     { name: 'promote a standby', run: (scene) => scene.quietly(() => promoteStandby(scene)), needs: 1 },
-    { name: 'uninstall, install on kept volumes', run: reinstall },
+    { name: 'uninstall, install on kept volumes', run: reinstall, short: true },
     { name: 'restore a backup after a mistake', run: restoreBackup, needs: 1 },
   ];
   return form === 'full' ? all : all.filter(({ short }) => short);

@@ -6,7 +6,6 @@ import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
 import { MiB } from '../../../src/lib/sizes.ts';
 import { peakOf } from '../../abuse/memory-group.ts';
 import { startServerProcess } from '../../support/processes/server-process.ts';
-import { IS_LONG_TIER } from '../../support/runs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const LIMIT_MIB = 800;
@@ -19,7 +18,7 @@ const RUNAWAYS = Object.entries({
   state: ['s.text = (s.text ?? "x").repeat(200)', 'the state'],
   events: ['for (;;) emit("out", "t", {})', '1,001 events'],
   bytes: ['for (;;) emit("out", "t", "x".repeat(1e6))', 'the output of one event'],
-  ...(IS_LONG_TIER ? { slow: ['const all = new Uint8Array(2e7); for (;;) all.fill(1)', '10 seconds'] } : {}),
+  slow: ['const all = new Uint8Array(2e7); for (;;) all.fill(1)', '10 seconds'],
 });
 
 it('each is stopped, while appends and another projection go on', async () => {

@@ -31,16 +31,6 @@ function tests(filter: string): Run {
 /** With TEST_CQL, the tests use that database and start none. */
 const FOR_DATABASE = (process.env['TEST_CQL'] ?? '') === '' ? FOR_CASSANDRA : [];
 
-/** CI runs only some cases of these files. */
-const WITH_MORE_CASES = [
-  'test/page/page',
-  'test/package/install',
-  'test/package/client',
-  'test/chaos/chaos',
-  'test/integration/sandbox/runaway',
-  'killed-read-models',
-];
-
 const PARTS: Readonly<Record<string, Part>> = {
   faults: { needs: [], steps: [script('test:faults')] },
   simulations: {
@@ -65,10 +55,7 @@ const PARTS: Readonly<Record<string, Part>> = {
   soak: { needs: [], steps: [script('soak', '--minutes=60', `--seed=${seed}`)] },
   cql: { needs: [...FOR_DATABASE, 'history'], steps: [tests('test/cql/')] },
   kurrent: { needs: ['root', 'python', 'go', 'rust', 'java', 'maven'], steps: [tests('test/kurrent/')] },
-  system: {
-    needs: FOR_SYSTEM,
-    steps: [() => test(['long']), () => test(['slow', 'system'], WITH_MORE_CASES)],
-  },
+  system: { needs: FOR_SYSTEM, steps: [() => test(['long'])] },
   pods: { needs: FOR_PODS, steps: [script('e2e:kubernetes')] },
 };
 
@@ -85,7 +72,7 @@ requirePrerequisites(parts.flatMap(({ needs }) => needs));
 installNativeLibraries();
 shareCompileCache();
 console.log(`TEST_SEED=${seed}`);
-Object.assign(process.env, { TEST_SEED: String(seed), THOROUGH: '1', LONG_TIER: '1', PLAN_RUNS: '2000' });
+Object.assign(process.env, { TEST_SEED: String(seed), THOROUGH: '1', PLAN_RUNS: '2000' });
 const done: Step[] = [];
 for (const run of parts.flatMap(({ steps }) => steps)) done.push(await run());
 finish(done);

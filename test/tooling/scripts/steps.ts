@@ -10,7 +10,7 @@ import { delimiter, join, relative } from 'node:path';
 const ROOT = join(import.meta.dirname, '../../..');
 const BINARIES = join(ROOT, 'node_modules', '.bin');
 /** The limit of a step. A slow machine takes three times as long as a usual one. */
-const STEP_MILLIS = 90 * 60_000;
+const STEP_MILLIS = 120 * 60_000;
 const SLOWEST_FILES = 20;
 const FAILURES_SHOWN = 10;
 const FAILURE_CHARACTERS = 600;

@@ -55,13 +55,26 @@ function projectOf(path: string): string {
 }
 
 const files = Object.groupBy(globSync('test/**/*.test.ts', { cwd: ROOT, exclude: ['**/node_modules'] }), projectOf);
+const workerFiles = WITH_WORKER_THREADS.flatMap((name) => globSync(`${name}.test.ts`, { cwd: ROOT }));
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 
-function project(name: string, options: Options = {}): TestProjectInlineConfiguration {
+function project(name: string, options: Options = {}): Options & { name: string; include: string[] } {
   const forks: Options = { pool: 'forks', globalSetup: ['test/tooling/native-libraries.ts'] };
-  return { extends: true, test: { name, include: files[name] ?? [], ...forks, ...options } };
+  return { include: files[name] ?? [], ...forks, ...options, name };
 }
+
+/** All projects. Each lists the paths of its files. */
+export const PROJECTS = [
+  project('tidy', { pool: 'threads', isolate: false, globalSetup: [] }),
+  // Each further project would start new workers, which load and optimize the server again.
+  project('quick', { isolate: false }),
+  ...['isolated', 'slow', 'system', 'long'].map((name) => project(name)),
+  // These two need the whole machine.
+  project('e2e'),
+  project('serial', { fileParallelism: false }),
+  project('workers', { include: workerFiles, env: { TEST_WORKERS: '1' } }),
+];
 
 shareCompileCache();
 
@@ -78,15 +91,6 @@ export default defineConfig({
     expect: { poll: { timeout: 60_000 } },
     reporters: ['default'],
     passWithNoTests: false,
-    projects: [
-      project('tidy', { pool: 'threads', isolate: false, globalSetup: [] }),
-      // Each further project would start new workers, which load and optimize the server again.
-      project('quick', { isolate: false }),
-      ...['isolated', 'slow', 'system', 'long'].map((name) => project(name)),
-      // These two need the whole machine.
-      project('e2e'),
-      project('serial', { fileParallelism: false }),
-      project('workers', { include: WITH_WORKER_THREADS.map((name) => `${name}.test.ts`), env: { TEST_WORKERS: '1' } }),
-    ],
+    projects: PROJECTS.map((test) => ({ extends: true, test })),
   },
 });

@@ -1,9 +1,12 @@
 // What tests may do. A test that depends on the platform may use `skipIf` or `runIf`; CI fails if
 // that skips it.
+import { readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
+import { longParts, QUICK_TASKS, SYSTEM_TASKS } from '../tooling/scripts/commands.ts';
 import { NEEDS_OUTSIDE_DATA } from '../tooling/scripts/steps.ts';
-import { findAll, sources } from './sources.ts';
+import { PROJECTS } from '../vitest.config.ts';
+import { files, findAll, ROOT, sources } from './sources.ts';
 
 const byPath = new Map(sources.map((source) => [source.path, source]));
 const tests = sources.filter(({ path }) => /\.(test|contract)\.ts$/.test(path));
@@ -19,6 +22,40 @@ function reachedFrom(paths: readonly string[], follow: (path: string) => boolean
   }
   return reached;
 }
+
+/** The files that vitest runs. An argument that is no flag selects the paths that contain it. */
+function selectedBy(projects: readonly string[], args: readonly string[] = []): string[] {
+  const filters = args.filter((arg) => !arg.startsWith('-'));
+  return PROJECTS.filter(({ name }) => projects.includes('*') || projects.includes(name))
+    .flatMap(({ include }) => include)
+    .filter((path) => filters.length === 0 || filters.some((filter) => path.includes(filter)));
+}
+
+describe('the test commands', () => {
+  const parts = longParts(1);
+  const tasks = [...QUICK_TASKS, ...SYSTEM_TASKS, ...Object.values(parts).flatMap((part) => part.tasks)];
+  const runs = tasks.filter((task) => 'projects' in task);
+  const selected = new Set(runs.flatMap(({ projects, args }) => selectedBy(projects, args)));
+
+  it('run every file that is named like a test, and have no empty run', () => {
+    const named = files.filter((path) => /[._](test|spec)s?(\.[\w-]+)*\.[cm]?[jt]sx?$/i.test(path));
+    expect(named.filter((path) => !selected.has(path))).toEqual([]);
+    expect(runs.filter(({ projects, args }) => selectedBy(projects, args).length === 0)).toEqual([]);
+  });
+
+  it('reach every file that defines tests', () => {
+    const importsRunner = /^import [^;]*(\b(it|test|describe|suite)\b|\*)[^;]* from '(vitest|node:test)'/m;
+    const suites = sources.filter(({ text }) => importsRunner.test(text)).map(({ path }) => path);
+    expect(suites).toContain('test/contract/append.contract.ts');
+    const reached = reachedFrom([...selected], () => true);
+    expect(suites.filter((path) => !reached.has(path))).toEqual([]);
+  });
+
+  it('run in the workflow with every part of the long tier', () => {
+    const workflow = readFileSync(`${ROOT}/.github/workflows/long.yml`, 'utf8');
+    expect(workflow).toContain(`part: [${Object.keys(parts).join(', ')}]`);
+  });
+});
 
 describe('tests', () => {
   it('are neither skipped nor run alone', () => {

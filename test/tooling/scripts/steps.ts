@@ -17,6 +17,11 @@ const FAILURE_CHARACTERS = 600;
 /** The data of these tests is no part of the repository, so CI may skip them. */
 export const NEEDS_OUTSIDE_DATA: readonly string[] = ['test/raft/conformance.system.test.ts'];
 
+/** What a step runs: a program, or projects of `vitest.config.ts` with arguments for vitest. */
+export type Task =
+  | { readonly name: string; readonly command: string; readonly args: readonly string[] }
+  | { readonly projects: readonly string[]; readonly args?: readonly string[] };
+
 interface Timed {
   readonly name: string;
   readonly millis: number;
@@ -53,8 +58,13 @@ interface VitestReport {
   }[];
 }
 
+/** Runs a task to its end. A failure is counted in the result, and is not thrown. */
+export function runTask(task: Task): Promise<Step> {
+  return 'projects' in task ? test(task.projects, task.args) : check(task.name, task.command, task.args);
+}
+
 /** Runs a program with this version of Node and prints its output. */
-export async function check(name: string, command: string, args: readonly string[]): Promise<Step> {
+async function check(name: string, command: string, args: readonly string[]): Promise<Step> {
   const started = Date.now();
   console.log(`\n== ${name}: ${[command, ...args].join(' ')}`);
   const child = spawn(command, args, {
@@ -76,7 +86,7 @@ export async function check(name: string, command: string, args: readonly string
  * Runs the tests of some projects of `vitest.config.ts`. `args` go to vitest. A run without tests
  * counts as a failure.
  */
-export async function test(projects: readonly string[], args: readonly string[] = []): Promise<Step> {
+async function test(projects: readonly string[], args: readonly string[] = []): Promise<Step> {
   using scratch = mkdtempDisposableSync(join(tmpdir(), 'graveyar-tests-'));
   const output = join(scratch.path, 'report.json');
   const run = await check(`tests (${[...projects, ...args].join(', ')})`, 'vitest', [

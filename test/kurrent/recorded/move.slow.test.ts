@@ -63,11 +63,21 @@ async function expectCheckpoints(admin: JsonClient): Promise<void> {
   const [{ all = NaN, category = NaN } = {}] = (await admin.read('checkpoint-timetable')).map(dataOf);
   const visible = STREAMS.flatMap(([, { events = [] }]) => events.map((index) => Number(eventAt(index).commit)));
   const later = await admin.read('$all', { position: { commitPosition: all, preparePosition: all } });
-  // The last step tombstones streams, so their tombstones have new positions.
-  const positions = later
-    .filter((event) => isOfApplication(streamOf(event)) && event.metadata['type'] !== '$streamDeleted')
-    .map(({ commitPosition }) => Number(commitPosition));
-  expect.soft(positions).toEqual(visible.filter((commit) => commit >= all).sort((a, b) => a - b));
+  const events = later.filter((event) => isOfApplication(streamOf(event)));
+  const due = visible.filter((commit) => commit >= all).sort((a, b) => a - b);
+  expect.soft(events.slice(0, due.length).map(({ commitPosition }) => Number(commitPosition))).toEqual(due);
+  // A tombstone is not copied. The last step applies all removals, because this store cannot undo
+  // one. So each tombstone follows every position of the source, and no saved checkpoint skips it.
+  const tombstones = events.slice(due.length);
+  const inSource = scavenged.all.map(eventAt);
+  const deleted = inSource.filter(({ stream, type }) => isOfApplication(stream) && type === '$streamDeleted');
+  expect(deleted).toHaveLength(4);
+  expect
+    .soft(tombstones.map((event) => [streamOf(event), event.metadata['type']]).sort())
+    .toEqual(deleted.map(({ stream, type }) => [stream, type]).sort());
+  for (const { commitPosition } of tombstones) {
+    expect.soft(commitPosition).toBeGreaterThan(Number(inSource.at(-1)?.commit));
+  }
   expect.soft(await admin.read('$ce-booking', { revision: category + 1 })).toHaveLength(8);
 }
 

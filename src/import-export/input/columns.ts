@@ -39,16 +39,16 @@ export interface ColumnFlags {
 }
 
 /** The index of a column, and the whole path if the value is nested there. */
-interface Place {
+interface Location {
   readonly at: number;
   readonly path?: string;
 }
 
 /** Where a row has its fields. */
 interface Layout {
-  readonly fields: ReadonlyMap<string, Place>;
+  readonly fields: ReadonlyMap<string, Location>;
   /** The tag columns that the row has. */
-  readonly tags: ReadonlyMap<TagColumn, Place>;
+  readonly tags: ReadonlyMap<TagColumn, Location>;
   /** The indexes of the columns that a field takes as a whole. */
   readonly taken: ReadonlySet<number>;
 }
@@ -130,16 +130,16 @@ export class Columns {
     const key = names.join('\0');
     if (this.#last?.key === key) return this.#last;
     const fields = this.#fieldsOf(names, hint);
-    const tags = new Map<TagColumn, Place>();
+    const tags = new Map<TagColumn, Location>();
     for (const one of this.tagColumns) {
-      const place = placeOf(names, one.column);
-      if (place !== null) tags.set(one, place);
+      const location = locationOf(names, one.column);
+      if (location !== null) tags.set(one, location);
     }
-    const places = [...fields.values(), ...tags.values()];
+    const locations = [...fields.values(), ...tags.values()];
     const taken = wholeColumns([...fields.values()]);
-    const stored = wholeColumns(places);
+    const stored = wholeColumns(locations);
     const { keepsAll } = this;
-    const used = keepsAll ? names : places.map(({ at }) => names[at] ?? '');
+    const used = keepsAll ? names : locations.map(({ at }) => names[at] ?? '');
     const twice = used.find((name) => names.indexOf(name) !== names.lastIndexOf(name));
     if (twice !== undefined) throw new EventLineError(`two columns are named ${quoted(twice)}`);
     const others = names.filter((name, at) => !keepsAll && !stored.has(at) && !IGNORED.includes(name));
@@ -191,11 +191,11 @@ export class Columns {
     const byName = (this.keepsAll ? NAMES : FIELDS).filter(
       (field) => !taken.includes(find(field)) && !filled.includes(partOf(field)),
     );
-    const fields = new Map<string, Place>();
+    const fields = new Map<string, Location>();
     for (const field of FIELDS.filter((one) => !this.#isSetByFlag(one))) {
       const column = this.#mapped.get(field);
-      const place = column !== undefined || byName.includes(field) ? placeOf(names, column ?? field) : null;
-      if (place !== null) fields.set(field, place);
+      const location = column !== undefined || byName.includes(field) ? locationOf(names, column ?? field) : null;
+      if (location !== null) fields.set(field, location);
       else if (column !== undefined || NAMES.includes(field)) {
         const advice = `name it with --column ${field}=NAME${field === 'type' ? ', or give --type' : ''}${hint}`;
         throw noColumn(column ?? field, names, advice);
@@ -241,15 +241,15 @@ function indexOf(names: readonly string[], name: string): number {
   return names.includes(name) ? names.indexOf(name) : names.findIndex((one) => one.toLowerCase() === lower);
 }
 
-function placeOf(names: readonly string[], column: string): Place | null {
+function locationOf(names: readonly string[], column: string): Location | null {
   const at = indexOf(names, column);
   if (at >= 0) return { at };
   const outer = indexOf(names, column.split('.')[0] ?? '');
   return outer >= 0 ? { at: outer, path: column } : null;
 }
 
-function wholeColumns(places: readonly Place[]): ReadonlySet<number> {
-  return new Set(places.flatMap(({ at, path }) => (path === undefined ? at : [])));
+function wholeColumns(locations: readonly Location[]): ReadonlySet<number> {
+  return new Set(locations.flatMap(({ at, path }) => (path === undefined ? at : [])));
 }
 
 function noColumn(column: string, names: readonly string[], advice: string): EventLineError {

@@ -61,7 +61,10 @@ export function findingWarnings(findings: SearchFindings | undefined, isEmpty: b
   return [...unreadable.map(unreadableText), ...reasons];
 }
 
-/** Whether a sentence of {@link findingWarnings} still holds if an earlier part had matches. */
+/**
+ * Whether a sentence of {@link findingWarnings} still holds if an earlier part had matches.
+ * It takes a sentence, because the SDK gives its callers no findings.
+ */
 export function holdsAfterMatches(warning: string): boolean {
   return warning.startsWith(SKIPPED);
 }

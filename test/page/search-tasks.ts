@@ -144,7 +144,7 @@ export const SEARCH_TASKS: Tasks = {
     await visitor.sees(/^3 events counted/);
   },
 
-  'counts and saves by a filter that is typed but not yet submitted': async (admin) => {
+  'counts, saves and shows its command by a filter that is typed but not yet submitted': async (admin) => {
     const visitor = await billingTenant(admin, 'typing');
     await visitor.fill({ 'Data meets': 'amount>=100' });
     await visitor.press('Count');
@@ -152,6 +152,10 @@ export const SEARCH_TASKS: Tasks = {
     await visitor.fill({ 'Metadata meets': 'user=bob' });
     await visitor.press('Save results');
     expect(JSON.parse(await save(visitor, JSON_LINES))).toMatchObject({ data: { amount: 900 } });
+    await visitor.page.keyboard.press('Escape');
+    await visitor.fill({ 'Data meets': 'amount>=777' });
+    await visitor.press('CLI command');
+    await visitor.sees(/^graveyar read .*amount>=777/);
     await visitor.page.keyboard.press('Escape');
 
     await visitor.open('events', { data: 'amount>100', since: '0' });

@@ -51,8 +51,9 @@ export function AllEvents({ params }: PageRoute): VNode {
   const [isSaving, setSaving] = useState(false);
   const [wantsCount, setWantsCount] = useState(false);
   const form = useRef<HTMLFormElement>(null);
+  const applyTypedFilter = (): void => submitIfChanged(form.current as HTMLFormElement, params);
   const withTypedFilter = (begin: (value: true) => void) => (): void => {
-    submitIfChanged(form.current as HTMLFormElement, params);
+    applyTypedFilter();
     begin(true);
   };
   useLayoutEffect(() => {
@@ -80,7 +81,7 @@ export function AllEvents({ params }: PageRoute): VNode {
           {count.isRunning ? 'Cancel' : 'Count'}
         </button>
         <button onClick={withTypedFilter(setSaving)}>Save results</button>
-        <CommandButton command={listCommand(source, params)} />
+        <CommandButton command={listCommand(source, params)} onOpen={applyTypedFilter} />
       </Heading>
       {isSaving && (
         <Dialog title="Save the results" onClose={() => setSaving(false)}>

@@ -64,12 +64,22 @@ export function CommandVariables(): VNode | null {
   return variables.length === 0 ? null : <p class="note">Set {variables.join(' and ')} first.</p>;
 }
 
+interface CommandButtonProps {
+  readonly command: Command;
+  readonly onOpen?: () => void;
+  readonly children?: ComponentChildren;
+}
+
 /** A button that shows a command; its children explain it. */
-export function CommandButton({ command, children }: { command: Command; children?: ComponentChildren }): VNode {
+export function CommandButton({ command, onOpen, children }: CommandButtonProps): VNode {
   const [isOpen, setOpen] = useState(false);
+  const open = (): void => {
+    onOpen?.();
+    setOpen(true);
+  };
   return (
     <>
-      <button type="button" class="cli" onClick={() => setOpen(true)}>
+      <button type="button" class="cli" onClick={open}>
         CLI command
       </button>
       {isOpen && (

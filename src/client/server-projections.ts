@@ -118,9 +118,14 @@ export class ServerProjectionsClient {
 
   /**
    * Like {@link update}, but rejects with the code PROJECTION_CHANGED if the projection has changed
-   * since {@link get} returned the etag. Resolves to the new etag.
+   * since {@link get} returned the etag. A missing etag is refused. Resolves to the new etag.
    */
-  async replace(name: string, etag: string, change: ServerProjectionEdit, options: CallOptions = {}): Promise<string> {
+  async replace(
+    name: string,
+    etag: ServerProjection['etag'],
+    change: ServerProjectionEdit,
+    options: CallOptions = {},
+  ): Promise<string> {
     const request = { ...checkEdit(change), name: checkText(name, 'name'), etag: checkText(etag, 'etag') };
     return (await this.#call(SERVICE.replaceProjection, request, options, 'append')).etag;
   }

@@ -44,9 +44,9 @@ export interface ServerProjection {
   /** The number of updates. */
   readonly version: number;
   /** Identifies this definition for `replace`. It is empty if the leader is older than 0.6.0. */
-  readonly etag: string;
+  readonly etag?: string;
   /** The GraveyarProjection that declares it in Kubernetes, as `namespace/name`, or else empty. */
-  readonly declaredBy: string;
+  readonly declaredBy?: string;
   readonly status: ServerProjectionStatus;
   /** Why the projection is faulted or blocked. */
   readonly error: string | null;

@@ -43,8 +43,11 @@ export async function settingNames(root: string): Promise<string[]> {
   ];
 }
 
-/** The SDK's exports, with the members of its classes and types, and the values of its unions. */
-export function sdkNames(root: string): string[] {
+/**
+ * The SDK's exports, with the members of its classes and types, and the values of its unions.
+ * `onRequired` gets each field that an object literal of its owner's type must have.
+ */
+export function sdkNames(root: string, onRequired?: (owner: string, name: string) => void): string[] {
   const entry = join(root, 'src/client/index.ts');
   // The smallest library has the utility types, such as Extract.
   const lib = ['lib.es5.d.ts'];
@@ -64,6 +67,8 @@ export function sdkNames(root: string): string[] {
       const isBuiltIn = member.declarations?.every((one) => program.isSourceFileDefaultLibrary(one.getSourceFile()));
       if (isBuiltIn === true || /^(#|__)/.test(member.name)) return [];
       const name = `${path}.${member.name}`;
+      const isOptional = (member.flags & ts.SymbolFlags.Optional) !== 0;
+      if (!isOptional && member.declarations?.some(ts.isTypeElement) === true) onRequired?.(path, name);
       return [name, ...membersOf(checker.getTypeOfSymbol(member), name, depth - 1)];
     });
   };

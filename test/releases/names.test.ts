@@ -2,6 +2,7 @@
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import type { OperatorMetrics } from '../../operator/operator-metrics.ts';
+import { defined } from '../../src/lib/assert.ts';
 import { startServerProcess } from '../support/processes/server-process.ts';
 import { checkOutRelease, RELEASES } from '../support/releases/checkout.ts';
 import { runCli } from '../support/run-cli.ts';
@@ -80,4 +81,14 @@ describe.each<[string, (root: string) => string[] | Promise<string[]>, string]>(
     const offered = new Set(await (current ??= Promise.resolve(namesOf(ROOT))));
     expect([...promised].filter((name) => !offered.has(name))).toEqual([]);
   });
+});
+
+it('a type of the last release has no new required field, so typed mocks still compile', () => {
+  const released = new Set(sdkNames(checkOutRelease(defined(RELEASES.at(-1), 'the last release')).root));
+  const required: string[] = [];
+  sdkNames(ROOT, (owner, name) => {
+    if (released.has(owner)) required.push(name);
+  });
+  expect(required).toContain('ServerProjection.name');
+  expect(required.filter((name) => !released.has(name))).toEqual([]);
 });

@@ -41,7 +41,7 @@ export function projectionText(projection: ServerProjection): string {
     ['emit from', projection.emitFrom === 0 ? null : `position ${projection.emitFrom}`],
     ['states', projection.imported ? 'imported; a reset drops them' : null],
     ['owner', projection.owner || null],
-    ['declared', projection.declaredBy === '' ? null : `in Kubernetes, by GraveyarProjection ${projection.declaredBy}`],
+    ['declared', projection.declaredBy ? `in Kubernetes, by GraveyarProjection ${projection.declaredBy}` : null],
     ['version', String(projection.version)],
     ...projection.logs.map((message) => ['log', message] as const),
   ];

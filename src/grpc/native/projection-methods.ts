@@ -92,6 +92,8 @@ function messageOf({ status, position, logs, ...rest }: ServerProjection): wire.
     ...rest,
     status: (PROJECTION_STATUSES.indexOf(status) + 1) as wire.ProjectionStatus,
     ...failureOf(rest),
+    etag: rest.etag ?? '',
+    declaredBy: rest.declaredBy ?? '',
     position: position ?? undefined,
     logs: [...logs],
     warnings: [...rest.warnings],

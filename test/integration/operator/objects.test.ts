@@ -406,7 +406,7 @@ it('objects leave half of the roles to users', async () => {
 
 it('a projection names its resource, but not while it is only retained', async () => {
   const { scene, admin, apply } = await start(PROJECTION);
-  const declarers = async (): Promise<string[]> => (await admin.serverProjections.list()).map((one) => one.declaredBy);
+  const declarers = async () => (await admin.serverProjections.list()).map((one) => one.declaredBy);
   await admin.serverProjections.create('by-hand', counting('apple'));
   await apply({ script: counting('apple') });
   await expect.poll(declarers, SOON).toEqual(['', 'billing/thing']);

@@ -16,7 +16,7 @@ import { Badge, Text } from '../parts/text.tsx';
 import type { Tone } from '../parts/text.tsx';
 
 /** The HTTP API leaves out what is null. */
-export interface Projection extends Omit<ServerProjection, 'error' | 'fault' | 'position'> {
+export interface Projection extends Omit<Required<ServerProjection>, 'error' | 'fault' | 'position'> {
   readonly error?: string;
   readonly fault?: {
     readonly position: number;

@@ -11,6 +11,7 @@ import { randomUUID } from 'node:crypto';
 import { parseArgs } from 'node:util';
 import { GraveyarClient } from '../../src/client/index.ts';
 import type { ClusterNode, ClusterProcesses } from '../support/processes/cluster-processes.ts';
+import { percentiles } from './measure.ts';
 import { startMembers } from './three-members.ts';
 
 const ELECTION_TIMEOUT_MILLIS = 1000;
@@ -60,8 +61,9 @@ async function measure(cluster: ClusterProcesses): Promise<void> {
 }
 
 function summaryOf(values: readonly number[]): { median: number; worst: number } {
-  const sorted = values.filter((value) => !Number.isNaN(value)).sort((a, b) => a - b);
-  return { median: Math.round(sorted[Math.floor(sorted.length / 2)] ?? 0), worst: Math.round(sorted.at(-1) ?? 0) };
+  const known = values.filter((value) => !Number.isNaN(value));
+  const at = percentiles(known, 0);
+  return { median: Math.round(at(0.5)), worst: Math.round(at(1)) };
 }
 
 /**

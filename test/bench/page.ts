@@ -13,7 +13,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { launchBrowser } from '../support/page/browser.ts';
 import { startSite } from '../support/page/site.ts';
-import { median, medianRatio } from './median.ts';
+import { forMillis, inTurns, median, medianRatio, repeat, upTo } from './measure.ts';
 
 const IN_FLIGHT = 64;
 const BATCH = 100;
@@ -66,31 +66,23 @@ async function measureFirstLoad(): Promise<void> {
 }
 
 async function measureAppends(rounds: number, seconds: number): Promise<void> {
-  const views = [null, 'overview', 'events'].map((view) => ({ view, rates: [] as number[] }));
+  const views = [null, 'overview', 'events'];
   await appendFor(2 * seconds);
-  for (let round = 0; round < rounds; round++) {
-    const first = round % views.length;
-    for (const { view, rates } of [...views.slice(first), ...views.slice(0, first)]) {
-      await open(view);
-      // Loading the page is not part of having it open.
-      await appendFor(seconds / 4);
-      rates.push(await appendFor(seconds));
-    }
-  }
-  for (const { view, rates } of views) {
-    report('appends', { view, perSecond: Math.round(median(rates)), ratio: medianRatio(rates, views[0]?.rates ?? []) });
+  const ratesOf = await inTurns(views, { rounds }, async (view) => {
+    await open(view);
+    // Loading the page is not part of having it open.
+    await appendFor(seconds / 4);
+    return appendFor(seconds);
+  });
+  for (const view of views) {
+    const rates = ratesOf(view);
+    report('appends', { view, perSecond: Math.round(median(rates)), ratio: medianRatio(rates, ratesOf(null)) });
   }
 }
 
 /** Returns the appends per second. */
 async function appendFor(seconds: number): Promise<number> {
-  const started = performance.now();
-  let appends = 0;
-  const work = async (): Promise<void> => {
-    while (performance.now() < started + seconds * 1000) await client.append(`s-${appends++ % 1000}`, [EVENT]);
-  };
-  await Promise.all(Array.from({ length: IN_FLIGHT }, work));
-  return appends / ((performance.now() - started) / 1000);
+  return (await repeat(IN_FLIGHT, forMillis(seconds * 1000), (n) => client.append(`s-${n % 1000}`, [EVENT]))).perSecond;
 }
 
 async function measureTail(minutes: number, rate: number): Promise<void> {
@@ -119,11 +111,7 @@ async function measureTail(minutes: number, rate: number): Promise<void> {
 
 async function measureSearch(streams: number): Promise<void> {
   await open(null);
-  let created = 0;
-  const create = async (): Promise<void> => {
-    while (created < streams) await client.append(`many-${created++}`, [{ type: 'created' }]);
-  };
-  await Promise.all(Array.from({ length: 1000 }, create));
+  await repeat(1000, upTo(streams), (n) => client.append(`many-${n}`, [{ type: 'created' }]));
   await open('streams');
   const millis: number[] = [];
   for (let tenth = 1; tenth <= 10; tenth++) {

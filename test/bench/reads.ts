@@ -5,9 +5,8 @@
 import { GraveyarClient } from '../../src/client/index.ts';
 import { defined } from '../../src/lib/assert.ts';
 import { eventually } from '../support/eventually.ts';
-import { median } from './median.ts';
-import { measure } from './peers/measure.ts';
-import type { Load } from './peers/measure.ts';
+import { column, inTurns, measure, median, repeat, upTo } from './measure.ts';
+import type { Load } from './measure.ts';
 import { PAYLOAD } from './peers/prepared-requests.ts';
 import { startMembers } from './three-members.ts';
 
@@ -26,12 +25,8 @@ const client = new GraveyarClient(address, { deadlineMillis: 120_000 });
 
 /** Makes `count` appends, `inFlight` at a time. */
 async function append(count: number, inFlight: number, eventsEach: number): Promise<void> {
-  let made = 0;
   const events = Array.from({ length: eventsEach }, () => EVENT);
-  const writer = async (): Promise<void> => {
-    while (made < count) await client.append(`bench-${made++ % 1_000}`, events);
-  };
-  await Promise.all(Array.from({ length: inFlight }, writer));
+  await repeat(inFlight, upTo(count), (n) => client.append(`bench-${n % 1_000}`, events));
 }
 
 const NO_LATENCIES = { p50Millis: 0, p99Millis: 0, p999Millis: 0 };
@@ -74,14 +69,10 @@ try {
     ['fan-out, 10 appends in flight', fanOut, 10],
     ['fan-out, 1 append in flight', fanOut, 1],
   ] as const) {
-    const rounds = [];
-    // The first round warms up.
-    for (let round = 0; round <= ROUNDS; round++) {
-      rounds.push(await measure(load, servers, { inFlight, eventsEach: 1, warmUpMillis: 0, millis: 0 }));
-    }
-    const measured = rounds.slice(1);
+    const shape = { inFlight, eventsEach: 1, warmUpMillis: 0, millis: 0 };
+    const of = await inTurns([load], { rounds: ROUNDS, warmsUp: true }, () => measure(load, servers, shape));
     const cells = (['perSecond', 'serversMicros', 'clientMicros'] as const).map((key) =>
-      median(measured.map((round) => round[key])).toLocaleString('en', { maximumSignificantDigits: 3 }),
+      median(column(of(load), key)).toLocaleString('en', { maximumSignificantDigits: 3 }),
     );
     console.log(`| ${[name, ...cells].join(' | ')} |`);
   }

@@ -19,6 +19,7 @@ import { parseArgs } from 'node:util';
 import { GraveyarClient } from '../../src/client/index.ts';
 import { startServerProcess } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { repeat, upTo } from './measure.ts';
 import { ourAppend } from './peers/prepared-requests.ts';
 import { measureCalls } from './peers/raw-http2.ts';
 
@@ -79,15 +80,6 @@ function kindOf(name: string): Exclude<keyof Usage, 'total'> {
   return name.includes('.segment') ? 'log' : 'other';
 }
 
-/** Runs `work` for all numbers below `count`, some at once. */
-async function forAll(count: number, work: (number: number) => Promise<unknown>): Promise<void> {
-  let next = 0;
-  const worker = async (): Promise<void> => {
-    while (next < count) await work(next++);
-  };
-  await Promise.all(Array.from({ length: IN_FLIGHT }, worker));
-}
-
 async function gauge(metricsUrl: string, name: string): Promise<number> {
   const text = await (await fetch(`${metricsUrl}/metrics`)).text();
   return Number(new RegExp(`^\\S*${name} (\\S+)$`, 'm').exec(text)?.[1] ?? NaN);
@@ -111,8 +103,7 @@ const server = await startServerProcess({
 });
 try {
   const client = new GraveyarClient(server.address);
-  const started = performance.now();
-  await forAll(Math.ceil(events / APPEND_EVENTS), (number) =>
+  const { seconds } = await repeat(IN_FLIGHT, upTo(events / APPEND_EVENTS), (number) =>
     client.append(
       nameOf(number % STREAMS),
       Array.from({ length: APPEND_EVENTS }, () => ({
@@ -122,7 +113,7 @@ try {
       })),
     ),
   );
-  say(`${events} events written in ${Math.round((performance.now() - started) / 1000)} s`);
+  say(`${events} events written in ${Math.round(seconds)} s`);
   const load = { inFlight: 16, connections: 1, millis, warmUpMillis: 0 };
   await measureCalls(server.address, ourAppend(1), load);
   const before = await measureCalls(server.address, ourAppend(2), load);
@@ -130,7 +121,7 @@ try {
   const deletedAt = performance.now();
   const deleted = Array.from({ length: Math.floor(STREAMS * DELETED_SHARE) }, (_, number) => nameOf(number));
   for await (const { streamId } of client.listStreams({ prefix: 'bench-', pageSize: 1000 })) deleted.push(streamId);
-  await forAll(deleted.length, (number) => client.deleteStream(deleted[number] ?? ''));
+  await repeat(IN_FLIGHT, upTo(deleted.length), (number) => client.deleteStream(deleted[number] ?? ''));
   while ((await gauge(server.metricsUrl, 'reclaim_running')) !== 1) await pause(50);
   const rewriting = await measureCalls(server.address, ourAppend(3), load);
   const compacting = (await compactionRuns(server.metricsUrl))

@@ -23,7 +23,7 @@ import type { ServerProcess } from '../support/processes/server-process.ts';
 import { AUDIENCE, keySetOf, SigningKey } from '../support/security/signing-key.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { testTls } from '../support/test-certificate.ts';
-import { median, medianRatio } from './median.ts';
+import { forMillis, inTurns, median, medianRatio, repeat } from './measure.ts';
 
 const GOAL = 0.95;
 const WARM_UP_SECONDS = 10;
@@ -38,11 +38,7 @@ const { values } = parseArgs({
     'in-flight': { type: 'string', default: '64' },
   },
 });
-const [rounds, seconds, inFlight] = [values.rounds, values.seconds, values['in-flight']].map(Number) as [
-  number,
-  number,
-  number,
-];
+const [rounds, seconds, inFlight] = [Number(values.rounds), Number(values.seconds), Number(values['in-flight'])];
 
 /** A server, and how to call it. */
 interface Target {
@@ -52,8 +48,6 @@ interface Target {
   readonly server: ServerProcess;
   readonly client: Client;
   readonly metadata: Metadata;
-  /** Appends per second, of each round. */
-  readonly rates: number[];
 }
 
 const directory = await temporaryDirectory();
@@ -61,13 +55,7 @@ const targets: Target[] = [];
 try {
   await startAll();
   for (const target of targets) await measure(target, WARM_UP_SECONDS);
-  for (let round = 0; round < rounds; round++) {
-    for (let i = 0; i < targets.length; i++) {
-      const target = targets[(round + i) % targets.length];
-      target?.rates.push(await measure(target, seconds));
-    }
-  }
-  report();
+  report(await inTurns(targets, { rounds }, (target) => measure(target, seconds)));
 } finally {
   for (const { client, server } of targets) {
     client.close();
@@ -120,7 +108,7 @@ async function start(
   const channel = name === 'plain' ? credentials.createInsecure() : credentials.createSsl(Buffer.from(testTls.cert));
   const client = new Client(server.address, channel, { 'grpc.ssl_target_name_override': 'localhost' });
   const metadata = new Metadata();
-  targets.push({ name, base, server, client, metadata, rates: [] });
+  targets.push({ name, base, server, client, metadata });
   // Every server gets the same calls first, because they influence how V8 compiles its code.
   const token = chooseToken(await createToken(server.address, name !== 'plain'));
   if (token !== null) metadata.set('authorization', `Bearer ${token}`);
@@ -146,14 +134,7 @@ async function createToken(address: string, hasTls: boolean): Promise<string> {
 
 /** Appends for some time. Returns the appends per second. */
 async function measure({ client, metadata }: Target, duration: number): Promise<number> {
-  const started = performance.now();
-  const end = started + duration * 1000;
-  let appends = 0;
-  const work = async (): Promise<void> => {
-    for (; performance.now() < end; appends++) await append(client, metadata, appends % STREAMS);
-  };
-  await Promise.all(Array.from({ length: inFlight }, work));
-  return appends / ((performance.now() - started) / 1000);
+  return (await repeat(inFlight, forMillis(duration * 1000), (n) => append(client, metadata, n % STREAMS))).perSecond;
 }
 
 function append(client: Client, metadata: Metadata, stream: number): Promise<void> {
@@ -168,18 +149,14 @@ function append(client: Client, metadata: Metadata, stream: number): Promise<voi
   });
 }
 
-function report(): void {
-  for (const { name, base, rates } of targets) {
-    const other = targets.find((target) => target.name === base)?.rates ?? [];
-    const ratio = base === null ? null : medianRatio(rates, other);
+function report(ratesOf: (target: Target) => readonly number[]): void {
+  for (const target of targets) {
+    const { name, base } = target;
+    const other = targets.find((one) => one.name === base);
+    const ratio = other === undefined ? null : medianRatio(ratesOf(target), ratesOf(other));
     const goal = base === 'tls' ? GOAL : null;
-    const figures = {
-      appendsPerSecond: Math.round(median(rates)),
-      base,
-      ratio,
-      goal,
-    };
-    console.log(JSON.stringify({ server: name, ...figures }));
+    const appendsPerSecond = Math.round(median(ratesOf(target)));
+    console.log(JSON.stringify({ server: name, appendsPerSecond, base, ratio, goal }));
     if (goal !== null && (ratio ?? 0) < goal) process.exitCode = 1;
   }
 }

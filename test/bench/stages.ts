@@ -9,7 +9,7 @@
  */
 import { parseArgs } from 'node:util';
 import { defined } from '../../src/lib/assert.ts';
-import { median, medianRatio } from './median.ts';
+import { column, inTurns, median, medianRatio } from './measure.ts';
 import { measureSession } from './peers/our-batches.ts';
 import { ourAppend } from './peers/prepared-requests.ts';
 import { measureCalls } from './peers/raw-http2.ts';
@@ -63,12 +63,11 @@ async function measure({ cluster }: RunningStore, workload: Workload): Promise<R
 }
 
 function printRow(name: string, count: number, rounds: readonly Round[], without: readonly Round[]): void {
-  const of = (key: keyof Round): number => median(rounds.map((round) => round[key]));
+  const of = (key: keyof Round): number => median(column(rounds, key));
   const whole = (value: number): string => Math.round(value).toLocaleString('en');
-  const rates = (some: readonly Round[]): number[] => some.map(({ rate }) => rate);
   const times = [of('core'), of('workers'), of('v8'), of('storage')].map((micros) => micros.toFixed(1));
   const ceiling = [whole(1e6 / of('core')), Math.ceil(of('workers') / of('core'))];
-  const ratio = medianRatio(rates(rounds), rates(without)).toFixed(2);
+  const ratio = medianRatio(column(rounds, 'rate'), column(without, 'rate')).toFixed(2);
   console.log(`| ${[name, count, ...times, ...ceiling, whole(of('rate')), ratio].join(' | ')} |`);
 }
 
@@ -82,14 +81,10 @@ try {
   console.log('| load | --workers | core | workers | V8 | storage | ceiling/s | workers for it | here/s | ratio |');
   console.log(`|${' --- |'.repeat(10)}`);
   for (const [name, workload] of Object.entries(WORKLOADS).filter(([each]) => each.includes(flags.only))) {
-    const rounds: Round[][] = stores.map(() => []);
-    // The first round warms up.
-    for (let round = 0; round <= Number(flags.rounds); round++) {
-      for (const [at, store] of stores.entries()) {
-        const measured = await measure(store, workload);
-        if (round > 0) rounds[at]?.push(measured);
-      }
-    }
+    const of = await inTurns(stores, { rounds: Number(flags.rounds), warmsUp: true }, (store) =>
+      measure(store, workload),
+    );
+    const rounds = stores.map(of);
     for (const [at, count] of counts.entries()) printRow(name, count, rounds[at] ?? [], rounds[0] ?? []);
   }
 } finally {

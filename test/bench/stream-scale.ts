@@ -27,6 +27,7 @@ import { openState } from '../../src/storage/rocks/open-state.ts';
 import { EventState } from '../../src/storage/state/event-state.ts';
 import { ANY } from '../support/events.ts';
 import { MemoryStore } from '../support/store/memory-store.ts';
+import { repeat, upTo } from './measure.ts';
 import { SERVER_MEMORY_MIB } from './server-memory.ts';
 
 const { values } = parseArgs({
@@ -93,16 +94,9 @@ async function untilCompacted(state: EventState): Promise<void> {
 
 /** Processor time for each operation in microseconds, after a warm-up of the same length. */
 async function costOf(inFlight: number, count: number, operation: () => Promise<unknown>): Promise<number> {
-  const run = async (): Promise<void> => {
-    let left = count;
-    const worker = async (): Promise<void> => {
-      while (left-- > 0) await operation();
-    };
-    await Promise.all(Array.from({ length: inFlight }, worker));
-  };
-  await run();
+  await repeat(inFlight, upTo(count), operation);
   const before = process.cpuUsage();
-  await run();
+  await repeat(inFlight, upTo(count), operation);
   const { user, system } = process.cpuUsage(before);
   return Math.round((user + system) / count);
 }

@@ -19,6 +19,8 @@ import { GraveyarClient } from '../../../src/client/index.ts';
 import type { NewEvent } from '../../../src/client/index.ts';
 import { runGraveyar, startServerProcess } from '../../support/processes/server-process.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
+import { forMillis, inTurns, repeat, upTo } from '../measure.ts';
+import type { GoesOn } from '../measure.ts';
 
 const { values } = parseArgs({
   options: {
@@ -49,19 +51,13 @@ function order(): NewEvent {
 }
 
 /** Appends while `goesOn` says so, and resolves with the events a second. */
-async function load(address: string, goesOn: (events: number) => boolean): Promise<number> {
+async function load(address: string, goesOn: GoesOn): Promise<number> {
   using client = new GraveyarClient(address, { deadlineMillis: 120_000 });
   const [session, began] = [client.session(), performance.now()];
-  let events = 0;
-  const lane = async (): Promise<void> => {
-    while (goesOn(events)) {
-      events += BATCH;
-      await session.append(`order-${random.below(STREAMS)}`, Array.from({ length: BATCH }, order));
-    }
-  };
-  await Promise.all(Array.from({ length: IN_FLIGHT }, lane));
+  const append = () => session.append(`order-${random.below(STREAMS)}`, Array.from({ length: BATCH }, order));
+  const { calls } = await repeat(IN_FLIGHT, goesOn, append);
   await session.close();
-  return (1000 * events) / (performance.now() - began);
+  return (1000 * calls * BATCH) / (performance.now() - began);
 }
 
 async function serving<T>(name: string, flags: readonly string[], work: (address: string) => Promise<T>): Promise<T> {
@@ -95,7 +91,7 @@ function bytesIn(directory: string): number {
 async function roundTrip(wanted: number, exports: boolean): Promise<void> {
   const events = Math.ceil(wanted / BATCH) * BATCH;
   await serving('data', [], async (address) => {
-    await load(address, (done) => done < events);
+    await load(address, upTo(events / BATCH));
     await measure('backup', events, ['backup', 'create', '--to', at('archive'), '--address', address]);
     if (exports) await measure('export', events, ['export', at('lines'), '--address', address]);
   });
@@ -110,23 +106,21 @@ async function roundTrip(wanted: number, exports: boolean): Promise<void> {
 /** The first half of the load does not count: the archiver then works all through the second. */
 async function steadyRate(flags: readonly string[]): Promise<number> {
   const rate = await serving('data', flags, async (address) => {
-    const forSeconds = (end = performance.now() + SECONDS * 1000): Promise<number> =>
-      load(address, () => performance.now() < end);
-    await forSeconds();
-    return forSeconds();
+    await load(address, forMillis(SECONDS * 1000));
+    return load(address, forMillis(SECONDS * 1000));
   });
   rmSync(at('archive'), { recursive: true, force: true });
   return Math.round(rate);
 }
 
-/** In alternating order, so that a machine that slows down favours neither. */
+/** Prints a line after each round. */
 async function appendRates(): Promise<void> {
-  for (let round = 0; round < ROUNDS; round++) {
-    const first = round % 2 === 0 ? await steadyRate([]) : null;
-    const archiving = await steadyRate(['--archive-to', at('archive')]);
-    const plain = first ?? (await steadyRate([]));
-    print({ step: 'appends', batch: BATCH, plain, archiving, ratio: Number((archiving / plain).toFixed(2)) });
-  }
+  const rates = { plain: NaN, archiving: NaN };
+  await inTurns(['plain', 'archiving'] as const, { rounds: ROUNDS }, async (side, _, turn) => {
+    rates[side] = await steadyRate(side === 'plain' ? [] : ['--archive-to', at('archive')]);
+    const ratio = Number((rates.archiving / rates.plain).toFixed(2));
+    if (turn === 1) print({ step: 'appends', batch: BATCH, ...rates, ratio });
+  });
 }
 
 /** Asks the server ten times a second, from the start of the load until all of it is archived. */

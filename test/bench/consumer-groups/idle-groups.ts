@@ -6,7 +6,7 @@
 import { GraveyarClient } from '../../../src/client/index.ts';
 import { startServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { median, medianRatio } from '../median.ts';
+import { forMillis, inTurns, median, medianRatio, repeat } from '../measure.ts';
 
 const GROUPS = 10_000;
 const STREAMS = 10_000;
@@ -17,19 +17,13 @@ const WARM_UP_MILLIS = 5_000;
 const EVENTS = [{ type: 'bench', data: Buffer.alloc(256, 'x') }];
 
 async function appendRate(client: GraveyarClient, millis: number): Promise<number> {
-  const started = performance.now();
-  let appends = 0;
-  const work = async (): Promise<void> => {
-    while (performance.now() < started + millis) await client.append(`s-${appends++ % STREAMS}`, EVENTS);
-  };
-  await Promise.all(Array.from({ length: IN_FLIGHT }, work));
-  return appends / ((performance.now() - started) / 1000);
+  return (await repeat(IN_FLIGHT, forMillis(millis), (n) => client.append(`s-${n % STREAMS}`, EVENTS))).perSecond;
 }
 
 async function start() {
   const directory = await temporaryDirectory();
   const server = await startServerProcess({ dataDirectory: directory.path });
-  return { directory, server, client: new GraveyarClient(server.address), rates: [] as number[] };
+  return { directory, server, client: new GraveyarClient(server.address) };
 }
 
 /** Returns the line to print. */
@@ -42,13 +36,9 @@ export async function measureIdleGroups(): Promise<object> {
       await Promise.all([idle.client.groups.create(`idle-${n}`), instead]);
     }
     for (const { client } of both) await appendRate(client, WARM_UP_MILLIS);
-    for (let round = 0; round < ROUNDS; round++) {
-      for (const { client, rates } of round % 2 === 0 ? both : [idle, none]) {
-        rates.push(await appendRate(client, ROUND_MILLIS));
-      }
-    }
-    const appendsPerSecond = Math.round(median(idle.rates));
-    return { idleGroups: GROUPS, appendsPerSecond, ratioToNone: medianRatio(idle.rates, none.rates) };
+    const ratesOf = await inTurns(both, { rounds: ROUNDS }, ({ client }) => appendRate(client, ROUND_MILLIS));
+    const appendsPerSecond = Math.round(median(ratesOf(idle)));
+    return { idleGroups: GROUPS, appendsPerSecond, ratioToNone: medianRatio(ratesOf(idle), ratesOf(none)) };
   } finally {
     for (const { client, server, directory } of both) {
       client.close();

@@ -3,6 +3,7 @@
  * consumer, and acknowledge each of them.
  */
 import { eventually } from '../../support/eventually.ts';
+import { repeat, upTo } from '../measure.ts';
 import { NatsConnection, STREAM } from '../peers/nats.ts';
 
 const CONSUMER = 'workers';
@@ -17,14 +18,10 @@ const EXPIRES_NANOS = 30_000_000_000;
 /** Publishes messages, and waits until all are acknowledged. */
 export async function fillStream(address: string, count: number): Promise<void> {
   const connection = await NatsConnection.open(address);
-  let next = 0;
-  const publish = async (): Promise<void> => {
-    while (next < count) {
-      const answer = await connection.request(`${STREAM}.${next++ % SUBJECTS}`, PAYLOAD, 30_000);
-      if (!answer.includes('"seq"')) throw new Error(`NATS refused a message: ${answer}`);
-    }
-  };
-  await Promise.all(Array.from({ length: 1024 }, publish));
+  await repeat(1024, upTo(count), async (n) => {
+    const answer = await connection.request(`${STREAM}.${n % SUBJECTS}`, PAYLOAD, 30_000);
+    if (!answer.includes('"seq"')) throw new Error(`NATS refused a message: ${answer}`);
+  });
   connection.close();
 }
 

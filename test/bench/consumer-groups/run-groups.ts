@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import type { GroupStrategy } from '../../../src/client/index.ts';
-import { median } from '../median.ts';
+import { column, inTurns, median } from '../measure.ts';
 import { startNats } from '../peers/nats.ts';
 import { startMembers } from '../three-members.ts';
 import { measureIdleGroups } from './idle-groups.ts';
@@ -39,6 +39,7 @@ const rounds = Number(values.rounds);
 const inARow = Number(values['in-a-row']);
 const STRATEGIES: readonly GroupStrategy[] = ['ordered', 'round-robin'];
 const CONSUMERS = [1, 4, 16];
+const CASES = STRATEGIES.flatMap((strategy) => CONSUMERS.map((consumers) => ({ strategy, consumers })));
 const STREAMS = 10_000;
 /** Ten times the defaults. */
 const FAST = { inFlightMax: 1_000, bufferEvents: 10_000, checkpointEvents: 10_000 };
@@ -90,61 +91,42 @@ async function consume(address: string, strategy: GroupStrategy, consumers: numb
   return rate;
 }
 
-const rates = new Map<string, number[]>();
-function note(what: string, rate: number): void {
-  rates.set(what, [...(rates.get(what) ?? []), rate]);
-}
-
-async function measureOurs(): Promise<void> {
+async function measureOurs() {
   const own = await startMembers(3);
   try {
     const { address } = await own.cluster.leader();
-    const client = new GraveyarClient(address);
+    using client = new GraveyarClient(address);
     await fill(client);
     await subscribe(client);
-    for (let round = 0; round < rounds; round++) {
-      note('subscription', await subscribe(client));
-      for (const strategy of STRATEGIES) {
-        for (const consumers of CONSUMERS) {
-          note(`${strategy} ${consumers}`, await consume(address, strategy, consumers));
-        }
-      }
-    }
-    client.close();
+    return await inTurns(['subscription', ...CASES] as const, { rounds }, (one) =>
+      one === 'subscription' ? subscribe(client) : consume(address, one.strategy, one.consumers),
+    );
   } finally {
     await own.remove();
   }
 }
 
-async function measureNats(): Promise<void> {
+async function measureNats() {
   const directory = mkdtempSync(join(tmpdir(), 'graveyar-groups-'));
   const nats = await startNats(directory);
   try {
     await fillStream(nats.address, events);
-    for (let round = 0; round < rounds; round++) {
-      for (const consumers of CONSUMERS) {
-        const { settled, delivered } = await consumeStream(nats.address, events, consumers);
-        note(`nats ${consumers}`, settled);
-        note(`nats ${consumers} delivered`, delivered);
-      }
-    }
+    return await inTurns(CONSUMERS, { rounds }, (consumers) => consumeStream(nats.address, events, consumers));
   } finally {
     await nats.end();
     rmSync(directory, { recursive: true, force: true });
   }
 }
 
-if (!values['without-nats']) await measureNats();
-await measureOurs();
-for (const strategy of STRATEGIES) {
-  for (const consumers of CONSUMERS) {
-    const rate = median(rates.get(`${strategy} ${consumers}`));
-    const eventsPerSecond = Math.round(rate);
-    const ratioToSubscription = ratio(rate, median(rates.get('subscription')));
-    const ratioToJetStream = ratio(rate, median(rates.get(`nats ${consumers}`)));
-    const ratioToJetStreamDeliveries = ratio(rate, median(rates.get(`nats ${consumers} delivered`)));
-    const ratios = { ratioToSubscription, ratioToJetStream, ratioToJetStreamDeliveries };
-    console.log(JSON.stringify({ strategy, consumers, eventsPerSecond, ...ratios }));
-  }
+const natsOf = values['without-nats'] ? null : await measureNats();
+const ratesOf = await measureOurs();
+for (const one of CASES) {
+  const rate = median(ratesOf(one));
+  const nats = natsOf?.(one.consumers) ?? [];
+  const ratioToSubscription = ratio(rate, median(ratesOf('subscription')));
+  const ratioToJetStream = ratio(rate, median(column(nats, 'settled')));
+  const ratioToJetStreamDeliveries = ratio(rate, median(column(nats, 'delivered')));
+  const ratios = { ratioToSubscription, ratioToJetStream, ratioToJetStreamDeliveries };
+  console.log(JSON.stringify({ ...one, eventsPerSecond: Math.round(rate), ...ratios }));
 }
 if (!values['without-idle']) console.log(JSON.stringify(await measureIdleGroups()));

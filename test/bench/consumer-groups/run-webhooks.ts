@@ -21,7 +21,7 @@ import { SECRET } from '../../support/webhooks/verify.ts';
 import { startReceiverProcess, webhookFlags } from '../../support/webhooks/webhook-life.ts';
 import { pause } from '../../support/within.ts';
 import { treeCpuMillis } from '../child-usage.ts';
-import { median } from '../median.ts';
+import { column, inTurns, median, repeat, upTo } from '../measure.ts';
 
 const { values } = parseArgs({
   options: {
@@ -68,12 +68,9 @@ async function bare(port: number, batch: number, count: number): Promise<void> {
   const agent = new Agent({ keepAlive: true });
   const all = [...headers, 'host', '127.0.0.1', 'content-length', String(body.length)];
   const options = { host: '127.0.0.1', port, method: 'POST', agent, headers: all };
-  let left = count / batch;
-  const send = async (): Promise<void> => {
-    while (left-- > 0)
-      await new Promise((resolve) => request(options, (answer) => answer.resume().on('end', resolve)).end(body));
-  };
-  await Promise.all(Array.from({ length: DEFAULT_WEBHOOK.requestsMax }, send));
+  const send = () =>
+    new Promise((resolve) => request(options, (answer) => answer.resume().on('end', resolve)).end(body));
+  await repeat(DEFAULT_WEBHOOK.requestsMax, upTo(count / batch), send);
   agent.destroy();
 }
 
@@ -120,15 +117,15 @@ try {
         const [elapsed = 0, ...micros] = read().map((millis, at) => (1000 * (millis - (before[at] ?? 0))) / count);
         return [1e6 / elapsed, ...micros];
       };
-      const [theirs, ours]: [number[][], number[][]] = [[], []];
       await bare(port, batch, count / 5);
-      for (let round = 0; round < Number(values.rounds); round++) {
-        theirs.push(await measure(() => bare(port, batch, count)));
-        ours.push(await measure(() => push(client, receiver, port, batch, count)));
+      const theirs = () => measure(() => bare(port, batch, count));
+      const ours = async (): Promise<number[]> => {
+        const figures = await measure(() => push(client, receiver, port, batch, count));
         await client.groups.delete('bench');
-      }
-      const of = (rounds: number[][], at: number): number =>
-        Number(median(rounds.map((one) => one[at] ?? 0)).toFixed(1));
+        return figures;
+      };
+      const roundsOf = await inTurns([theirs, ours], { rounds: Number(values.rounds) }, (side) => side());
+      const of = (side: typeof ours, at: number): number => Number(median(column(roundsOf(side), at)).toFixed(1));
       const rates = {
         bare: of(theirs, 0),
         webhook: of(ours, 0),

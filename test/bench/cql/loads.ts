@@ -8,6 +8,7 @@ import { bucketOf } from '../../../src/storage/cql/log/buckets.ts';
 import type { CqlConnection, Statement } from '../../../src/storage/cql/driver/cql-connection.ts';
 import { databaseLog } from '../../../src/storage/cql/driver/database-log.ts';
 import { CqlFailure } from '../../../src/storage/cql/log/log-table.ts';
+import { forMillis, repeat } from '../measure.ts';
 
 export interface Load {
   /** Each writer has a stream of its own, and one append in flight. */
@@ -42,21 +43,19 @@ export async function perSecond(work: () => Promise<number>): Promise<number> {
 
 /** Returns the number of events written. After a timeout, a writer takes a new stream. */
 async function write(load: Load, append: (stream: string, next: number) => Promise<unknown>): Promise<number> {
-  const end = performance.now() + load.millis;
+  const writers = new Map<number, { readonly stream: string; readonly next: number }>();
   let written = 0;
-  const writer = async (): Promise<void> => {
-    const stream = randomUUID();
+  await repeat(load.writers, forMillis(load.millis), async (_, writer) => {
+    const { stream, next } = writers.get(writer) ?? { stream: randomUUID(), next: 0 };
     try {
-      for (let next = 0; performance.now() < end; next += load.events) {
-        await append(stream, next);
-        written += load.events;
-      }
+      await append(stream, next);
+      written += load.events;
+      writers.set(writer, { stream, next: next + load.events });
     } catch (error) {
       if (!(error instanceof CqlFailure)) throw error;
-      await writer();
+      writers.delete(writer);
     }
-  };
-  await Promise.all(Array.from({ length: load.writers }, writer));
+  });
   return written;
 }
 

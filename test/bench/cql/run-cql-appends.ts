@@ -21,9 +21,9 @@ import { checkOutRelease, RELEASES } from '../../support/releases/checkout.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { pause } from '../../support/within.ts';
 import { childUsage, treeCpuMillis } from '../child-usage.ts';
-import { median, medianRatio } from '../median.ts';
+import { column, forMillis, inTurns, median, medianRatio, repeat, upTo } from '../measure.ts';
 import { DEADLINE, newEvents, perSecond } from './loads.ts';
-import { fill, inParallel, streamIdOf, tableBytes } from './scale-steps.ts';
+import { fill, streamIdOf, tableBytes } from './scale-steps.ts';
 
 const { values } = parseArgs({
   options: {
@@ -103,24 +103,17 @@ async function open(version: string, main: string, cleanup: AsyncDisposableStack
   return { version, pid: server.pid, session, client: cleanup.use(new GraveyarClient(server.address, DEADLINE)) };
 }
 
-/** Prints the medians of each store, and returns the ratio of their rates. Round 0 warms up. */
+/** Prints the medians of each store, and returns the ratio of their rates. */
 async function compare(work: Work, stores: readonly Store[]): Promise<number> {
   for (const { client } of stores) await work.prepare?.(client);
-  const runs = stores.map((store) => ({ store, rates: Array<number>(), costs: Array<Map<string, number>>() }));
-  for (let round = 0; round <= rounds; round += 1) {
-    for (const { store, rates, costs } of runs) {
-      const { rate, cost } = await measure(work, store);
-      if (round === 0) continue;
-      rates.push(rate);
-      costs.push(cost);
-    }
-  }
-  for (const { store, rates, costs } of runs) {
+  const of = await inTurns(stores, { rounds, warmsUp: true }, (store) => measure(work, store));
+  for (const store of stores) {
+    const [rates, costs] = [column(of(store), 'rate'), column(of(store), 'cost')];
     const medianOf = (name: string): number => Number(median(costs.map((cost) => cost.get(name) ?? 0)).toPrecision(3));
     const each = Object.fromEntries(Array.from(costs[0]?.keys() ?? [], (name) => [name, medianOf(name)]));
     console.log(JSON.stringify({ work: work.name, version: store.version, median: median(rates), rates, each }));
   }
-  return medianRatio(runs[0]?.rates ?? [], runs[1]?.rates ?? []);
+  return medianRatio(column(of(nth(stores, 0)), 'rate'), column(of(nth(stores, 1)), 'rate'));
 }
 
 /** Returns the calls per second, and by how much one call raises each counter. */
@@ -128,10 +121,7 @@ async function measure({ inFlight, call }: Work, store: Store): Promise<{ rate: 
   const before = await countersOf(store);
   let calls = 0;
   const rate = await perSecond(async () => {
-    const end = performance.now() + millis;
-    await inParallel(inFlight, async () => {
-      for (; performance.now() < end; calls += 1) await call(store.client);
-    });
+    ({ calls } = await repeat(inFlight, forMillis(millis), () => call(store.client)));
     await store.client.readAll({ direction: 'backwards', limit: 1 }).toArray();
     return calls;
   });
@@ -163,10 +153,7 @@ async function countersOf({ session, pid }: Store): Promise<Record<string, numbe
 async function measureDisk({ client, session }: Store): Promise<void> {
   const ids = Array.from({ length: DISK.streams }, () => `order-${randomUUID()}`);
   const events = DISK.streams * DISK.appends;
-  let next = 0;
-  await inParallel(1024, async () => {
-    while (next < events) await client.append(nth(ids, next++ % ids.length), newEvents(1));
-  });
+  await repeat(1024, upTo(events), (n) => client.append(nth(ids, n % ids.length), newEvents(1)));
   await client.readAll({ direction: 'backwards', limit: 1 }).toArray();
   const node = nth(ring.nodes, 0);
   for (const command of ['flush', 'compact']) await node.nodetool(command, session.keyspace);

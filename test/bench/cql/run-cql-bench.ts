@@ -17,7 +17,7 @@ import { startServerProcess } from '../../support/processes/server-process.ts';
 import type { LogLine, ServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { childUsage } from '../child-usage.ts';
-import { median, medianRatio } from '../median.ts';
+import { column, inTurns, median, medianRatio, repeat } from '../measure.ts';
 import { limitProcessor } from './cpu-quota.ts';
 import {
   appendToStore,
@@ -96,10 +96,8 @@ async function grow(flags: readonly string[]): Promise<Server> {
   let appends = 0;
   for (const size of [events / 100, events / 10, events]) {
     const { client } = leader;
-    const fill = async (): Promise<void> => {
-      while (appends * BATCH_EVENTS < size) await client.append(`s-${appends++ % STREAMS}`, newEvents(BATCH_EVENTS));
-    };
-    await Promise.all(Array.from({ length: BATCHES_IN_FLIGHT }, fill));
+    const append = (): Promise<unknown> => client.append(`s-${appends++ % STREAMS}`, newEvents(BATCH_EVENTS));
+    await repeat(BATCHES_IN_FLIGHT, () => appends * BATCH_EVENTS < size, append);
     if (!only.test('take-overs')) continue;
     const figures = { startMillis: [] as unknown[], recoveryMillis: [] as unknown[], takeOverMillis: [] as number[] };
     for (let round = 0; round < rounds; round += 1) {
@@ -155,17 +153,12 @@ async function measure(run: () => Promise<number>): Promise<{ readonly rate: num
  */
 async function compare(load: string, ways: Readonly<Record<string, () => Promise<number>>>): Promise<void> {
   if (!only.test(load)) return;
-  const runs = Object.entries(ways).map(([way, run]) => ({ way, run, rates: [] as number[], costs: [] as number[][] }));
-  for (let round = 0; round < rounds; round += 1) {
-    for (const { run, rates, costs } of runs) {
-      const { rate, micros } = await measure(run);
-      rates.push(rate);
-      costs.push(micros);
-    }
-  }
-  for (const { way, rates, costs } of runs) {
+  const runs = Object.values(ways);
+  const of = await inTurns(runs, { rounds }, measure);
+  for (const [way, run] of Object.entries(ways)) {
+    const [rates, costs] = [column(of(run), 'rate'), column(of(run), 'micros')];
     const [server, database, client, leader] = [0, 1, 2, 3].map((i) => median(costs.map((micros) => micros[i] ?? 0)));
-    const firstToThis = medianRatio(runs[0]?.rates ?? [], rates);
+    const firstToThis = medianRatio(column(of(defined(runs[0], 'a variant')), 'rate'), rates);
     report({ load, way, median: median(rates), rates, firstToThis, cpuMicros: { server, leader, database, client } });
   }
 }

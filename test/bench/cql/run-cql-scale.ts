@@ -19,9 +19,9 @@ import { startServerProcess } from '../../support/processes/server-process.ts';
 import type { ServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { pause } from '../../support/within.ts';
-import { median } from '../median.ts';
-import { appendToStore, DEADLINE, newEvents, perSecond } from './loads.ts';
-import { deleteMost, fill, inParallel, streamIdOf, tableBytes } from './scale-steps.ts';
+import { forMillis, median, repeat } from '../measure.ts';
+import { appendToStore, DEADLINE, newEvents } from './loads.ts';
+import { deleteMost, fill, streamIdOf, tableBytes } from './scale-steps.ts';
 
 const KEYSPACE = 'bench';
 const WRITERS = 1024;
@@ -139,7 +139,8 @@ async function measure(flags: readonly string[], size: number) {
     const { client } = leader;
     await client.append(anyStream(), newEvents(1));
     found.takeOver.push(Math.round(performance.now() - killed));
-    found.loads.push(await perSecond(() => load(client, anyStream)));
+    const loads = await repeat(READERS, forMillis(millis), () => client.readStream(anyStream()).toArray());
+    found.loads.push(Math.round(loads.perSecond));
     found.appends.push(await appendToStore(client, { writers: WRITERS, events: 1, millis }, anyStream));
   }
   await end(leader, 'SIGTERM');
@@ -149,16 +150,6 @@ async function measure(flags: readonly string[], size: number) {
     takeOverMillis: median(found.takeOver.slice(1)),
     rounds: found,
   };
-}
-
-/** Returns the number of loads. */
-async function load(client: GraveyarClient, anyStream: () => string): Promise<number> {
-  const until = performance.now() + millis;
-  let loads = 0;
-  await inParallel(READERS, async () => {
-    for (; performance.now() < until; loads += 1) await client.readStream(anyStream()).toArray();
-  });
-  return loads;
 }
 
 /** Runs a server until it has made one pass over the log. */

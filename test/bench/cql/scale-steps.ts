@@ -14,6 +14,7 @@ import { encodeGroup } from '../../../src/record/group.ts';
 import type { CassandraNode } from '../../support/cql/cassandra-node.ts';
 import { openPatientStore } from '../../support/cql/cql-subjects.ts';
 import { appendOfStep } from '../../support/store/life-steps.ts';
+import { repeat, upTo } from '../measure.ts';
 import { EVENT_BYTES, someData } from './loads.ts';
 
 const NOTHING = new Uint8Array(0);
@@ -28,11 +29,6 @@ export function streamIdOf(stream: number): string {
   return `order-${(Math.imul(stream, 0x9e37_79b1) >>> 0).toString(16)}`;
 }
 
-/** Runs so many copies of `work` at once. */
-export async function inParallel(copies: number, work: () => Promise<void>): Promise<void> {
-  await Promise.all(Array.from({ length: copies }, work));
-}
-
 function newEvent(): ProposedEvent {
   return { id: randomUUID(), type: 'bench', data: someData(), contentType: '', metadata: NOTHING, tags: [] };
 }
@@ -42,18 +38,15 @@ export async function fill(tables: CqlTables, from: number, to: number, events: 
   const store = await openPatientStore(tables, 1, NO_RECLAIMING);
   const { epoch, nextPosition } = await store.grant(signal);
   const perGroup = Math.max(1, Math.floor(INLINE_BYTES_MAX / (events * (EVENT_BYTES + EVENT_OVERHEAD))));
-  let next = from;
-  await inParallel(4, async () => {
-    while (next < to) {
-      const createdAt = systemClock.nowMicros();
-      const appends = Array.from({ length: Math.min(perGroup, to - next) }, (_, i) => {
-        const firstPosition = nextPosition + (next + i - from) * events;
-        const place = { streamId: streamIdOf(next + i), streamNumber: firstPosition, firstRevision: 0, firstPosition };
-        return { ...place, createdAt, events: Array.from({ length: events }, newEvent) };
-      });
-      next += appends.length;
-      if ((await store.commit(encodeGroup(appends), epoch)) !== 'committed') throw new Error('another leader began');
-    }
+  await repeat(4, upTo((to - from) / perGroup), async (group) => {
+    const next = from + group * perGroup;
+    const createdAt = systemClock.nowMicros();
+    const appends = Array.from({ length: Math.min(perGroup, to - next) }, (_, i) => {
+      const firstPosition = nextPosition + (next + i - from) * events;
+      const place = { streamId: streamIdOf(next + i), streamNumber: firstPosition, firstRevision: 0, firstPosition };
+      return { ...place, createdAt, events: Array.from({ length: events }, newEvent) };
+    });
+    if ((await store.commit(encodeGroup(appends), epoch)) !== 'committed') throw new Error('another leader began');
   });
   await store.close();
 }
@@ -63,13 +56,10 @@ export async function deleteMost(tables: CqlTables, streams: number): Promise<vo
   const store = await openPatientStore(tables, 1, NO_RECLAIMING);
   await store.grant(signal);
   const pipeline = createPipeline(store);
-  let next = 0;
-  await inParallel(DELETES_IN_FLIGHT, async () => {
-    for (let stream = next++; stream < streams; stream = next++) {
-      if (stream % 10 === 0) continue;
-      const step = { kind: 'soft', name: streamIdOf(stream), expected: 'any' } as const;
-      await pipeline.append(appendOfStep(step, [0], newEvent), signal);
-    }
+  await repeat(DELETES_IN_FLIGHT, upTo(streams), async (stream) => {
+    if (stream % 10 === 0) return;
+    const step = { kind: 'soft', name: streamIdOf(stream), expected: 'any' } as const;
+    await pipeline.append(appendOfStep(step, [0], newEvent), signal);
   });
   await pipeline.stop();
   await store.close();

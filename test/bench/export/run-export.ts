@@ -11,7 +11,7 @@ import type { NewEvent } from '../../../src/client/index.ts';
 import { runGraveyar, startServerProcess } from '../../support/processes/server-process.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { median } from '../median.ts';
+import { column, inTurns, median } from '../measure.ts';
 
 const REPORT_USAGE = "process.on('exit',()=>console.log(JSON.stringify(process.resourceUsage())))";
 const count = Number(process.argv[2] ?? 500_000);
@@ -48,7 +48,7 @@ async function measure(format: string, path: string, address: string, events: nu
 }
 
 function medians(all: readonly Figures[]): Figures {
-  const of = (name: keyof Figures): number => median(all.map((one) => one[name]));
+  const of = (name: keyof Figures): number => median(column(all, name));
   return { seconds: of('seconds'), cpuSeconds: of('cpuSeconds'), bytes: of('bytes'), peakBytes: of('peakBytes') };
 }
 
@@ -63,12 +63,11 @@ try {
       const append = () => client.append(`order-${random.below(100_000)}`, Array.from({ length: 5 }, order));
       await Promise.all(Array.from({ length: 200 }, append));
     }
-    const found = { json: [] as Figures[], parquet: [] as Figures[] };
-    for (let round = 0; round < rounds; round += 1) {
-      for (const [format, all] of Object.entries(found))
-        all.push(await measure(format, `${scratch.path}/export`, server.address, events));
-    }
-    const [json, parquet] = [medians(found.json), medians(found.parquet)];
+    const path = `${scratch.path}/export`;
+    const of = await inTurns(['json', 'parquet'], { rounds }, (format) =>
+      measure(format, path, server.address, events),
+    );
+    const [json, parquet] = [medians(of('json')), medians(of('parquet'))];
     const ratios = { rateRatio: json.seconds / parquet.seconds, sizeRatio: parquet.bytes / json.bytes };
     console.log(JSON.stringify({ bench: 'export', events, json, parquet, ...ratios }));
     peaks.push(parquet.peakBytes);

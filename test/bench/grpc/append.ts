@@ -4,7 +4,7 @@
  * appends/s, mean, p50 and p99 in milliseconds, and the ratio to the empty handler.
  *
  * Usage: node test/bench/grpc/append.ts [seconds per measurement]
- *   [server module, default immediate-server.ts]
+ *   [server module: immediate-server.ts (default) or local-server.ts]
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -12,11 +12,11 @@ import { randomUUID } from 'node:crypto';
 import { fileURLToPath } from 'node:url';
 import { Client, credentials } from '@grpc/grpc-js';
 import { AppendEventRequest, EventStoreService } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
-import { median } from '../median.ts';
+import { column, forMillis, inTurns, median, percentiles, timeCalls } from '../measure.ts';
 
 const seconds = Number(process.argv[2] ?? 3);
 const module = process.argv[3] ?? 'immediate-server.ts';
-const ROUNDS = 3;
+const ROUNDS = 2;
 const payload = Buffer.alloc(256, 'x');
 
 async function start(file: string, ...flags: string[]): Promise<{ port: number; stop: () => void }> {
@@ -57,19 +57,6 @@ function append(client: Client): Promise<void> {
   });
 }
 
-async function measure(client: Client, inFlight: number): Promise<number[]> {
-  const latencies: number[] = [];
-  const end = performance.now() + seconds * 1000;
-  const worker = async (): Promise<void> => {
-    for (let now = performance.now(); now < end; now = performance.now()) {
-      await append(client);
-      latencies.push(performance.now() - now);
-    }
-  };
-  await Promise.all(Array.from({ length: inFlight }, worker));
-  return latencies;
-}
-
 const empty = await start('empty-handler.ts');
 const ours = await start(
   module,
@@ -77,25 +64,20 @@ const ours = await start(
 );
 const clients = [empty.port, ours.port].map((port) => new Client(`127.0.0.1:${port}`, credentials.createInsecure()));
 for (const inFlight of [1, 64, 1024]) {
-  const rates: number[][] = [[], []];
-  let latencies: number[] = [];
-  for (let round = 0; round < ROUNDS; round++) {
-    for (const [index, client] of clients.entries()) {
-      const found = await measure(client, inFlight);
-      if (round === 0) continue;
-      rates[index]?.push(found.length / seconds);
-      if (index === 1) latencies = found;
-    }
-  }
-  const [emptyRate = Number.NaN, rate = Number.NaN] = rates.map(median);
-  const sorted = latencies.toSorted((a, b) => a - b);
+  const of = await inTurns(clients, { rounds: ROUNDS, warmsUp: true }, (client) =>
+    timeCalls(inFlight, forMillis(seconds * 1000), () => append(client)),
+  );
+  const rounds = clients.map((client) => column(of(client), 'latencies'));
+  const [emptyRate = NaN, rate = NaN] = rounds.map((own) => median(column(own, 'length')) / seconds);
+  const latencies = rounds[1]?.at(-1) ?? [];
+  const at = percentiles(latencies);
   console.log(
     JSON.stringify({
       workload: `append unary, ${inFlight} in flight`,
       appendsPerSecond: Math.round(rate),
-      meanMillis: Number((sorted.reduce((sum, value) => sum + value, 0) / sorted.length).toFixed(3)),
-      p50Millis: Number(sorted[Math.floor(sorted.length / 2)]?.toFixed(3)),
-      p99Millis: Number(sorted[Math.floor(sorted.length * 0.99)]?.toFixed(3)),
+      meanMillis: Number((latencies.reduce((sum, value) => sum + value, 0) / latencies.length).toFixed(3)),
+      p50Millis: Number(at(0.5).toFixed(3)),
+      p99Millis: Number(at(0.99).toFixed(3)),
       emptyPerSecond: Math.round(emptyRate),
       ratio: Number((rate / emptyRate).toFixed(3)),
     }),

@@ -16,9 +16,8 @@ import type { Endpoint } from '../../support/kurrent/endpoint.ts';
 import { startServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { pause } from '../../support/within.ts';
-import { median, medianRatio } from '../median.ts';
-import { measure, serversMillis } from '../peers/measure.ts';
-import type { Load, Servers } from '../peers/measure.ts';
+import { column, inTurns, measure, median, medianRatio, serversMillis } from '../measure.ts';
+import type { Load, Servers } from '../measure.ts';
 import { fill, workloads } from './workloads.ts';
 
 const { values } = parseArgs({
@@ -63,23 +62,16 @@ if (values.against !== undefined) servers.push(await open(values.against));
 for (const server of servers) await fill(server, Number(values.orders));
 for (const [name, { run, ...shape }] of Object.entries(workloads(Number(values.orders)))) {
   if (!new RegExp(values.only).test(name)) continue;
-  const sides = servers.map((server) => ({ server, rates: [] as number[], micros: [] as number[] }));
-  // Round 0 warms up.
-  for (let round = 0; round <= Number(values.rounds); round++) {
-    for (const { server, rates, micros } of round % 2 === 0 ? sides : sides.toReversed()) {
-      await Promise.all(servers.map(idle));
-      const load: Load = (_, timing, window) => run(server, timing, window);
-      const figures = await measure(load, server, { ...shape, warmUpMillis: 0, millis: Number(values.millis) });
-      if (round === 0) continue;
-      rates.push(figures.perSecond);
-      micros.push(figures.serversMicros);
-    }
-  }
-  const cells = sides.map(({ server, rates, micros }) => {
-    const time = server.pids.length === 0 ? '' : `, ${median(micros).toFixed(1)} µs`;
-    return `${median(rates).toFixed(0)}/s${time}`;
+  const of = await inTurns(servers, { rounds: Number(values.rounds), warmsUp: true }, async (server) => {
+    await Promise.all(servers.map(idle));
+    const load: Load = (_, timing, window) => run(server, timing, window);
+    return measure(load, server, { ...shape, warmUpMillis: 0, millis: Number(values.millis) });
   });
-  const [ours, theirs] = sides;
-  if (ours !== undefined && theirs !== undefined) cells.push(`ratio ${medianRatio(ours.rates, theirs.rates)}`);
+  const cells = servers.map((server) => {
+    const time = server.pids.length === 0 ? '' : `, ${median(column(of(server), 'serversMicros')).toFixed(1)} µs`;
+    return `${median(column(of(server), 'perSecond')).toFixed(0)}/s${time}`;
+  });
+  const [ours, theirs] = servers.map((server) => column(of(server), 'perSecond'));
+  if (ours !== undefined && theirs !== undefined) cells.push(`ratio ${medianRatio(ours, theirs)}`);
   console.log(`${name}: ${cells.join('; ')}`);
 }

@@ -10,9 +10,9 @@ import { eventually } from '../../support/eventually.ts';
 import type { Endpoint } from '../../support/kurrent/endpoint.ts';
 import { JsonClient } from '../../support/kurrent/json-client.ts';
 import { pause } from '../../support/within.ts';
+import { forMillis, repeat, summarize, timeCalls, upTo } from '../measure.ts';
+import type { Calls, Shape, Timing, Window } from '../measure.ts';
 import { repeatCall } from '../peers/clients.ts';
-import { summarize } from '../peers/measure.ts';
-import type { Calls, Shape, Timing, Window } from '../peers/measure.ts';
 import { loadBatchAppend } from './batch-append-load.ts';
 import { CountingClient } from './counting-client.ts';
 
@@ -45,18 +45,13 @@ export async function fill(server: Endpoint, orders: number): Promise<void> {
   const linkedOrders = (accounts * ACCOUNT_EVENTS) / ORDER_EVENTS;
   assert(orders >= linkedOrders, `--orders must be at least ${linkedOrders}`);
   using client = await CountingClient.connect(server);
-  let next = 0;
-  const write = async (): Promise<void> => {
-    while (next < orders * ORDER_EVENTS) {
-      const [order, revision] = [next % orders, Math.floor(next / orders)];
-      next += 1;
-      await client.append(`order-${order}`, 'Picked', [data()]);
-      if (order >= linkedOrders) continue;
-      await client.append(`account-${order % accounts}`, 'Booked', [data()]);
-      await client.append('urgent', '$>', [`${revision}@order-${order}`]);
-    }
-  };
-  await Promise.all(Array.from({ length: 100 }, write));
+  await repeat(100, upTo(orders * ORDER_EVENTS), async (n) => {
+    const [order, revision] = [n % orders, Math.floor(n / orders)];
+    await client.append(`order-${order}`, 'Picked', [data()]);
+    if (order >= linkedOrders) return;
+    await client.append(`account-${order % accounts}`, 'Booked', [data()]);
+    await client.append('urgent', '$>', [`${revision}@order-${order}`]);
+  });
 }
 
 /** Each caller repeats a short step on its connection. */
@@ -82,14 +77,10 @@ function repeated(inFlight: number, connections: number, step: Step, eventsEach 
 function long(eventsEach: number, task: (client: CountingClient, server: Endpoint) => Promise<void>): Workload {
   const run: Workload['run'] = async (server, { millis }, window) => {
     using client = await CountingClient.connect(server);
-    const latencies: number[] = [];
-    const end = performance.now() + millis;
+    const hasTime = forMillis(millis);
+    const goesOn = (tasks: number): boolean => tasks === 0 || hasTime(tasks);
     window.begin();
-    do {
-      const began = performance.now();
-      await task(client, server);
-      latencies.push(performance.now() - began);
-    } while (performance.now() < end);
+    const { latencies } = await timeCalls(1, goesOn, () => task(client, server));
     window.end();
     return summarize(latencies);
   };

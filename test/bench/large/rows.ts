@@ -8,7 +8,9 @@ import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { KurrentDBClient } from '@kurrent/kurrentdb-client';
 import type { GraveyarClient } from '../../../src/client/index.ts';
+import { nth } from '../../support/nth.ts';
 import type { ServerProcess } from '../../support/processes/server-process.ts';
+import { repeat, upTo } from '../measure.ts';
 import type { LargeStore } from './large-store.ts';
 import { appendNumber, disputes, order, person } from './workload.ts';
 
@@ -87,12 +89,11 @@ export const ROWS: Readonly<Record<string, Row>> = {
 export function fill(goal: number): Row {
   const run = async ({ store }: Scene): Promise<object> => {
     const { filled, client } = store;
-    await inParallel(48, async () => {
-      while (filled.events < goal) {
-        const { stream, events } = appendNumber(filled.appends++);
-        filled.events += events.length;
-        await client.append(stream, events);
-      }
+    const goesOn = (): boolean => filled.events < goal;
+    await repeat(48, goesOn, () => {
+      const { stream, events } = appendNumber(filled.appends++);
+      filled.events += events.length;
+      return client.append(stream, events);
     });
     store.saveFilled();
     return {};
@@ -103,10 +104,7 @@ export function fill(goal: number): Row {
 function appends(count: number, length: number, stream: (store: LargeStore) => string): Row {
   const run = async ({ store }: Scene): Promise<object> => {
     const events = Array.from({ length }, () => ({ type: 'noted' }));
-    let sent = 0;
-    await inParallel(16, async () => {
-      while (sent++ < count) await store.client.append(stream(store), events);
-    });
+    await repeat(16, upTo(count), () => store.client.append(stream(store), events));
     return { appended: count * length, coverage: (await gauges(store.server))('event_id_filter_coverage_ratio') };
   };
   return { run };
@@ -240,10 +238,7 @@ function deletion(choose: (store: LargeStore) => readonly string[]): Row {
   const run = async ({ store, signal }: Scene): Promise<object> => {
     const before = (await gauges(store.server))('reclaim_removed_events_total');
     const streams = choose(store);
-    const left = streams.values();
-    await inParallel(32, async () => {
-      for (const stream of left) await store.client.deleteStream(stream);
-    });
+    await repeat(32, upTo(streams.length), (n) => store.client.deleteStream(nth(streams, n)));
     const deletedAt = performance.now();
     let removed = 0;
     await until(signal, async () => {
@@ -301,10 +296,6 @@ async function gauges(server: ServerProcess): Promise<(name: string) => number> 
 /** Asks seldom, because each question counts as the server's usage. */
 async function until(signal: AbortSignal, condition: () => boolean | Promise<boolean>): Promise<void> {
   while (!signal.aborted && !(await condition())) await sleep(POLL_MILLIS);
-}
-
-async function inParallel(length: number, work: () => Promise<void>): Promise<void> {
-  await Promise.all(Array.from({ length }, work));
 }
 
 function megabytes(store: LargeStore, name: string): number {

@@ -5,7 +5,7 @@
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { ROOT } from '../../tooling/source-tree.ts';
-import { median, medianRatio } from '../median.ts';
+import { inTurns, median, medianRatio } from '../measure.ts';
 import { startMembers } from '../three-members.ts';
 
 const ROUNDS = 21;
@@ -20,14 +20,14 @@ const { cluster, remove } = await startMembers(1);
 try {
   await cluster.client().append('order-1', [{ type: 'placed' }]);
   const read = [join(ROOT, 'dist/src/main.js'), 'read', 'order-1', '--address', (await cluster.leader()).address];
-  const rounds = Array.from({ length: ROUNDS }, () => ({
-    node: millisOf(['-e', '0']),
-    read: millisOf(read),
-    readOnlyPackage: millisOf(read, { NODE_DISABLE_COMPILE_CACHE: '1' }),
-  }));
-  const base = rounds.map(({ node }) => node);
-  for (const what of ['node', 'read', 'readOnlyPackage'] as const) {
-    const millis = rounds.map((round) => round[what]);
+  const commands = {
+    node: () => millisOf(['-e', '0']),
+    read: () => millisOf(read),
+    readOnlyPackage: () => millisOf(read, { NODE_DISABLE_COMPILE_CACHE: '1' }),
+  };
+  const of = await inTurns(Object.values(commands), { rounds: ROUNDS }, (run) => run());
+  for (const [what, run] of Object.entries(commands)) {
+    const [millis, base] = [of(run), of(commands.node)];
     console.log(JSON.stringify({ bench: 'start', what, millis: median(millis), ratio: medianRatio(millis, base) }));
   }
 } finally {

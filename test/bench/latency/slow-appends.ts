@@ -10,8 +10,8 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { DEFAULT_SHAPE, runEvents } from '../../../src/storage/state/event-id-index/index-shape.ts';
 import type { ClusterNode } from '../../support/processes/cluster-processes.ts';
+import { summarize } from '../measure.ts';
 import { pace } from '../peers/clients.ts';
-import { summarize } from '../peers/measure.ts';
 import { KEYS, PAYLOAD } from '../peers/prepared-requests.ts';
 import { startMembers } from '../three-members.ts';
 

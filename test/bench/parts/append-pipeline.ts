@@ -13,8 +13,10 @@ import { openReplicatedStore } from '../../../src/cluster/open-replicated-store.
 import type { Append } from '../../../src/domain/append.ts';
 import { validateStreamAppend } from '../../../src/domain/validate/validate-append.ts';
 import { AppendPipeline } from '../../../src/pipeline/append/append-pipeline.ts';
+import { nth } from '../../support/nth.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
 import type { Store } from '../../../src/ports/store.ts';
+import { forMillis, repeat } from '../measure.ts';
 
 const SECONDS = Number(process.argv[2] ?? 3);
 const STREAMS = 10_000;
@@ -55,16 +57,12 @@ async function measure(name: string, store: Store, { batch, inFlight }: Workload
       clockHeld: () => undefined,
     },
   });
-  const start = performance.now();
+  const signals = Array.from({ length: inFlight }, () => new AbortController().signal);
   const cpu = process.cpuUsage();
   const mainThread = process.threadCpuUsage();
-  const end = start + SECONDS * 1000;
-  const client = async (): Promise<void> => {
-    const { signal } = new AbortController();
-    while (performance.now() < end) await pipeline.append(nextAppend(batch), signal);
-  };
-  await Promise.all(Array.from({ length: inFlight }, client));
-  const seconds = (performance.now() - start) / 1000;
+  const { seconds } = await repeat(inFlight, forMillis(SECONDS * 1000), (_, worker) =>
+    pipeline.append(nextAppend(batch), nth(signals, worker)),
+  );
   const all = process.cpuUsage(cpu);
   const main = process.threadCpuUsage(mainThread);
   await pipeline.stop();

@@ -16,6 +16,7 @@ import { parseArgs } from 'node:util';
 
 import { nodeFileSystem } from '../../../src/storage/files/node-file-system.ts';
 import { SegmentLog } from '../../../src/storage/log/segment-log/segment-log.ts';
+import { forMillis, percentiles, timeCalls } from '../measure.ts';
 
 const { values } = parseArgs({
   options: {
@@ -41,22 +42,10 @@ interface Figures {
 }
 
 async function measure(concurrency: number, action: () => Promise<unknown>): Promise<Figures> {
-  const latencies: number[] = [];
-  const begin = performance.now();
-  const end = begin + seconds * 1000;
-  const worker = async (): Promise<void> => {
-    for (let now = performance.now(); now < end;) {
-      await action();
-      const after = performance.now();
-      latencies.push(after - now);
-      now = after;
-    }
-  };
-  await Promise.all(Array.from({ length: concurrency }, worker));
-  const elapsed = (performance.now() - begin) / 1000;
-  latencies.sort((a, b) => a - b);
-  const at = (share: number): number => Number((latencies[Math.floor(share * (latencies.length - 1))] ?? 0).toFixed(3));
-  return { perSecond: Math.round(latencies.length / elapsed), p50Ms: at(0.5), p99Ms: at(0.99), maxMs: at(1) };
+  const { perSecond, latencies } = await timeCalls(concurrency, forMillis(seconds * 1000), action);
+  const exactlyAt = percentiles(latencies, 0);
+  const at = (share: number): number => Number(exactlyAt(share).toFixed(3));
+  return { perSecond: Math.round(perSecond), p50Ms: at(0.5), p99Ms: at(0.99), maxMs: at(1) };
 }
 
 async function bareLoop(): Promise<Figures> {

@@ -14,7 +14,9 @@ import type { Filter } from '../../../src/domain/query/filter.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { SubscriptionTarget } from '../../../src/pipeline/event-pipeline.ts';
+import { nth } from '../../support/nth.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
+import { forMillis, inTurns, median, repeat } from '../measure.ts';
 
 const SECONDS = Number(process.argv[2] ?? 3);
 const ROUNDS = 5;
@@ -68,15 +70,12 @@ async function appendFor(
   millis: number,
 ): Promise<{ appends: number; seconds: number; cpuSeconds: number }> {
   const cpu = process.threadCpuUsage();
-  const start = performance.now();
-  let appends = 0;
-  const client = async (): Promise<void> => {
-    const { signal } = new AbortController();
-    for (; performance.now() < start + millis; appends++) await pipeline.append(nextAppend(), signal);
-  };
-  await Promise.all(Array.from({ length: IN_FLIGHT }, client));
+  const signals = Array.from({ length: IN_FLIGHT }, () => new AbortController().signal);
+  const { calls, seconds } = await repeat(IN_FLIGHT, forMillis(millis), (_, worker) =>
+    pipeline.append(nextAppend(), nth(signals, worker)),
+  );
   const used = process.threadCpuUsage(cpu);
-  return { appends, seconds: (performance.now() - start) / 1000, cpuSeconds: (used.user + used.system) / 1e6 };
+  return { appends: calls, seconds, cpuSeconds: (used.user + used.system) / 1e6 };
 }
 
 async function attached(pipeline: ComposedPipeline, count: number): Promise<void> {
@@ -124,14 +123,11 @@ async function fanOut(subscribers: number): Promise<void> {
 }
 
 const counts = [0, 1000, 5000];
-const rates = new Map<number, number[]>(counts.map((count) => [count, []]));
 await idleRate(0);
-for (let round = 0; round < ROUNDS; round++) for (const count of counts) rates.get(count)?.push(await idleRate(count));
-const median = (count: number): number =>
-  (rates.get(count) ?? []).toSorted((a, b) => a - b)[Math.floor(ROUNDS / 2)] ?? 0;
+const ratesOf = await inTurns(counts, { rounds: ROUNDS }, idleRate);
 for (const count of counts) {
-  const ratio = Number((median(count) / median(0)).toFixed(3));
-  const appendsPerCpuSecond = Math.round(median(count));
+  const ratio = Number((median(ratesOf(count)) / median(ratesOf(0))).toFixed(3));
+  const appendsPerCpuSecond = Math.round(median(ratesOf(count)));
   console.log(
     JSON.stringify({ bench: 'subscriptions', workload: 'idle', subscribers: count, appendsPerCpuSecond, ratio }),
   );

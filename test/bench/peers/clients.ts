@@ -11,8 +11,8 @@ import { defined } from '../../../src/lib/assert.ts';
 import { pause } from '../../support/within.ts';
 import { buildPrograms } from '../../tooling/kubernetes/go-programs.ts';
 import type { GoModule } from '../../tooling/kubernetes/go-programs.ts';
-import { summarize } from './measure.ts';
-import type { Calls, Load, Shape, Timing, Window } from './measure.ts';
+import { repeat, summarize } from '../measure.ts';
+import type { Calls, Load, Shape, Timing, Window } from '../measure.ts';
 import { KEYS, PAYLOAD } from './prepared-requests.ts';
 import { measureCalls } from './raw-http2.ts';
 import type { PreparedCall } from './raw-http2.ts';
@@ -64,9 +64,7 @@ export async function repeatCall(
     await call(`bench-${made++ % KEYS}`);
     if (!isOver) latencies.push(performance.now() - due);
   };
-  const repeat = async (): Promise<void> => {
-    while (!isOver) await once(performance.now());
-  };
+  const goesOn = (): boolean => !isOver;
   const paced = perSecond === undefined ? null : pace(perSecond, warmUpMillis + millis, once);
   const time = async (): Promise<void> => {
     await pause(warmUpMillis);
@@ -77,7 +75,7 @@ export async function repeatCall(
     isOver = true;
     window.end();
   };
-  await Promise.all([time(), ...(paced === null ? Array.from({ length: inFlight }, repeat) : [paced])]);
+  await Promise.all([time(), paced ?? repeat(inFlight, goesOn, () => once(performance.now()))]);
   return summarize(latencies);
 }
 

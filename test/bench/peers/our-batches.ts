@@ -4,6 +4,7 @@
  */
 import { randomUUID } from 'node:crypto';
 import { GraveyarClient } from '../../../src/client/index.ts';
+import { forMillis, repeat } from '../measure.ts';
 
 const PAYLOAD = Buffer.alloc(256, 'x');
 const STREAMS = 1000;
@@ -14,21 +15,12 @@ export async function measureSession(
   options: { readonly eventsEach: number; readonly inFlight: number; readonly millis: number },
 ): Promise<number> {
   const { eventsEach, inFlight, millis } = options;
-  const client = new GraveyarClient(addresses);
+  using client = new GraveyarClient(addresses);
   const session = client.session({ window: inFlight });
-  let next = 0;
-  let done = 0;
-  const started = performance.now();
-  const worker = async (): Promise<void> => {
-    while (performance.now() - started < millis) {
-      const events = Array.from({ length: eventsEach }, () => ({ id: randomUUID(), type: 'bench', data: PAYLOAD }));
-      await session.append(`session-${next++ % STREAMS}`, events);
-      done += eventsEach;
-    }
-  };
-  await Promise.all(Array.from({ length: inFlight }, worker));
-  const seconds = (performance.now() - started) / 1000;
+  const { perSecond } = await repeat(inFlight, forMillis(millis), (n) => {
+    const events = Array.from({ length: eventsEach }, () => ({ id: randomUUID(), type: 'bench', data: PAYLOAD }));
+    return session.append(`session-${n % STREAMS}`, events);
+  });
   await session.close();
-  client.close();
-  return Math.round(done / seconds);
+  return Math.round(perSecond * eventsEach);
 }

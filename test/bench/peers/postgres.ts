@@ -5,8 +5,8 @@
 import { randomUUID } from 'node:crypto';
 import type { RunningPeer } from '../../support/processes/peer-process.ts';
 import { poolOf, startPostgres } from '../../support/processes/postgres.ts';
+import type { Load } from '../measure.ts';
 import { repeatCall } from './clients.ts';
-import type { Load } from './measure.ts';
 import { PAYLOAD } from './prepared-requests.ts';
 
 const TABLE = `create table if not exists events (position bigserial primary key, stream text, revision bigint, id uuid unique,

@@ -10,7 +10,8 @@ import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { once } from 'node:events';
 import { framed } from '../../support/grpc/framed.ts';
-import type { Window } from './measure.ts';
+import { percentiles } from '../measure.ts';
+import type { Calls, Window } from '../measure.ts';
 
 /** The call to make. */
 export interface PreparedCall {
@@ -20,14 +21,10 @@ export interface PreparedCall {
 }
 
 /** The result of a measurement. Latencies are in milliseconds. */
-export interface Load {
-  readonly calls: number;
+export interface Load extends Calls {
   readonly failed: number;
   readonly perSecond: number;
   readonly meanMillis: number;
-  readonly p50Millis: number;
-  readonly p99Millis: number;
-  readonly p999Millis: number;
 }
 
 const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
@@ -68,19 +65,19 @@ export async function measureCalls(
   options.window?.end();
   const seconds = (performance.now() - started) / 1000;
   const results = all.map((connection) => connection.finish());
-  const latencies = Float64Array.from(results.flatMap((result) => result.latencies)).sort();
+  const latencies = results.flatMap((result) => result.latencies);
   const failed = results.reduce((sum, result) => sum + result.failed, 0);
   const mean = latencies.reduce((sum, value) => sum + value, 0) / Math.max(1, latencies.length);
-  const at = (q: number): number => round(latencies[Math.floor(latencies.length * q)] ?? 0);
+  const at = percentiles(latencies, 0);
   const perSecond = Math.round(latencies.length / seconds);
   return {
     calls: latencies.length,
     failed,
     perSecond,
     meanMillis: round(mean),
-    p50Millis: at(0.5),
-    p99Millis: at(0.99),
-    p999Millis: at(0.999),
+    p50Millis: round(at(0.5)),
+    p99Millis: round(at(0.99)),
+    p999Millis: round(at(0.999)),
   };
 }
 

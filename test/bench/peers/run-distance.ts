@@ -10,11 +10,10 @@ import { enterNetwork, networkWithin } from '../../chaos/network/enter.ts';
 import { StoreUnderTest } from '../../chaos/store-under-test.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { buildPrograms } from '../../tooling/kubernetes/go-programs.ts';
-import { median } from '../median.ts';
+import { column, inTurns, measure, median } from '../measure.ts';
+import type { Figures, Load } from '../measure.ts';
 import { goSdk, ourSdk, SDK_LOAD } from './clients.ts';
 import { installEtcd, startEtcd } from './etcd.ts';
-import { measure } from './measure.ts';
-import type { Figures, Load } from './measure.ts';
 
 const MEMBERS = 3;
 const IN_FLIGHT = 1024;
@@ -88,17 +87,15 @@ async function startAndCompare(name: string): Promise<void> {
 async function compare(systems: readonly System[]): Promise<void> {
   const run = ({ load, address }: System, inFlight: number, warmUpMillis: number): Promise<Figures> =>
     measure(load, { address, pids: [] }, { inFlight, eventsEach: 1, warmUpMillis, millis });
-  const results = systems.map((system) => ({ system, lone: [] as Figures[], full: [] as Figures[] }));
-  for (let round = 1; round <= rounds; round++) {
-    console.error(`round ${round} of ${rounds}`);
-    for (const { system, lone, full } of results) {
-      full.push(await run(system, IN_FLIGHT, RAMP_MILLIS + (round === 1 ? WARM_UP_MILLIS : 0)));
-      lone.push(await run(system, 1, 5 * roundTrip));
-    }
-  }
+  const of = await inTurns(systems, { rounds }, async (system, round, turn) => {
+    if (turn === 0) console.error(`round ${round + 1} of ${rounds}`);
+    const full = await run(system, IN_FLIGHT, RAMP_MILLIS + (round === 0 ? WARM_UP_MILLIS : 0));
+    return { full, lone: await run(system, 1, 5 * roundTrip) };
+  });
   console.log(`| system | lone append, ms | in round trips | ${IN_FLIGHT} in flight, per second | rounds | p50, ms |`);
   console.log('| --- | --: | --: | --: | --: | --: |');
-  for (const { system, lone, full } of results) {
+  for (const system of systems) {
+    const [lone, full] = [column(of(system), 'lone'), column(of(system), 'full')];
     const latency = median(lone.map(({ p50Millis }) => p50Millis));
     const rates = full.map(({ perSecond }) => Math.round(perSecond));
     const alone = [latency.toFixed(1), (latency / roundTrip).toFixed(2)];

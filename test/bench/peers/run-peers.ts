@@ -14,11 +14,10 @@ import { parseArgs } from 'node:util';
 import { defined } from '../../../src/lib/assert.ts';
 import { pause } from '../../support/within.ts';
 import { childUsage } from '../child-usage.ts';
-import { median } from '../median.ts';
+import { inTurns, measure, median, serversMillis } from '../measure.ts';
+import type { Calls, Figures, Servers } from '../measure.ts';
 import { installEtcd } from './etcd.ts';
 import { size } from './loading/data.ts';
-import { measure, serversMillis } from './measure.ts';
-import type { Calls, Figures, Servers } from './measure.ts';
 import type { RunningPeer } from '../../support/processes/peer-process.ts';
 import { COMPARISONS, SYSTEMS } from './systems.ts';
 import type { Case, Comparison, SystemName } from './systems.ts';
@@ -69,7 +68,7 @@ if (
 }
 const allCases = new Set(comparisons.flatMap(({ ours, theirs }) => [ours.halfOf ?? ours, ours, theirs]));
 const cases = Map.groupBy(allCases, ({ system }) => system);
-const results = new Map<Case, Figures[]>();
+const results = new Map<Case, readonly Figures[]>();
 const running = new Map<SystemName, RunningPeer & Servers>();
 const directory = mkdtempSync(join(tmpdir(), 'graveyar-peers-'));
 // PostgreSQL runs as a user of its own.
@@ -113,22 +112,21 @@ async function startAndWarmUp(system: SystemName, ofSystem: readonly Case[]): Pr
 }
 
 async function measureInTurns(list: readonly Case[], count: number): Promise<void> {
-  for (let round = 0; round < count; round++) {
-    console.error(`round ${round + 1} of ${count}`);
-    // Each round begins with another case.
-    const first = Math.floor((round * list.length) / count);
-    for (const one of new Set([...list.slice(first), ...list])) await measureCase(one);
-  }
+  const of = await inTurns(list, { rounds: count }, (one, round, turn) => {
+    if (turn === 0) console.error(`round ${round + 1} of ${count}`);
+    return measureCase(one);
+  });
+  for (const one of list) results.set(one, of(one));
 }
 
-async function measureCase(one: Case): Promise<void> {
+async function measureCase(one: Case): Promise<Figures> {
   const servers = defined(running.get(one.system), 'a running system');
   const full = one.halfOf && results.get(one.halfOf)?.map(({ perSecond }) => perSecond);
   const pace = full === undefined ? {} : { perSecond: Math.round(median(full) / 2) };
   const millis = isSteady(one) ? steadyMillis : timing.millis;
   const figures = await measure(one.load, servers, { ...one.shape, ...pace, ...timing, millis });
-  results.set(one, [...(results.get(one) ?? []), figures]);
   await untilQuiet(servers);
+  return figures;
 }
 
 /** The background work of one system must not slow down the next. */
@@ -161,7 +159,7 @@ function print({ what, ...sides }: Comparison): void {
   });
   all.sort((a, b) => a.ratio - b.ratio);
   const ratios = all.map(({ ratio }) => ratio);
-  const { ratio, ...middle } = defined(all[Math.floor((all.length - 1) / 2)], 'a round');
+  const { ratio, ...middle } = defined(all[ratios.indexOf(median(ratios))], 'a round');
   const ours = { ...middle.ours, ...latenciesOf(sides.ours) };
   const theirs = { ...middle.theirs, ...latenciesOf(sides.theirs) };
   const against = running.get(sides.theirs.system)?.version;

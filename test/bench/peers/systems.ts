@@ -1,6 +1,7 @@
 /**
  * What is compared: the systems, their loads, and the pairs of loads.
  */
+import type { Load, Shape } from '../measure.ts';
 import { startMembers } from '../three-members.ts';
 import { startEtcd } from './etcd.ts';
 import { goSdk, ourSdk, ourSdkEach, wire } from './clients.ts';
@@ -10,7 +11,6 @@ import type { ShopRead } from './loading/data.ts';
 import * as ours from './loading/our-loads.ts';
 import { startOne } from './loading/our-stores.ts';
 import * as theirs from './loading/their-loads.ts';
-import type { Load, Shape } from './measure.ts';
 import { startNats } from './nats.ts';
 import type { RunningPeer } from '../../support/processes/peer-process.ts';
 import { insertEvents, startEventTable } from './postgres.ts';

@@ -7,6 +7,7 @@ import { GraveyarClient } from '../../../src/client/index.ts';
 import { startServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { pause } from '../../support/within.ts';
+import { percentiles } from '../measure.ts';
 
 const OTHERS = 100;
 const GOAL_MILLIS = 30;
@@ -36,8 +37,7 @@ export async function measureMany(): Promise<void> {
       await Promise.all([links.next(), client.append('till-1', [{ type: 'paid', data }])]);
       delays.push(Math.round(performance.now() - began));
     }
-    delays.sort((a, b) => a - b);
-    const at = (share: number): number => delays[Math.ceil(count * share) - 1] ?? NaN;
+    const at = percentiles(delays);
     console.log(`output beside ${OTHERS} projections, ${what}: p50 ${at(0.5)} ms, p90 ${at(0.9)} ms, most ${at(1)} ms`);
     return at(0.5);
   };

@@ -15,7 +15,7 @@ import { startServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { pause } from '../../support/within.ts';
 import { treeCpuMillis } from '../child-usage.ts';
-import { median } from '../median.ts';
+import { column, median, percentiles } from '../measure.ts';
 import { pace } from '../peers/clients.ts';
 import { measureMany } from './many-projections.ts';
 
@@ -66,9 +66,7 @@ try {
   const rounds = [];
   for (let round = 1; round <= ROUNDS; round++)
     rounds.push(await follow(`round ${round}`, Number(values.seconds) / ROUNDS));
-  console.log(
-    `medians: p50 ${median(rounds.map(({ p50 }) => p50))} ms, p99 ${median(rounds.map(({ p99 }) => p99))} ms`,
-  );
+  console.log(`medians: p50 ${median(column(rounds, 'p50'))} ms, p99 ${median(column(rounds, 'p99'))} ms`);
   const began = performance.now();
   await projections.stop('p');
   await projections.reset('p');
@@ -162,8 +160,7 @@ async function follow(when: string, seconds: number): Promise<{ p50: number; p99
   await pace(rate, seconds * 1000, () => send(sent++));
   const reached = Math.round((sent * 1000) / (performance.now() - began));
   const micros = Math.round(((treeCpuMillis(server.pid) - cpuBefore) * 1000) / sent);
-  delays.sort((a, b) => a - b);
-  const at = (share: number): number => Math.round(delays[Math.ceil(delays.length * share) - 1] ?? NaN);
+  const at = percentiles(delays.map(Math.round));
   console.log(
     `delay at ${reached} appends/s, ${when}: p50 ${at(0.5)} ms, p99 ${at(0.99)} ms; ${micros} µs of processor time each`,
   );

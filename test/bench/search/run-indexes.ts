@@ -15,7 +15,7 @@ import { BUILT_IN_INDEXES } from '../../../src/domain/query/index-definition.ts'
 import { startServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { treeCpuMillis } from '../child-usage.ts';
-import { median, medianRatio } from '../median.ts';
+import { column, forMillis, inTurns, median, medianRatio, repeat, upTo } from '../measure.ts';
 
 const { values } = parseArgs({
   options: {
@@ -58,10 +58,7 @@ async function append(store: Store, count: number, next = eventOf): Promise<void
 
 /** Resolves when the store has this many events, and its indexes have all of them. */
 async function fill(store: Store, events: number, each: number, next = eventOf): Promise<void> {
-  const writer = async (): Promise<void> => {
-    while (store.events < events) await append(store, each, next);
-  };
-  await Promise.all(Array.from({ length: 1024 / each }, writer));
+  await repeat(1024 / each, upTo((events - store.events) / each), () => append(store, each, next));
   const lags = async () =>
     (await store.client.indexes.list()).indexes.some(({ state, end }) => state !== 'off' && end < events);
   while (await lags()) await sleep(5);
@@ -69,13 +66,9 @@ async function fill(store: Store, events: number, each: number, next = eventOf):
 
 /** Prints the median of each figure for both stores, and of its ratio. */
 async function compare(measure: (store: Store) => Promise<Record<string, number>>): Promise<void> {
-  const results = new Map(stores.map((store) => [store, Array<Record<string, number>>()]));
-  for (let round = 0; round <= Number(values.rounds); round++) {
-    for (const store of round % 2 === 0 ? stores : stores.toReversed()) results.get(store)?.push(await measure(store));
-  }
-  for (const name of Object.keys(results.get(base)?.[0] ?? {})) {
-    // The first round warms up.
-    const [a = [], b = []] = [...results.values()].map((rounds) => rounds.slice(1).map((one) => one[name] ?? NaN));
+  const of = await inTurns(stores, { rounds: Number(values.rounds), warmsUp: true }, measure);
+  for (const name of Object.keys(of(base)[0] ?? {})) {
+    const [a, b] = [column(of(base), name), column(of(other), name)];
     console.log(
       `| ${name} | ${Number(median(a).toPrecision(3))} | ${Number(median(b).toPrecision(3))} | ${medianRatio(b, a)} |`,
     );
@@ -89,15 +82,13 @@ async function lookUp(store: Store, rate: number, matches: number, filterOf: (n:
   const timer = setInterval(() => {
     while (store.events - before < ((performance.now() - began) * rate) / 1000) appends.push(append(store, 1));
   }, 1);
-  let lookups = 0;
-  for (; performance.now() < began + LOOKUP_MILLIS; lookups++) {
+  const { perSecond } = await repeat(1, forMillis(LOOKUP_MILLIS), async () => {
     const filter = filterOf(randomInt(before - EVENTS_PER_PROCESS));
     strictEqual((await store.client.readAll({ filter }).toArray()).length, matches);
-  }
-  const millis = (performance.now() - began) / lookups;
+  });
   clearInterval(timer);
   await Promise.all(appends);
-  return millis;
+  return 1000 / perSecond;
 }
 
 async function compareLookups(): Promise<void> {

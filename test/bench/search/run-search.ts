@@ -8,7 +8,7 @@ import { GraveyarClient } from '../../../src/client/index.ts';
 import type { ReadAllOptions, Search } from '../../../src/client/index.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import { treeCpuMillis } from '../child-usage.ts';
-import { median, medianRatio } from '../median.ts';
+import { column, inTurns, median, medianRatio, repeat } from '../measure.ts';
 import { startMembers } from '../three-members.ts';
 
 const { values } = parseArgs({
@@ -24,8 +24,9 @@ const ROUNDS = 3;
 
 /** Few events match. Both texts begin with characters that are frequent in the events. */
 const WORD: Search = { kind: 'search', text: 'expired card' };
+const UNFILTERED: ReadAllOptions = {};
 const READS: Readonly<Record<string, ReadAllOptions>> = {
-  'unfiltered read': {},
+  'unfiltered read': UNFILTERED,
   'text: words': { filter: WORD },
   'text: a number': { filter: { kind: 'search', text: '47110' } },
   'text: words, backwards': { filter: WORD, direction: 'backwards' },
@@ -41,21 +42,15 @@ let orders = 0;
 
 /** Appends while `goesOn` says so, and returns the appends per second. */
 async function append(inFlight: number, eventsEach: number, goesOn: () => boolean): Promise<number> {
-  const [began, before] = [performance.now(), orders];
-  const writer = async (): Promise<void> => {
-    while (goesOn()) {
-      const order = orders++;
-      const note = order % 10_000 === 0 ? 'Expired card' : 'Please leave the parcel at the reception';
-      const data = { order, customer: 'Jürgen Meier', sku: `item-${order % 977}`, cents: order % 9973, note };
-      const event = { type: 'item-ordered', data, metadata: { correlationId: randomUUID(), user: 'web' } };
-      await client.append(
-        `order-${order % 100_000}`,
-        Array.from({ length: eventsEach }, () => event),
-      );
-    }
-  };
-  await Promise.all(Array.from({ length: inFlight }, writer));
-  return ((orders - before) * 1000) / (performance.now() - began);
+  const { perSecond } = await repeat(inFlight, goesOn, () => {
+    const order = orders++;
+    const note = order % 10_000 === 0 ? 'Expired card' : 'Please leave the parcel at the reception';
+    const data = { order, customer: 'Jürgen Meier', sku: `item-${order % 977}`, cents: order % 9973, note };
+    const event = { type: 'item-ordered', data, metadata: { correlationId: randomUUID(), user: 'web' } };
+    const events = Array.from({ length: eventsEach }, () => event);
+    return client.append(`order-${order % 100_000}`, events);
+  });
+  return perSecond;
 }
 
 async function read(options: ReadAllOptions): Promise<{ rate: number; micros: number; found: number }> {
@@ -89,41 +84,26 @@ function printRow(name: string, ...numbers: readonly number[]): void {
 }
 
 async function compareReads(): Promise<void> {
-  const rows = Object.entries(READS).map(([name, options]) => ({
-    name,
-    options,
-    rates: [] as number[],
-    micros: [] as number[],
-    found: 0,
-  }));
-  // The first round warms up.
-  for (let round = 0; round <= ROUNDS; round++) {
-    for (const row of rows) {
-      const { rate, micros, found } = await read(row.options);
-      if (round === 0) continue;
-      row.rates.push(rate);
-      row.micros.push(micros);
-      row.found = found;
-    }
-  }
+  const of = await inTurns(Object.values(READS), { rounds: ROUNDS, warmsUp: true }, read);
   console.log('| read | events/s | of the unfiltered read | server, µs | found |\n| --- | --: | --: | --: | --: |');
-  for (const { name, rates, micros, found } of rows) {
-    printRow(name, median(rates), medianRatio(rates, rows[0]?.rates ?? []), median(micros), found);
+  for (const [name, options] of Object.entries(READS)) {
+    const rounds = of(options);
+    const rates = column(rounds, 'rate');
+    const ratio = medianRatio(rates, column(of(UNFILTERED), 'rate'));
+    printRow(name, median(rates), ratio, median(column(rounds, 'micros')), rounds.at(-1)?.found ?? 0);
   }
 }
 
 async function compareAppends(inFlight: number): Promise<void> {
   const seconds = Number(values.seconds);
-  const rates = { alone: [] as number[], during: [] as number[], searched: [] as number[] };
-  for (let round = 0; round < ROUNDS; round++) {
-    const first = AbortSignal.timeout(seconds * 1000);
-    rates.alone.push(await append(inFlight, 1, () => !first.aborted));
-    const second = AbortSignal.timeout(seconds * 1000);
-    const [rate, examined] = await Promise.all([append(inFlight, 1, () => !second.aborted), keepSearching(second)]);
-    rates.during.push(rate);
-    rates.searched.push(examined / seconds);
-  }
-  const { alone, during, searched } = rates;
+  const of = await inTurns(['alone', 'during'], { rounds: ROUNDS }, async (side) => {
+    const over = AbortSignal.timeout(seconds * 1000);
+    const appending = append(inFlight, 1, () => !over.aborted);
+    const [rate, examined] = await Promise.all([appending, side === 'during' ? keepSearching(over) : 0]);
+    return { rate, searched: examined / seconds };
+  });
+  const [alone, during] = [column(of('alone'), 'rate'), column(of('during'), 'rate')];
+  const searched = column(of('during'), 'searched');
   printRow(String(inFlight), median(alone), median(during), medianRatio(during, alone), median(searched));
 }
 

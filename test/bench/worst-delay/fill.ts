@@ -4,28 +4,22 @@
  * therefore frequent, but some of them never occur together.
  */
 import { GraveyarClient } from '../../../src/client/index.ts';
+import { repeat, upTo } from '../measure.ts';
 
 const BATCH = 500;
 const WRITERS = 4;
 
 /** Appends the events. Resolves with the duration in milliseconds. */
 export async function fill(address: string, events: number): Promise<number> {
-  const client = new GraveyarClient(address, { deadlineMillis: 60_000 });
-  const start = performance.now();
-  let next = 0;
-  const write = async (): Promise<void> => {
-    while (next < events) {
-      const at = next;
-      next += BATCH;
-      const batch = Array.from({ length: BATCH }, (_, n) => ({
-        type: `type-${(at + n) % 20}`,
-        data: { text: 'x'.repeat(60) },
-        tags: ['all', `t${(at + n) % 1000}`],
-      }));
-      await client.append(`fill-${Math.floor(at / BATCH) % 200}`, batch);
-    }
-  };
-  await Promise.all(Array.from({ length: WRITERS }, write));
-  client.close();
-  return performance.now() - start;
+  using client = new GraveyarClient(address, { deadlineMillis: 60_000 });
+  const { seconds } = await repeat(WRITERS, upTo(events / BATCH), (append) => {
+    const at = append * BATCH;
+    const batch = Array.from({ length: BATCH }, (_, n) => ({
+      type: `type-${(at + n) % 20}`,
+      data: { text: 'x'.repeat(60) },
+      tags: ['all', `t${(at + n) % 1000}`],
+    }));
+    return client.append(`fill-${append % 200}`, batch);
+  });
+  return seconds * 1000;
 }

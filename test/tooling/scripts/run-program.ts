@@ -43,7 +43,6 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     'cql-scale': ['bench/cql/run-cql-scale.ts', 'the CQL engine at two sizes, and its tables after deletions'],
     stages: ['bench/stages.ts', 'processor time of each stage of an append, with and without workers'],
     grpc: ['bench/grpc/append.ts', 'the API layer, compared with an empty handler'],
-    session: ['bench/grpc/session.ts', 'append sessions, batches and reads of the SDK'],
     pipeline: ['bench/parts/append-pipeline.ts', 'the append pipeline alone'],
     subscriptions: ['bench/parts/subscriptions.ts', 'subscriptions alone'],
     state: ['bench/parts/event-state.ts', 'the state in RocksDB alone'],

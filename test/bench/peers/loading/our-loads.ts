@@ -6,8 +6,8 @@ import { GraveyarClient, WrongExpectedVersionError } from '../../../../src/clien
 import { ReadResp } from '../../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
 import { EventStoreService, ReadStreamRequest } from '../../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { encodeFields, pathOf } from '../../../support/kurrent/sample-calls.ts';
+import type { Load } from '../../measure.ts';
 import { repeatCall } from '../clients.ts';
-import type { Load } from '../measure.ts';
 import { PAYLOAD } from '../prepared-requests.ts';
 import { anyOrder, anyOrderOfCommands, checked, ORDER_EVENTS, shopEvent, tagsOf, WARM_SHARE } from './data.ts';
 import type { ShopRead } from './data.ts';

@@ -4,9 +4,11 @@
 import { join } from 'node:path';
 import { GraveyarClient } from '../../../../src/client/index.ts';
 import type { AppendSession } from '../../../../src/client/index.ts';
+import { nth } from '../../../support/nth.ts';
 import type { RunningPeer } from '../../../support/processes/peer-process.ts';
 import { startServerProcess } from '../../../support/processes/server-process.ts';
 import type { ServerProcess } from '../../../support/processes/server-process.ts';
+import { repeat, upTo } from '../../measure.ts';
 import { copyFilled, shopEvents, warmReads } from './data.ts';
 import { read } from './our-loads.ts';
 
@@ -53,11 +55,8 @@ export async function startOne(directory: string, cache: 'warm' | 'cold'): Promi
 async function warmUp({ address, metricsUrl }: ServerProcess): Promise<void> {
   using client = new GraveyarClient(address);
   for (let pass = 1; pass <= WARM_PASSES; pass++) {
-    const reads = warmReads();
-    const work = async (): Promise<void> => {
-      for (const wanted of reads) await read(client, wanted);
-    };
-    await Promise.all(Array.from({ length: 16 }, work));
+    const reads = [...warmReads()];
+    await repeat(16, upTo(reads.length), (n) => read(client, nth(reads, n)));
     const metrics = await (await fetch(`${metricsUrl}/metrics`)).text();
     const misses = Number(/^graveyar_event_cache_misses_total (\d+)/m.exec(metrics)?.[1]);
     console.error(`after ${pass} passes over the working set, the cache has had ${misses} misses`);

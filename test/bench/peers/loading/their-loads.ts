@@ -2,8 +2,8 @@
  * The filled store of PostgreSQL, and how applications load from it.
  */
 import pg from 'pg';
+import type { Load } from '../../measure.ts';
 import { repeatCall } from '../clients.ts';
-import type { Load } from '../measure.ts';
 import type { RunningPeer } from '../../../support/processes/peer-process.ts';
 import { poolOf, startPostgres } from '../../../support/processes/postgres.ts';
 import { SERVER_MEMORY_MIB } from '../../server-memory.ts';

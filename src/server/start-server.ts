@@ -246,12 +246,11 @@ function openPipeline(
       logger,
       clockStepMillisMax: settings.maxClockStep,
       awaitsImport: settings.awaitImport,
-      admission: { ...DEFAULT_APPEND_OPTIONS.admission, bytesMax: memory.appends },
+      admission: { ...DEFAULT_APPEND_OPTIONS.admission, bytesMax: memory.appends, refuse: refuseWithoutRoom },
       group: { ...group, bytesMax: node.groupBytesMax ?? group.bytesMax },
       // A CQL database commits one group after the other.
       extraGroupsMax: settings.storage === 'cql' ? 0 : EXTRA_GROUPS_MAX,
       unappliedBytesMax: memory.replication,
-      refuse: refuseWithoutRoom,
       afterLarge: () => untilCompacted(node.store, clock),
     },
     subscribe: {

@@ -19,6 +19,8 @@ export interface AdmissionLimits {
   /** Bytes of memory, by `appendMemory`. */
   readonly bytesMax: number;
   readonly waitMillisMax: number;
+  /** Returns why the process has no room for an append with this many bytes now, or null. */
+  readonly refuse?: (bytes: number) => StoreError | null;
 }
 
 export class Admission {
@@ -46,10 +48,10 @@ export class Admission {
 
   /**
    * Queues the append and returns true. Otherwise fails the append and returns false: with
-   * OVERLOADED when the queue is full, or with the error that was passed to {@link close}.
+   * OVERLOADED when there is no room, or with the error that was passed to {@link close}.
    */
   admit(pending: PendingAppend): boolean {
-    const refusal = this.#closed ?? this.#overload(pending);
+    const refusal = this.#closed ?? this.#overload(pending) ?? this.#limits.refuse?.(pending.bytes) ?? null;
     if (refusal !== null) {
       pending.fail(refusal);
       return false;

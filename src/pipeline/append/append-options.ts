@@ -3,7 +3,6 @@
  */
 import type { Clock } from '../../lib/clock.ts';
 import { systemClock, yieldToEventLoop } from '../../lib/clock.ts';
-import type { StoreError } from '../../domain/errors.ts';
 import { limits } from '../../domain/limits.ts';
 import { assert } from '../../lib/assert.ts';
 import { WorkSlices } from '../../lib/flow/work-slices.ts';
@@ -37,8 +36,6 @@ export interface AppendOptions {
    * must not reject. Null: there is no wait.
    */
   readonly afterLarge: (() => Promise<void>) | null;
-  /** Returns why an append with this many bytes cannot be admitted now, or null. */
-  readonly refuse: (bytes: number) => StoreError | null;
   /** How many times an append's group may lose the race for a commit before the append fails. */
   readonly racesMax: number;
   readonly clock: Clock;
@@ -68,7 +65,6 @@ export const DEFAULT_APPEND_OPTIONS: AppendOptions = {
   extraGroupsMax: 0,
   unappliedBytesMax: 64 * MiB,
   afterLarge: null,
-  refuse: () => null,
   racesMax: 16,
   clock: systemClock,
   observer: SILENT_PIPELINE,

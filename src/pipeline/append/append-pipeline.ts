@@ -121,8 +121,6 @@ export class AppendPipeline {
       const { condition } = pending;
       if (condition !== null) condition.checkedEnd = this.gaps.skip(condition.query.query, condition.checkedEnd);
       this.#aborts.watch(pending, signal);
-      const refusal = this.#options.refuse(pending.bytes);
-      if (refusal !== null) pending.fail(refusal);
       if (!pending.answered && this.#admission.admit(pending)) this.#awaken();
     });
   }

@@ -1,6 +1,7 @@
 // A large append is refused exactly when its copies would exceed the container's limit.
 import { expect, it } from 'vitest';
 import { MiB } from '../../../../src/lib/sizes.ts';
+import { DEFAULT_APPEND_OPTIONS } from '../../../../src/pipeline/append/append-options.ts';
 import { CHECKED_BYTES_MIN, refuseWithoutRoom } from '../../../../src/server/resources/room-for-append.ts';
 import { append } from '../../../support/events.ts';
 import { AppendBench } from '../../../support/pipeline/stepped-pipeline.ts';
@@ -26,7 +27,9 @@ it('lets small appends pass even in a full process', () => {
 });
 
 it('keeps a refused append from the store', async () => {
-  const bench = new AppendBench({ refuse: () => refusal(15 * MiB, 256 * MiB) });
+  const bench = new AppendBench({
+    admission: { ...DEFAULT_APPEND_OPTIONS.admission, refuse: () => refusal(15 * MiB, 256 * MiB) },
+  });
   const asked = bench.ask(append('s', [1]));
   await settle();
   expect([asked.answer, bench.store.loads]).toEqual(['OVERLOADED', []]);

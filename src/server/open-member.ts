@@ -89,6 +89,8 @@ export async function openMember(settings: Settings, context: MemberContext): Pr
       engine: {
         maxOpenFiles: Math.min(context.descriptors.tables, context.memory.tables),
         writeBufferSize: context.memory.writeBuffer,
+        blockCache: context.memory.hasBlockCache,
+        tableCacheIndexAndFilterBlocks: context.memory.hasBlockCache,
       },
       settings: {
         inflightBytesMax: context.memory.replication,

@@ -10,6 +10,7 @@ import { loadCases } from './run-case.ts';
 
 const ATTACK_MILLIS = 10_000;
 const PATIENT = { timeout: 1_800_000 };
+const LARGE_EVENT = { type: 'large', data: Buffer.alloc(15 * MiB, 'x'), contentType: 'application/octet-stream' };
 const cases = (await loadCases()).filter(isMemoryCase);
 
 async function attack(server: CachingServer, { name, runAttack }: MemoryCase): Promise<void> {
@@ -25,18 +26,11 @@ it.each([256, 1_024])('members with %i MiB survive a snapshot and an erasure', P
   snapshotAndErase(size),
 );
 
-// Floods leave the allocator fragmented, so a later attack finds less room than in a new server.
-it('a member with 1024 MiB survives all attacks in a row', PATIENT, async () => {
-  const server = await startWithFullCache(1_024);
+// V8 and the allocator keep memory after floods, so a later attack finds less room than at first.
+it.each([256, 1_024])('a member with %i MiB survives all attacks in a row', PATIENT, async (size) => {
+  const server = await startWithFullCache(size);
   for (const abuse of cases) await attack(server, abuse);
-});
-
-// The row ends there, because a fan-out of large events can still kill this server afterwards.
-it('a member with 256 MiB survives large appends after floods', PATIENT, async () => {
-  const server = await startWithFullCache(256);
-  const end = cases.findIndex(({ name }) => name === 'large-appends') + 1;
-  expect(end).toBeGreaterThan(4);
-  for (const abuse of cases.slice(0, end)) await attack(server, abuse);
+  await survive([server], server.client.append('afterwards', [LARGE_EVENT]));
 });
 
 it.each(cases)('a member with 256 MiB survives $name', PATIENT, async (abuse) => {
@@ -51,10 +45,9 @@ it.each(cases)('a member with 1024 MiB survives $name', PATIENT, async (abuse) =
 
 it('a large append leaves much of the cache, and memory stays flat as it shrinks and grows', PATIENT, async () => {
   const server = await startWithFullCache(1_024);
-  const event = { type: 'large', data: Buffer.alloc(15 * MiB, 'x'), contentType: 'application/octet-stream' };
   const resident: number[] = [];
   for (let round = 0; round < 4; round++) {
-    await survive([server], server.client.append('large', [event, event, event, event]));
+    await survive([server], server.client.append('large', [LARGE_EVENT, LARGE_EVENT, LARGE_EVENT, LARGE_EVENT]));
     const { used } = await memoryOf(server);
     expect(used).toBeGreaterThan(64);
     expect(used).toBeLessThan(240);

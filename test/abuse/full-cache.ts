@@ -51,6 +51,7 @@ export async function startWithFullCache(memoryMiB: number): Promise<CachingServ
 /** Returns the use and limit of the cache, and the resident memory, in MiB. */
 export async function memoryOf({ metricsUrl }: Victim): Promise<Record<'used' | 'limit' | 'resident', number>> {
   const metrics = await (await fetch(`${metricsUrl}/metrics`, { headers: { connection: 'close' } })).text();
+  expect(metrics).toMatch(/rocksdb_block_cache_bytes \d/);
   const gauge = (name: string): number =>
     Number(new RegExp(`memory_${name}_bytes{account="hot-streams"} (\\S+)`).exec(metrics)?.[1]) / MiB;
   const resident = Number(/^process_resident_memory_bytes (\S+)/m.exec(metrics)?.[1]) / MiB;

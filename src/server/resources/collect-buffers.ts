@@ -16,6 +16,8 @@ const CHECK_MILLIS = 100;
 const SHORT_OF_MEMORY_CHECK_MILLIS = 10;
 /** A young collection is enough if it leaves at most this fraction of the allowed growth. */
 const LEFT_PART_MAX = 3 / 4;
+/** A process that is short of memory lets V8 keep at most this many bytes of empty pages. */
+const EMPTY_PAGES_MAX = 16 * 1024 * 1024;
 /** An idle server collects garbage at most this often. */
 const IDLE_MILLIS = 10_000;
 /**
@@ -50,6 +52,8 @@ class BufferCollector {
   /** The smallest size of the buffers since the last collection, in bytes. */
   #least: number;
   #leastWhenIdle = 0;
+  /** The largest size of the heap since V8 has returned its empty pages, in bytes. */
+  #heapPeak = 0;
   /** Why the last check collected the heap; null if it did not. */
   #collected: 'idle' | 'grown' | null = null;
   #idleCheckedAt: number;
@@ -71,7 +75,7 @@ class BufferCollector {
   }
 
   #checkLater(): CancelTimer {
-    const isShort = process.memoryUsage.rss() > this.#residentMax;
+    const isShort = this.#isShort();
     return this.#clock.setTimer(isShort ? SHORT_OF_MEMORY_CHECK_MILLIS : CHECK_MILLIS, () => {
       this.#check();
       // By the next check, new garbage would count as memory in use.
@@ -94,7 +98,23 @@ class BufferCollector {
     if (afterIdle) this.#leastWhenIdle = bytes;
     else if (this.#isIdle() && Math.abs(bytes - this.#leastWhenIdle) > IDLE_CHANGE) this.#collected = 'idle';
     else if (bytes - this.#least > this.#growthMax && !this.#collectYoung()) this.#collected = 'grown';
-    if (this.#collected !== null) this.#collect({ type: 'major' });
+    const heap = getHeapStatistics().total_physical_size;
+    this.#heapPeak = Math.max(this.#heapPeak, heap);
+    if (this.#collected !== null) this.#collectAll(this.#heapPeak - heap);
+  }
+
+  /**
+   * After a flood of calls, V8 keeps the emptied pages of its heap, where no buffer can use them.
+   * Only its last resort returns them to the system at once, and takes about three times as long.
+   */
+  #collectAll(emptyBytes: number): void {
+    const returnsPages = emptyBytes > EMPTY_PAGES_MAX && this.#isShort();
+    this.#collect({ type: 'major', flavor: returnsPages ? 'last-resort' : 'regular' });
+    if (returnsPages) this.#heapPeak = 0;
+  }
+
+  #isShort(): boolean {
+    return process.memoryUsage.rss() > this.#residentMax;
   }
 
   /**
@@ -119,7 +139,7 @@ class BufferCollector {
   }
 }
 
-type Collect = (options: { readonly type: 'minor' | 'major' }) => void;
+type Collect = (options: NodeJS.GCOptions) => void;
 
 /** Returns V8's `gc` function. It exists only in contexts created after the flag is set. */
 function exposedCollector(): Collect {

@@ -67,6 +67,8 @@ export interface MemoryPlan {
   readonly replication: number;
   /** One of RocksDB's {@link WRITE_BUFFERS} write buffers. */
   readonly writeBuffer: number;
+  /** Whether RocksDB has its block cache, which is part of the memory at rest. */
+  readonly hasBlockCache: boolean;
   /** Indexes and filters of RocksDB's open tables, beyond the first {@link TABLES_MIN}. */
   readonly tableIndexes: number;
   /** The number of tables that RocksDB keeps open. It reopens others when it needs them. */
@@ -98,6 +100,11 @@ export interface MemoryPlan {
 
 /** Node, the program and RocksDB at rest. */
 const AT_REST = 160 * MiB;
+/**
+ * A smaller server needs the 32 MiB of RocksDB's block cache for the copies of a large event. The
+ * page cache serves those blocks instead, and the kernel can take it back.
+ */
+const BLOCK_CACHE_FROM = 384 * MiB;
 /** Beyond this much, parts with a quarter of the shares have reached their maximum. */
 const SPARE_FROM = 1_600 * MiB;
 /**
@@ -193,6 +200,7 @@ function divide(
     subscriptions: share(5, 128 * MiB),
     replication: share(6, 64 * MiB),
     writeBuffer: share(4, 64 * MiB),
+    hasBlockCache: total >= BLOCK_CACHE_FROM,
     tableIndexes,
     tables: TABLES_MIN + Math.floor(tableIndexes / TABLE_INDEX_BYTES),
     snapshots: share(3, 64 * MiB),

@@ -52,7 +52,9 @@ export interface RocksSession {
     end: Uint8Array,
     options?: { readonly includeMemtables: boolean },
   ): Promise<number>;
-  getProperty(name: string): Promise<string>;
+  getProperty(name: 'rocksdb.sstables'): Promise<string>;
+  /** Resolves with undefined for a property of a part that is turned off. */
+  getProperty(name: string): Promise<string | undefined>;
   close(): Promise<void>;
 }
 
@@ -73,6 +75,10 @@ export interface RocksOptions {
   readonly writeBufferSize?: number;
   readonly maxWriteBufferNumber?: number;
   readonly tableBlockSize?: number;
+  /** The block cache has 32 MiB, and the binding cannot change that. */
+  readonly blockCache?: boolean;
+  /** It must be false without a block cache. Open tables then hold these blocks themselves. */
+  readonly tableCacheIndexAndFilterBlocks?: boolean;
   readonly optimizeFiltersForHits?: boolean;
   readonly enableBlobFiles?: boolean;
   readonly minBlobSize?: number;

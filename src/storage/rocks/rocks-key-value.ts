@@ -74,7 +74,10 @@ const GAUGES: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** Limits of the resources that RocksDB may use in this process. */
-export type EngineLimits = Pick<RocksOptions, 'maxOpenFiles' | 'writeBufferSize'>;
+export type EngineLimits = Pick<
+  RocksOptions,
+  'maxOpenFiles' | 'writeBufferSize' | 'blockCache' | 'tableCacheIndexAndFilterBlocks'
+>;
 
 /** Wraps the batch of each write, to add entries to it. */
 type WrapBatch = (batch: WriteBatch) => WriteBatch;
@@ -229,7 +232,9 @@ export class RocksKeyValue implements KeyValue {
   gauges(): Promise<ReadonlyMap<string, number>> {
     return this.#guard(async () => {
       const gauges = new Map<string, number>();
-      for (const [name, property] of GAUGES) gauges.set(name, Number(await this.#database.getProperty(property)));
+      for (const [name, property] of GAUGES) {
+        gauges.set(name, Number((await this.#database.getProperty(property)) ?? 0));
+      }
       return gauges;
     });
   }

@@ -91,6 +91,28 @@ describe('unused buffers', () => {
     expect(ratio).toBe(10);
   });
 
+  it.each([
+    ['short of memory', MiB, true],
+    ['with enough memory', 4_096 * MiB, false],
+  ])('get the pages that a flood has left empty only when needed: %s', (_, residentMax, expected) => {
+    const returned = run(`
+      let check;
+      const clock = { monotonicMillis: () => 0, setTimer: (_, callback) => (check = callback) };
+      collectBuffers(${2 * MiB}, clock, { residentMax: ${residentMax} });
+      const gc = (await import('node:vm')).runInNewContext('gc');
+      const calls = Array.from({ length: 2_000 }, () => new Array(8_000).fill(0));
+      check();
+      calls.fill(null);
+      gc();
+      gc();
+      globalThis.kept = new Uint8Array(${16 * MiB});
+      const before = process.memoryUsage.rss();
+      check();
+      console.log(before - process.memoryUsage.rss());
+    `);
+    expect(returned > 64 * MiB).toBe(expected);
+  });
+
   it('are freed when the process is nearly idle', () => {
     const left = run(`
       const clock = { ...systemClock, monotonicMillis: () => 100 * systemClock.monotonicMillis() };

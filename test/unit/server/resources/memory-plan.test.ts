@@ -27,6 +27,10 @@ describe('the memory plan', () => {
     expect(modest.eventCache).toBeLessThanOrEqual(128 * MiB);
   });
 
+  it("has room for RocksDB's block cache from 384 MiB on", () => {
+    expect([383, 384].map((size) => planMemory(size * MiB).hasBlockCache)).toEqual([false, true]);
+  });
+
   it('gives the cache a chosen size, up to half of the memory beyond 512 MiB', () => {
     const sizes = [1, 256, 257].map((size) => planMemory(1_024 * MiB, 0, null, size * MiB).eventCache / MiB);
     expect(sizes).toEqual([1, 256, 256]);

@@ -79,6 +79,7 @@ export interface RunReport {
 }
 
 const START_MILLIS = 60_000;
+/** Includes starts of processes on a busy machine. `pauses/` judges how long clients wait. */
 const RECOVERY_MILLIS = 120_000;
 /** Side work may wait for the store's background work before it ends. */
 const SIDE_WORK_MILLIS = 660_000;

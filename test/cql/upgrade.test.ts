@@ -1,4 +1,4 @@
-// Servers of 0.2.0 and 0.3.0 on a real database are replaced one by one, and then come back, while
+// Servers of 0.2.0 and later on a real database are replaced one by one, and then come back, while
 // a client appends. So each release leads the other, and takes over from the other.
 import { expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';

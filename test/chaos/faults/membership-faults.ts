@@ -12,6 +12,7 @@ import type { StoreUnderTest } from '../store-under-test.ts';
 import { pause } from '../../support/within.ts';
 import type { Fault } from './fault.ts';
 
+/** Each attempt starts the command as a process, which can take 20 s on a busy machine. */
 const CHANGE_MILLIS = 120_000;
 const hasPeers = ({ members }: StoreUnderTest): boolean => members.length >= 3;
 

@@ -4,6 +4,7 @@ import type { Hang } from '../member.ts';
 import { always } from './fault.ts';
 import type { Fault } from './fault.ts';
 
+/** On a busy machine, the start of a process alone can take 20 s. */
 const RESTART_MILLIS = 90_000;
 
 function hungDisk(name: Fault['name'], what: Hang): Fault {

@@ -34,6 +34,7 @@ interface Watched {
   readonly awaited: () => number | null;
   last: number | null;
   since: number;
+  hasProgressed?: true;
 }
 
 export class LivenessClients {
@@ -76,9 +77,13 @@ export class LivenessClients {
     for (const machine of all) void this.#subscribe(`the subscriber from ${machine.name}`, callerFrom(machine));
   }
 
-  /** Makes the current waits count from now. */
-  restartPauses(): void {
-    for (const client of this.#watched) client.since = this.#world.scheduler.now;
+  /**
+   * Makes each client's first wait count from now, if it still lasts. A new client needs five round
+   * trips for its first member and five for the leader. These 4 s are not caused by a fault: the
+   * writer of seed 5189 spends them before a failover of 5.9 s. All later waits count in full.
+   */
+  restartFirstWaits(): void {
+    for (const client of this.#watched) if (!client.hasProgressed) client.since = this.#world.scheduler.now;
   }
 
   /** No new call begins. */
@@ -100,6 +105,7 @@ export class LivenessClients {
     for (const client of this.#watched) {
       const awaited = client.awaited();
       if (awaited === null || awaited !== client.last) client.since = now;
+      if (client.last !== null && awaited !== client.last) client.hasProgressed = true;
       client.last = awaited;
       ensure(
         now - client.since <= pauseSecondsMax * SECOND,

@@ -36,6 +36,29 @@ export interface LivenessProfile extends WholeProfile {
 /** A member that is away for some seconds then needs a snapshot. */
 const SHORT_LOG = { trimBytes: 8 * KiB, keepEntries: 40 };
 
+/**
+ * A member without a leader keeps its clients for about 6 s: `STUCK_MILLIS`, and two election
+ * timeouts of 1 s. A call on a new connection then takes five round trips, which are up to 2 s, and
+ * a redirect takes as long again.
+ */
+const ONE_FAILURE_SECONDS = 10;
+/**
+ * Long round trips leave no room for a second failure, which costs up to 5 s more:
+ * - The client meets a second sick member. It connects for 2 s, or waits 2.5 s for a handshake or a
+ *   ping, and may be redirected once more. The writer of seed 268 makes four attempts in 10.6 s.
+ * - A leader that flaps is elected again, and fails again. Its followers wait for up to 2 s. The
+ *   pre-vote, the vote and the first commit take a round trip each, and a stuck member needs about
+ *   2 s more to serve. A reader of seed 2596 waits for 11.2 s.
+ */
+const TWO_FAILURES_SECONDS = 15;
+/**
+ * A member counts those 6 s only while it runs, so that its own pause cannot make it stuck. Its
+ * clients stay during each freeze that is shorter than their ping's 2.5 s. So the product has no
+ * bound for a follower that has lost the leader and keeps freezing; this one allows it to run for a
+ * quarter of the time. In seed 124559913 it runs for 5.8 s while a subscriber waits for 14.4 s.
+ */
+const LATE_NOTICE_SECONDS = 25;
+
 /** The profile of a seed. */
 export function livenessProfileOf(seed: number): LivenessProfile {
   const random = new SeededRandom(seed, 'liveness profile');
@@ -50,11 +73,9 @@ export function livenessProfileOf(seed: number): LivenessProfile {
   const restMicros = pick(random, [300_000, 600_000]);
   const secondFault = voters === 5 ? pick(random, LASTING_FAULTS) : null;
   const strikesLeader = !isBulk && random.chance(0.65);
-  // A client may meet two sick members in a row, or lose a leader again that was elected again.
-  // Each new connection costs four round trips.
   const mayFailTwice = secondFault !== null || (strikesLeader && ['flappingLinks', 'flappingProcess'].includes(trial));
-  const usualPauseMax = mayFailTwice && Math.max(...roundTripsMillis) >= 200 ? 15 : 10;
-  // A member that has lost the leader counts only the time in which it runs until it is stuck.
+  const usualPauseMax =
+    mayFailTwice && Math.max(...roundTripsMillis) >= 200 ? TWO_FAILURES_SECONDS : ONE_FAILURE_SECONDS;
   const mayNoticeLate = strikesLeader && trial === 'partialLinks' && secondFault === 'flappingProcess';
   return {
     ...wholeProfileOf(seed),
@@ -67,7 +88,7 @@ export function livenessProfileOf(seed: number): LivenessProfile {
     trial,
     secondFault,
     strikesLeader,
-    pauseSecondsMax: mayNoticeLate ? 25 : usualPauseMax,
+    pauseSecondsMax: mayNoticeLate ? LATE_NOTICE_SECONDS : usualPauseMax,
     hasLearner: random.chance(0.2),
     hasTlsDelay: random.chance(0.5),
     // With this limit, a few appends wait for the leader's disk as those of a heavy load do.

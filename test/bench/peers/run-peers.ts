@@ -159,7 +159,8 @@ function print({ what, ...sides }: Comparison): void {
   });
   all.sort((a, b) => a.ratio - b.ratio);
   const ratios = all.map(({ ratio }) => ratio);
-  const { ratio, ...middle } = defined(all[ratios.indexOf(median(ratios))], 'a round');
+  // Of two middle rounds, the one that is worse for us counts.
+  const { ratio, ...middle } = defined(all[Math.floor((all.length - 1) / 2)], 'a round');
   const ours = { ...middle.ours, ...latenciesOf(sides.ours) };
   const theirs = { ...middle.theirs, ...latenciesOf(sides.theirs) };
   const against = running.get(sides.theirs.system)?.version;

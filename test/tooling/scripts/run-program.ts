@@ -70,7 +70,8 @@ if (program === undefined) {
     console.log(`  ${(each || '(none)').padEnd(15)}${purpose}`);
   process.exitCode = name === '' ? 0 : 2;
 } else {
-  if (script === 'bench') process.env['TEST_MEMORY_LIMIT'] ??= `${SERVER_MEMORY_MIB}MiB`;
+  // The manual quotes the pauses of chaos runs too.
+  if (script === 'bench' || script === 'chaos') process.env['TEST_MEMORY_LIMIT'] ??= `${SERVER_MEMORY_MIB}MiB`;
   // The program takes over this process, so it gets the signals and cleans up after itself.
   process.execve?.(process.execPath, [process.execPath, join(import.meta.dirname, '../..', program[0]), ...args]);
 }

@@ -34,7 +34,6 @@ interface Watched {
   readonly awaited: () => number | null;
   last: number | null;
   since: number;
-  hasProgressed?: true;
 }
 
 export class LivenessClients {
@@ -78,12 +77,13 @@ export class LivenessClients {
   }
 
   /**
-   * Makes each client's first wait count from now, if it still lasts. A new client needs five round
-   * trips for its first member and five for the leader. These 4 s are not caused by a fault: the
-   * writer of seed 5189 spends them before a failover of 5.9 s. All later waits count in full.
+   * Makes the current waits count from now, because distance alone can take 4 s of a call: five
+   * round trips for a new connection, and five more after a redirect. The writer of seed 5189
+   * spends them before a failover of 5.9 s. Later calls open connections too, as the reader of seed
+   * 207354452 does for 2 s before the fault.
    */
-  restartFirstWaits(): void {
-    for (const client of this.#watched) if (!client.hasProgressed) client.since = this.#world.scheduler.now;
+  restartPauses(): void {
+    for (const client of this.#watched) client.since = this.#world.scheduler.now;
   }
 
   /** No new call begins. */
@@ -105,7 +105,6 @@ export class LivenessClients {
     for (const client of this.#watched) {
       const awaited = client.awaited();
       if (awaited === null || awaited !== client.last) client.since = now;
-      if (client.last !== null && awaited !== client.last) client.hasProgressed = true;
       client.last = awaited;
       ensure(
         now - client.since <= pauseSecondsMax * SECOND,

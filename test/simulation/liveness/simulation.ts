@@ -97,7 +97,7 @@ class LivenessSimulation extends Simulation<LivenessProfile> implements Liveness
     const healthy = this.#all.filter((machine) => machine !== first && machine !== second);
     this.#clients.start(healthy);
     await this.sleep(this.random.between(4 * SECOND, 7 * SECOND));
-    this.#clients.restartFirstWaits();
+    this.#clients.restartPauses();
 
     if (second !== undefined && secondFault !== null) this.#strike(second, secondFault);
     if (trial === 'bulkByLog' || trial === 'bulkBySnapshot') await this.#sendBulk(leader, first);

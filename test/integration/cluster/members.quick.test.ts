@@ -6,7 +6,7 @@ import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { ANY, append, at, eventId, eventIds, part, proposed } from '../../support/events.ts';
 import { eventually } from '../../support/eventually.ts';
 import { SyncGate } from '../../support/disk/sync-gate.ts';
-import { MemoryCluster } from '../../support/cluster/memory-cluster.ts';
+import { MemoryCluster, PATIENT } from '../../support/cluster/memory-cluster.ts';
 
 const SIGNAL = new AbortController().signal;
 const NAMES = ['a', 'b', 'c'];
@@ -160,7 +160,7 @@ describe('three members', () => {
   });
 
   it('transfer leadership without a failed append', async () => {
-    cluster = await MemoryCluster.start(NAMES);
+    cluster = await MemoryCluster.start(NAMES, PATIENT);
     const old = await cluster.leader();
     const appends = Array.from({ length: 50 }, (_, id) => cluster.append(id));
     await old.node.transferLeadership(2000);
@@ -173,7 +173,7 @@ describe('three members', () => {
 describe('transferring leadership', () => {
   it('logs no warning when a transfer is under way, or this member does not lead', async () => {
     const warnings: string[] = [];
-    cluster = new MemoryCluster({}, { ...silentLogger, warn: (message) => warnings.push(message) });
+    cluster = new MemoryCluster(PATIENT, { ...silentLogger, warn: (message) => warnings.push(message) });
     await Promise.all(NAMES.map((name) => cluster.open(name, cluster.initial(NAMES))));
     const old = await cluster.leader();
     const transferred = old.node.admin.transferLeadership(null, SIGNAL);

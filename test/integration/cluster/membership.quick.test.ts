@@ -7,7 +7,7 @@ import type { LogFields } from '../../../src/telemetry/logger.ts';
 import { eventIds } from '../../support/events.ts';
 import { eventually } from '../../support/eventually.ts';
 import { SyncGate } from '../../support/disk/sync-gate.ts';
-import { MemoryCluster, untilNotRefused } from '../../support/cluster/memory-cluster.ts';
+import { MemoryCluster, PATIENT, untilNotRefused } from '../../support/cluster/memory-cluster.ts';
 
 const SIGNAL = new AbortController().signal;
 const NAMES = ['a', 'b', 'c'];
@@ -97,7 +97,7 @@ describe('membership', () => {
   });
 
   it('a leader that is to be removed lets the next leader remove it', async () => {
-    cluster = await MemoryCluster.start(NAMES);
+    cluster = await MemoryCluster.start(NAMES, PATIENT);
     await cluster.append(0);
     const old = await cluster.leader();
     await removeAnywhere(old.disk.memberId);
@@ -108,7 +108,7 @@ describe('membership', () => {
   });
 
   it('the only voter is not replaced, because no member could tell whether that is durable', async () => {
-    cluster = await MemoryCluster.start(['a']);
+    cluster = await MemoryCluster.start(['a'], PATIENT);
     await cluster.open('b');
     const { admin } = cluster.member('a').node;
     const { id } = await admin.addLearner('b', SIGNAL);
@@ -123,7 +123,7 @@ describe('membership', () => {
   it.each(['follower', 'leader'])(
     'the remaining member of two serves alone after a power failure, when the other, the %s, is gone for good',
     async (removed) => {
-      cluster = await MemoryCluster.start(['a', 'b']);
+      cluster = await MemoryCluster.start(['a', 'b'], PATIENT);
       await cluster.append(0);
       const leader = await cluster.leader();
       const follower = cluster.member(leader.name === 'a' ? 'b' : 'a');
@@ -205,10 +205,10 @@ describe('membership', () => {
 
   it('an invitation adds exactly one member as a learner, and survives a leader change', async () => {
     const warnings: string[] = [];
-    cluster = new MemoryCluster(
-      {},
-      { ...silentLogger, info: (_, fields = {}) => warnings.push(String(fields['reason'])) },
-    );
+    cluster = new MemoryCluster(PATIENT, {
+      ...silentLogger,
+      info: (_, fields = {}) => warnings.push(String(fields['reason'])),
+    });
     await Promise.all(NAMES.map((name) => cluster.open(name, cluster.initial(NAMES))));
     await cluster.append(0);
     const { admin } = (await cluster.leader()).node;

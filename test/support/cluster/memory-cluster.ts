@@ -27,6 +27,11 @@ export interface Member {
 
 const SIGNAL = new AbortController().signal;
 export const FAST: Partial<DriverSettings> = { tickMillis: 10, electionTicks: 10, leaderWaitTimeouts: 2 };
+/**
+ * For tests in which a transfer of leadership must succeed. A transfer may take two election
+ * timeouts, and a busy machine can stall for longer than two of `FAST`.
+ */
+export const PATIENT: Partial<DriverSettings> = { electionTicks: 50 };
 
 export class MemoryCluster {
   readonly network = new MemoryNetwork();

@@ -51,6 +51,8 @@ export interface StuckDetectorParts extends Pick<
 
 interface Probe {
   readonly startedAt: number;
+  /** This member led and answered the probe itself, which proves no contact with the others. */
+  isOwn?: boolean;
   /** The index to apply. Null: the leader has not answered yet. */
   index: number | null;
   millis: number;
@@ -132,16 +134,20 @@ export class StuckDetector {
       this.#reportedAt = this.#now;
       this.#parts.reportNow();
     }
-    // Noticing that the leader is gone takes up to two election timeouts.
-    const excusedMillis = driver.leaderId === 0 ? 2 * driver.electionMillis : 0;
+    // Noticing that the leader is gone takes up to two election timeouts. A deposed leader has
+    // spent them before it began to probe, while its clients were already waiting.
+    const excusedMillis = driver.leaderId === 0 && !this.#isDeposed ? 2 * driver.electionMillis : 0;
     this.#judge(Math.max(storageMillis, waitMillis - excusedMillis));
   }
 
   #advanceProbe(): void {
     const { driver, settings } = this.#parts;
-    if (this.#probe === null && this.#now - this.#finished.startedAt < PROBE_MILLIS) return;
+    if (this.#probe === null && !this.#isDeposed && this.#now - this.#finished.startedAt < PROBE_MILLIS) return;
     const probe = (this.#probe ??= this.#beginProbe());
-    if (driver.leading) probe.index ??= driver.commitIndex;
+    if (driver.leading) {
+      probe.index ??= driver.commitIndex;
+      probe.isOwn = true;
+    }
     // An election is no fault of this member, which gets half of its time to reach the new leader.
     if (driver.leaderId !== 0 && driver.term !== this.#ledTerm) {
       this.#ledTerm = driver.term;
@@ -202,6 +208,11 @@ export class StuckDetector {
     // A leader stays ready, and hands over if another voter does better.
     if (driver.leading) return Infinity;
     return Math.max(this.#limitMillis, SLOWER_FACTOR * this.#leaderLagMillis);
+  }
+
+  /** This member no longer leads, and has not yet caught up with another leader. */
+  get #isDeposed(): boolean {
+    return this.#finished.isOwn === true && !this.#parts.driver.leading;
   }
 
   get #isSeeding(): boolean {

@@ -127,6 +127,28 @@ it('a leader that is cut off releases all its appends after one wait for a leade
   expect(await appends.at(-1)).toMatchObject({ code: 'NOT_LEADER' });
 });
 
+it('a deposed leader gets no further time to notice that it is cut off, until it has caught up', async () => {
+  const { a, network, pass, within, outcome, leader } = await startTimedCluster();
+  await pass(1000);
+  for (const other of ['b', 'c']) network.cut('a', other);
+  const waiting = read(a, 'linearizable');
+  await within(2500, () => !a.admin.leader().self);
+  // It hears the next leader, until that one closes the silent connection.
+  await pass(2000);
+  network.isolate('a');
+  await pass(STUCK_MILLIS - 2300);
+  expect(a.readiness.notReady).toBeNull();
+  expect(await outcome(500, waiting)).toMatchObject({ code: 'NOT_SERVING' });
+  expect(a.admin.status().stuck).toBe('leader');
+
+  network.heal();
+  await within(3000, () => a.readiness.notReady === null);
+  expect(leader()).not.toBe(a);
+  network.isolate('a');
+  await pass(STUCK_MILLIS + 1500);
+  expect(a.admin.status().stuck).toBeNull();
+});
+
 describe('slow disks on all members', () => {
   it.each(['log', 'writes'] as const)('change neither readiness nor the leader: %s', async (part) => {
     const { a, b, c, members, pass, appendAt } = await startTimedCluster();

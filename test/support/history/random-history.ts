@@ -77,7 +77,10 @@ function read(base: Line, log: readonly LogEvent[], random: SeededRandom): Histo
 }
 
 function fresh(base: Line, transaction: boolean, log: readonly LogEvent[], random: SeededRandom): Line {
-  const ids = (): string[] => Array.from({ length: 1 + random.below(2) }, () => `e${random.below(1e9)}`);
+  // No client makes two calls at the same time, so no two events get the same id.
+  let count = 0;
+  const id = (): string => `e${base.client}.${base.call}.${count++}`;
+  const ids = (): string[] => Array.from({ length: 1 + random.below(2) }, id);
   const condition: Condition = {
     tag: 'even',
     after: random.below(2) === 0 ? null : random.below(log.length + 1) - 1,

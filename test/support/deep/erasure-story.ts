@@ -29,10 +29,11 @@ const WAIT_MILLIS = 120_000;
 interface Action<Result> {
   /** The revisions that it removes or erases. */
   readonly revisions: readonly number[];
-  readonly run: (client: GraveyarClient, person: Person) => Promise<Result>;
+  readonly run: (client: GraveyarClient, person: Person, isTombstoned?: boolean) => Promise<Result>;
 }
 
-const REMOVALS = {
+/** The ways to remove the events of a person. */
+export const REMOVALS = {
   delete: { revisions: ALL, run: (client, { streamId }) => client.deleteStream(streamId) },
   tombstone: { revisions: ALL, run: (client, { streamId }) => client.deleteStream(streamId, { tombstone: true }) },
   truncate: {
@@ -47,10 +48,14 @@ const REMOVALS = {
 } satisfies Record<string, Action<unknown>>;
 
 /** These ways find events that are removed. Each returns the position of its erasure. */
-const BY_STREAM = {
+export const BY_STREAM = {
   old: { revisions: [OLD], run: (client, { streamId }) => client.eraseEvents(streamId, [OLD], ASKED) },
   all: { revisions: ALL, run: (client, { streamId }) => client.eraseEvents(streamId, 'all', ASKED) },
-  stream: { revisions: ALL, run: (client, { streamId }) => client.eraseStream(streamId, ASKED) },
+  stream: {
+    revisions: ALL,
+    // A tombstoned stream refuses a plain deletion.
+    run: (client, { streamId }, tombstone = false) => client.eraseStream(streamId, { ...ASKED, tombstone }),
+  },
   prefix: { revisions: ALL, run: (client, { streamId }) => eraseMatching(client, { streamPrefix: streamId }) },
 } satisfies Record<string, Action<number>>;
 
@@ -133,7 +138,7 @@ export async function play(
   const { revisions, run } = WAYS[way];
   const stopReading = meanwhile === 'reads' ? await keepReading(cluster) : null;
   try {
-    const position = await run(client, person);
+    const position = await run(client, person, removal === 'tombstone');
     if (meanwhile === 'join') await cluster.addLearner();
     if (meanwhile === 'kill') await killWhileErasing(anyMember(), client, position);
     if (absent !== null) await returnLast(absent, client, position);

@@ -32,11 +32,13 @@ export interface KeyValueReader {
    * key is asked for twice. The caller may then free it.
    */
   readonly givesOwnPages?: boolean;
+  /** The number of reads that the engine runs at the same time, if it has a limit. */
+  readonly readsAtOnce?: number | undefined;
 
   /**
    * Returns the values of the keys, in the same order; null for a missing key. `packed` saves
    * scans: an entry of the stream index may then have the following ones in its value, and their
-   * keys may be missing.
+   * keys may be missing. A write during the call may show in only some of the values.
    */
   getMany(keys: readonly Uint8Array[], form?: 'packed'): Promise<(Uint8Array | null)[]>;
 

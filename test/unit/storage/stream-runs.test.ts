@@ -1,7 +1,7 @@
 // A store with the stream index in runs reads like one with a key for each entry: at any time,
 // after a crash at any write, and beside merges and deletions.
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { yieldToEventLoop } from '../../../src/lib/clock.ts';
 import { DEFAULT_SHAPE } from '../../../src/storage/state/event-id-index/index-shape.ts';
 import {
@@ -20,7 +20,7 @@ import {
   streamIndexKey,
   streamJournalKey,
 } from '../../../src/storage/state/keys.ts';
-import { BULK_LIMITS, StreamRuns } from '../../../src/storage/state/stream-runs/stream-runs.ts';
+import { BULK_LIMITS, MERGE_STEP_KEYS, StreamRuns } from '../../../src/storage/state/stream-runs/stream-runs.ts';
 import { encodeHead, encodeLocation } from '../../../src/storage/state/values.ts';
 import { joinGroup } from '../../../src/record/group.ts';
 import type { StoredRecord } from '../../../src/record/record.ts';
@@ -168,6 +168,45 @@ describe('a store with the stream index in runs', () => {
     await runs.write(append(one(0)));
     expect(await counts()).toEqual([1, 1, 1]);
     expect((await readMeta(engine, 'here'))?.format).toBe(FORMAT_WITHOUT_IMPORTS);
+  });
+
+  it.each([
+    [1, 200],
+    [2, MERGE_STEP_KEYS + 200],
+  ])('with %i entries a stream merges in writes of less than %i keys', async (entries, keysMax) => {
+    const [engine, model, append] = [await emptyEngine(), new MemoryKeyValue(), appender()];
+    const runs = await StreamRuns.open(engine, 'here', { bytes: 1 << 20, streams: 1200, writes: 999, packEntries: 32 });
+    const write = engine.write.bind(engine);
+    engine.write = (fill) =>
+      write((batch) => {
+        const counted = { put: vi.fn(batch.put.bind(batch)), delete: vi.fn(batch.delete.bind(batch)) };
+        fill(counted);
+        expect(counted.put.mock.calls.length + counted.delete.mock.calls.length).toBeLessThan(keysMax);
+      });
+    for (let first = 0; first < 1300; first += 12) {
+      const fill = append(Array.from({ length: 12 * entries }, (_, n) => one(first + (n % 12))).flat());
+      await Promise.all([runs.write(fill), model.write(fill)]);
+    }
+    expect(await engine.scan(INDEX, ALL)).toHaveLength(1200);
+    expect(await contentOf(runs)).toBe(await contentOf(model));
+  });
+
+  it('goes on after a crash within a merge, although its packs grow and lose entries', async () => {
+    const [engine, model, append] = [await emptyEngine(), new MemoryKeyValue(), appender()];
+    let runs = await StreamRuns.open(engine, 'here');
+    const both = (fill: Fill) => Promise.all([runs.write(fill), model.write(fill)]);
+    await both(append(Array.from({ length: 1200 }, (_, n) => one(n % 600)).flat()));
+    const write = engine.write.bind(engine);
+    const remove: Fill = (batch) => batch.delete(streamIndexKey(0, 1));
+    engine.write = (fill) => write(fill).then(() => Promise.reject(new Error('crash')));
+    await expect(runs.write(remove)).rejects.toThrow('crash');
+    engine.write = write;
+    runs = await StreamRuns.open(engine, 'here');
+    expect(await contentOf(runs)).toBe(await contentOf(model));
+    expect(await runs.getMany([streamIndexKey(0, 2)])).toEqual([null]);
+    await both(append(one(0)));
+    await both(remove);
+    expect(await contentOf(runs)).toBe(await contentOf(model));
   });
 
   it('gets the same entries from a bulk load, also after a crash, and has no journal after its flush', async () => {

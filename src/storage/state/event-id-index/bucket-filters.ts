@@ -118,7 +118,7 @@ export class BucketFilters {
 
   #chunkOf(runId: number, number: number): Chunk | null {
     const run = this.#runs.get(runId);
-    if (run === undefined) return null;
+    if (run === undefined || number < run.fromChunk) return null;
     let chunk = run.chunks.get(number);
     if (chunk === undefined) {
       const slices = Array.from({ length: run.slices }, () => new Uint8Array(CHUNK_BUCKETS * SLICE_BYTES));

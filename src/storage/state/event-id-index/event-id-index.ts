@@ -60,6 +60,8 @@ export interface IndexChange {
 const FILTER_MEMORY = 128 * MiB;
 /** Buckets fetched at once. */
 const FETCHES_AT_ONCE = 256;
+/** A write builds this many filters. Those of a whole run would stall the server. */
+const FILTERS_AT_ONCE = 32;
 const NO_CHANGE: IndexChange = { hasEmptyRuns: false, write: () => undefined, done: () => undefined };
 
 export class EventIdIndex {
@@ -77,6 +79,8 @@ export class EventIdIndex {
   readonly #merger: RunMerger;
   /** The changes of the write in progress, if any. */
   #draft: IndexDraft | null = null;
+  /** Written buckets without a filter yet. They are at most as many as a new run has. */
+  #unlearned: IndexDraft['puts'] = [];
   /** The buckets that {@link shrink} rewrites now, if any. */
   #shrinking: BucketRange | null = null;
 
@@ -150,6 +154,7 @@ export class EventIdIndex {
     // Lookups may find these events before they are visible; they ignore positions beyond their own
     // end.
     for (const append of appends) this.restore(append);
+    this.#learn(0);
     const { made, merged, empty } = this.#progress;
     const draft = { puts: [], deletes: [], taken: [], made: [...made], merged: [...merged], empty: [...empty] };
     this.#draft = draft;
@@ -182,9 +187,17 @@ export class EventIdIndex {
         this.#version += 1;
         this.#runs = liveRuns(this.#shape, progress);
         this.#filters.fit(this.#runs);
-        for (const { level, run, bucket, value } of puts) this.#filters.learn(runId(level, run), bucket, value);
+        this.#unlearned = this.#unlearned.concat(puts);
+        this.#learn(this.#unlearned.length - 2 ** this.#shape.bucketBits);
       },
     };
+  }
+
+  /** Builds the next few filters, and at least `count`. */
+  #learn(count: number): void {
+    for (const { level, run, bucket, value } of this.#unlearned.splice(0, Math.max(count, FILTERS_AT_ONCE))) {
+      this.#filters.learn(runId(level, run), bucket, value);
+    }
   }
 
   /**

@@ -3,14 +3,14 @@
  * them in the layout of the journal (src/storage/FORMAT.md, "Runs of the stream index"), so an
  * entry needs no object of its own.
  *
- * Invariants: bytes that were added never change. The entries of a stream's index ascend. Must not
- * know the engine.
+ * Invariants: readers get copies, because the next run uses the same buffer. The entries of a
+ * stream's index ascend. Must not know the engine.
  */
 import { Buffer } from 'node:buffer';
-import { assert } from '../../../lib/assert.ts';
+import { assert, defined } from '../../../lib/assert.ts';
 import { readU16, readU32, readU64, writeU16 } from '../../../lib/big-endian.ts';
 import { corruption } from '../../../record/corruption.ts';
-import type { KeyValueEntry, ScanOptions, WriteBatch } from '../../key-value/key-value.ts';
+import type { KeyValueEntry, ScanOptions } from '../../key-value/key-value.ts';
 import { keyKinds, keyText } from '../keys.ts';
 import type { KeyRange } from '../keys.ts';
 import { COUNT_AT, INDEX_KEY_BYTES, PLACE_BYTES, STREAM_PREFIX_BYTES } from './pack.ts';
@@ -29,6 +29,12 @@ export function journalBytes(entries: readonly KeyValueEntry[]): number {
   return entries.reduce((sum, { key, value }) => sum + LENGTH_BYTES + key.length + value.length, 0);
 }
 
+/** Where the first and the newest head of a stream begin. */
+interface Head {
+  readonly firstAt: number;
+  at: number;
+}
+
 export class OpenRun {
   readonly #bytes: Buffer;
   #end = 0;
@@ -36,12 +42,21 @@ export class OpenRun {
   /** Where the entries of each stream's index begin, by stream number. */
   readonly #index = new Map<number, number[]>();
   /** Where the newest head of each stream begins, by its key with one character per byte. */
-  readonly #heads = new Map<string, { at: number }>();
+  readonly #heads = new Map<string, Head>();
   /** The same heads by stream number, which saves decoding the key of a known stream. */
-  readonly #headsByNumber = new Map<number, { at: number }>();
+  readonly #headsByNumber = new Map<number, Head>();
+  /** {@link takeSingles} has passed this many streams, and goes on with these iterators. */
+  #passed = 0;
+  readonly #nextIndex = this.#index.values();
+  readonly #nextHead = this.#heads.values();
 
-  constructor(capacity: number) {
-    this.#bytes = Buffer.allocUnsafeSlow(capacity);
+  /**
+   * Takes over the buffer of `merged` if it has the right size. A buffer that has lived as long as
+   * a run is freed only by a collection of the whole heap.
+   */
+  constructor(capacity: number, merged: OpenRun | null = null) {
+    this.#bytes =
+      merged !== null && merged.#bytes.length === capacity ? merged.#bytes : Buffer.allocUnsafeSlow(capacity);
   }
 
   /** The number of calls of {@link add}. */
@@ -101,11 +116,11 @@ export class OpenRun {
   get(key: Uint8Array): Uint8Array | undefined {
     if (key[0] === keyKinds.streamHead) {
       const at = this.#heads.get(keyText(key))?.at;
-      return at === undefined ? undefined : this.#entry(at).value;
+      return at === undefined ? undefined : this.#copy(at).value;
     }
     const starts = this.#index.get(readU64(key, 1)) ?? [];
     const at = starts[this.#countBelow(starts, key)];
-    return at !== undefined && this.#compare(at, key) === 0 ? this.#entry(at).value : undefined;
+    return at !== undefined && this.#compare(at, key) === 0 ? this.#copy(at).value : undefined;
   }
 
   /** The first heads of a range. Looks at all heads. */
@@ -115,7 +130,7 @@ export class OpenRun {
     const names = [...this.#heads.keys()].filter((name) => name >= gte && name < lt).sort();
     return (reverse ? names.reverse() : names)
       .slice(0, limit)
-      .map((name) => this.#entry(this.#heads.get(name)?.at ?? 0));
+      .map((name) => this.#copy(this.#heads.get(name)?.at ?? 0));
   }
 
   /** The first entries of a range of the stream index. */
@@ -129,16 +144,35 @@ export class OpenRun {
       const from = this.#countBelow(starts, gte);
       const to = this.#countBelow(starts, lt);
       for (let i = 0; i < to - from; i++) {
-        if (entries.push(this.#entry(starts[reverse ? to - 1 - i : from + i] ?? 0)) === limit) return entries;
+        if (entries.push(this.#copy(starts[reverse ? to - 1 - i : from + i] ?? 0)) === limit) return entries;
       }
     }
     return entries;
   }
 
-  /** Writes every head, and the entries of each stream in packs of at most `entriesMax`. */
-  merge(batch: WriteBatch, entriesMax: number): void {
+  /**
+   * Passes the streams up to a share from 0 to 1, oldest first. Returns the entries and heads of
+   * those that have only one, and so will probably get no other. The caller must store them.
+   */
+  takeSingles(share: number): KeyValueEntry[] {
+    const entries: KeyValueEntry[] = [];
+    for (; this.#passed < share * Math.min(this.#index.size, this.#heads.size); this.#passed += 1) {
+      const starts = defined(this.#nextIndex.next().value, 'a stream');
+      const { firstAt, at } = defined(this.#nextHead.next().value, 'a head');
+      if (starts.length === 1) entries.push(this.#entry(starts[0] ?? 0));
+      if (at === firstAt) entries.push(this.#entry(at));
+    }
+    return entries;
+  }
+
+  /**
+   * Yields what {@link takeSingles} has not returned: heads, and the entries of each stream in
+   * packs of at most `entriesMax`. A stream's first pack replaces the single that it has outgrown.
+   */
+  *rest(entriesMax: number): Generator<KeyValueEntry> {
     const bytes = this.#bytes;
-    for (const starts of this.#index.values()) {
+    for (const [stream, starts] of [...this.#index.values()].entries()) {
+      if (stream < this.#passed && starts.length === 1) continue;
       for (let first = 0, end = 1; first < starts.length; end += 1) {
         if (end - first < entriesMax && this.#follows(starts[end], starts[end - 1] ?? 0)) continue;
         const places = Buffer.allocUnsafe((end - first) * PLACE_BYTES);
@@ -146,13 +180,12 @@ export class OpenRun {
           const from = (starts[i] ?? 0) + PLACE_AT;
           for (let byte = 0; byte < PLACE_BYTES; byte += 1) places[to++] = bytes[from + byte] ?? 0;
         }
-        batch.put(this.#entry(starts[first] ?? 0).key, places);
+        yield { key: this.#entry(starts[first] ?? 0).key, value: places };
         first = end;
       }
     }
-    for (const { at } of this.#heads.values()) {
-      const { key, value } = this.#entry(at);
-      batch.put(key, value);
+    for (const [stream, { firstAt, at }] of [...this.#heads.values()].entries()) {
+      if (stream >= this.#passed || at !== firstAt) yield this.#entry(at);
     }
   }
 
@@ -171,7 +204,7 @@ export class OpenRun {
       if (bytes[i] !== bytes[head.at + i - at]) head = undefined;
     if (head === undefined) {
       const name = bytes.toString('latin1', at + LENGTH_BYTES, keyEnd);
-      head = this.#heads.get(name) ?? { at };
+      head = this.#heads.get(name) ?? { firstAt: at, at };
       this.#heads.set(name, head);
       this.#headsByNumber.set(streamNumber, head);
     }
@@ -200,8 +233,14 @@ export class OpenRun {
     return this.#bytes.compare(key, 0, key.length, at + LENGTH_BYTES, at + LENGTH_BYTES + INDEX_KEY_BYTES);
   }
 
-  #entry(at: number): KeyValueEntry {
+  #copy(at: number): KeyValueEntry {
     const bytes = this.#bytes;
+    const copy = Buffer.allocUnsafe(LENGTH_BYTES + readU16(bytes, at) + valueBytes(bytes[at + LENGTH_BYTES]));
+    bytes.copy(copy, 0, at);
+    return this.#entry(0, copy);
+  }
+
+  #entry(at: number, bytes = this.#bytes): KeyValueEntry {
     const keyAt = at + LENGTH_BYTES;
     const valueAt = keyAt + readU16(bytes, at);
     return { key: bytes.subarray(keyAt, valueAt), value: bytes.subarray(valueAt, valueAt + valueBytes(bytes[keyAt])) };

@@ -86,6 +86,11 @@ export class StoredPacks {
       }
       more(batch);
     });
+    this.forget();
+  }
+
+  /** Must be called after a write that may have replaced packs. */
+  forget(): void {
     this.#remembered = new Map();
   }
 

@@ -6,6 +6,7 @@
  * Invariants: each write stores its collected entries in one journal entry, atomically with its
  * other changes. So a crash loses nothing that the engine would have kept. Collected entries become
  * visible when their write settles, and never before its other changes. Writes run one at a time.
+ * The journal stays until the whole run is in the engine, so a merge may take several writes.
  * Must not know records or the log. Layout: src/storage/FORMAT.md, "Runs of the stream index".
  */
 import { Buffer } from 'node:buffer';
@@ -35,12 +36,14 @@ export interface RunLimits {
   readonly isBulk?: boolean;
 }
 
-/** About 14,000 appends. The other limits bound how long a merge blocks the main thread. */
+/** About 14,000 appends. The other limits bound how long a merge delays other writes. */
 const LIMITS: RunLimits = { bytes: 1024 * 1024, streams: 4096, writes: 1024, packEntries: PACK_ENTRIES_MAX };
 /** A run of a bulk load holds about 230,000 appends. */
 export const BULK_LIMITS: RunLimits = { ...LIMITS, bytes: 16 * 1024 * 1024, streams: 32_768, isBulk: true };
 /** An upper bound on the writes of a stored run, which may have had other limits. */
 const JOURNAL_MAX = 65_536;
+/** One write of a merge has this many keys. Each takes the main thread about three microseconds. */
+export const MERGE_STEP_KEYS = 1024;
 const NOTHING = new Uint8Array(0);
 
 /** What a write adds to the run: in the layout of the journal, and as single entries. */
@@ -61,6 +64,7 @@ type Change = readonly [key: Uint8Array, value: Uint8Array | null];
 export class StreamRuns implements KeyValue {
   readonly recoveredBytes: number;
   readonly givesOwnPages: boolean;
+  readonly readsAtOnce: number | undefined;
   readonly #engine: KeyValue;
   readonly #limits: RunLimits;
   readonly #packs: StoredPacks;
@@ -72,6 +76,7 @@ export class StreamRuns implements KeyValue {
     this.recoveredBytes = engine.recoveredBytes;
     this.#engine = engine;
     this.givesOwnPages = engine.givesOwnPages === true;
+    this.readsAtOnce = engine.readsAtOnce;
     this.#limits = limits;
     this.#packs = new StoredPacks(engine);
     this.#run = run;
@@ -190,17 +195,24 @@ export class StreamRuns implements KeyValue {
   async #put(entries: JournalEntries, changes: readonly Change[]): Promise<void> {
     const { bytes } = entries;
     if (bytes === 0) return this.#engine.write((batch) => replay(batch, changes));
-    const { streams, writes, freeBytes } = this.#run;
-    if (bytes > freeBytes || streams >= this.#limits.streams || writes >= this.#limits.writes) await this.#merge(bytes);
+    if (bytes > this.#run.freeBytes || this.#fullness >= 1) await this.#merge(bytes);
     const run = this.#run;
     const format = run.writes === 0 ? Math.max(FORMAT_WITHOUT_IMPORTS, await this.#formatAfter(changes)) : null;
     const encoded = run.encode(entries.encoded, entries.collected);
     await this.#engine.write((batch) => {
       replay(batch, changes);
       batch.put(streamJournalKey(run.writes), encoded);
+      // The writes of a run's second half share the work of its merge.
+      for (const { key, value } of run.takeSingles(2 * this.#fullness - 1)) batch.put(key, value);
       if (format !== null) writeFormat(batch, format);
     });
     run.add(encoded);
+  }
+
+  /** The share that the run has used of the limit that it is closest to. */
+  get #fullness(): number {
+    const [run, { streams, writes, bytes }] = [this.#run, this.#limits];
+    return Math.max(run.streams / streams, run.writes / writes, 1 - run.freeBytes / bytes);
   }
 
   async #formatAfter(changes: readonly Change[]): Promise<number> {
@@ -219,11 +231,17 @@ export class StreamRuns implements KeyValue {
   /** Moves the run into the engine, and begins one with room for at least `bytes`. */
   async #merge(bytes: number): Promise<void> {
     const run = this.#run;
+    const step: Change[] = [];
+    for (const { key, value } of run.rest(this.#limits.packEntries)) {
+      if (step.push([key, value]) === MERGE_STEP_KEYS)
+        await this.#engine.write((batch) => replay(batch, step.splice(0)));
+    }
     await this.#engine.write((batch) => {
-      run.merge(batch, this.#limits.packEntries);
+      replay(batch, step);
       for (let write = 0; write < run.writes; write++) batch.delete(streamJournalKey(write));
     });
-    this.#run = new OpenRun(Math.max(this.#limits.bytes, bytes));
+    this.#packs.forget();
+    this.#run = new OpenRun(Math.max(this.#limits.bytes, bytes), run);
   }
 }
 

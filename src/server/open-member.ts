@@ -89,6 +89,7 @@ export async function openMember(settings: Settings, context: MemberContext): Pr
       engine: {
         maxOpenFiles: Math.min(context.descriptors.tables, context.memory.tables),
         writeBufferSize: context.memory.writeBuffer,
+        pageCacheBytes: context.memory.pageCache,
         blockCache: context.memory.hasBlockCache,
         tableCacheIndexAndFilterBlocks: context.memory.hasBlockCache,
       },

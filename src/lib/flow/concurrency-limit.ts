@@ -16,6 +16,11 @@ export class ConcurrencyLimit {
     return this.#waiting.length > 0;
   }
 
+  /** Whether another task would begin at once. */
+  get hasRoom(): boolean {
+    return this.#active < this.#most;
+  }
+
   /** Runs `work` as soon as there is room, and returns its result. */
   async run<T>(work: () => Promise<T>): Promise<T> {
     if (this.#active >= this.#most) {

@@ -69,6 +69,10 @@ export interface MemoryPlan {
   readonly writeBuffer: number;
   /** Whether RocksDB has its block cache, which is part of the memory at rest. */
   readonly hasBlockCache: boolean;
+  /** What the kernel's page cache usually gets, because other parts leave their shares unused. */
+  readonly pageCache: number;
+  /** The number of threads in Node's pool. Each takes up to {@link THREAD_BYTES}. */
+  readonly threads: number;
   /** Indexes and filters of RocksDB's open tables, beyond the first {@link TABLES_MIN}. */
   readonly tableIndexes: number;
   /** The number of tables that RocksDB keeps open. It reopens others when it needs them. */
@@ -114,6 +118,10 @@ const SPARE_FROM = 1_600 * MiB;
 export const TARGET_BYTES = { s3: 32 * MiB, directory: 96 * MiB };
 /** A fetch may find the largest event, which RocksDB, the read and the response copy. */
 const FETCH_BYTES = 5 * limits.eventBytes;
+/** A thread of the pool touches about this much of its stack. */
+const THREAD_BYTES = MiB / 4;
+/** Half of the threads read. Twelve reads of 4 ms use up the 3,000 IOPS of a usual volume. */
+const THREADS_MAX = 24;
 const CALL_BYTES = 16 * 1024;
 /** The young generation has this part of the memory. */
 const YOUNG_PART = 1 / 32;
@@ -201,6 +209,8 @@ function divide(
     replication: share(6, 64 * MiB),
     writeBuffer: share(4, 64 * MiB),
     hasBlockCache: total >= BLOCK_CACHE_FROM,
+    pageCache: Math.floor(total / 2),
+    threads: Math.floor(share(2.5, THREADS_MAX * THREAD_BYTES) / THREAD_BYTES),
     tableIndexes,
     tables: TABLES_MIN + Math.floor(tableIndexes / TABLE_INDEX_BYTES),
     snapshots: share(3, 64 * MiB),
@@ -222,7 +232,7 @@ function roomForCache(plan: MemoryPlan, free: number): number {
   const clients = plan.requests + plan.responses + plan.windows + plan.calls * CALL_BYTES;
   const events = plan.appends + plan.loads + plan.subscriptions + plan.consumerGroups;
   const storage = WRITE_BUFFERS * plan.writeBuffer + plan.tableIndexes + plan.idFilters + plan.erasures;
-  const heap = (plan.workers + 1) * plan.garbage + 2 * plan.semiSpace;
+  const heap = (plan.workers + 1) * plan.garbage + 2 * plan.semiSpace + plan.threads * THREAD_BYTES;
   const left = free * (1 - UNPLANNED_PART) - clients - events - storage - heap - plan.replication - plan.snapshots;
   return Math.floor(Math.max(plan.eventCache, Math.min(left, plan.total * CACHE_PART_MAX)));
 }

@@ -8,7 +8,9 @@
  * V8's young generation has a minimum size, which is a flag. By default it is so small that
  * requests in progress count as old objects, which are expensive to collect.
  *
- * The server restarts itself for both, because NODE_OPTIONS does not accept that flag, and a flag
+ * Node's thread pool has four threads by default, which reads of a network volume would all hold.
+ *
+ * The server restarts itself for these, because NODE_OPTIONS does not accept that flag, and a flag
  * in the image could not depend on the memory.
  */
 import { isMainThread } from 'node:worker_threads';
@@ -36,14 +38,16 @@ const SEMI_SPACE_FLAG = /^--(?:min|max)[-_]semi[-_]space[-_]size=(\d+)$/;
  */
 export function restartWithSettings(memoryLimit: number | null): void {
   const { env, execPath, execArgv, argv } = process;
-  const semiSpace = planMemory(memoryLimit ?? availableMemory()).semiSpace / MiB;
+  const plan = planMemory(memoryLimit ?? availableMemory());
+  const semiSpace = plan.semiSpace / MiB;
   const chosen = execArgv.flatMap((flag) => SEMI_SPACE_FLAG.exec(flag)?.[1] ?? []).map(Number);
   const fits = chosen.length > 0 && (memoryLimit === null || Math.max(...chosen) <= semiSpace);
   const allocator = isMemoryLimited(memoryLimit) ? ALLOCATOR_SETTINGS : {};
-  if (fits && Object.keys(allocator).every((name) => env[name] !== undefined)) return;
+  const variables = { ...allocator, UV_THREADPOOL_SIZE: String(plan.threads) };
+  if (fits && Object.keys(variables).every((name) => env[name] !== undefined)) return;
   if (process.platform !== 'linux' || process.execve === undefined || !isMainThread || process.channel != null) return;
   const flags = fits
     ? execArgv
     : [...execArgv.filter((flag) => !SEMI_SPACE_FLAG.test(flag)), `--min-semi-space-size=${semiSpace}`];
-  process.execve(execPath, [execPath, ...flags, ...argv.slice(1)], { ...allocator, ...env });
+  process.execve(execPath, [execPath, ...flags, ...argv.slice(1)], { ...variables, ...env });
 }

@@ -1,26 +1,29 @@
 /**
  * Limits how many reads run in the engine at once, first come, first served. There may be thousands
- * of readers. The engine and the log share a small thread pool, and a write to the log must not
- * wait behind a queue of reads.
+ * of readers, and the reads for an append must not wait behind them.
  */
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import type { PendingWork } from '../../lib/flow/pending-work.ts';
 import type { KeyRange } from '../state/keys.ts';
 import type { KeyValueEntry, KeyValueReader, ScanOptions } from './key-value.ts';
 
-/** One less than the size of Node's default thread pool. */
-const READS_AT_ONCE = 3;
+/** Readers get this part of the engine's threads, but at least the minimum. */
+const READERS_PART = 3 / 4;
+const READS_MIN = 3;
 
 export class LimitedReader implements KeyValueReader {
   readonly givesOwnPages: boolean;
+  readonly readsAtOnce: number;
   readonly #inner: KeyValueReader;
-  readonly #limit = new ConcurrencyLimit(READS_AT_ONCE);
+  readonly #limit: ConcurrencyLimit;
   readonly #running: PendingWork;
 
   /** `running` tracks the reads that are in progress in the engine. */
   constructor(inner: KeyValueReader, running: PendingWork) {
     this.#running = running;
     this.#inner = inner;
+    this.readsAtOnce = Math.max(READS_MIN, Math.floor(READERS_PART * (inner.readsAtOnce ?? 0)));
+    this.#limit = new ConcurrencyLimit(this.readsAtOnce);
     this.givesOwnPages = inner.givesOwnPages === true;
   }
 

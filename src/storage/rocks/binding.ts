@@ -70,6 +70,7 @@ export interface RocksOptions {
   readonly createIfMissing?: boolean;
   readonly readOnly?: boolean;
   readonly maxBackgroundJobs?: number;
+  readonly useDirectIOForFlushAndCompaction?: boolean;
   readonly maxOpenFiles?: number;
   readonly skipStatsUpdateOnOpen?: boolean;
   readonly writeBufferSize?: number;

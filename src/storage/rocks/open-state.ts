@@ -8,15 +8,15 @@
 import type { KeyValue } from '../key-value/key-value.ts';
 import { StreamRuns } from '../state/stream-runs/stream-runs.ts';
 import type { RunLimits } from '../state/stream-runs/stream-runs.ts';
-import type { RocksOptions } from './binding.ts';
 import { addMissingGuards, withGuards } from './guard-keys.ts';
 import { RocksKeyValue } from './rocks-key-value.ts';
+import type { EngineOptions } from './rocks-key-value.ts';
 
 /**
  * Opens RocksDB, with the stream index in runs. Without them, the newest heads and index entries
  * would be missing. Rejects as `RocksKeyValue.open` and `StreamRuns.open` do.
  */
-export async function openState(path: string, options: RocksOptions = {}, runs?: RunLimits): Promise<KeyValue> {
+export async function openState(path: string, options: EngineOptions = {}, runs?: RunLimits): Promise<KeyValue> {
   const engine = await RocksKeyValue.open(path, options, withGuards);
   try {
     if (options.readOnly !== true) await addMissingGuards(engine, path);

@@ -21,11 +21,14 @@ import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../key-va
 import type { KeyRange } from '../state/keys.ts';
 import { compactRange, openRocksDatabase } from './binding.ts';
 import type { RocksDatabase, RocksOptions } from './binding.ts';
+import { suitsDirectIo } from './direct-io.ts';
 import { deleteOldInfoLogs, keepInfoLogsTrimmed, trimInfoLogs } from './info-log.ts';
+import { ReadThreads, readThreadsOf } from './read-threads.ts';
 import { checkRecordFraming } from './record-framing.ts';
 import { rocksError } from './rocks-error.ts';
 import { scanRange } from './rocks-scan.ts';
 import { sharedKeys } from './shared-keys.ts';
+import { TableWarmer } from './table-warmer.ts';
 
 export const DEFAULT_WRITE_BUFFER_BYTES = 64 * 1024 * 1024;
 /** RocksDB's default size of the first sorted level, which a compaction may rewrite as a whole. */
@@ -73,10 +76,18 @@ const GAUGES: ReadonlyMap<string, string> = new Map([
   ['rocksdb_write_stopped', 'rocksdb.is-write-stopped'],
 ]);
 
+export interface EngineOptions extends RocksOptions {
+  /**
+   * The size that the page cache can be expected to have. It is set for a store that serves, whose
+   * tables must not delay the log; see direct-io.ts.
+   */
+  readonly pageCacheBytes?: number;
+}
+
 /** Limits of the resources that RocksDB may use in this process. */
 export type EngineLimits = Pick<
-  RocksOptions,
-  'maxOpenFiles' | 'writeBufferSize' | 'blockCache' | 'tableCacheIndexAndFilterBlocks'
+  EngineOptions,
+  'pageCacheBytes' | 'maxOpenFiles' | 'writeBufferSize' | 'blockCache' | 'tableCacheIndexAndFilterBlocks'
 >;
 
 /** Wraps the batch of each write, to add entries to it. */
@@ -85,6 +96,9 @@ type WrapBatch = (batch: WriteBatch) => WriteBatch;
 export class RocksKeyValue implements KeyValue {
   readonly recoveredBytes: number;
   readonly givesOwnPages = true;
+  readonly #reads = new ReadThreads(readThreadsOf(process.env['UV_THREADPOOL_SIZE']));
+  readonly readsAtOnce = this.#reads.count;
+  readonly #warmer: TableWarmer | null = null;
   readonly #path: string;
   readonly #options: RocksOptions;
   readonly #wrap: WrapBatch;
@@ -102,7 +116,7 @@ export class RocksKeyValue implements KeyValue {
   private constructor(
     path: string,
     database: RocksDatabase,
-    options: RocksOptions,
+    options: EngineOptions,
     recoveredBytes: number,
     wrap: WrapBatch,
   ) {
@@ -112,6 +126,13 @@ export class RocksKeyValue implements KeyValue {
     this.recoveredBytes = recoveredBytes;
     this.#wrap = wrap;
     this.#stopTrimming = options.readOnly === true ? null : keepInfoLogsTrimmed(path, systemClock);
+    if (options.useDirectIOForFlushAndCompaction !== true) return;
+    this.#warmer = new TableWarmer({
+      path,
+      bytesMax: options.pageCacheBytes ?? 0,
+      property: (name) => this.#guard(() => this.#database.getProperty(name)),
+      clock: systemClock,
+    });
   }
 
   /**
@@ -121,10 +142,12 @@ export class RocksKeyValue implements KeyValue {
    */
   static async open(
     path: string,
-    options: RocksOptions = {},
+    wanted: EngineOptions = {},
     wrap: WrapBatch = (batch) => batch,
   ): Promise<RocksKeyValue> {
     const { isNew, walBytes } = await look(path);
+    const isDirect = wanted.pageCacheBytes !== undefined && (await suitsDirectIo(join(path, 'LOG')));
+    const options = { ...wanted, useDirectIOForFlushAndCompaction: isDirect };
     // The logs are trimmed before the database opens. Otherwise a member that fails at each start
     // would leave one more log each time.
     if (options.readOnly !== true) await trimInfoLogs(path);
@@ -139,19 +162,21 @@ export class RocksKeyValue implements KeyValue {
 
   getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | null)[]> {
     if (keys.length === 0) return Promise.resolve([]);
-    return this.#guard(async () => {
-      const batch = this.#database.read({ capacity: keys.length, autoDestroy: true });
-      const values = Promise.all(keys.map((key) => batch.get(key)));
-      // A failed get rejects `values` and the flush; the flush reports it.
-      values.catch(() => undefined);
-      await batch.flush();
-      return await values;
-    });
+    return this.#guard(() => this.#reads.getMany(keys, (share) => this.#multiGet(share)));
+  }
+
+  async #multiGet(keys: readonly Uint8Array[]): Promise<(Uint8Array | null)[]> {
+    const batch = this.#database.read({ capacity: keys.length, autoDestroy: true });
+    const values = Promise.all(keys.map((key) => batch.get(key)));
+    // A failed get rejects `values` and the flush; the flush reports it.
+    values.catch(() => undefined);
+    await batch.flush();
+    return await values;
   }
 
   scan(range: KeyRange, options: ScanOptions): Promise<KeyValueEntry[]> {
     assert(options.limit >= 1, () => `a scan needs a limit of at least 1, not ${options.limit}`);
-    return this.#guard(() => scanRange(this.#database, range, options));
+    return this.#guard(() => this.#reads.run(() => scanRange(this.#database, range, options)));
   }
 
   write(fill: (batch: WriteBatch) => void): Promise<void> {
@@ -241,6 +266,7 @@ export class RocksKeyValue implements KeyValue {
 
   close(): Promise<void> {
     this.#stopTrimming?.();
+    this.#warmer?.stop();
     this.#closing ??= this.#guard(async () => {
       try {
         if (this.#options.readOnly !== true) await this.#database.flush();

@@ -57,12 +57,6 @@ import type { StateMeta } from './state-meta.ts';
 import type { StateView, TagKeys } from './state-view.ts';
 import { findIndexTermsAhead, writeGroup, writeHeads } from './write-group.ts';
 
-/**
- * Loads run at most this many multi-gets at once. This leaves a thread of the pool to streaming
- * reads.
- */
-const BATCHES_MAX = 2;
-
 export interface EventStateOptions {
   /** Determines the age of events. Default: the system clock. */
   readonly clock?: Clock;
@@ -129,7 +123,8 @@ export class EventState {
     this.#consistentFrom = meta.consistentFrom;
     const { summedFrom, nextPosition, sum } = meta.applied;
     this.#history = new HistoryChecksum({ from: summedFrom, end: nextPosition, sum });
-    const reader = new BatchingReader(this.#reader, BATCHES_MAX);
+    // Loads leave threads to streaming reads.
+    const reader = new BatchingReader(this.#reader, Math.ceil(this.#reader.readsAtOnce / 2));
     const applied = {
       reader,
       indexReader: localIndexStore(keyValue, reader),

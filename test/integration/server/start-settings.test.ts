@@ -12,18 +12,22 @@ const MiB = 1024 * 1024;
 const SETTINGS = Object.entries(ALLOCATOR_SETTINGS).map(([name, value]) => `${name}=${value}`);
 
 /** Runs a server, and returns how its process was started last. `nodeFlags`: of the first start. */
-async function lastStart(flags: readonly string[], nodeFlags = ''): Promise<{ memory: string[]; allocator: string[] }> {
+async function lastStart(
+  flags: readonly string[],
+  nodeFlags = '',
+  variables = '',
+): Promise<{ memory: string[]; environment: string[] }> {
   const { path, remove } = await temporaryDirectory();
   onTestFinished(remove);
-  const wrapper = ['sh', '-c', `node=$1; shift; exec "$node" ${nodeFlags} "$@"`, 'sh'];
+  const wrapper = ['sh', '-c', `node=$1; shift; exec env ${variables} "$node" ${nodeFlags} "$@"`, 'sh'];
   const server = await startServerProcess({ dataDirectory: path, flags, wrapper });
-  const [memory = [], allocator = []] = ['cmdline', 'environ'].map((file) =>
+  const [memory = [], environment = []] = ['cmdline', 'environ'].map((file) =>
     readFileSync(`/proc/${server.pid}/${file}`, 'utf8')
       .split('\0')
-      .filter((one) => /semi|^MALLOC_/.test(one)),
+      .filter((one) => /semi|^MALLOC_|^UV_THREAD/.test(one)),
   );
   expect(await server.stop()).toEqual({ code: 0, signal: null });
-  return { memory, allocator: allocator.sort() };
+  return { memory, environment: environment.sort() };
 }
 
 describe.runIf(process.platform === 'linux')('a server', () => {
@@ -33,12 +37,20 @@ describe.runIf(process.platform === 'linux')('a server', () => {
   });
 
   it('with a memory limit has the settings of the allocator, and a smaller young generation', async () => {
-    const expected = { memory: ['--min-semi-space-size=8'], allocator: SETTINGS.sort() };
+    const expected = {
+      memory: ['--min-semi-space-size=8'],
+      environment: [...SETTINGS.sort(), 'UV_THREADPOOL_SIZE=24'],
+    };
     expect(await lastStart(['--memory-limit', '512MiB'])).toEqual(expected);
   });
 
-  it('keeps the young generation that its user has chosen', async () => {
-    expect((await lastStart([], '--max-semi-space-size=3')).memory).toEqual(['--max-semi-space-size=3']);
+  it('keeps the young generation and the threads that its user has chosen', async () => {
+    const { memory, environment } = await lastStart(
+      ['--memory-limit', '512MiB'],
+      '--max-semi-space-size=3',
+      'UV_THREADPOOL_SIZE=2',
+    );
+    expect([memory, environment.at(-1)]).toEqual([['--max-semi-space-size=3'], 'UV_THREADPOOL_SIZE=2']);
   });
 });
 

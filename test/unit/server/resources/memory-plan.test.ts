@@ -48,8 +48,8 @@ describe('the memory plan', () => {
 
   it.each([
     [1, 43, 17],
-    [4, 196, 334],
-    [16, 811, 6_326],
+    [4, 196, 328],
+    [16, 811, 6320],
     [32, 1_630, 16_384],
     [64, 3_268, 32_768],
   ])('with %i GiB, has %i MiB of filters beside a cache of %i MiB', (size, filters, cache) => {

@@ -27,7 +27,8 @@ import type { ProposalResult, StepResult } from './results.ts';
 import type { ProgressStatus, Status } from './status.ts';
 import { ProgressState } from './status.ts';
 import { step, tick } from './step.ts';
-import type { LogMiss } from './log/storage.ts';
+import { maybeSendAppend } from './roles/replication.ts';
+import type { LOADING, LogMiss } from './log/storage.ts';
 
 export abstract class NodeInputs {
   protected readonly raft: Raft;
@@ -143,6 +144,14 @@ export abstract class NodeInputs {
     this.#stepFrom(MessageType.MsgTransferLeader, transferee, false);
   }
 
+  /** Reports that storage has ended a read for which it answered `loading`. */
+  entriesLoaded(): void {
+    const { raft } = this;
+    raft.log.resumeApplying();
+    if (raft.state !== StateType.Leader) return;
+    for (const id of raft.tracker.ids) while (id !== raft.id && maybeSendAppend(raft, id, false));
+  }
+
   /** Reports that the transport could not deliver the last messages to `id`. */
   reportUnreachable(id: number): void {
     this.#stepFrom(MessageType.MsgUnreachable, id, false);
@@ -187,7 +196,7 @@ export abstract class NodeInputs {
    * bytes, but at least one. Otherwise, the reason why they cannot be read. For status pages and
    * tests that compare logs.
    */
-  readLog(from: number, bytesMax: number): readonly Entry[] | LogMiss {
+  readLog(from: number, bytesMax: number): readonly Entry[] | LogMiss | typeof LOADING {
     return this.raft.log.entries(from, bytesMax);
   }
 

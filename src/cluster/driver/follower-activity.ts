@@ -61,6 +61,12 @@ export class FollowerActivity {
     return seen !== undefined && (seen.recentActive || this.#answeredWithin(id, this.#electionMillis));
   }
 
+  /** The last entry that all active members have; Infinity if this member does not lead. */
+  get leastMatch(): number {
+    const { progress } = this.#node.status();
+    return Math.min(...progress.filter(({ id }) => this.isActive(id, progress)).map(({ match }) => match));
+  }
+
   /**
    * The best voter to lead next, or null. Prefers voters that responded to the last heartbeats, and
    * among those the first by `compare`, and then the one with the most entries.

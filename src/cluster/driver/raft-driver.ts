@@ -340,6 +340,7 @@ export class RaftDriver {
     if (this.#loop.stopped) return;
     this.#reads.tick();
     this.#proposals.tick(this.leading);
+    this.#parts.log.release(Math.min(this.applier.appliedIndex, this.#followers.leastMatch));
     const stalled = this.#writer.stalledMillis;
     if (stalled > (this.leading ? this.electionMillis : this.electionMillis / 2)) {
       this.#parts.observer.diskStalled(stalled);

@@ -73,6 +73,10 @@ export class ReadyLoop {
     this.#parts = parts;
     this.#node = parts.node;
     this.#notices = new CommitNotices(parts.clock, parts.transport);
+    parts.log.onLoad({
+      loaded: () => this.input((node) => node.entriesLoaded()),
+      failed: (error) => parts.failure.raise(error),
+    });
   }
 
   get stopped(): boolean {

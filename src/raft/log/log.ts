@@ -6,8 +6,9 @@
  */
 import { assert } from '../../lib/assert.ts';
 import { entriesSize, limitSize } from './entry-size.ts';
+import { EntryType } from '../messages.ts';
 import type { Entry, Snapshot } from '../messages.ts';
-import { COMPACTED, UNAVAILABLE } from './storage.ts';
+import { COMPACTED, LOADING, UNAVAILABLE } from './storage.ts';
 import type { LogMiss, RaftStorage, SNAPSHOT_TEMPORARILY_UNAVAILABLE } from './storage.ts';
 import { Unstable } from './unstable.ts';
 
@@ -50,9 +51,12 @@ export class RaftLog {
     return this.#applying;
   }
 
-  /** Maximum size of entries that are being applied. */
-  get applyingSizeMax(): number {
-    return this.#applyingSizeMax;
+  /** Whether a configuration change is committed, but not applied. */
+  hasUnappliedConfChange(): boolean {
+    const [lo, hi] = [this.#applied + 1, this.#committed + 1];
+    const cut = Math.max(lo, Math.min(hi, this.unstable.offset));
+    if (this.#storage.hasConfChange(lo, cut)) return true;
+    return cut < hi && this.unstable.slice(cut, hi).some(({ type }) => type !== EntryType.Normal);
   }
 
   /** First index that is not replaced by a snapshot. */
@@ -162,7 +166,7 @@ export class RaftLog {
    * Up to `sizeMax` bytes of entries from `index` on, but at least one if there is any. Otherwise,
    * the reason why they cannot be read.
    */
-  entries(index: number, sizeMax: number): readonly Entry[] | LogMiss {
+  entries(index: number, sizeMax: number): readonly Entry[] | LogMiss | typeof LOADING {
     const last = this.lastIndex();
     return index > last ? NO_ENTRIES : this.slice(index, last + 1, sizeMax);
   }
@@ -171,7 +175,7 @@ export class RaftLog {
    * Up to `sizeMax` bytes of the entries [lo, hi), but at least one. `compacted` if the range
    * begins below firstIndex().
    */
-  slice(lo: number, hi: number, sizeMax: number): readonly Entry[] | typeof COMPACTED {
+  slice(lo: number, hi: number, sizeMax: number): readonly Entry[] | typeof COMPACTED | typeof LOADING {
     if (lo < this.firstIndex()) return COMPACTED;
     const last = this.lastIndex();
     assert(lo <= hi && hi <= last + 1, () => `cannot read the entries [${lo}, ${hi}): the log ends at ${last}`);
@@ -181,7 +185,7 @@ export class RaftLog {
 
     const cut = Math.min(hi, offset);
     const stable = this.#storage.entries(lo, cut, sizeMax);
-    if (stable === COMPACTED) return COMPACTED;
+    if (stable === COMPACTED || stable === LOADING) return stable;
     assert(stable !== UNAVAILABLE, () => `storage has lost the entries [${lo}, ${cut})`);
     if (hi <= offset || stable.length < cut - lo) return stable;
     const size = sizeMax === Infinity ? 0 : entriesSize(stable);
@@ -210,7 +214,10 @@ export class RaftLog {
     return this.#applying < this.#appliableMax(allowUnstable);
   }
 
-  /** The entries to apply next, within the limit on bytes being applied. */
+  /**
+   * The entries to apply next, within the limit on bytes being applied. While they are loading,
+   * there are none until {@link resumeApplying}.
+   */
   nextCommittedEntries(allowUnstable: boolean): readonly Entry[] {
     if (!this.hasNextCommittedEntries(allowUnstable)) return NO_ENTRIES;
     const room = this.#applyingSizeMax - this.#applyingSize;
@@ -223,7 +230,14 @@ export class RaftLog {
       entries !== COMPACTED,
       () => `entries from ${this.#applying + 1} are compacted but not applied (applied: ${this.#applied})`,
     );
-    return entries;
+    if (entries !== LOADING) return entries;
+    this.#applyingPaused = true;
+    return NO_ENTRIES;
+  }
+
+  /** Lets more entries be handed out, if there is room for any. */
+  resumeApplying(): void {
+    this.#applyingPaused = this.#applyingSize >= this.#applyingSizeMax;
   }
 
   #appliableMax(allowUnstable: boolean): number {
@@ -254,7 +268,7 @@ export class RaftLog {
     this.#applied = index;
     this.#applying = Math.max(this.#applying, index);
     this.#applyingSize = Math.max(0, this.#applyingSize - size);
-    this.#applyingPaused = this.#applyingSize >= this.#applyingSizeMax;
+    this.resumeApplying();
   }
 
   /** Commits up to `index`. Never decreases the commit index. */

@@ -1,8 +1,9 @@
 /**
  * The storage port: read access to what the driver has persisted.
  *
- * It only reads, and synchronously: an implementation keeps the tail of the log, or an index of it,
- * in memory. The driver writes, as specified by the append tasks of a Ready (ready.ts). Must not
+ * It only reads, and synchronously: an implementation keeps an index and the tail of the log in
+ * memory, and loads older entries in the background.
+ * The driver writes, as specified by the append tasks of a Ready (ready.ts). Must not
  * know files, and must not throw for a compacted range, which is an ordinary result.
  */
 import type { ConfState, Entry, HardState, Snapshot } from '../messages.ts';
@@ -11,6 +12,8 @@ import type { ConfState, Entry, HardState, Snapshot } from '../messages.ts';
 export const COMPACTED = 'compacted';
 /** The index is above `lastIndex()`: it was never persisted. */
 export const UNAVAILABLE = 'unavailable';
+/** The entries are being read. The driver calls `entriesLoaded`, and the core asks again. */
+export const LOADING = 'loading';
 /** A snapshot is being created. The core asks again with a later message. */
 export const SNAPSHOT_TEMPORARILY_UNAVAILABLE = 'snapshot-temporarily-unavailable';
 
@@ -49,11 +52,14 @@ export interface RaftStorage {
   initialState(): InitialState;
 
   /**
-   * The entries [lo, hi), with firstIndex() <= lo < hi <= lastIndex() + 1: the longest prefix whose
+   * The entries [lo, hi), with firstIndex() <= lo < hi <= lastIndex() + 1: a prefix whose
    * total {@link entrySize} is at most `bytesMax` (Infinity for no limit), but at least the first.
    * `compacted` if lo < firstIndex(); `unavailable` if the range has no entries.
    */
-  entries(lo: number, hi: number, bytesMax: number): readonly Entry[] | LogMiss;
+  entries(lo: number, hi: number, bytesMax: number): readonly Entry[] | LogMiss | typeof LOADING;
+
+  /** Whether one of the entries [lo, hi) is a configuration change. The range may be empty. */
+  hasConfChange(lo: number, hi: number): boolean;
 
   /**
    * Term of the entry at `index`, which must be in [firstIndex() - 1, lastIndex()]. The term of the

@@ -5,9 +5,8 @@
  * A vote counts only once it is durable. A candidate's vote for itself therefore also arrives as a
  * message.
  */
-import { assert } from '../../lib/assert.ts';
 import { handleAppendEntries, handleHeartbeat, handleSnapshot } from './append-entries.ts';
-import { CAMPAIGN_TRANSFER, EntryType, MessageType, newMessage, NO_DATA, NONE } from '../messages.ts';
+import { CAMPAIGN_TRANSFER, MessageType, newMessage, NO_DATA, NONE } from '../messages.ts';
 import type { Message } from '../messages.ts';
 import { VoteResult } from '../tracker/quorum.ts';
 import type { Raft } from '../raft.ts';
@@ -24,27 +23,11 @@ export type CampaignType = 'pre-election' | 'election' | 'transfer';
 
 /**
  * Starts an election if this node may: it must be a voter without a committed but unapplied
- * configuration change.
+ * configuration change, which may have removed it or changed the quorum that it needs.
  */
 export function hup(raft: Raft, type: CampaignType): void {
-  if (raft.state === StateType.Leader || !raft.promotable() || hasUnappliedConfChanges(raft)) return;
+  if (raft.state === StateType.Leader || !raft.promotable() || raft.log.hasUnappliedConfChange()) return;
   campaign(raft, type);
-}
-
-/** A committed but unapplied change may have removed this node or changed the quorum it needs. */
-function hasUnappliedConfChanges(raft: Raft): boolean {
-  const { log } = raft;
-  const end = log.committed + 1;
-  for (let lo = log.applied + 1; lo < end;) {
-    const page = log.slice(lo, end, log.applyingSizeMax);
-    assert(
-      typeof page !== 'string' && page.length > 0,
-      () => `entries from ${lo} are committed (${log.committed}) but not applied (${log.applied}), and cannot be read`,
-    );
-    if (page.some((entry) => entry.type !== EntryType.Normal)) return true;
-    lo += page.length;
-  }
-  return false;
 }
 
 /**
@@ -161,7 +144,7 @@ export function stepCandidate(raft: Raft, message: Message): StepResult {
  * applied first.
  */
 function learnCommit(raft: Raft, { reject, commit, logTerm }: Message): boolean {
-  if (!reject || !raft.log.maybeCommit(commit, logTerm) || !hasUnappliedConfChanges(raft)) return false;
+  if (!reject || !raft.log.maybeCommit(commit, logTerm) || !raft.log.hasUnappliedConfChange()) return false;
   raft.becomeFollower(raft.term, NONE);
   return true;
 }

@@ -10,14 +10,14 @@ import type { Entry } from '../messages.ts';
 import type { Progress } from '../tracker/progress.ts';
 import type { Raft } from '../raft.ts';
 import { ProgressState } from '../status.ts';
-import { SNAPSHOT_TEMPORARILY_UNAVAILABLE } from '../log/storage.ts';
+import { LOADING, SNAPSHOT_TEMPORARILY_UNAVAILABLE } from '../log/storage.ts';
 
 const NO_ENTRIES: readonly Entry[] = [];
 
 /**
  * Sends entries; or only the commit index if there are none and `sendIfEmpty` is true; or a
- * snapshot if the required entries are compacted. Sends nothing to a paused follower. Returns
- * whether anything was sent.
+ * snapshot if the required entries are compacted. Sends nothing to a paused follower, or while its
+ * entries are loading. Returns whether anything was sent.
  */
 export function maybeSendAppend(raft: Raft, to: number, sendIfEmpty: boolean): boolean {
   const progress = raft.tracker.get(to);
@@ -32,6 +32,7 @@ export function maybeSendAppend(raft: Raft, to: number, sendIfEmpty: boolean): b
   // was lost.
   if (progress.state !== ProgressState.Replicate || !progress.inflights.full) {
     const found = log.entries(progress.next, raft.config.sizePerMsgMax);
+    if (found === LOADING) return false;
     if (typeof found === 'string') return sendIfEmpty && maybeSendSnapshot(raft, to, progress);
     entries = found;
   }

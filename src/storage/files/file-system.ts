@@ -34,9 +34,6 @@ export interface StorageFile {
    */
   read(target: Uint8Array, offset: number): Promise<number>;
 
-  /** Like `read`, but synchronous, because the Raft core reads its storage synchronously. */
-  readSync(target: Uint8Array, offset: number): number;
-
   /**
    * Writes all chunks consecutively from `offset` on, and extends the file as needed. The caller
    * must not change the chunks before the promise settles. Not durable. With `mayBlock`, it may

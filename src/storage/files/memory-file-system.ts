@@ -66,15 +66,13 @@ function openFile(path: string, content: Content): StorageFile {
     content.bytes = next;
     return Promise.resolve();
   };
-  const readSync = (target: Uint8Array, offset: number): number => {
-    const found = content.bytes.subarray(offset, offset + target.length);
-    target.set(found);
-    return found.length;
-  };
   return {
     path,
-    readSync,
-    read: (target, offset) => Promise.resolve(readSync(target, offset)),
+    read: (target, offset) => {
+      const found = content.bytes.subarray(offset, offset + target.length);
+      target.set(found);
+      return Promise.resolve(found.length);
+    },
     write: async (chunks, offset) => {
       const end = chunks.reduce((sum, chunk) => sum + chunk.length, offset);
       if (end > content.bytes.length) await resize(end);

@@ -103,21 +103,6 @@ class NodeFile implements StorageFile {
     return done;
   }
 
-  readSync(target: Uint8Array, offset: number): number {
-    this.#assertOpen();
-    let done = 0;
-    try {
-      while (done < target.length) {
-        const count = fs.readSync(this.#descriptor, target, done, target.length - done, offset + done);
-        if (count === 0) break;
-        done += count;
-      }
-    } catch (error) {
-      throw fileSystemError('read', this.path, error);
-    }
-    return done;
-  }
-
   async write(chunks: readonly Uint8Array[], offset: number, mayBlock = false): Promise<void> {
     let rest = chunks;
     let at = offset;

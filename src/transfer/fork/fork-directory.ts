@@ -248,8 +248,8 @@ function identityOf({ confState }: EventState, clusterId: string): StoreIdentity
 /** Configuration changes only advance the applied index: the fork gets its own configuration. */
 async function applyUntil(last: number, log: RaftLogStore, state: EventState): Promise<void> {
   while (state.appliedIndex < last) {
-    const entries = log.entries(state.appliedIndex + 1, last + 1, APPLY_BYTES);
-    assert(typeof entries !== 'string', () => `the log lacks entry ${state.appliedIndex + 1}`);
+    const entries = await log.read(state.appliedIndex + 1, last + 1, APPLY_BYTES);
+    assert(entries.length > 0, () => `the log lacks entry ${state.appliedIndex + 1}`);
     await state.apply(
       entries.map(({ index, term, type, data }): StateEntry => {
         const hasGroup = type === EntryType.Normal && data.length > 0;

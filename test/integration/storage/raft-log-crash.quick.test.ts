@@ -10,7 +10,7 @@ import type { RaftLogStore } from '../../../src/storage/log/raft-log/raft-log-st
 import type { PersistBatch } from '../../../src/storage/log/raft-log/types.ts';
 import { MemoryFileSystem } from '../../support/disk/memory-file-system.ts';
 import { SeededRandom } from '../../support/seeded-random.ts';
-import { CONF, entry, openRaftLog as openLog, plain } from '../../support/disk/raft-logs.ts';
+import { allEntries, CONF, entry, openRaftLog as openLog, plain } from '../../support/disk/raft-logs.ts';
 import { runs } from '../../support/runs.ts';
 
 /** The expected content of a log. */
@@ -36,11 +36,25 @@ function applyBatch(model: Model, { snapshot, entries = [], hardState }: Persist
   return { base, entries: kept, hardState: hardState ?? next };
 }
 
-function shows(log: RaftLogStore, model: Model): boolean {
+async function shownOf(log: RaftLogStore, models: readonly Model[]): Promise<Model | undefined> {
+  for (const model of models) if (await shows(log, model)) return model;
+  return undefined;
+}
+
+function showsAtOnce(log: RaftLogStore, model: Model): boolean {
   if (log.firstIndex() !== model.base.index + 1 || log.lastIndex() !== last(model)) return false;
   if (JSON.stringify(log.hardState) !== JSON.stringify(model.hardState)) return false;
   if (log.term(model.base.index) !== model.base.term) return false;
-  const found = model.entries.length === 0 ? [] : log.entries(model.base.index + 1, last(model) + 1, Infinity);
+  log.onLoad({ loaded: () => undefined, failed: (error) => expect(error).toMatchObject({ code: 'STORAGE_IO' }) });
+  return model.entries.every((one) => {
+    const found = log.entries(one.index, one.index + 1, 0);
+    return found === 'loading' || JSON.stringify(plain(found)) === JSON.stringify(plain([one]));
+  });
+}
+
+async function shows(log: RaftLogStore, model: Model): Promise<boolean> {
+  if (!showsAtOnce(log, model)) return false;
+  const found = await allEntries(log, model.base.index + 1, last(model) + 1);
   return JSON.stringify(plain(found)) === JSON.stringify(plain(model.entries));
 }
 
@@ -73,7 +87,7 @@ describe('Raft log after a crash', () => {
           let applied = 0;
           for (let life = 0; life < 3; life++) {
             const log = await openLog(fileSystem, { applied: { index: applied } });
-            const shown = states.find((state) => shows(log, state));
+            const shown = await shownOf(log, states);
             expect(shown, 'the log has a state that was persisted').toBeDefined();
             let now = shown as Model;
             states = [now];
@@ -127,9 +141,11 @@ describe('Raft log after a crash', () => {
                   const batch = { entries };
                   later(applyBatch(now, batch), log.persist(batch));
                 }
-                expect(shows(log, now)).toBe(true);
+                // Only a wait may read the disk, or no two batches would share a flush.
+                expect(one === 'wait' ? await shows(log, now) : showsAtOnce(log, now)).toBe(true);
               }
               await Promise.all(waiting);
+              expect(await shows(log, now)).toBe(true);
             } catch (error) {
               if (!(error instanceof StoreError)) throw error;
             }
@@ -139,7 +155,7 @@ describe('Raft log after a crash', () => {
             else fileSystem.kill();
           }
           const log = await openLog(fileSystem, { applied: { index: applied } });
-          expect(states.some((state) => shows(log, state))).toBe(true);
+          expect(await shownOf(log, states)).toBeDefined();
         },
       ),
       { numRuns: runs(300) },

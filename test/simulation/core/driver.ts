@@ -73,6 +73,13 @@ export class Driver {
     this.#host = host;
     this.#electionMicros = electionMicros;
     this.node = RawNode.create(config);
+    log.onLoad({
+      loaded: () => this.#do(() => this.node.entriesLoaded()),
+      failed: (error) =>
+        this.#do(() => {
+          throw error;
+        }),
+    });
   }
 
   /**

@@ -104,6 +104,11 @@ export class SimulatedFileSystem implements FileSystem {
     return this.#process.alive() ? Promise.resolve() : new Promise(() => undefined);
   }
 
+  /** A read takes as long as a write, so other inputs come between a request and its entries. */
+  waitForRead(): Promise<void> {
+    return new Promise((resolve) => this.#process.later(this.#behaviour.writeMicros, resolve));
+  }
+
   /** Resolves after about `micros` of virtual time; rejects when a failure is due. */
   takeTime(operation: string, path: string, micros: number, onFailure?: () => void): Promise<void> {
     const behaviour = this.#behaviour;
@@ -146,11 +151,7 @@ class SimulatedFile implements StorageFile {
   }
 
   async read(target: Uint8Array, offset: number): Promise<number> {
-    await this.#fileSystem.running();
-    return this.readSync(target, offset);
-  }
-
-  readSync(target: Uint8Array, offset: number): number {
+    await this.#fileSystem.waitForRead();
     const end = Math.min(offset + target.length, this.#inode.cachedSize);
     if (end <= offset) return 0;
     target.set(this.#inode.cached.subarray(offset, end));

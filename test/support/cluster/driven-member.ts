@@ -50,9 +50,9 @@ class SlowLog extends MemoryStorage {
   }
 
   /** This log keeps all entries in memory. */
-  wantFrom(): void {
-    return undefined;
-  }
+  readonly wantFrom = (): void => undefined;
+  readonly release = this.wantFrom;
+  readonly onLoad = this.wantFrom;
 
   persist({ hardState = null, entries = [] }: PersistBatch): Promise<void> {
     this.#events.push(`write ${entries.length}`);

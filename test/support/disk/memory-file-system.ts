@@ -164,7 +164,6 @@ export class MemoryFileSystem implements FileSystem {
         await this.#turn();
         return read(target, offset);
       },
-      readSync: read,
       write: async (chunks, offset) => {
         const bytes = Buffer.concat(chunks);
         await this.#turn();

@@ -47,3 +47,22 @@ export function plain(entries: readonly Entry[] | string): unknown {
   if (typeof entries === 'string') return entries;
   return entries.map(({ type, term, index, data }) => ({ type, term, index, data: Buffer.from(data).toString('hex') }));
 }
+
+/** Asks for entries as the core does, again after each load. */
+export async function loadEntries(log: RaftLogStore, lo: number, hi: number, bytesMax: number) {
+  const { promise, resolve, reject } = Promise.withResolvers<null>();
+  log.onLoad({ loaded: () => resolve(null), failed: reject });
+  if (log.entries(lo, hi, bytesMax) === 'loading') await promise;
+  return log.entries(lo, hi, bytesMax);
+}
+
+/** All entries [lo, hi), or why one of them is missing. */
+export async function allEntries(log: RaftLogStore, lo: number, hi: number): Promise<Entry[] | string> {
+  const all: Entry[] = [];
+  while (lo + all.length < hi) {
+    const found = await loadEntries(log, lo + all.length, hi, Infinity);
+    if (typeof found === 'string') return found;
+    all.push(...found);
+  }
+  return all;
+}

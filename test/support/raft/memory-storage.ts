@@ -8,7 +8,7 @@
 import { assert } from '../../../src/lib/assert.ts';
 import { limitSize } from '../../../src/raft/log/entry-size.ts';
 import type { RaftConfig } from '../../../src/raft/config.ts';
-import { EMPTY_CONF_STATE, EMPTY_HARD_STATE, NO_DATA } from '../../../src/raft/messages.ts';
+import { EMPTY_CONF_STATE, EMPTY_HARD_STATE, EntryType, NO_DATA } from '../../../src/raft/messages.ts';
 import type { ConfState, Entry, HardState, Snapshot } from '../../../src/raft/messages.ts';
 import { COMPACTED, UNAVAILABLE } from '../../../src/raft/log/storage.ts';
 import type { InitialState, LogMiss, RaftStorage } from '../../../src/raft/log/storage.ts';
@@ -41,6 +41,10 @@ export class MemoryStorage implements RaftStorage {
     if (index < this.#compactedIndex) return COMPACTED;
     if (index === this.#compactedIndex) return this.#compactedTerm;
     return this.#entries[index - this.#compactedIndex - 1]?.term ?? UNAVAILABLE;
+  }
+
+  hasConfChange(lo: number, hi: number): boolean {
+    return this.#entries.some(({ index, type }) => index >= lo && index < hi && type !== EntryType.Normal);
   }
 
   entries(lo: number, hi: number, bytesMax: number): readonly Entry[] | LogMiss {

@@ -12,8 +12,8 @@ import type { Clock } from '../../../lib/clock.ts';
 
 /** A larger write means that many clients are active, whose requests could be read meanwhile. */
 export const BLOCKING_BYTES_MAX = 4096;
-/** Writes may block only while their moving average is below this. */
-export const FAST_MILLIS = 1;
+/** Writes may block only while their moving average is below this, which takes a local disk. */
+export const FAST_MILLIS = 0.5;
 /** A write this slow counts as a stall. */
 export const SLOW_MILLIS = 50;
 /** How long writes use the thread pool after a stall. */

@@ -6,8 +6,8 @@
  * replaced. Must not know files. For a payload that breaks the rules it returns the problem, and
  * the caller adds the location.
  */
-import type { HardState } from '../../../raft/messages.ts';
-import { EMPTY_CONF_STATE, EMPTY_HARD_STATE, NO_DATA } from '../../../raft/messages.ts';
+import type { Entry, HardState } from '../../../raft/messages.ts';
+import { EMPTY_CONF_STATE, EMPTY_HARD_STATE, EntryType, NO_DATA } from '../../../raft/messages.ts';
 import { EntryIndex } from './entry-index.ts';
 import type { LogCheckpoint, LogBase, RaftPayload } from './payload-codec.ts';
 import { ENTRY_HEAD_BYTES } from './payload-codec.ts';
@@ -26,6 +26,12 @@ export class LogReplay {
   #hardState: HardState = EMPTY_HARD_STATE;
   #base: LogBase = EMPTY_BASE;
   #empty = true;
+  #confChanges: number[] = [];
+
+  /** The indexes of the entries that are configuration changes. */
+  get confChanges(): readonly number[] {
+    return this.#confChanges;
+  }
 
   get hardState(): HardState {
     return this.#hardState;
@@ -51,10 +57,8 @@ export class LogReplay {
 
   #apply(payload: RaftPayload, segment: number, offset: number): string | null {
     switch (payload.kind) {
-      case 'entry': {
-        const { index, term, data } = payload.entry;
-        return this.#applyEntry(index, term, ENTRY_HEAD_BYTES + data.length, segment, offset);
-      }
+      case 'entry':
+        return this.#applyEntry(payload.entry, segment, offset);
       case 'hardState':
         return this.#applyHardState(payload.hardState);
       case 'base':
@@ -64,7 +68,7 @@ export class LogReplay {
     }
   }
 
-  #applyEntry(index: number, term: number, payloadBytes: number, segment: number, offset: number): string | null {
+  #applyEntry({ index, term, type, data }: Entry, segment: number, offset: number): string | null {
     const { base, last } = this.index;
     if (index <= base || index > last + 1)
       return `entry ${index} does not fit the log, which has the entries (${base}, ${last}]`;
@@ -72,8 +76,12 @@ export class LogReplay {
       return `entry ${index} would replace a committed entry (commit index ${this.#hardState.commit})`;
     const before = this.index.term(index - 1);
     if (term < before) return `entry ${index} has term ${term}, below the term ${before} of the entry before it`;
-    if (index <= last) this.index.truncate(index);
-    this.index.append(term, payloadBytes);
+    if (index <= last) {
+      this.index.truncate(index);
+      this.#confChanges = this.#confChanges.filter((one) => one < index);
+    }
+    this.index.append(term, ENTRY_HEAD_BYTES + data.length);
+    if (type !== EntryType.Normal) this.#confChanges.push(index);
     if (segment !== 0) this.index.setPlace(index, segment, offset);
     return null;
   }
@@ -103,6 +111,7 @@ export class LogReplay {
         return `the compaction up to ${base.index} is above the last index ${this.index.last}`;
       this.index.compact(base.index, base.term);
     }
+    this.#confChanges = this.#confChanges.filter((one) => one > base.index && one <= this.index.last);
     this.#base = base;
     return null;
   }

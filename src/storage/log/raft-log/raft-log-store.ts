@@ -4,12 +4,12 @@
  *
  * Reads return everything passed to `persist`, durable or not; its promise resolves when the batch
  * is durable. Entries that are not durable and the newest durable ones are in memory. Older ones
- * are read synchronously from their segments. Every segment begins with a checkpoint, so the oldest
+ * are loaded from their segments. Every segment begins with a checkpoint, so the oldest
  * segment can be removed once none of its entries is needed. As in the segment log, a failed write
  * or sync is final. Must not know what entries mean.
  */
 import { assert, defined } from '../../../lib/assert.ts';
-import { entrySize } from '../../../raft/log/entry-size.ts';
+import { entrySize, limitSize } from '../../../raft/log/entry-size.ts';
 import type { ConfState, Entry, HardState, Snapshot } from '../../../raft/messages.ts';
 import { NO_DATA } from '../../../raft/messages.ts';
 import type {
@@ -18,15 +18,17 @@ import type {
   RaftStorage,
   SNAPSHOT_TEMPORARILY_UNAVAILABLE,
 } from '../../../raft/log/storage.ts';
-import { COMPACTED, UNAVAILABLE } from '../../../raft/log/storage.ts';
+import { COMPACTED, LOADING, UNAVAILABLE } from '../../../raft/log/storage.ts';
 import { corrupt } from '../segment-log/damage.ts';
 import { DEFAULT_SEGMENT_BYTES } from '../segment-log/open-segments.ts';
 import { batchBytes } from '../segment-log/payload-size.ts';
 import { segmentName } from '../segment-log/segment-file.ts';
 import { SegmentLog } from '../segment-log/segment-log.ts';
-import type { AppendedBatch, Batch } from '../segment-log/types.ts';
+import type { AppendedBatch, Batch, FlushListener } from '../segment-log/types.ts';
 import { checkAgainstState } from './check-against-state.ts';
 import { EntryCache } from './entry-cache.ts';
+import { EntryLoader } from './entry-loader.ts';
+import type { LoadListener } from './entry-loader.ts';
 import { LogReplay } from './log-replay.ts';
 import type { LogBase, RaftPayload } from './payload-codec.ts';
 import { decodePayload, encodeBase, encodeCheckpoint } from './payload-codec.ts';
@@ -47,6 +49,7 @@ export class RaftLogStore implements RaftStorage {
   readonly #pieceBytes: number;
   readonly #latestSnapshot: RaftLogOptions['latestSnapshot'];
   readonly #directory: string;
+  #loader: EntryLoader | null = null;
   #durableIndex: number;
   /** A segment was rolled, and the next compaction must write to the new one. */
   #rolled = false;
@@ -122,31 +125,50 @@ export class RaftLogStore implements RaftStorage {
     return index > entries.last ? UNAVAILABLE : entries.term(index);
   }
 
-  entries(lo: number, hi: number, bytesMax: number): readonly Entry[] | LogMiss {
+  /** Sets the one listener for the log's flushes. */
+  onFlush(listener: FlushListener): void {
+    this.#log.listener = listener;
+  }
+
+  /** Must be called before {@link entries} is asked for an entry that is not in memory. */
+  onLoad(listener: LoadListener): void {
+    this.#loader = new EntryLoader(listener);
+  }
+
+  entries(lo: number, hi: number, bytesMax: number): readonly Entry[] | LogMiss | typeof LOADING {
     const { base, last } = this.#replay.index;
     if (lo <= base) return COMPACTED;
-    const end = Math.min(hi, last + 1);
-    if (lo >= end) return UNAVAILABLE;
-    const found: Entry[] = [];
-    let bytes = 0;
-    const take = (entries: readonly Entry[]): boolean => {
-      for (const entry of entries) {
-        bytes += entrySize(entry);
-        if (bytes > bytesMax && found.length > 0) return false;
-        found.push(entry);
-      }
-      return true;
-    };
-    const cached = Math.max(this.#cache.first, base + 1);
-    for (let at = lo; at < Math.min(end, cached);) {
-      const range = this.#readRange(at, Math.min(end, cached), bytesMax - bytes);
-      if (!take(range)) return found;
-      at += range.length;
-    }
-    for (let at = Math.max(lo, cached); at < end; at++) {
-      if (!take([defined(this.#cache.get(at), `entry ${at} in memory`)])) break;
-    }
-    return found;
+    if (lo >= Math.min(hi, last + 1)) return UNAVAILABLE;
+    if (lo >= this.#cache.first) return this.#cached(lo, hi, bytesMax);
+    const loader = defined(this.#loader, 'a listener for loads');
+    const loaded = loader.get(lo, hi);
+    const newest = loaded.at(-1);
+    // Another leader may have replaced the entries since their read began.
+    if (newest !== undefined && newest.term === this.term(newest.index)) return limitSize(loaded, bytesMax);
+    loader.request(lo, () => this.read(lo, hi, bytesMax));
+    return LOADING;
+  }
+
+  /**
+   * Resolves with the first entries of [lo, hi): not many more than `bytesMax` bytes, and none only
+   * if the log lacks `lo`. Rejects with STORAGE_CORRUPT or STORAGE_IO.
+   */
+  async read(lo: number, hi: number, bytesMax: number): Promise<readonly Entry[]> {
+    const { index } = this.#replay;
+    if (lo <= index.base) return [];
+    if (lo >= this.#cache.first) return this.#cached(lo, hi, bytesMax);
+    const { segment, offsets, lastPayloadBytes } = index.adjacent(lo, Math.min(hi, this.#cache.first), bytesMax);
+    const payloads = await this.#log.read(segment, offsets, lastPayloadBytes);
+    return payloads.map((payload, i) => {
+      const decoded = decodePayload(payload);
+      if (decoded?.kind === 'entry' && decoded.entry.index === lo + i) return decoded.entry;
+      const path = `${this.#directory}/${segmentName(segment)}`;
+      throw corrupt(path, defined(offsets[i], 'an offset'), null, `entry ${lo + i} is not at its place`);
+    });
+  }
+
+  hasConfChange(lo: number, hi: number): boolean {
+    return this.#replay.confChanges.some((index) => index >= lo && index < hi);
   }
 
   snapshot(): Snapshot | typeof SNAPSHOT_TEMPORARILY_UNAVAILABLE {
@@ -220,6 +242,15 @@ export class RaftLogStore implements RaftStorage {
     this.#cache.evict(this.#durableIndex, this.#cacheBytes);
   }
 
+  /**
+   * Frees the memory of the entries up to `index`, which nobody is likely to read again. If they
+   * stayed until the cache is full, only a collection of the whole heap would free them.
+   */
+  release(index: number): void {
+    this.#cache.evict(Math.min(index, this.#durableIndex), 0);
+    this.#loader?.release();
+  }
+
   /** Call this when the log is idle; see {@link SegmentLog.confirm}. */
   confirm(): void {
     this.#log.confirm();
@@ -236,6 +267,7 @@ export class RaftLogStore implements RaftStorage {
 
   /** Waits for pending writes and closes the files. */
   close(): Promise<void> {
+    this.#loader?.stop();
     return this.#log.close();
   }
 
@@ -269,19 +301,15 @@ export class RaftLogStore implements RaftStorage {
     this.#cache.evict(this.#durableIndex, this.#cacheBytes);
   }
 
-  /**
-   * Reads adjacent durable entries in [lo, hi): at least one, and not many more than `bytesMax`
-   * bytes.
-   */
-  #readRange(lo: number, hi: number, bytesMax: number): Entry[] {
-    const { segment, offsets, lastPayloadBytes } = this.#replay.index.adjacent(lo, hi, bytesMax);
-    const payloads = this.#log.readRangeSync(segment, offsets, lastPayloadBytes);
-    return payloads.map((payload, i) => {
-      const decoded = decodePayload(payload);
-      if (decoded?.kind === 'entry' && decoded.entry.index === lo + i) return decoded.entry;
-      const path = `${this.#directory}/${segmentName(segment)}`;
-      throw corrupt(path, defined(offsets[i], 'an offset'), null, `entry ${lo + i} is not at its place`);
-    });
+  #cached(lo: number, hi: number, bytesMax: number): Entry[] {
+    const found: Entry[] = [];
+    for (let at = lo, bytes = 0; at < Math.min(hi, this.#cache.next); at++) {
+      const entry = defined(this.#cache.get(at), 'an entry in memory');
+      bytes += entrySize(entry);
+      if (bytes > bytesMax && at > lo) break;
+      found.push(entry);
+    }
+    return found;
   }
 
   /**

@@ -22,6 +22,8 @@ const STAGING_BYTES_MIN = 64 << 10;
  * occupy memory forever.
  */
 const KEPT_STAGING_BYTES_MAX = 16 << 20;
+/** The size of a page of the kernel's cache, and of a block of the usual file systems. */
+export const BLOCK_BYTES = 4096;
 
 export class FlushEncoder {
   #staging = Buffer.alloc(STAGING_BYTES_MIN);
@@ -77,8 +79,15 @@ export class FlushEncoder {
     this.#addFrame([], FLAG_MARK | FLAG_BATCH_END);
   }
 
-  /** The bytes of the flush. */
+  /**
+   * Returns the bytes of the flush, followed by zeros up to the end of their last block. The
+   * segment has zeros there already, but the kernel would read a block that is written in part.
+   */
   finish(): readonly Uint8Array[] {
+    const zeros = Math.min(-this.#offset & (BLOCK_BYTES - 1), this.#segment.bytes - this.#offset);
+    this.#reserve(zeros);
+    this.#staging.fill(0, this.#at, this.#at + zeros);
+    this.#at += zeros;
     this.#endChunk();
     return this.#chunks;
   }

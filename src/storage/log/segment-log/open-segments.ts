@@ -33,6 +33,8 @@ export class OpenSegments {
   readonly #directory: string;
   readonly #preparer: SegmentPreparer;
   readonly #segments: OpenSegment[];
+  /** The reads in progress, whose files must stay open. */
+  readonly #reads = new Set<Promise<number>>();
 
   private constructor(fileSystem: FileSystem, directory: string, state: LogState, preparer: SegmentPreparer) {
     this.#fileSystem = fileSystem;
@@ -118,12 +120,14 @@ export class OpenSegments {
    * the first to the end of the last, whose length is `lastPayloadBytes`. They share one buffer,
    * which belongs to the caller. Throws STORAGE_CORRUPT if one is damaged.
    */
-  readSync(sequence: number, offsets: readonly number[], lastPayloadBytes: number): Uint8Array[] {
+  async read(sequence: number, offsets: readonly number[], lastPayloadBytes: number): Promise<Uint8Array[]> {
     const { file, path, header } = this.#get(sequence);
     const start = defined(offsets[0], 'an offset');
     const end = defined(offsets.at(-1), 'an offset') + FRAME_HEADER_BYTES + lastPayloadBytes;
     const block = Buffer.allocUnsafeSlow(end - start);
-    const bytes = block.subarray(0, file.readSync(block, start));
+    const reading = file.read(block, start);
+    this.#reads.add(reading);
+    const bytes = block.subarray(0, await reading.finally(() => this.#reads.delete(reading)));
     const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     return offsets.map((offset) => {
       const frame = readFrame(bytes, view, offset - start, header.sequence, header.seed);
@@ -143,6 +147,7 @@ export class OpenSegments {
       if (oldest === undefined || next === undefined) return;
       if (next.firstNumber === null || next.firstNumber > beforeNumber) return;
       this.#segments.shift();
+      await Promise.allSettled(this.#reads);
       await oldest.file.close();
       await this.#fileSystem.unlink(oldest.path);
       await this.#fileSystem.syncDirectory(this.#directory);
@@ -152,6 +157,7 @@ export class OpenSegments {
   /** Closes all files. Never rejects. */
   async close(): Promise<void> {
     await this.#preparer.close();
+    await Promise.allSettled(this.#reads);
     for (const { file } of this.#segments) await file.close().catch(() => undefined);
   }
 

@@ -17,7 +17,7 @@ import { SEGMENT_HEADER_BYTES } from './segment-header.ts';
 import type {
   AppendedBatch,
   Batch,
-  FrameLocation,
+  FlushListener,
   PayloadParts,
   SegmentLogOptions,
   SegmentLogStatus,
@@ -36,6 +36,7 @@ interface QueuedBatch extends Batch {
 }
 
 export class SegmentLog {
+  listener: FlushListener | null = null;
   readonly #queuedBytesMax: number;
   readonly #flushBytesMax: number;
   readonly #encoder = new FlushEncoder();
@@ -133,14 +134,9 @@ export class SegmentLog {
     this.#start();
   }
 
-  /** The payload of a durable frame; see {@link OpenSegments.readSync}. */
-  readSync({ segment, offset }: FrameLocation, payloadBytes: number): Uint8Array {
-    return defined(this.readRangeSync(segment, [offset], payloadBytes)[0], 'a payload');
-  }
-
-  /** See {@link OpenSegments.readSync}. */
-  readRangeSync(segment: number, offsets: readonly number[], lastPayloadBytes: number): Uint8Array[] {
-    return this.#segments.readSync(segment, offsets, lastPayloadBytes);
+  /** See {@link OpenSegments.read}. */
+  read(segment: number, offsets: readonly number[], lastPayloadBytes: number): Promise<Uint8Array[]> {
+    return this.#segments.read(segment, offsets, lastPayloadBytes);
   }
 
   /**
@@ -202,8 +198,10 @@ export class SegmentLog {
     try {
       while (this.#queue.length > 0 || this.#markWanted) {
         batches = [];
+        this.listener?.began(Math.max(this.#queue[0]?.bytes ?? 0, Math.min(this.#queuedBytes, this.#flushBytesMax)));
         if (this.#queue.length > 0) await this.#flush(batches);
         else await this.#writeMark(false);
+        this.listener?.ended();
         this.#markWanted = false;
       }
     } catch (error) {

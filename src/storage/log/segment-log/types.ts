@@ -78,3 +78,9 @@ export interface SegmentLogStatus {
   readonly frames: number;
   readonly writtenBytes: number;
 }
+
+/** Learns when each flush begins and ends. Its time includes any wait for a new segment. */
+export interface FlushListener {
+  began(bytes: number): void;
+  ended(): void;
+}

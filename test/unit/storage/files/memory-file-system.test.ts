@@ -11,7 +11,7 @@ describe('the file system in memory', () => {
     expect(await file.read(target, 1)).toBe(4);
     expect([...target]).toEqual([0, 1, 2, 3, 0, 0, 0, 0]);
     await file.truncate(3);
-    expect([await file.size(), file.readSync(target, 2)]).toEqual([3, 1]);
+    expect([await file.size(), await file.read(target, 2)]).toEqual([3, 1]);
   });
 
   it('lists, renames and removes files, and requires or refuses existing ones as the mode says', async () => {

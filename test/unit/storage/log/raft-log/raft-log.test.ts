@@ -8,7 +8,15 @@ import type { RaftLogStore } from '../../../../../src/storage/log/raft-log/raft-
 import { SNAPSHOT_DATA_BYTES_MAX } from '../../../../../src/storage/log/raft-log/split-batch.ts';
 import { MemoryFileSystem } from '../../../../support/disk/memory-file-system.ts';
 import { SyncGate } from '../../../../support/disk/sync-gate.ts';
-import { CONF, entry, openRaftLog as openLog, plain, run } from '../../../../support/disk/raft-logs.ts';
+import {
+  allEntries,
+  CONF,
+  entry,
+  loadEntries,
+  openRaftLog as openLog,
+  plain,
+  run,
+} from '../../../../support/disk/raft-logs.ts';
 import { seedsFor } from '../../../../support/runs.ts';
 
 describe('Raft log', () => {
@@ -27,8 +35,8 @@ describe('Raft log', () => {
       return openLog(fileSystem);
     };
     for (const reader of [log, await again()]) {
-      expect(plain(reader.entries(1, 402, Infinity))).toEqual(plain(entries));
-      expect(plain(reader.entries(250, 320, Infinity))).toEqual(plain(entries.slice(249, 319)));
+      expect(plain(await allEntries(reader, 1, 402))).toEqual(plain(entries));
+      expect(plain(await allEntries(reader, 250, 320))).toEqual(plain(entries.slice(249, 319)));
       expect([reader.firstIndex(), reader.lastIndex()]).toEqual([1, 401]);
       expect([0, 1, 300, 301, 400, 401, 402].map((i) => reader.term(i))).toEqual([0, 1, 1, 3, 3, 4, 'unavailable']);
       expect(reader.initialState().hardState).toEqual({ term: 4, vote: 2, commit: 399 });
@@ -38,13 +46,13 @@ describe('Raft log', () => {
   it('stops at the byte limit, but returns at least one entry, from memory and from disk', async () => {
     const log = await openLog(new MemoryFileSystem(), { cacheBytes: 0 });
     await log.persist({ entries: run(1, 10, 1, 100) });
-    const reader = await openLog(new MemoryFileSystem());
+    const reader = await openLog(new MemoryFileSystem(), { cacheBytes: 4000 });
     await reader.persist({ entries: run(1, 10, 1, 100) });
     for (const one of [log, reader]) {
       const size = 108; // 100 bytes of data, 2 of their tag and length, 6 of tags, type, term and index
-      expect(one.entries(1, 11, 0)).toHaveLength(1);
-      expect(one.entries(1, 11, 3 * size - 1)).toHaveLength(2);
-      expect(one.entries(1, 11, 3 * size)).toHaveLength(3);
+      expect(await loadEntries(one, 1, 11, 0)).toHaveLength(1);
+      expect(await loadEntries(one, 1, 11, 3 * size - 1)).toHaveLength(2);
+      expect(await loadEntries(one, 1, 11, 3 * size)).toHaveLength(3);
     }
   });
 
@@ -73,7 +81,7 @@ describe('Raft log', () => {
       const files = await fileSystem.list('/log');
       const left = files.filter((name) => Buffer.from(fileSystem.bytes(`/log/${name}`)).includes(Buffer.alloc(50, 77)));
       expect(left, `after ${turns} turns`).toEqual([]);
-      expect(plain(log.entries(4, 8, Infinity))).toEqual(plain(run(4, 7, 1)));
+      expect(plain(await allEntries(log, 4, 8))).toEqual(plain(run(4, 7, 1)));
       await log.close();
     }
   });
@@ -104,7 +112,7 @@ describe('Raft log', () => {
     const left = files.filter((name) => Buffer.from(fileSystem.bytes(`/log/${name}`)).includes(Buffer.alloc(50, 77)));
     expect(left).toEqual([]);
     await Promise.all(writes);
-    expect(plain(log.entries(6, 7, Infinity))).toEqual(plain(run(6, 6, 1)));
+    expect(plain(await allEntries(log, 6, 7))).toEqual(plain(run(6, 6, 1)));
   });
 
   it('keeps entries until the snapshot that replaces them is durable, also during a compaction', async () => {
@@ -154,7 +162,7 @@ describe('Raft log', () => {
     await log.persist({ entries, hardState: { term: 5, vote: 1, commit: 40 } });
     fileSystem.kill();
     const reader = await openLog(fileSystem);
-    expect(plain(reader.entries(1, 41, Infinity))).toEqual(plain(entries));
+    expect(plain(await allEntries(reader, 1, 41))).toEqual(plain(entries));
     expect(reader.hardState).toEqual({ term: 5, vote: 1, commit: 40 });
   });
 
@@ -201,7 +209,7 @@ describe('Raft log', () => {
     expect(reader.initialState()).toEqual({ hardState: { term: 7, vote: 3, commit: 200 }, confState: CONF });
     expect([reader.firstIndex(), reader.lastIndex(), reader.term(200)]).toEqual([201, 200, 7]);
     await reader.persist({ entries: [entry(201, 8)] });
-    expect(plain(reader.entries(201, 202, Infinity))).toEqual(plain([entry(201, 8)]));
+    expect(plain(await allEntries(reader, 201, 202))).toEqual(plain([entry(201, 8)]));
   });
 
   it('replaces the log with a snapshot, and reports it until its state is installed', async () => {

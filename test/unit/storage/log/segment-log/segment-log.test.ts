@@ -4,10 +4,27 @@ import { describe, expect, it } from 'vitest';
 
 import { StoreError } from '../../../../../src/domain/errors.ts';
 import { MiB } from '../../../../../src/lib/sizes.ts';
+import { FlushEncoder } from '../../../../../src/storage/log/segment-log/flush-encoder.ts';
 import { MemoryFileSystem } from '../../../../support/disk/memory-file-system.ts';
 import { LOG_DIRECTORY, openSegmentLog as openLog, payload } from '../../../../support/disk/segment-logs.ts';
 
 describe('segment log', () => {
+  it.each([
+    [4096, 1 << 20, 8192],
+    [8160, 1 << 20, 8192],
+    [8168, 1 << 20, 12_288],
+    [8168, 10_000, 10_000],
+  ])('ends a flush from byte %i of %i with zeros up to byte %i', (offset, bytes, end) => {
+    const encoder = new FlushEncoder();
+    const flush = (text: string) => {
+      encoder.begin({ sequence: 1, bytes, logId: 1, seed: 1 }, offset, 1);
+      encoder.addBatch([payload(text)]);
+      return Buffer.concat(encoder.finish());
+    };
+    flush('x'.repeat(1000));
+    expect(flush('a').subarray(encoder.end - offset)).toEqual(Buffer.alloc(end - encoder.end));
+  });
+
   it('returns payloads in order, after a close and after a kill', async () => {
     const fileSystem = new MemoryFileSystem();
     const { log } = await openLog(fileSystem);
@@ -20,7 +37,7 @@ describe('segment log', () => {
       [2, 'b'],
       [3, 'cd'],
     ]);
-    expect(Buffer.from(log.readSync({ segment: 1, offset: second.offsets[0] ?? 0 }, 2)).toString()).toBe('cd');
+    expect(Buffer.concat(await log.read(1, [...second.offsets], 2)).toString()).toBe('cd');
     fileSystem.kill();
     const again = await openLog(fileSystem);
     expect(again.found).toEqual(texts);
@@ -108,7 +125,7 @@ describe('segment log', () => {
     const { segment, offsets } = await log.append([payload(large)]);
     expect(segment).toBe(2);
     await log.append([payload('after')]);
-    expect(Buffer.from(log.readSync({ segment, offset: offsets[0] ?? 0 }, large.length)).toString()).toBe(large);
+    expect(Buffer.concat(await log.read(segment, [...offsets], large.length)).toString()).toBe(large);
     fileSystem.kill();
     const { found } = await openLog(fileSystem);
     expect([...found.values()]).toEqual(['small', large, 'after']);

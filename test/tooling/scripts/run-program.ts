@@ -13,6 +13,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     peers: ['bench/peers/run-peers.ts', 'appends and loads, compared with etcd, NATS, UmaDB and PostgreSQL'],
     distance: ['bench/peers/run-distance.ts', 'appends on members that are 100 ms apart, compared with etcd'],
     chart: ['bench/peers/chart.ts', 'the chart of the performance page, from the output of peers --json'],
+    volume: ['bench/latency/run-volume.ts', 'latency on an imitation of a network volume, compared with PostgreSQL'],
     tail: ['bench/latency/slow-appends.ts', 'what happens during the slowest appends'],
     start: ['bench/latency/command-start.ts', 'how long a command of the built package takes'],
     reads: ['bench/reads.ts', 'processor time of reads and of deliveries to subscribers'],

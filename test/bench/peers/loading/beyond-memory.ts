@@ -2,11 +2,11 @@
  * Stores with ten times as much data as their servers have memory. Each server runs in a cgroup,
  * which also limits the system's file cache. No load writes to these stores, so they run in place.
  */
-import { execFileSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
 import { join } from 'node:path';
 import { MiB } from '../../../../src/lib/sizes.ts';
 import { memoryGroup } from '../../../abuse/memory-group.ts';
+import { evictFiles } from '../../../support/disk/slow-volume.ts';
 import type { RunningPeer } from '../../../support/processes/peer-process.ts';
 import { startPostgres } from '../../../support/processes/postgres.ts';
 import { startServerProcess } from '../../../support/processes/server-process.ts';
@@ -69,19 +69,10 @@ async function startLimited(
   const { wrapper } = memoryGroup({ defer: (release) => starting.defer(() => void release()) }, SERVER_MEMORY_MIB);
   if (wrapper.length === 0) throw new Error('cannot create a cgroup to limit the file cache: run this as root');
   const directory = await keepFilled(`beyond-${system}-${STREAMS}`, fill);
+  // A cached page counts for the cgroup that has read it first, so it would be free memory here.
   evictFiles(directory);
   const peer = await start(directory, wrapper);
   starting.defer(peer.end);
   const started = starting.move();
   return { ...peer, end: () => started.disposeAsync() };
-}
-
-/**
- * A cached page counts for the cgroup that has read it first. So pages that the fill or an earlier
- * run has left in the file cache would be free memory for this server.
- */
-function evictFiles(directory: string): void {
-  execFileSync('sync', ['-f', directory]);
-  const evict = ['dd', 'if={}', 'iflag=nocache', 'count=0', 'status=none'];
-  execFileSync('find', [directory, '-type', 'f', '-size', '+64k', '-exec', ...evict, ';']);
 }

@@ -269,7 +269,10 @@ export interface ObservedArchive {
 /** What a member reports even before its first snapshot has told it its cluster. */
 export interface CatchingUp {
   /** Its own disk. Servers before 0.7.0 leave out the size of the file system. */
-  readonly disk?: NonNullable<ConfiguredMember['disk']> & { readonly totalBytes?: number | undefined };
+  readonly disk?: NonNullable<ConfiguredMember['disk']> & {
+    readonly totalBytes?: number | undefined;
+    readonly slowSyncMillis?: number | undefined;
+  };
   /** Why the member is stuck. Members that make progress, and older servers, leave this out. */
   readonly stuck?: string;
   /** How far the snapshot is that the member receives, for messages. */

@@ -86,6 +86,8 @@ export interface MemberDisk {
   readonly reserveBytes: number;
   /** The size of the file system. Not set before 0.7.0. */
   readonly totalBytes?: number | undefined;
+  /** How long a sync of the log takes. It is set only while the disk is slow. */
+  readonly slowSyncMillis?: number | undefined;
 }
 
 /** A period, in microseconds since the epoch. */

@@ -21,6 +21,7 @@ import { MemberReports } from './membership/member-report.ts';
 import { ToldVoters } from './rollback-detection/told-voters.ts';
 import { VotePermission } from './rollback-detection/vote-permission.ts';
 import { AppendRoom } from './disk/append-room.ts';
+import { SlowDisk } from './disk/slow-disk.ts';
 import { Failure } from './driver/failure.ts';
 import type { DriverParts } from './driver/ports.ts';
 import { RaftDriver } from './driver/raft-driver.ts';
@@ -194,7 +195,7 @@ function reportOnData(parts: ReturnType<typeof assembleDriver>): ReportedFields 
     erasedThrough: parts.hasOldData() ? 0 : state.erasedThrough,
     erasures: { bytes: state.erasureBytes, limit: parts.settings.erasureBytesMax },
     keyStep: copy.keyStep,
-    disk: disk.report,
+    disk: disk.report && { ...disk.report, slowSyncMillis: parts.slowDisk.millis },
   };
 }
 
@@ -218,6 +219,8 @@ function assembleDriver(memberParts: MemberParts) {
   const own = { failure, reports: new MemberReports(id), absentVoterTimeouts };
   const parts = { ...memberParts, ...own, told, quarantine, votes };
   const driver = new RaftDriver(parts);
+  const slowDisk = new SlowDisk(clock, logger, settings.tickMillis);
+  log.onFlush(slowDisk);
   const compactor = new LogCompactor({ log, state, settings, failure, driver });
   const indexBuilder = assembleIndexBuilder(parts);
   const reclaimer = new Reclaimer({
@@ -243,6 +246,7 @@ function assembleDriver(memberParts: MemberParts) {
   return {
     ...parts,
     driver,
+    slowDisk,
     compactor,
     reclaimer,
     indexBuilder,

@@ -140,6 +140,7 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
   }
 
   ticked(): void {
+    this.#parts.slowDisk.tick();
     this.#parts.progress.tick();
     this.#parts.handover.tick();
     this.store.releaseCallers();

@@ -21,6 +21,8 @@ export interface DiskReport {
   readonly reserveBytes: number;
   /** The size of the file system. Members before 0.7.0 do not report it. */
   readonly totalBytes?: number | undefined;
+  /** How long a sync of the log takes. It is set only while the disk is slow. */
+  readonly slowSyncMillis?: number | undefined;
 }
 
 /**

@@ -44,6 +44,7 @@ const CASES: readonly (readonly [alert: string, series: string, sound: string, f
   ['MemberQuarantined', 'quarantined{kind="damaged",', '0x90', '1x90'],
   ['MemberStuck', 'stuck{cause="log",', '0x90', '1x90'],
   ['MemberBehind', 'store_replication_lag_entries{', '1000x90', '1001x90'],
+  ['DiskSlow', 'disk_slow_sync_seconds{', '0x90', '0.2x90'],
   ['DiskFull', 'disk_full{', '0x90', '1x90'],
   ['DiskFillingUp', 'disk_free_bytes{', '2000-1x90', '1000-1x90'],
   ['ReclaimingBehind', 'store_reclaim_lag_seconds{', '43200x90', '43201x90'],

@@ -39,6 +39,13 @@ groups:
         annotations:
           summary: 'A member is {{ $value }} entries behind the leader.'
           runbook_url: docs/operating/monitoring.md#graveyarmemberbehind
+      - alert: GraveyarDiskSlow
+        expr: graveyar_disk_slow_sync_seconds{job="graveyar"} > 0
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} is slow: a sync takes {{ $value }} s.'
+          runbook_url: docs/operating/monitoring.md#graveyardiskslow
       - alert: GraveyarDiskFull
         expr: graveyar_disk_full{job="graveyar"} == 1
         for: 1m

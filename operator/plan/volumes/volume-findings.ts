@@ -1,9 +1,10 @@
 /**
- * Says why volumes do not grow, and what to do.
+ * Says which volumes are slow, why volumes do not grow, and what to do.
  *
  * Invariant: only a size that `spec.storage.size` asks for, or an own expansion that never ends,
  * degrades the cluster. All else is a warning. No message has the free space, which always changes.
  */
+import { describeSlowDisk } from '../../../src/domain/slow-disk.ts';
 import { claimName } from '../../resources/names.ts';
 import type { Problem } from '../action.ts';
 import type { ClusterView } from '../cluster-view.ts';
@@ -36,7 +37,7 @@ export function expansionStuck(state: ReconcileState, view: ClusterView | null):
   return { reason: STUCK, message: sentences.join('. ') };
 }
 
-/** Returns what may stop appends later. */
+/** Returns what slows appends, or may stop them later. */
 export function volumeWarnings(state: ReconcileState): Problem[] {
   const { growthRefusal = null, resource } = state.observed;
   const { bytesMax = 0 } = resource;
@@ -60,6 +61,10 @@ export function volumeWarnings(state: ReconcileState): Problem[] {
   return [
     ...(growthRefusal === null ? [] : [{ reason: 'VolumeCannotGrow', message: refused }]),
     ...stuck.map(({ text }) => ({ reason: STUCK, message: text })),
+    ...all.flatMap((one) => {
+      const millis = 'disk' in one.answer ? one.answer.disk.slowSyncMillis : undefined;
+      return millis === undefined ? [] : about('DiskSlow', [one], `the disk is slow: ${describeSlowDisk(millis)}`);
+    }),
     ...about('VolumeTooSmall', low, LOW + advice),
     ...about(
       'VolumeAtMaximum',

@@ -5,6 +5,7 @@
  */
 import type { ClusterMember, ClusterState, Moments } from '../../client/index.ts';
 import { describeRisks, UNSYNCED } from '../../config/exposure.ts';
+import { describeSlowDisk } from '../../domain/slow-disk.ts';
 import { describeSnapshot, describeStuck } from '../../domain/stuck-member.ts';
 import { grouped, renderTable } from '../table.ts';
 import { MiB } from '../../lib/sizes.ts';
@@ -48,12 +49,18 @@ export function statusText(state: ClusterState, nowMicros: number): string {
   return state.members.length === 0 ? facts : `${facts}\n\n${tableOf(state)}`;
 }
 
-/** Says whether a member is stuck, receives a snapshot, or lacks features. */
-function problemRows(member: Pick<ClusterMember, 'name' | 'stuck' | 'snapshot' | 'cannotRun'>): string[][] {
+/** Says whether a member is stuck, has a slow disk, receives a snapshot, or lacks features. */
+function problemRows(
+  member: Pick<ClusterMember, 'name' | 'stuck' | 'snapshot' | 'cannotRun'> & {
+    readonly disk?: ClusterMember['disk'] | undefined;
+  },
+): string[][] {
   const { name, stuck = null, snapshot = null, cannotRun = [] } = member;
   const rows: string[][] = [];
   if (snapshot !== null) rows.push(['snapshot', `${name} has ${describeSnapshot(snapshot)}`]);
   if (stuck !== null) rows.push(['stuck', `${name}: ${describeStuck(stuck)}`]);
+  const millis = member.disk?.slowSyncMillis;
+  if (millis !== undefined) rows.push(['slow', `the disk of ${name}: ${describeSlowDisk(millis)}`]);
   if (cannotRun.length > 0) rows.push(['outdated', `${name} cannot run ${cannotRun.join(', ')}; upgrade it`]);
   return rows.map((row) => row.map((text) => printable(text)));
 }

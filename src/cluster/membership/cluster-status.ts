@@ -57,6 +57,8 @@ export function clusterStatus({ driver, reports, quarantine, contacts }: StatusP
       snapshotting: seen === undefined ? null : seen.state === ProgressState.Snapshot,
       caughtUp,
       ...reported,
+      // The last measurement of a member that is gone says nothing about now.
+      ...(active === false && reported.disk && { disk: { ...reported.disk, slowSyncMillis: undefined } }),
       ...(contact?.kind === 'failed' && { connectionError: contact.reason }),
       healthy: active && caughtUp === true && reported.quarantine === null && reported.stuck === null,
     };
@@ -83,8 +85,14 @@ export function clusterStatus({ driver, reports, quarantine, contacts }: StatusP
 }
 
 /** In whole mebibytes, so that the status of an idle cluster rarely changes. */
-export function shownDisk({ level, freeBytes, reserveBytes, totalBytes }: DiskReport): MemberStatus['disk'] {
-  return { level, freeBytes: freeBytes - (freeBytes % MiB), reserveBytes, totalBytes };
+export function shownDisk({
+  level,
+  freeBytes,
+  reserveBytes,
+  totalBytes,
+  slowSyncMillis,
+}: DiskReport): MemberStatus['disk'] {
+  return { level, freeBytes: freeBytes - (freeBytes % MiB), reserveBytes, totalBytes, slowSyncMillis };
 }
 
 /**

@@ -74,6 +74,7 @@ export const MEMBER_REPORT = {
       freeBytes: z.int().nonnegative(),
       reserveBytes: z.int().nonnegative(),
       totalBytes: z.number().optional(),
+      slowSyncMillis: z.int().nonnegative().optional(),
     })
     .nullable()
     .default(null),

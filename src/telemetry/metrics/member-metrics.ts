@@ -11,6 +11,7 @@ import type { MetricsRegistry } from './metrics-registry.ts';
 interface SeenCluster {
   readonly lastIndex: number;
   readonly stuck?: string | null;
+  readonly disk?: { readonly slowSyncMillis?: number | undefined } | null;
   readonly members: readonly {
     readonly name: string;
     readonly active: boolean | null;
@@ -51,6 +52,14 @@ export function createMemberMetrics({ registry }: MetricsRegistry, status: () =>
     registers: [registry],
     collect() {
       this.set(Number(status().stuck === SEEDING));
+    },
+  });
+  new Gauge({
+    name: `${METRIC_PREFIX}disk_slow_sync_seconds`,
+    help: 'How long a sync of the log takes while the disk of this member is slow; otherwise 0.',
+    registers: [registry],
+    collect() {
+      this.set((status().disk?.slowSyncMillis ?? 0) / 1000);
     },
   });
   new Gauge({

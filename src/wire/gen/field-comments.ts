@@ -346,6 +346,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "DiskSpace.freeBytes": "Free space when it was last measured, rounded down to whole mebibytes.",
   "DiskSpace.reserveBytes": "The reserve (--disk-reserve).",
   "DiskSpace.totalBytes": "The size of the file system. Not set before 0.7.0.",
+  "DiskSpace.slowSyncMillis": "How long a sync of the log takes. Set only while the disk is slow, and not before 0.7.0.",
   "ClusterState.clusterId": "Empty when the member belongs to no cluster yet.",
   "ClusterState.memberId": "The answering member.",
   "ClusterState.role": "Its role: \"leader\", \"follower\", \"candidate\", \"learner\", \"waiting\" (for a cluster) or \"removed\".",

@@ -96,6 +96,10 @@ describe('problems', () => {
     [{ member: { quarantine: 'damaged' } }, 'a is quarantined (damaged)'],
     [{ member: { caughtUp: false } }, 'a is behind'],
     [{ member: { disk: { level: 'full', freeBytes: 0, reserveBytes: 1 } } }, 'The disk of a is full'],
+    [
+      { member: { disk: { level: 'ample', freeBytes: 2, reserveBytes: 1, slowSyncMillis: 200 } } },
+      'The disk of a is slow',
+    ],
     [{ state: { risks: ['no-client-tls'] } }, 'Other machines can reach this member, and it is not secured'],
     [{ state: { clusterId: '' } }, 'This member belongs to no cluster yet'],
     [{ member: { snapshot } }, 'a receives a snapshot'],

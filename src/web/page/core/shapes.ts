@@ -82,7 +82,12 @@ export interface Member {
   readonly matchIndex?: number;
   readonly caughtUp?: boolean;
   readonly quarantine: string;
-  readonly disk?: { readonly level: string; readonly freeBytes: number; readonly reserveBytes: number };
+  readonly disk?: {
+    readonly level: string;
+    readonly freeBytes: number;
+    readonly reserveBytes: number;
+    readonly slowSyncMillis?: number;
+  };
   readonly version?: string;
   readonly stuck?: string;
   readonly snapshot?: SnapshotProgress;

@@ -2,6 +2,7 @@
  * What is wrong with a store, in plain words, and what to do about it. Pure, and independent of the
  * DOM.
  */
+import { describeSlowDisk } from '../../../domain/slow-disk.ts';
 import { describeSnapshot, describeStuck, faultOf } from '../../../domain/stuck-member.ts';
 import { counted, describeShare } from '../../../lib/text/quantities.ts';
 import type { Command } from '../core/command.ts';
@@ -48,6 +49,7 @@ export function problemsOf(health: StoreHealth): HealthProblem[] {
   const problems = [
     ...ofCluster(health),
     ...(members ?? []).flatMap((member) => ofMember(member, state)),
+    ...(members ?? state.members).flatMap(ofSlowDisk),
     ...ofArchive(state),
     ...ofCertificates(server),
     ...groups.flatMap(ofGroup).toSorted(badFirst).slice(0, GROUPS_MAX),
@@ -139,6 +141,11 @@ function ofMember(
         ),
       ]
     : [];
+}
+
+function ofSlowDisk({ name, disk }: Member): HealthProblem[] {
+  const millis = disk?.slowSyncMillis;
+  return millis === undefined ? [] : [warning(`The disk of ${name} is slow`, `There, ${describeSlowDisk(millis)}.`)];
 }
 
 function ofArchive({ archive, events, snapshot }: ClusterStateJson): HealthProblem[] {

@@ -180,6 +180,11 @@ describe('with a maximum,', () => {
   });
 
   it.each<readonly [string, Scene, RegExp]>([
+    [
+      'a slow disk',
+      { members: [member(1, { disk: { level: 'ample', freeBytes: 900, reserveBytes: 100, slowSyncMillis: 2000 } })] },
+      /^True DiskSlow.*foo-1.*2,000 ms/,
+    ],
     ['the maximum', filled(900, 1000), /^True VolumeAtMaximum/],
     ['a shared file system', filled(200, 9000, 50_000), /^True VolumeTooSmall.*the size of its claim/],
     ['a quota', { ...filled(900, 9000), observed: { growthRefusal: 'a quota' } }, /^True VolumeCannotGrow.*a quota/],

@@ -174,7 +174,11 @@ export interface DiskSpace {
   /** The reserve (--disk-reserve). */
   reserveBytes: number;
   /** The size of the file system. Not set before 0.7.0. */
-  totalBytes?: number | undefined;
+  totalBytes?:
+    | number
+    | undefined;
+  /** How long a sync of the log takes. Set only while the disk is slow, and not before 0.7.0. */
+  slowSyncMillis?: number | undefined;
 }
 
 /** The cluster as one member sees it. */
@@ -1008,7 +1012,7 @@ export const ReceivedSnapshot: MessageFns<ReceivedSnapshot> = {
 };
 
 function createBaseDiskSpace(): DiskSpace {
-  return { level: "", freeBytes: 0, reserveBytes: 0, totalBytes: undefined };
+  return { level: "", freeBytes: 0, reserveBytes: 0, totalBytes: undefined, slowSyncMillis: undefined };
 }
 
 export const DiskSpace: MessageFns<DiskSpace> = {
@@ -1024,6 +1028,9 @@ export const DiskSpace: MessageFns<DiskSpace> = {
     }
     if (message.totalBytes !== undefined) {
       writer.uint32(32).uint64(message.totalBytes);
+    }
+    if (message.slowSyncMillis !== undefined) {
+      writer.uint32(40).uint64(message.slowSyncMillis);
     }
     return writer;
   },
@@ -1071,6 +1078,14 @@ export const DiskSpace: MessageFns<DiskSpace> = {
             }
 
             message.totalBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.slowSyncMillis = longToNumber(reader.uint64());
             continue;
           }
         }

@@ -22,7 +22,7 @@ import type { Logger } from '../telemetry/logger.ts';
 import { createArchiveMetrics } from '../telemetry/metrics/archive-metrics.ts';
 import type { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
 import { readKeyFile } from '../transfer/backup/format/encryption.ts';
-import { openTarget, parseTarget } from '../transfer/backup/target/open-target.ts';
+import { openTarget, parseTarget } from '../transfer/backup/targets/open-target.ts';
 import type { MemoryAccounts } from './resources/memory-accounts.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
 

@@ -8,7 +8,7 @@ import type { ArchiveState } from '../../src/client/index.ts';
 import { systemClock } from '../../src/lib/clock.ts';
 import { recordsIn } from '../../src/record/removed-records.ts';
 import { openArchive } from '../../src/transfer/backup/open-archive.ts';
-import { openTarget } from '../../src/transfer/backup/target/open-target.ts';
+import { openTarget } from '../../src/transfer/backup/targets/open-target.ts';
 import { verifyArchive } from '../../src/transfer/backup/maintenance/verify-archive.ts';
 import { isPlain } from '../simulation/whole/life/record.ts';
 import { eventually } from '../support/eventually.ts';

@@ -5,7 +5,7 @@ import type { GraveyarClient } from '../../src/client/index.ts';
 import { systemClock } from '../../src/lib/clock.ts';
 import { appendRecords } from '../../src/transfer/backup/append-records.ts';
 import { openOrCreateArchive } from '../../src/transfer/backup/open-archive.ts';
-import { openTarget } from '../../src/transfer/backup/target/open-target.ts';
+import { openTarget } from '../../src/transfer/backup/targets/open-target.ts';
 import { History, SHOP } from '../support/backup/histories.ts';
 import { runInProcess } from '../support/processes/in-process.ts';
 import { ADMIN, startSecured } from '../support/security/secured-service.ts';

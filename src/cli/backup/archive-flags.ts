@@ -10,8 +10,8 @@ import { openLineages, openNewest } from '../../transfer/backup/choose-lineage.t
 import type { Lineages } from '../../transfer/backup/choose-lineage.ts';
 import { readKeyFile } from '../../transfer/backup/format/encryption.ts';
 import { assertKey, openWithoutManifest } from '../../transfer/backup/open-archive.ts';
-import { openTarget } from '../../transfer/backup/target/open-target.ts';
-import type { BackupTarget } from '../../transfer/backup/target/target.ts';
+import { openTarget } from '../../transfer/backup/targets/open-target.ts';
+import type { BackupTarget } from '../../transfer/backup/targets/target.ts';
 import type { Terminal } from '../terminal.ts';
 
 /** The flags of {@link addKeyFlags}. */

@@ -17,7 +17,7 @@ import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
 import { lockFile } from '../../storage/files/directory/file-lock.ts';
-import { syncDirectory } from '../../transfer/backup/target/sync-directory.ts';
+import { syncDirectory } from '../../transfer/backup/targets/sync-directory.ts';
 import { writeParquet } from './parquet-file.ts';
 import type { ExportBatches } from './parquet-file.ts';
 

@@ -14,7 +14,7 @@ import type { Archive } from '../../transfer/backup/archive.ts';
 import { ArchiveDamage } from '../../transfer/backup/backup-error.ts';
 import { folderOf } from '../../transfer/backup/format/names.ts';
 import { openOrCreateArchive, recordFilesIn } from '../../transfer/backup/open-archive.ts';
-import type { BackupTarget } from '../../transfer/backup/target/target.ts';
+import type { BackupTarget } from '../../transfer/backup/targets/target.ts';
 import { LeaderJob } from '../leader-job.ts';
 import type { Leadership } from '../leader-job.ts';
 import { ArchiverInstance } from './archiver-instance.ts';

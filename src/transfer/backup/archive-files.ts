@@ -20,7 +20,7 @@ import {
   unpackRecordFile,
 } from './format/record-file.ts';
 import type { Provenance, Sealing } from './format/record-file.ts';
-import type { BackupTarget } from './target/target.ts';
+import type { BackupTarget } from './targets/target.ts';
 
 type Kind = typeof RECORDS | typeof MARKS | typeof SUMMARIES;
 

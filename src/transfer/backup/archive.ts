@@ -14,7 +14,7 @@ import type { ArchiveManifest } from './format/manifest.ts';
 import { digestOf, hasGapTable, MARKS, parseMark, parseRecordFile, RECORDS } from './format/names.ts';
 import type { Mark, MarkFacts, RecordFile } from './format/names.ts';
 import type { Provenance } from './format/record-file.ts';
-import type { BackupTarget } from './target/target.ts';
+import type { BackupTarget } from './targets/target.ts';
 
 const LISTINGS_MAX = 4;
 const TABLES_AT_ONCE = 8;

@@ -16,7 +16,7 @@ import { currentAt } from './restore-points.ts';
 import { assertKey, openArchive, recordFilesIn, surveyTarget } from './open-archive.ts';
 import type { UnusableFolder } from './open-archive.ts';
 import { recordsOfStreams } from './read-archive.ts';
-import type { BackupTarget } from './target/target.ts';
+import type { BackupTarget } from './targets/target.ts';
 
 /**
  * If two lineages took events at the same time, one is chosen only after it has run alone for a

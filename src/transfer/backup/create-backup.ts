@@ -12,7 +12,7 @@ import { ArchiveDamage, BackupError } from './backup-error.ts';
 import type { ArchiveIdentity } from './format/manifest.ts';
 import { gapsOf } from './restore-points.ts';
 import { openOrCreateArchive } from './open-archive.ts';
-import type { BackupTarget } from './target/target.ts';
+import type { BackupTarget } from './targets/target.ts';
 import { carryOutErasures } from './maintenance/erase-content.ts';
 import { mergeFiles } from './maintenance/merge-files.ts';
 

@@ -8,7 +8,7 @@ import { decodeManifest, encodeManifest, keyCheckOf, MANIFEST_NAME, sharedEvents
 import type { ArchiveIdentity, ArchiveManifest } from './format/manifest.ts';
 import { folderOf, parseRecordFile, RECORDS } from './format/names.ts';
 import type { RecordFile } from './format/names.ts';
-import type { BackupTarget } from './target/target.ts';
+import type { BackupTarget } from './targets/target.ts';
 
 /** The key is tried on up to this many files, because one file may be damaged. */
 const KEY_TRIALS_MAX = 4;

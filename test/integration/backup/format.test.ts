@@ -7,7 +7,7 @@ import { readKeyFile, sealOf } from '../../../src/transfer/backup/format/encrypt
 import { restorableWindows } from '../../../src/transfer/backup/restore-points.ts';
 import { openArchive } from '../../../src/transfer/backup/open-archive.ts';
 import { readArchive, recordsOfStreams } from '../../../src/transfer/backup/read-archive.ts';
-import { openTarget, parseTarget } from '../../../src/transfer/backup/target/open-target.ts';
+import { openTarget, parseTarget } from '../../../src/transfer/backup/targets/open-target.ts';
 import { verifyArchive } from '../../../src/transfer/backup/maintenance/verify-archive.ts';
 import { dataIn, itemsOf, KEY, SECOND } from '../../support/backup/histories.ts';
 import { savedForms } from '../../support/saved-forms.ts';

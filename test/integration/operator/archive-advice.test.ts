@@ -5,7 +5,7 @@ import { systemClock } from '../../../src/lib/clock.ts';
 import { errorMessage } from '../../../src/lib/error-message.ts';
 import { readKeyFile } from '../../../src/transfer/backup/format/encryption.ts';
 import { openArchive, openOrCreateArchive } from '../../../src/transfer/backup/open-archive.ts';
-import { s3Requests } from '../../../src/transfer/backup/target/s3-requests.ts';
+import { s3Requests } from '../../../src/transfer/backup/targets/s3-requests.ts';
 import { memoryTarget } from '../../support/backup/memory-target.ts';
 import { clusterWith } from '../../support/operator/cluster-specs.ts';
 

@@ -7,7 +7,7 @@ import { Numbering } from '../../../src/grpc/kurrent/values/numbering.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { appendRecords } from '../../../src/transfer/backup/append-records.ts';
 import { openOrCreateArchive } from '../../../src/transfer/backup/open-archive.ts';
-import { openTarget } from '../../../src/transfer/backup/target/open-target.ts';
+import { openTarget } from '../../../src/transfer/backup/targets/open-target.ts';
 import { appendFork } from '../../../src/transfer/own-events.ts';
 import type { OpenStore } from '../../../src/transfer/own-events.ts';
 import { archived, History, SECOND, SHOP } from '../../support/backup/histories.ts';

@@ -15,7 +15,7 @@ import { createBackup } from '../../../src/transfer/backup/create-backup.ts';
 import { resolveRestorePoint } from '../../../src/transfer/backup/restore-points.ts';
 import { openArchive } from '../../../src/transfer/backup/open-archive.ts';
 import { readArchive } from '../../../src/transfer/backup/read-archive.ts';
-import type { BackupTarget } from '../../../src/transfer/backup/target/target.ts';
+import type { BackupTarget } from '../../../src/transfer/backup/targets/target.ts';
 import { carryOutErasures } from '../../../src/transfer/backup/maintenance/erase-content.ts';
 import { mergeFiles } from '../../../src/transfer/backup/maintenance/merge-files.ts';
 import { pruneArchive } from '../../../src/transfer/backup/maintenance/prune-archive.ts';

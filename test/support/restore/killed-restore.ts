@@ -4,7 +4,7 @@
  */
 import { systemClock } from '../../../src/lib/clock.ts';
 import { openArchive } from '../../../src/transfer/backup/open-archive.ts';
-import { openTarget } from '../../../src/transfer/backup/target/open-target.ts';
+import { openTarget } from '../../../src/transfer/backup/targets/open-target.ts';
 import { openDirectoryTarget } from '../../../src/transfer/copy/directory-target.ts';
 import { restoreStore } from '../../../src/transfer/restore/restore-store.ts';
 

@@ -10,7 +10,7 @@ NAMESPACE=stores
 USAGE='Usage: charts/first-steps/install.sh [--context NAME] [--registry HOST/PATH] [--storage-class NAME]
 
   --context        the context of kubectl; default: the current context, if it is local
-  --registry       push the image there; not needed for kind, minikube, k3d and Docker Desktop
+  --registry       push the image there; not needed for a local cluster
   --storage-class  the class of the volumes; default: the default class'
 
 fail() {
@@ -72,12 +72,12 @@ choose_context() {
   fi
   case $context in
     kind-* | k3d-*) provider=${context%%-*} ;;
-    docker-desktop) provider=docker ;;
+    docker-desktop | orbstack | rancher-desktop | colima | colima-*) provider=docker ;;
     *) provider='' ;;
   esac
   # The address alone proves nothing, because a tunnel to a remote cluster begins on this machine.
   if [[ -z $passed && ! ($provider && $cluster =~ $this_machine) ]]; then
-    fail "the context $context is not a local kind, minikube, k3d or Docker Desktop;" \
+    fail "the context $context is not a local kind, minikube, k3d, Docker Desktop, Rancher Desktop, OrbStack or Colima;" \
       "to change it, pass --context $context --registry HOST/PATH"
   fi
 }
@@ -102,6 +102,23 @@ check_storage_class() {
   fi
 }
 
+check_nodes() {
+  local runtimes classes class='@.metadata.annotations.storageclass\.kubernetes\.io/is-default-class=="true"'
+  runtimes=$(get nodes --output 'jsonpath={.items[*].status.nodeInfo.containerRuntimeVersion}')
+  # Only Docker Desktop also shares its images with nodes that run containerd.
+  if [[ -z $registry && $provider == docker && $context != docker-desktop && $runtimes != docker://* ]]; then
+    fail "$context does not run its pods with Docker, so it cannot see the image;" \
+      'switch its container engine to Docker, or pass --registry HOST/PATH'
+  fi
+  [[ $provider == minikube && $runtimes == *' '* ]] || return 0
+  [[ -z $storage_class ]] || class="@.metadata.name==\"$storage_class\""
+  classes=$(get storageclasses --output "jsonpath={.items[?($class)].provisioner}")
+  if [[ $classes == k8s.io/minikube-hostpath ]]; then
+    fail "the volumes of minikube's own storage class work on only one node; run" \
+      "\"minikube addons enable csi-hostpath-driver --profile $context\", and pass --storage-class csi-hostpath-sc"
+  fi
+}
+
 # The script must not replace the values of another installation, or advise deleting its data.
 check_ownership() {
   local found advice='use Helm instead, as docs/operating/kubernetes.md shows'
@@ -121,7 +138,9 @@ build_image() {
   run env BUILDX_NO_DEFAULT_ATTESTATIONS=1 docker build --platform "linux/$architecture" --tag "$built" .
   id=$(run docker image inspect --format '{{.Id}}' "$built")
   id=${id#sha256:}
-  repository=${registry:+${registry%/}/}graveyar_db
+  # Podman would complete a short name with localhost, and Kubernetes with Docker Hub.
+  repository=${registry:-docker.io/library}
+  repository=${repository%/}/graveyar_db
   tag=build-${id:0:12}
   run docker tag "$built" "$repository:$tag"
 }
@@ -133,9 +152,10 @@ deliver_image() {
   fi
   case $provider in
     kind) run kind load docker-image "$repository:$tag" --name "${context#kind-}" ;;
-    k3d) run k3d image import "$repository:$tag" --cluster "${context#k3d-}" ;;
+    # In its default mode, k3d reports success after a failed import.
+    k3d) run k3d image import "$repository:$tag" --cluster "${context#k3d-}" --mode direct ;;
     minikube) run minikube image load "$repository:$tag" --profile "$context" ;;
-    docker) echo 'Docker Desktop shares its images with its cluster.' ;;
+    docker) echo "$context shares its images with its cluster." ;;
   esac
 }
 
@@ -211,6 +231,7 @@ need kubectl
 choose_context
 check_programs
 check_storage_class
+check_nodes
 check_ownership
 build_image
 deliver_image

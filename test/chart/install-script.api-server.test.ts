@@ -18,7 +18,7 @@ let shell: UserShell;
 beforeAll(async () => {
   plane = await startControlPlane();
   await plane.api.create(CLASSES, { metadata: { name: 'fast', ...isDefault('true') }, provisioner: 'none' });
-  const status = { nodeInfo: { architecture: 'arm64' } };
+  const status = { nodeInfo: { architecture: 'arm64', containerRuntimeVersion: 'docker://28.0.0' } };
   await plane.api.create('/api/v1/nodes', { metadata: { name: 'node' }, status });
 }, BUILD_MILLIS);
 
@@ -44,10 +44,12 @@ async function expectRefusal(message: string, flags = ''): Promise<void> {
 }
 
 it.each([
-  ['kind-my-dev', {}, '', `+ kind load docker-image ${IMAGE} --name my-dev`],
-  ['k3d-my-dev', {}, '', `+ k3d image import ${IMAGE} --cluster my-dev`],
-  ['dev', MINIKUBE, '', `+ minikube image load ${IMAGE} --profile dev`],
+  ['kind-my-dev', {}, '', `+ kind load docker-image docker.io/library/${IMAGE} --name my-dev`],
+  ['k3d-my-dev', {}, '', `+ k3d image import docker.io/library/${IMAGE} --cluster my-dev --mode direct`],
+  ['dev', MINIKUBE, '', `+ minikube image load docker.io/library/${IMAGE} --profile dev`],
   ['docker-desktop', {}, '', 'shares its images with its cluster.'],
+  ['orbstack', {}, '', 'shares its images with its cluster.'],
+  ['colima-dev', {}, '', 'shares its images with its cluster.'],
   ['prod', {}, '--context=prod --registry images.example/team/', `+ docker push images.example/team/${IMAGE}`],
 ])('builds for the nodes of %s, and delivers the image', async (context, fields, flags, delivery) => {
   shell.useContext(plane.kubeconfig, context, fields);
@@ -80,6 +82,21 @@ it('needs a default storage class, or one that is named', async () => {
   await expectRefusal('no default storage class');
   await expectRefusal('no storage class fas', '--storage-class fas');
   expect(await install('--storage-class fast')).toContain('kind load');
+});
+
+it('refuses nodes that could not see the image, or not write to their volumes', async () => {
+  await plane.api.create(CLASSES, { metadata: { name: 'standard' }, provisioner: 'k8s.io/minikube-hostpath' });
+  shell.useContext(plane.kubeconfig, 'dev', MINIKUBE);
+  expect(await install('--storage-class standard')).toContain('minikube image load');
+  const status = { nodeInfo: { architecture: 'arm64', containerRuntimeVersion: 'containerd://2.0.0' } };
+  await plane.api.create('/api/v1/nodes', { metadata: { name: 'another' }, status });
+  await expectRefusal('work on only one node', '--storage-class standard');
+  await plane.api.patch(`${CLASSES}/fast`, { metadata: isDefault('false') });
+  await plane.api.patch(`${CLASSES}/standard`, { metadata: isDefault('true') });
+  await expectRefusal('work on only one node');
+  expect(await install('--storage-class fast')).toContain('minikube image load');
+  shell.useContext(plane.kubeconfig, 'rancher-desktop');
+  await expectRefusal('does not run its pods with Docker');
 });
 
 it('leaves the namespace and the operator of others alone', async () => {

@@ -23,7 +23,7 @@ export async function followFirstSteps({ cluster, images: [image] }: Scene): Pro
   shell.useContext(plane.kubeconfig, 'minikube', MINIKUBE);
   shell.standIn('docker', DOCKER);
   const ctr = `ctr --address ${runtime.socket} --namespace k8s.io`;
-  shell.standIn('minikube', `${ctr} images tag --force ${image.repository}:${image.tag} "docker.io/library/$3"`);
+  shell.standIn('minikube', `${ctr} images tag --force ${image.repository}:${image.tag} "$3"`);
   const commands = codeBlocks(readText(PAGE)).flatMap((block) => commandsOf(block).map(({ command }) => command));
   const next = (): string => commands.shift() ?? assert.fail(`${PAGE} has no further command`);
 

@@ -3,28 +3,31 @@
  * checksums are written last, so a folder without them is no release.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
-import { hash } from 'node:crypto';
+import { hash, randomUUID } from 'node:crypto';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { Command } from 'commander';
 import { BUILD, BUILD_VERSION, UNKNOWN } from '../lib/build-info.ts';
 import { billOfMaterials } from './bill-of-materials.ts';
 import { readText, ROOT } from './checkout.ts';
+import { CLIENT_PACKAGE } from './client-package/entry-points.ts';
+import { describePackage } from './describe-package.ts';
 import { versionedFiles } from './versioned-files.ts';
 
-const STEP_MILLIS = 30 * 60_000;
+const STEP_MILLIS = 60 * 60_000;
 const PROBE_MILLIS = 30_000;
-/** Docker's classic image store cannot load an OCI archive. */
-const IMAGE_FORMATS = ['oci', 'docker'];
 const OPERATOR = 'graveyar-db-operator';
 const OPERATOR_NAMESPACE = 'graveyar-system';
 /** A host with an optional port and path, as the name of an image begins. */
 const REGISTRY = /^[a-z\d][-a-z\d.]*(:\d+)?(\/[a-z\d][-a-z\d._]*)*$/;
+const REPOSITORY = /^https:\/\/[\w.:-]+(\/[\w.-]+){2,}(?<!\.git)$/;
 
 const command: Command = new Command('npm run release --')
   .description('Build the packages, the charts, a manifest, the image, a bill of materials and their checksums.')
   .option('--to <folder>', 'an empty or new folder for the files', `release/${BUILD.version}`)
   .option('--registry <host/path>', 'where the release will be pushed; the charts then name the image there')
+  .option('--repository <url>', 'where the sources are; the npm packages then name it, and link to its manual')
+  .option('--platform <list>', 'the platforms of the OCI archive', 'linux/amd64,linux/arm64')
   .option('--no-image', 'do not build the image, even if Docker or Buildah is present')
   .argument('[flags...]', 'after a second "--": flags for the builder of the image, such as --build-arg')
   .parse();
@@ -40,7 +43,10 @@ function run(program: string, ...args: string[]): void {
     command.error(`the release is incomplete, because ${program} failed: ${error?.message ?? 'see above'}`);
 }
 
-function checkPreconditions(folder: string, registry: string | undefined): void {
+function checkPreconditions(folder: string, registry: string | undefined, repository: string | undefined): void {
+  if (repository !== undefined && !REPOSITORY.test(repository)) {
+    command.error('--repository must be like https://github.com/OWNER/REPOSITORY, without ".git"');
+  }
   if (registry !== undefined && !REGISTRY.test(registry)) {
     command.error(`--registry is "${registry}"; expected lower case and no scheme, as in registry.example.com/team`);
   }
@@ -78,36 +84,49 @@ function writeManifest(folder: string): void {
   writeFileSync(`${stem}.yaml`, namespace + objects);
 }
 
-/** Writes the image in each of the formats, to files whose paths begin with `stem`. */
-function buildImage(stem: string): void {
+/**
+ * Writes the image to two files whose paths begin with `stem`. Docker's classic image store cannot
+ * load an OCI archive, and its own format has room only for this machine's platform.
+ */
+function buildImage(stem: string, platforms: string): void {
   const name = `graveyar_db:${BUILD.version}`;
   const flags = ['--build-arg', `COMMIT=${BUILD.commit === UNKNOWN ? '' : BUILD.commit}`, ...command.args];
   if (works('docker', 'info')) {
-    // The second build comes from the cache.
-    for (const format of IMAGE_FORMATS) {
-      const output = `type=${format},dest=${stem}.${format}.tar`;
-      run('docker', 'buildx', 'build', '--tag', name, '--output', output, ...flags, '.');
-    }
+    const build = ['buildx', 'build', '--tag', name, ...flags];
+    run('docker', ...build, '--platform', platforms, '--output', `type=oci,dest=${stem}.oci.tar`, '.');
+    run('docker', ...build, '--output', `type=docker,dest=${stem}.docker.tar`, '.');
   } else if (works('buildah', '--version')) {
-    for (const format of IMAGE_FORMATS) {
-      const output = `${format}-archive:${stem}.${format}.tar:docker.io/library/${name}`;
-      run('buildah', 'build', '--format', format, '--tag', output, ...flags, '.');
-    }
+    const output = (format: string): string => `${format}-archive:${stem}.${format}.tar:docker.io/library/${name}`;
+    // Buildah would add to the list of an earlier build with the same name.
+    const list = `localhost/graveyar_db:${randomUUID()}`;
+    run('buildah', 'build', '--platform', platforms, '--manifest', list, ...flags, '.');
+    run('buildah', 'manifest', 'push', '--all', '--rm', list, output('oci'));
+    run('buildah', 'build', '--format', 'docker', '--tag', output('docker'), ...flags, '.');
   } else {
     console.log('\nThe release has no image, because neither a running Docker nor Buildah is present.');
   }
 }
 
-const { to, image, registry } = command.opts<{ to: string; image: boolean; registry?: string }>();
+const { to, image, platform, registry, repository } = command.opts<{
+  to: string;
+  image: boolean;
+  platform: string;
+  repository?: string;
+  registry?: string;
+}>();
 const folder = resolve(to);
-checkPreconditions(folder, registry);
+checkPreconditions(folder, registry, repository);
 mkdirSync(folder, { recursive: true });
 // Packing the server runs the build, which also makes the client.
 for (const source of ['.', './dist/client'])
   run('npm', 'pack', source, '--loglevel=warn', '--ignore-scripts=false', '--pack-destination', folder);
+if (repository !== undefined) {
+  for (const name of ['graveyar_db', CLIENT_PACKAGE])
+    describePackage(join(folder, `${name}-${BUILD.version}.tgz`), repository);
+}
 for (const chart of ['graveyar-db', OPERATOR]) packageChart(chart, folder, registry);
 writeManifest(folder);
-if (image) buildImage(join(folder, `graveyar_db-${BUILD.version}`));
+if (image) buildImage(join(folder, `graveyar_db-${BUILD.version}`), platform);
 writeFileSync(join(folder, `graveyar_db-${BUILD.version}.cdx.json`), billOfMaterials());
 const checksums = readdirSync(folder)
   .sort()

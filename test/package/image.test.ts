@@ -29,7 +29,7 @@ it('the health check follows /readyz, and uses no proxy', async () => {
 });
 
 it.each([
-  ['docker', /type=oci,dest=\S+\.oci\.tar.*type=docker,dest=\S+\.docker\.tar/s],
+  ['docker', /linux\/amd64,linux\/arm64 --output type=oci,dest=\S+\.oci\.tar.*type=docker,dest=\S+\.docker\.tar/s],
   ['buildah', /oci-archive:\S+\.oci\.tar.*docker-archive:\S+\.docker\.tar/s],
 ])('a release asks %s for an OCI archive, and for one that any Docker loads', async (builder, outputs) => {
   const { path, remove } = await temporaryDirectory();

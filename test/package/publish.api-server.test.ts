@@ -1,6 +1,6 @@
 // The workflow's own step pushes a release to a registry on loopback, and the manual's commands
 // install it from there into a real API server. A tiny image stands in for ours, and no pod runs.
-import { renameSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { parse } from 'yaml';
@@ -15,7 +15,6 @@ import { startControlPlane } from '../tooling/kubernetes/control-plane.ts';
 import type { ControlPlane } from '../tooling/kubernetes/control-plane.ts';
 import { Daemon } from '../tooling/kubernetes/daemon.ts';
 import { ensureRegistryPackages } from '../tooling/kubernetes/debian-packages.ts';
-import { writeProgramImage } from '../tooling/kubernetes/node/image-archive.ts';
 
 interface Workflow {
   readonly jobs: { readonly publish: { readonly steps: readonly { readonly run?: string }[] } };
@@ -62,9 +61,10 @@ beforeAll(async () => {
   await startRegistry();
   // Other tests cover the npm packages.
   shell.standIn('npm', `echo '${JSON.stringify({ metadata: { component: {} }, components: [], dependencies: [] })}'`);
-  await type(`'${process.execPath}' src/build/release.ts --no-image --to ~/release --registry ${registry}`);
-  const archive = writeProgramImage(`graveyar_db:${version}`, '/bin/true', shell.home);
-  renameSync(archive, join(shell.home, 'release', `graveyar_db-${version}.docker.tar`));
+  const storage = `--storage-driver vfs --root '${shell.home}/images' --runroot '${shell.home}/run'`;
+  shell.standIn('buildah', `PATH=/usr/bin:/usr/sbin exec buildah ${storage} "$@"`);
+  writeFileSync(join(shell.home, 'Dockerfile'), 'FROM scratch\nCOPY LICENSE /\n');
+  await type(`'${process.execPath}' src/build/release.ts --to ~/release --registry ${registry} -- --file ~/Dockerfile`);
   const { steps } = (parse(readText('.github/workflows/publish.yml')) as Workflow).jobs.publish;
   await type(`cd ~/release\n${steps.at(-1)?.run ?? ''}`);
 }, BUILD_MILLIS);
@@ -80,7 +80,10 @@ it('installs both charts from the registry, with the image that was pushed', asy
   await type(`cd\n${nth(commands, 1)}`);
   expect(await type(OPERATOR_IMAGE)).toBe(image);
   expect(await type("kubectl -n stores get graveyar -o jsonpath='{..image.reference}'")).toBe(image);
-  expect(await type(`skopeo inspect --config docker://${image}`)).toContain('"/true"');
+  for (const architecture of ['amd64', 'arm64']) {
+    const config = await type(`skopeo --override-arch ${architecture} inspect --config docker://${image}`);
+    expect(JSON.parse(config)).toMatchObject({ architecture });
+  }
 });
 
 it('installs the operator and all five kinds from the manifest', async () => {

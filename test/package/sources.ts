@@ -17,6 +17,9 @@ import { listFiles, ROOT } from '../tooling/source-tree.ts';
 /** The versions of Node that the packages support. */
 export const VERSIONS = ['20.19.0', '22.22.0', process.versions.node] as const;
 
+/** The repository that the packages of the tests name. */
+export const REPOSITORY = 'https://git.example/Team/Events';
+
 export type Environment = Readonly<Record<string, string>>;
 
 interface Manifest {
@@ -72,7 +75,7 @@ export async function releaseFiles(): Promise<ReleaseFiles> {
     symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
     const shell = userShell(process.versions.node, checkout);
     const env = { ...shell, PATH: `${dirname(helm)}${delimiter}${shell['PATH'] ?? ''}` };
-    await run(checkout, env, 'npm', 'run', 'release', '--', '--no-image');
+    await run(checkout, env, 'npm', 'run', 'release', '--', '--no-image', '--repository', REPOSITORY);
     renameSync(checkout, built);
   });
   const folder = join(built, 'release', BUILD.version);

@@ -27,9 +27,9 @@ export function ensureNodePackages(): void {
   installPackages('a Kubernetes node', missing);
 }
 
-/** Installs a container registry and a client for it. Throws if it cannot. */
+/** Installs a container registry, a client for it and a builder. Throws if it cannot. */
 export function ensureRegistryPackages(): void {
-  const missing = ['docker-registry', 'skopeo'].filter((name) => !existsSync(`/usr/bin/${name}`));
+  const missing = ['docker-registry', 'skopeo', 'buildah'].filter((name) => !existsSync(`/usr/bin/${name}`));
   installPackages('a container registry', missing);
 }
 

@@ -32,7 +32,7 @@ COPY . .
 RUN node node_modules/typescript/bin/tsc -p src/build/tsconfig.build.json --noCheck --declaration false \
   && node src/web/build-page.ts \
   && node src/build/bundle-commands.ts \
-  && node src/build/bundle-kubernetes-client.ts
+  && node src/build/bundle-libraries.ts
 # The command graveyar. BASE_IMAGE may have no /usr/bin/env.
 RUN sed --in-place '1c #!/usr/local/bin/node' dist/src/main.js && chmod 755 dist/src/main.js
 # For `graveyar --version`. Needed only if the sources are no clone: --build-arg COMMIT=<hash>.

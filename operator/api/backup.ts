@@ -5,17 +5,22 @@
 import { z } from 'zod';
 import { secretName } from './kubernetes-fields.ts';
 
+const S3_TARGET = /^s3:\/\/[-A-Za-z0-9._]+(\/[-A-Za-z0-9_=][-A-Za-z0-9._=]*)*\/?$/;
+const AZURE_TARGET = /^azure:\/\/[a-z0-9]{3,24}\/[a-z0-9][-a-z0-9]{1,61}[a-z0-9](\/[-A-Za-z0-9._]*[-A-Za-z0-9_])*\/?$/;
+
 const archiveLocation = z.object({
   target: z
     .string()
     .max(512)
-    .regex(/^s3:\/\/[-A-Za-z0-9._]+(\/[-A-Za-z0-9_=][-A-Za-z0-9._=]*)*\/?$/)
-    .describe('Where the archive is: s3://bucket/prefix. The bucket must exist. Each store needs its own prefix.'),
+    .regex(new RegExp(`${S3_TARGET.source}|${AZURE_TARGET.source}`))
+    .describe(
+      'Where the archive is: s3://bucket/prefix or azure://account/container/prefix. The bucket or container must exist. Each store needs its own prefix.',
+    ),
   endpoint: z
     .string()
     .max(512)
     .regex(/^https?:\/\/([A-Za-z0-9][-A-Za-z0-9.]*|\[[0-9A-Fa-f:.]+\])(:[0-9]{1,5})?(\/[-A-Za-z0-9._/]*)?$/)
-    .describe('URL of the S3 server, as https://host:port. Default: AWS.')
+    .describe('URL of the S3 server or the blob service, as https://host:port. Default: AWS or Azure.')
     .exactOptional(),
   region: z
     .string()
@@ -31,7 +36,7 @@ const archiveLocation = z.object({
     .exactOptional(),
   credentialsSecretName: secretName
     .describe(
-      'Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Pods read it when they start. Default: the role of the service account <name>-members. The role of the node is never used.',
+      'Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or with one of AZURE_STORAGE_CONNECTION_STRING, AZURE_STORAGE_KEY and AZURE_STORAGE_SAS_TOKEN. Pods read it when they start. Default: the identity of the service account <name>-members. The identity of the node is never used.',
     )
     .exactOptional(),
   encryptionSecretName: secretName
@@ -84,3 +89,8 @@ export const fromBackup = archiveLocation
 
 /** Where an archive is, and how to get at it. */
 export type ArchiveLocation = z.output<typeof archiveLocation>;
+
+/** Returns whether there is a place, and it is in Azure Blob Storage. */
+export function isOnAzure(place: ArchiveLocation | undefined): boolean {
+  return place?.target.startsWith('azure:') === true;
+}

@@ -106,6 +106,11 @@ function check(use: SecretUse, secret: Secret | null): Finding | null {
     return { use, kind: 'stops-containers', text };
   }
   const missing = keys.filter((key) => data[key] === undefined);
+  if (use.needsOneKey === true) {
+    return missing.length < keys.length
+      ? null
+      : { use, kind: 'unusable', text: `needs one of the keys ${keys.join(', ')}` };
+  }
   if (missing.length > 0) return { use, kind: 'unusable', text: `has no key "${missing.join('" and no key "')}"` };
   if (use.as !== 'authority' || certificatesIn(textIn(secret, 'ca.crt')).length > 0) return null;
   return { use, kind: 'unusable', text: 'has no certificate in ca.crt' };

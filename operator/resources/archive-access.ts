@@ -4,12 +4,17 @@
  * All Secrets are optional, because no failure of an archive may keep a member from starting.
  */
 import type { V1EnvVar, V1Volume, V1VolumeMount } from '@kubernetes/client-node';
+import { isOnAzure } from '../api/backup.ts';
 import type { ArchiveLocation } from '../api/backup.ts';
 import type { Plain } from './built-object.ts';
 import { SECRET_MODE } from './security.ts';
 
-/** The keys of the Secret with the credentials. */
-export const CREDENTIAL_KEYS = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
+/** Returns the keys of the Secret with the credentials. S3 needs all of them, and Azure one. */
+export function credentialKeys(place: ArchiveLocation | undefined): string[] {
+  return isOnAzure(place)
+    ? ['AZURE_STORAGE_CONNECTION_STRING', 'AZURE_STORAGE_KEY', 'AZURE_STORAGE_SAS_TOKEN']
+    : ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY'];
+}
 
 export interface ArchiveAccess {
   /** The target as the server and the command line take it. */
@@ -31,9 +36,9 @@ export function archiveAccess(use: 'backup' | 'restore', place: ArchiveLocation 
     url: urlOf(place),
     keyFile: key?.path ?? null,
     env: [
-      // Otherwise the SDK falls back to the role of the node.
+      // Otherwise the AWS SDK falls back to the role of the node.
       { name: 'AWS_EC2_METADATA_DISABLED', value: 'true' },
-      ...credentials(place.credentialsSecretName),
+      ...credentials(place),
       ...(authority === null ? [] : [{ name: 'NODE_EXTRA_CA_CERTS', value: authority.path }]),
     ],
     mounts: files.map(({ mount }) => mount),
@@ -47,9 +52,13 @@ function urlOf({ target, endpoint, region, pathStyle }: ArchiveLocation): string
   return query.length === 0 ? target : `${target}?${query.join('&')}`;
 }
 
-function credentials(name: string | undefined): Plain<V1EnvVar>[] {
+function credentials(place: ArchiveLocation): Plain<V1EnvVar>[] {
+  const name = place.credentialsSecretName;
   if (name === undefined) return [];
-  return CREDENTIAL_KEYS.map((key) => ({ name: key, valueFrom: { secretKeyRef: { name, key, optional: true } } }));
+  return credentialKeys(place).map((key) => ({
+    name: key,
+    valueFrom: { secretKeyRef: { name, key, optional: true } },
+  }));
 }
 
 interface SecretFile {

@@ -8,7 +8,7 @@ import { PAGE_LIBRARIES } from '../web/build-page.ts';
 import { manifestIn, ROOT } from './checkout.ts';
 
 /** These are development dependencies for npm, but their code reaches users. */
-const BUNDLED = ['@kubernetes/client-node', ...PAGE_LIBRARIES];
+const BUNDLED = ['@azure/storage-blob', '@kubernetes/client-node', ...PAGE_LIBRARIES];
 
 interface Bill {
   readonly metadata: { readonly component: Component };

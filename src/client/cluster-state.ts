@@ -98,7 +98,7 @@ export interface Moments {
 
 /** The continuous archive (`--archive-to`), as one member sees it. */
 export interface ArchiveState {
-  /** A directory, or `s3://bucket/prefix`. */
+  /** A directory, `s3://bucket/prefix` or `azure://account/container/prefix`. */
   readonly target: string;
   /** The events below this position are in the archive. */
   readonly archivedEvents: number;

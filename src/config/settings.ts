@@ -203,7 +203,7 @@ export const settings = {
     { min: 0, max: 1024 * GiB },
   ),
   archiveTo: optionalTextSetting(
-    'back up continuously to a directory that all members share, or to s3://bucket/prefix; add ?endpoint=URL for a provider other than AWS; must be equal on all members',
+    'back up continuously to a directory that all members share, to s3://bucket/prefix or to azure://account/container/prefix; add ?endpoint=URL for another provider; must be equal on all members',
     '<target>',
   ),
   archiveKeyFile: optionalTextSetting('file with the key that encrypts the archive (openssl rand -hex 32)', '<path>'),

@@ -23,6 +23,7 @@ import { createArchiveMetrics } from '../telemetry/metrics/archive-metrics.ts';
 import type { MetricsRegistry } from '../telemetry/metrics/metrics-registry.ts';
 import { readKeyFile } from '../transfer/backup/format/encryption.ts';
 import { openTarget, parseTarget } from '../transfer/backup/targets/open-target.ts';
+import { urlOf } from '../transfer/backup/targets/target.ts';
 import type { MemoryAccounts } from './resources/memory-accounts.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
 
@@ -93,9 +94,7 @@ export function archiveSettingsOf({ archiveTo, archiveKeep: keepMillis }: Settin
   if (archiveTo === null) return null;
   try {
     const place = parseTarget(archiveTo);
-    // Members may reach one bucket through different endpoints.
-    const target = place.kind === 'directory' ? resolve(place.path) : `s3://${place.bucket}/${place.prefix}`;
-    return { target: target.replace(/(?<=.)\/$/, ''), keepMillis };
+    return { target: place.kind === 'directory' ? resolve(place.path) : urlOf(place), keepMillis };
   } catch (error) {
     throw new CommandFailure(`--archive-to: ${errorMessage(error)}`, EXIT.usage, { cause: error });
   }

@@ -384,8 +384,9 @@ function memoryOfProjections(settings: Settings, plan: MemoryPlan): Pick<Project
   return { memory: plan.projections, memoryFor: (bytes) => memoryForScripts(bytes, plan.total, planFor) };
 }
 
-function fixedParts({ workers, archiveTo }: Settings, total: number): [number, 's3' | 'directory' | null] {
-  const target = archiveTo?.toLowerCase().startsWith('s3:') === true ? 's3' : 'directory';
+function fixedParts({ workers, archiveTo }: Settings, total: number): [number, keyof typeof TARGET_BYTES | null] {
+  const target =
+    (['s3', 'azure'] as const).find((kind) => archiveTo?.toLowerCase().startsWith(`${kind}:`)) ?? 'directory';
   return [countWorkers(workers, total), archiveTo === null ? null : target];
 }
 

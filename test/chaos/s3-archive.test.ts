@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
 import type { ArchiveState } from '../../src/client/index.ts';
-import { startS3Proxy } from '../support/backup/s3-proxy.ts';
+import { startFaultProxy } from '../support/backup/fault-proxy.ts';
 import { S3_ENVIRONMENT, startS3 } from '../support/backup/s3-server.ts';
 import type { S3Server } from '../support/backup/s3-server.ts';
 import { runInProcess } from '../support/processes/in-process.ts';
@@ -53,7 +53,7 @@ it.for([
 });
 
 it('archives a stream that is deleted during an outage', async () => {
-  const proxy = await startS3Proxy(s3.endpoint);
+  const proxy = await startFaultProxy(s3.endpoint);
   onTestFinished(() => proxy.stop());
   const target = s3.newTarget(proxy.endpoint);
   const { client, archive } = await serve(target);

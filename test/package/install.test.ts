@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { BUNDLED_COMMANDS } from '../../src/cli/start/load-program.ts';
+import { startFaultProxy } from '../support/backup/fault-proxy.ts';
 import { startServerProcess } from '../support/processes/server-process.ts';
 import type { ServerProcess } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -125,6 +126,16 @@ describe('installed from the tarball', () => {
     expect(existsSync(join(application, 'node_modules/@kubernetes'))).toBe(false);
     const operator = join(application, 'node_modules/graveyar_db/dist/operator/main.js');
     expect(await run(application, shellWith(NEWEST), 'node', operator, '--help')).toContain('--kubeconfig');
+  });
+
+  it("reaches Azure, although Azure's SDK is not installed", async () => {
+    expect(existsSync(join(application, 'node_modules/@azure'))).toBe(false);
+    const proxy = await startFaultProxy('');
+    onTestFinished(() => proxy.stop());
+    proxy.fault = () => [404, '<Error><Message>It is gone.</Message></Error>', 'ContainerNotFound'];
+    const args = ['backup', 'list', '--from', `azure://shop/backups?endpoint=${proxy.endpoint}/shop`];
+    const env = { ...shellWith(NEWEST), AZURE_STORAGE_KEY: 'a2V5' };
+    await expect(run(application, env, command, ...args)).rejects.toThrow('ContainerNotFound: It is gone.');
   });
 
   it("leaves the application's scripts their Node, and has the types", () => {

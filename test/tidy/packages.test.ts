@@ -22,6 +22,7 @@ describe('packages', () => {
     const known = new Set(Object.keys(allPackages));
     const runtime = new Set([
       ...Object.keys({ ...manifest['dependencies'], ...OPTIONAL_PEERS }),
+      '@azure/storage-blob',
       '@kubernetes/client-node',
     ]);
     const unknown = sources.flatMap(({ path, imports }) =>
@@ -57,12 +58,12 @@ describe('imports of', () => {
     expect(users.filter((path) => path !== 'src/storage/rocks/binding.ts')).toEqual([]);
   });
 
-  it('the Kubernetes client are only of types, outside the module that the build bundles', () => {
-    const used = operatorSources.flatMap(({ path, tree }) => {
+  it('the Kubernetes client and of Azure are only of types, outside the modules that the build bundles', () => {
+    const used = [...operatorSources, ...productSources].flatMap(({ path, tree }) => {
       const statements = tree.statements.filter(ts.isImportDeclaration);
       const values = statements.filter(
         ({ moduleSpecifier, importClause }) =>
-          moduleSpecifier.getText(tree).includes('@kubernetes/') &&
+          /@(kubernetes|azure)\//.test(moduleSpecifier.getText(tree)) &&
           importClause?.phaseModifier !== ts.SyntaxKind.TypeKeyword,
       );
       return values.length > 0 ? [path] : [];

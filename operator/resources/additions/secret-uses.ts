@@ -4,9 +4,10 @@
  * Kubernetes. A reference that sets `optional` itself is left to Kubernetes.
  */
 import type { V1Container, V1Volume } from '@kubernetes/client-node';
+import { isOnAzure } from '../../api/backup.ts';
 import type { ArchiveLocation } from '../../api/backup.ts';
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
-import { CREDENTIAL_KEYS } from '../archive-access.ts';
+import { credentialKeys } from '../archive-access.ts';
 import type { Plain } from '../built-object.ts';
 
 /** What a field of the spec needs from a Secret. */
@@ -16,6 +17,8 @@ export interface SecretUse {
   readonly name: string;
   /** An empty list stands for whichever keys the Secret has. */
   readonly keys: readonly string[];
+  /** Whether any one of the keys is enough. */
+  readonly needsOneKey?: boolean;
   /** Only `files` follow changes of the Secret. Pods read all others when they start. */
   readonly as: 'files' | 'sub-path' | 'authority' | 'variables';
 }
@@ -54,7 +57,7 @@ function useOf(field: string, reference: Reference | undefined, as: SecretUse['a
 
 function archiveUses(parent: string, place: ArchiveLocation | undefined): SecretUse[] {
   const all = [
-    { field: 'credentialsSecretName', keys: CREDENTIAL_KEYS, as: 'variables' },
+    { field: 'credentialsSecretName', keys: credentialKeys(place), needsOneKey: isOnAzure(place), as: 'variables' },
     { field: 'encryptionSecretName', keys: ['key'], as: 'files' },
     { field: 'authoritySecretName', keys: ['ca.crt'], as: 'authority' },
   ] as const;

@@ -3,6 +3,7 @@
  * must not stop repairs and renewals either. So the status records the last valid one. Pure.
  */
 import { z } from 'zod';
+import { isOnAzure } from '../../api/backup.ts';
 import type { ClusterStatus } from '../../api/cluster-status.ts';
 import { InvalidCluster, parseGraveyarCluster } from '../../api/graveyar-cluster.ts';
 import type { GraveyarCluster } from '../../api/graveyar-cluster.ts';
@@ -41,6 +42,24 @@ export function validCluster(object: unknown): ValidCluster {
   }
 }
 
+const NEEDS_UPGRADE =
+  'spec.backup.target is on Azure, but members run a release before 0.7.0, which would not start with it; set spec.image.reference to 0.7.0 or later';
+
+/**
+ * Returns the cluster with its last valid spec if its members could not open the new target of its
+ * archive, and otherwise null. `versions` has one entry for each member that has answered. Nobody
+ * knows the release of a new image before it runs.
+ */
+export function heldBack(cluster: GraveyarCluster, versions: readonly (string | undefined)[]): ValidCluster | null {
+  const { spec, status } = cluster;
+  const before = isOnAzure(spec.backup) ? withRecordedSpec(cluster) : null;
+  if (before?.spec.image.reference !== spec.image.reference || isOnAzure(before.spec.backup)) return null;
+  // Members that have fallen silent have not been upgraded by that.
+  const wasHeld = status?.conditions?.some(({ message }) => message.includes(NEEDS_UPGRADE)) === true;
+  const isOlder = versions.length === 0 ? wasHeld : versions.some((version = '0.1.0') => /^0\.[0-6]\./.test(version));
+  return isOlder ? { cluster: before, specError: NEEDS_UPGRADE } : null;
+}
+
 /**
  * Adds `lastValidSpec` to the status. Nothing is recorded until the cluster exists, because a new
  * cluster must not start with an outdated spec.
@@ -52,6 +71,11 @@ export function withLastValidSpec(status: ClusterStatus, { spec }: GraveyarClust
 
 function checked(object: unknown): GraveyarCluster {
   const cluster = parseGraveyarCluster(object);
+  const { backup, bootstrap } = cluster.spec;
+  for (const [field, place] of Object.entries({ backup, 'bootstrap.fromBackup': bootstrap?.fromBackup })) {
+    const [key] = (['region', 'pathStyle'] as const).filter((one) => isOnAzure(place) && place?.[one] !== undefined);
+    if (key !== undefined) throw new InvalidCluster(`spec.${field}.${key} is only for S3; remove it`);
+  }
   checkAdditions(cluster);
   return cluster;
 }

@@ -32,7 +32,7 @@ export interface LineagesFlags extends KeyFlags {
   readonly lineage?: readonly string[];
 }
 
-const FROM_HELP = 'where the archive is: a directory, or s3://bucket/prefix';
+const FROM_HELP = 'where the archive is: a directory, s3://bucket/prefix or azure://account/container/prefix';
 
 /** Adds `--key-file` and `--json`. */
 export function addKeyFlags(command: Command): Command {

@@ -25,9 +25,10 @@ const SUBCOMMANDS: readonly ((backup: Command, terminal: Terminal) => void)[] = 
 ];
 
 const HELP = `
-A target is a directory, or s3://bucket/prefix. For other providers than AWS, add ?endpoint=https://host:port; further
-parameters are region and path-style. Credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE, or
-the role of the pod or machine.`;
+A target is a directory, s3://bucket/prefix or azure://account/container/prefix. For other providers, add
+?endpoint=https://host:port. S3 also has the parameters region and path-style. Its credentials come from
+AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, AWS_PROFILE, or the role of the pod or machine. Those for Azure come from
+AZURE_STORAGE_CONNECTION_STRING, AZURE_STORAGE_KEY, AZURE_STORAGE_SAS_TOKEN, or the workload identity of the pod.`;
 
 /** Adds the command group. */
 export function addBackupCommand(program: Command, terminal: Terminal): void {

@@ -48,7 +48,10 @@ export function addCreateCommand(backup: Command, terminal: Terminal): void {
   const command = backup
     .command('create')
     .description('back up a running or a stopped store; only new events are added')
-    .requiredOption('--to <target>', 'where the archive is: a directory, or s3://bucket/prefix')
+    .requiredOption(
+      '--to <target>',
+      'where the archive is: a directory, s3://bucket/prefix or azure://account/container/prefix',
+    )
     .option(
       '--from <store>',
       'read the data directory of a stopped server, or cql://host:port/keyspace?datacenter=name, instead of a running server',

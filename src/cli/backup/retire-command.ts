@@ -27,7 +27,10 @@ export function addRetireCommand(backup: Command, terminal: Terminal): void {
   const command = backup
     .command('retire')
     .description('let erasures reach the archive of a store that is gone for good')
-    .requiredOption('--from <target>', 'where both archives are: a directory, or s3://bucket/prefix')
+    .requiredOption(
+      '--from <target>',
+      'where both archives are: a directory, s3://bucket/prefix or azure://account/container/prefix',
+    )
     .requiredOption('--lineage <id>', 'the lineage of the store that is gone')
     .requiredOption('--successor <id>', 'the lineage whose erasures will also apply to the retired lineage')
     .option('--yes', 'do not ask for confirmation');

@@ -81,7 +81,7 @@ export function addExportCommand(program: Command, terminal: Terminal): void {
     .addOption(new Option('--format <format>', 'the format to write').choices(['json', 'parquet']).default('json'))
     .option(
       '--archive <target>',
-      'for Parquet: read this backup instead of a server; a directory, or s3://bucket/prefix',
+      'for Parquet: read this backup instead of a server; a directory, s3://bucket/prefix or azure://account/container/prefix',
     )
     .option('--lineage <id>', 'use the archive of this lineage (default: the newest lineage)')
     .option('--key-file <path>', 'file with the key of an encrypted archive')

@@ -112,10 +112,10 @@ const BLOCK_CACHE_FROM = 384 * MiB;
 /** Beyond this much, parts with a quarter of the shares have reached their maximum. */
 const SPARE_FROM = 1_600 * MiB;
 /**
- * The memory that an archiver needs for its target. It holds the AWS SDK, or a child process with
- * its garbage.
+ * The memory that an archiver needs for its target. It holds a provider's SDK, or a child process
+ * with its garbage.
  */
-export const TARGET_BYTES = { s3: 32 * MiB, directory: 96 * MiB };
+export const TARGET_BYTES = { s3: 32 * MiB, azure: 32 * MiB, directory: 96 * MiB };
 /** A fetch may find the largest event, which RocksDB, the read and the response copy. */
 const FETCH_BYTES = 5 * limits.eventBytes;
 /** A thread of the pool touches about this much of its stack. */

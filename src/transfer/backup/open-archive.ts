@@ -181,7 +181,7 @@ async function create(
   if (manifest !== null) return manifest;
   throw new BackupError(
     'UNAVAILABLE',
-    `${target.url}/${folder} lacks the manifest that was just written: another process uses another key, or the endpoint is no S3 server`,
+    `${target.url}/${folder} lacks the manifest that was just written: another process uses another key, or the endpoint is no object store`,
   );
 }
 

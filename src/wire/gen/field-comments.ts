@@ -370,7 +370,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "ClusterState.notReady": "Why the answering member is not ready, for people, as /readyz says it. Set only by Status, and not before 0.5.0.",
   "ClusterState.lagSeconds": "The answering learner has all events that were acknowledged this many seconds ago, rounded up. Not set on other members, and before 0.5.0.",
   "ClusterState.disk": "The disk of the answering member, even before it belongs to a cluster. Not set before 0.7.0.",
-  "ArchiveState.target": "A directory, or s3://bucket/prefix.",
+  "ArchiveState.target": "A directory, s3://bucket/prefix or azure://account/container/prefix.",
   "ArchiveState.archivedEvents": "The events below this position are in the archive.",
   "ArchiveState.oldestUnarchivedMillis": "The age of the oldest event that is not in the archive, or 0 if there is none. Each member computes it by itself, so it grows whatever has stopped the leader from archiving.",
   "ArchiveState.restorable": "From the earliest moment that can be restored to the newest archived event. Not set until the archive has such a moment.",

@@ -75,7 +75,8 @@ export function phases(form: 'short' | 'full'): readonly Phase[] {
     // This phase has clients of its own.
     { name: 'promote a standby', run: (scene) => scene.quietly(() => promoteStandby(scene)), needs: 1 },
     { name: 'uninstall, install on kept volumes', run: reinstall, short: true },
-    { name: 'restore a backup after a mistake', run: restoreBackup, needs: 1 },
+    { name: 'restore a backup after a mistake', run: (scene) => restoreBackup(scene, 's3'), needs: 1 },
+    { name: 'restore from Azure after a mistake', run: (scene) => restoreBackup(scene, 'azure'), needs: 1 },
   ];
   return form === 'full' ? all : all.filter(({ short }) => short);
 }

@@ -1,13 +1,14 @@
 /**
- * Another store archives to an S3 server, loses a stream by mistake and then its namespace, and is
- * restored to the second before the mistake, as the manual describes it. The first attempt names a
- * wrong lineage, and is corrected in place.
+ * Another store archives to an object store, loses a stream by mistake and then its namespace, and
+ * is restored to the second before the mistake, as the manual describes it. The first attempt names
+ * a wrong lineage, and is corrected in place.
  */
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream';
 import { GraveyarClient } from '../../../src/client/index.ts';
+import { AZURE_ENVIRONMENT, startAzurite } from '../../support/backup/azurite.ts';
 import { S3_ENVIRONMENT, startS3 } from '../../support/backup/s3-server.ts';
 import { NODE_ADDRESS } from '../../tooling/kubernetes/node/node.ts';
 import { OtherStore } from '../other-store.ts';
@@ -16,19 +17,21 @@ import type { Scene } from '../scene.ts';
 import type { TestCluster } from '../test-cluster.ts';
 import { clientOptions } from './secured-store.ts';
 
-const NAMESPACE = 'archived';
+const PROVIDERS = { s3: startS3, azure: startAzurite };
+type Provider = keyof typeof PROVIDERS;
+
 const STREAM = 'order-7';
 const TYPES = ['placed', 'paid'];
-const SECRETS = { s3: S3_ENVIRONMENT, 'backup-key': { key: '5e'.repeat(32) } };
+const SECRETS = { s3: S3_ENVIRONMENT, azure: AZURE_ENVIRONMENT, 'backup-key': { key: '5e'.repeat(32) } };
 
 /** The store of the run takes no part, so its appends pause. The restored one stays. */
-export async function restoreBackup(scene: Scene): Promise<void> {
+export async function restoreBackup(scene: Scene, provider: Provider): Promise<void> {
   await scene.quietly(() =>
-    withS3(async (bucket, endpoint) => {
-      const store = new OtherStore(scene.cluster, NAMESPACE);
+    withTarget(provider, async (url) => {
+      const store = new OtherStore(scene.cluster, `archived-${provider}`);
       const place = [
-        ...[`target=s3://${bucket}/shop`, `endpoint=${endpoint}`],
-        ...['credentialsSecretName=s3', 'encryptionSecretName=backup-key'],
+        ...`target=${url}`.split('?'),
+        ...[`credentialsSecretName=${provider}`, 'encryptionSecretName=backup-key'],
       ];
       const backup = [...place, 'retention=30d'].map((value) => `backup.${value}`);
       await install(scene, store, backup);
@@ -52,23 +55,26 @@ export async function restoreBackup(scene: Scene): Promise<void> {
 }
 
 /** The server listens on loopback. Pods reach it through a port of the node. */
-async function withS3(work: (bucket: string, endpoint: string) => Promise<void>): Promise<void> {
-  const s3 = await startS3();
-  const { hostname, port } = new URL(s3.endpoint);
+async function withTarget(provider: Provider, work: (url: string) => Promise<void>): Promise<void> {
+  const server = await PROVIDERS[provider]();
+  const { hostname, port } = new URL(server.endpoint);
   const relay = createServer((pod) => pipeline(pod, connect(Number(port), hostname), pod, () => undefined));
   try {
     await once(relay.listen(0, NODE_ADDRESS), 'listening');
-    await work(s3.bucket, `http://${NODE_ADDRESS}:${(relay.address() as AddressInfo).port}`);
+    await work(server.newTarget(`http://${NODE_ADDRESS}:${(relay.address() as AddressInfo).port}`));
   } finally {
     relay.close();
-    await s3.stop();
+    await server.stop();
   }
 }
 
 async function install({ cluster, images }: Scene, store: OtherStore, values: readonly string[]): Promise<void> {
   await store.createNamespace();
   for (const [name, stringData] of Object.entries(SECRETS)) {
-    await cluster.node.plane.api.create(`/api/v1/namespaces/${NAMESPACE}/secrets`, { metadata: { name }, stringData });
+    await cluster.node.plane.api.create(`/api/v1/namespaces/${store.namespace}/secrets`, {
+      metadata: { name },
+      stringData,
+    });
   }
   await store.install(images[0], 1, values);
 }
@@ -80,7 +86,16 @@ async function correctLineage(cluster: TestCluster, store: OtherStore, lineage: 
   });
   const name = (await store.resource())?.metadata.name ?? '';
   const patch = JSON.stringify({ spec: { bootstrap: { fromBackup: { lineage } } } });
-  await cluster.kubectl('patch', 'graveyarcluster', name, '--namespace', NAMESPACE, '--type=merge', '--patch', patch);
+  await cluster.kubectl(
+    'patch',
+    'graveyarcluster',
+    name,
+    '--namespace',
+    store.namespace,
+    '--type=merge',
+    '--patch',
+    patch,
+  );
   await store.settled(1);
 }
 
@@ -90,7 +105,7 @@ async function withClient<T>(
   store: OtherStore,
   work: (client: GraveyarClient) => Promise<T>,
 ): Promise<T> {
-  const client = new GraveyarClient(store.address, await clientOptions(cluster, NAMESPACE));
+  const client = new GraveyarClient(store.address, await clientOptions(cluster, store.namespace));
   try {
     await cluster.until('the administrator to sign in', () => client.cluster.status().then(() => null), 30_000);
     return await work(client);
@@ -119,7 +134,7 @@ async function makeMistake(cluster: TestCluster, client: GraveyarClient): Promis
 async function archiving(cluster: TestCluster, store: OtherStore): Promise<string | undefined> {
   let table = '';
   await cluster.until('kubectl to show the restorable window', async () => {
-    table = await cluster.kubectl('get', 'graveyarclusters', '--namespace', NAMESPACE);
+    table = await cluster.kubectl('get', 'graveyarclusters', '--namespace', store.namespace);
     return /Settled +True +\S+Z +\S+Z/.test(table) ? null : table;
   });
   console.log(table);

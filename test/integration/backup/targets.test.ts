@@ -5,11 +5,11 @@ import { closeSync, constants, openSync } from 'node:fs';
 import { mkdir, stat } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { afterAll, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { MiB } from '../../../src/lib/sizes.ts';
 import { openTarget } from '../../../src/transfer/backup/targets/open-target.ts';
-import { s3Proxy } from '../../../src/transfer/backup/targets/s3-proxy.ts';
+import { targetProxy } from '../../../src/transfer/backup/targets/http-proxy.ts';
 import type { BackupTarget, TargetOptions } from '../../../src/transfer/backup/targets/target.ts';
 import { eventually } from '../../support/eventually.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
@@ -130,6 +130,17 @@ describe('a proxy', () => {
     expect([proxy.requests, provider.requests]).toEqual([['GET', 'PUT'], []]);
   });
 
+  it.each(['1', ''])('with NODE_USE_ENV_PROXY=%s decides who gets the requests to Azure', async (isOn) => {
+    const [provider, proxy] = [await scripted(201), await scripted(201)];
+    // Azure's SDK reads these by itself.
+    for (const name of ['HTTP_PROXY', 'HTTPS_PROXY']) vi.stubEnv(name, proxy.host);
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const environment = { HTTP_PROXY: proxy.host, NODE_USE_ENV_PROXY: isOn, AZURE_STORAGE_KEY: 'a2V5' };
+    const target = await open(`azure://shop/backups?endpoint=http://${provider.host}/shop`, { environment });
+    await target.write('a', Buffer.alloc(8 * MiB));
+    expect([proxy.requests, provider.requests]).toEqual(isOn === '1' ? [['PUT'], []] : [[], ['PUT']]);
+  });
+
   it('that refuses a tunnel is named, without its password', async () => {
     const provider = await scripted(200);
     const proxy = await scripted(200);
@@ -154,7 +165,7 @@ describe('a proxy', () => {
     ['http://s3.example.test', '', undefined],
   ])('for %s with NO_PROXY=%s is %s', (endpoint, exceptions, host) => {
     const environment = { HTTPS_PROXY: 'proxy:3128', NO_PROXY: exceptions };
-    expect(s3Proxy(new URL(endpoint), { ...environment, NODE_USE_ENV_PROXY: '1' })?.host).toBe(host);
-    expect(s3Proxy(new URL(endpoint), environment)).toBeNull();
+    expect(targetProxy(new URL(endpoint), { ...environment, NODE_USE_ENV_PROXY: '1' })?.host).toBe(host);
+    expect(targetProxy(new URL(endpoint), environment)).toBeNull();
   });
 });

@@ -1,26 +1,11 @@
 /**
- * Gives requests to S3 a deadline, repeats them while that may help, and explains their errors.
+ * Explains the errors of requests to S3.
  */
-import { delay } from '../../../lib/clock.ts';
 import { errorMessage } from '../../../lib/error-message.ts';
-import { backoffMillis } from '../../../lib/flow/backoff.ts';
-import { withDeadline } from '../../../lib/flow/deadline.ts';
-import { randomFraction } from '../../../lib/random.ts';
-import { describeDuration } from '../../../lib/text/quantities.ts';
-import { BackupError } from '../backup-error.ts';
+import { repeatedRequests } from './requests.ts';
+import type { Ask, Explanation } from './requests.ts';
 import type { TargetOptions } from './target.ts';
 
-/** Sends a request that is safe to repeat, and moves about `bytes`. */
-export type Ask = <T>(operation: string, bytes: number, send: (signal: AbortSignal) => Promise<T>) => Promise<T>;
-
-const REQUEST_MILLIS = 30_000;
-/**
- * The time limit of a request grows with its size: this many bytes add one more period. With the
- * default limit, that requires 140 kB/s.
- */
-const BYTES_PER_DEADLINE = 4 * 1024 * 1024;
-const ATTEMPTS_MAX = 6;
-const BACKOFF = { first: 100, longest: 3_000 };
 /** These errors have the status 400, but they arise in transit, so a retry may help. */
 const PASSING = /^(BadDigest|InvalidDigest|IncompleteBody|RequestTimeout|\w*SHA256Mismatch|ExpiredToken)$/;
 const WRONG_KEYS = /^(InvalidAccessKeyId|SignatureDoesNotMatch|InvalidSecurity|InvalidToken)$/;
@@ -35,26 +20,10 @@ interface SdkError extends Error {
 
 /** Returns the function that sends requests. `url` and `bucket` are used in messages. */
 export function s3Requests(url: string, bucket: string, options: TargetOptions): Ask {
-  const { clock, signal, requestMillis = REQUEST_MILLIS } = options;
-  return async (operation, bytes, send) => {
-    const millis = requestMillis * (1 + Math.floor(bytes / BYTES_PER_DEADLINE));
-    const expired = (): Error => new Error(`no answer in ${describeDuration(millis)}`);
-    for (let attempt = 1; ; attempt += 1) {
-      try {
-        return await withDeadline(clock, millis, signal, expired, send);
-      } catch (cause) {
-        signal.throwIfAborted();
-        const [code, why] = explain(cause, bucket);
-        if (code !== 'UNAVAILABLE' || attempt === ATTEMPTS_MAX) {
-          throw new BackupError(code, `cannot ${operation} ${url}: ${why}`, { cause });
-        }
-      }
-      await delay(clock, backoffMillis(BACKOFF, attempt, randomFraction()), signal);
-    }
-  };
+  return repeatedRequests(url, options, (error) => explain(error, bucket));
 }
 
-function explain(error: unknown, bucket: string): readonly [BackupError['code'], string] {
+function explain(error: unknown, bucket: string): Explanation {
   const { name, code, $metadata } = error as SdkError;
   const status = $metadata?.httpStatusCode ?? 0;
   const message = errorMessage(error) || (code ?? name);
@@ -69,11 +38,7 @@ function explain(error: unknown, bucket: string): readonly [BackupError['code'],
   return status < 300 ? ['UNAVAILABLE', message] : explainAnswer(error as SdkError, status, message);
 }
 
-function explainAnswer(
-  { name, Code }: SdkError,
-  status: number,
-  message: string,
-): readonly [BackupError['code'], string] {
+function explainAnswer({ name, Code }: SdkError, status: number, message: string): Explanation {
   // The SDK keeps the provider's code. Without one, its message is about parsing the answer.
   const answer =
     Code === undefined

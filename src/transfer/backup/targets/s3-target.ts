@@ -12,27 +12,24 @@ import {
   S3Client,
 } from '@aws-sdk/client-s3';
 import { BackupError } from '../backup-error.ts';
-import { s3Proxy } from './s3-proxy.ts';
-import type { S3Proxy } from './s3-proxy.ts';
+import { targetProxy } from './http-proxy.ts';
+import type { TargetProxy } from './http-proxy.ts';
+import { READ_BYTES } from './requests.ts';
+import type { Ask } from './requests.ts';
 import { s3Requests } from './s3-requests.ts';
-import type { Ask } from './s3-requests.ts';
+import { OLD_VERSIONS, urlOf } from './target.ts';
 import type { BackupTarget, Listing, S3Location, TargetOptions } from './target.ts';
-
-/** The deadline for reading a whole file assumes this size. */
-const READ_BYTES = 16 * 1024 * 1024;
-
-const OLD_VERSIONS = 'replaced files, with erased and pruned events, stay readable until their old versions expire';
 
 interface Connection {
   readonly client: S3Client;
-  readonly proxy: S3Proxy | null;
+  readonly proxy: TargetProxy | null;
   readonly isGoogle: boolean;
 }
 
 /** Creates the target object. It sends no request yet. */
 export function s3Target(place: S3Location, options: TargetOptions): BackupTarget {
   const { bucket: Bucket, prefix } = place;
-  const url = `s3://${Bucket}/${prefix}`.slice(0, -1);
+  const url = urlOf(place);
   const { client, proxy, isGoogle } = connect(place, options.environment);
   const ask = s3Requests(proxy === null ? url : `${url} through the proxy ${proxy.host}`, Bucket, options);
   return {
@@ -97,7 +94,7 @@ function connect(place: S3Location, variables: TargetOptions['environment']): Co
       endpoint === undefined ? 'the region must be like eu-west-1' : 'AWS_ENDPOINT_URL must be like https://host:port';
     throw new BackupError('INVALID_ARGUMENT', what);
   }
-  const proxy = s3Proxy(address, variables);
+  const proxy = targetProxy(address, variables);
   const client = new S3Client({
     ...(proxy === null ? {} : { requestHandler: proxy.agents }),
     ...(endpoint === undefined ? { followRegionRedirects: true } : { endpoint }),

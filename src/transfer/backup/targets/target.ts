@@ -49,8 +49,8 @@ export interface TargetOptions {
   /** The variables for keys, region, endpoint and proxy. The SDK reads all others itself. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   /**
-   * How long a request may take. The default for S3 is 30 s, plus time for the request's bytes. For
-   * directories it is 5 minutes.
+   * How long a request may take. The default for object stores is 30 s, plus time for the request's
+   * bytes. For directories it is 5 minutes.
    */
   readonly requestMillis?: number;
 }
@@ -66,5 +66,26 @@ export interface S3Location {
   readonly pathStyle: boolean | null;
 }
 
+/** A prefix in a container of Azure Blob Storage. */
+export interface AzureLocation {
+  readonly kind: 'azure';
+  readonly account: string;
+  readonly container: string;
+  /** The prefix is empty, or ends with `/`. */
+  readonly prefix: string;
+  /** The URL of the account's blob service, or null for the usual one. */
+  readonly endpoint: string | null;
+}
+
 /** Where a target is. */
-export type TargetLocation = { readonly kind: 'directory'; readonly path: string } | S3Location;
+export type TargetLocation = { readonly kind: 'directory'; readonly path: string } | S3Location | AzureLocation;
+
+/** Returns the URL without parameters. Members may reach one place through different endpoints. */
+export function urlOf(place: S3Location | AzureLocation): string {
+  const root = place.kind === 's3' ? place.bucket : `${place.account}/${place.container}`;
+  return `${place.kind}://${root}/${place.prefix}`.slice(0, -1);
+}
+
+/** The end of each warning of {@link BackupTarget.oldVersions}. */
+export const OLD_VERSIONS =
+  'replaced files, with erased and pruned events, stay readable until their old versions expire';

@@ -141,3 +141,11 @@ it('does not move members to a certificate without its key', async () => {
   put({ 'ca.crt': testTls.cert, 'tls.crt': testTls.cert, 'tls.key': testTls.key });
   expect(await found()).not.toHaveProperty('error');
 });
+
+it('a Secret for Azure needs one of its keys', async () => {
+  cluster = clusterWith({ backup: { target: 'azure://shop/backups', credentialsSecretName: NAME } });
+  put(COMPLETE);
+  expect(await check()).toContain('needs one of the keys AZURE_STORAGE_CONNECTION_STRING');
+  put({ AZURE_STORAGE_SAS_TOKEN: 'sig=a' });
+  expect(await check()).toBe('');
+});

@@ -278,7 +278,7 @@ export interface ClusterState {
 
 /** The continuous archive (--archive-to), as one member sees it. */
 export interface ArchiveState {
-  /** A directory, or s3://bucket/prefix. */
+  /** A directory, s3://bucket/prefix or azure://account/container/prefix. */
   target: string;
   /** The events below this position are in the archive. */
   archivedEvents: number;

@@ -1,0 +1,58 @@
+/**
+ * Trades a pod's Kubernetes token for an access token of Azure Storage, with one request: OAuth's
+ * grant of client credentials, with a federated assertion. The SDK caches and renews the result.
+ */
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import type { IncomingMessage } from 'node:http';
+import { request } from 'node:https';
+import { json } from 'node:stream/consumers';
+import { z } from 'zod';
+import { errorMessage } from '../../../lib/error-message.ts';
+import { withDeadline } from '../../../lib/flow/deadline.ts';
+import { BackupError } from '../backup-error.ts';
+import type { WorkloadIdentity } from './azure-account.ts';
+import { agentFor } from './http-proxy.ts';
+import type { TargetOptions } from './target.ts';
+
+/** This is shorter than the deadline of the request that needs the token, so the cause is named. */
+const ANSWER_MILLIS = 15_000;
+const GRANT = z.object({ access_token: z.string(), expires_in: z.coerce.number() });
+const REFUSAL = z.object({ error_description: z.string() });
+
+/** Rejects with PERMISSION_DENIED if the identity is refused, and otherwise with UNAVAILABLE. */
+export async function accessToken(
+  { tokenUrl, clientId, tokenFile }: WorkloadIdentity,
+  { clock, signal, environment }: TargetOptions,
+): Promise<{ token: string; expiresOnTimestamp: number }> {
+  const { agent, through } = agentFor(tokenUrl, environment);
+  const failure = (code: BackupError['code'], why: string): BackupError =>
+    new BackupError(code, `the workload identity got no token from ${tokenUrl.host}${through}: ${why}`);
+  const post = async (limited: AbortSignal): Promise<{ status: number; body: unknown }> => {
+    const form = new URLSearchParams({
+      grant_type: 'client_credentials',
+      scope: 'https://storage.azure.com/.default',
+      client_id: clientId,
+      client_assertion_type: 'urn:ietf:params:oauth:client-assertion-type:jwt-bearer',
+      // Kubernetes replaces the file before its token expires.
+      client_assertion: (await readFile(tokenFile, 'utf8')).trim(),
+    });
+    const headers = { 'content-type': 'application/x-www-form-urlencoded' };
+    const sent = request(tokenUrl, { method: 'POST', headers, agent, signal: limited }).end(String(form));
+    const [answer] = (await once(sent, 'response')) as [IncomingMessage];
+    sent.on('error', (error) => answer.destroy(error));
+    // An error of the parser could quote a token.
+    return { status: answer.statusCode ?? 0, body: await json(answer).catch(() => null) };
+  };
+  const { status, body } = await withDeadline(clock, ANSWER_MILLIS, signal, () => new Error('no answer came'), post)
+    .catch((error: unknown) => Promise.reject(failure('UNAVAILABLE', errorMessage(error))))
+    .finally(() => agent.destroy());
+  const grant = GRANT.safeParse(body).data;
+  if (grant !== undefined) {
+    return { token: grant.access_token, expiresOnTimestamp: clock.nowMicros() / 1000 + grant.expires_in * 1000 };
+  }
+  // The ids behind the reason would make each failure look like a new one.
+  const [reason] = REFUSAL.safeParse(body).data?.error_description.split(/\s*Trace ID:/) ?? [];
+  const isRefused = status >= 400 && status < 500 && status !== 408 && status !== 429;
+  throw failure(isRefused ? 'PERMISSION_DENIED' : 'UNAVAILABLE', reason ?? `the answer has status ${status}`);
+}

@@ -1,0 +1,170 @@
+/**
+ * A prefix in a container of Azure Blob Storage as a target. Each file is a block blob that one
+ * request writes. That is atomic, leaves no uncommitted blocks, and allows 5,000 MiB.
+ */
+import { hash } from 'node:crypto';
+import type { Agent } from 'node:http';
+import type { ContainerClient } from '@azure/storage-blob';
+import { counted } from '../../../lib/text/quantities.ts';
+import { BackupError } from '../backup-error.ts';
+import { azureAccount } from './azure-account.ts';
+import type { AzureAccount } from './azure-account.ts';
+import { accessToken } from './azure-identity.ts';
+import { BlobServiceClient, newPipeline, StorageSharedKeyCredential } from './azure-library.ts';
+import { azureCode, azureRequests } from './azure-requests.ts';
+import { agentFor } from './http-proxy.ts';
+import { READ_BYTES } from './requests.ts';
+import type { Ask } from './requests.ts';
+import { OLD_VERSIONS, urlOf } from './target.ts';
+import type { AzureLocation, BackupTarget, Listing, TargetOptions } from './target.ts';
+
+/** The SDK parses a page on the main thread, and Azure's own size of 5,000 would stall appends. */
+const PAGE_BLOBS = 250;
+
+/** Creates the target object. It sends no request yet. Throws as {@link azureAccount} does. */
+export function azureTarget(place: AzureLocation, options: TargetOptions): BackupTarget {
+  const { prefix } = place;
+  const account = azureAccount(place, options.environment);
+  const { agent, through } = agentFor(account.endpoint, options.environment);
+  const service = connect(place.account, account, agent, options);
+  const container = service.getContainerClient(place.container);
+  const ask = azureRequests(urlOf(place) + through, account.source, options);
+  return {
+    url: urlOf(place),
+    signal: options.signal,
+    list: (folder) => list(container, ask, folder === '' ? prefix : `${prefix}${folder}/`),
+    read: (path, length) =>
+      ask(`read ${path} in`, length ?? READ_BYTES, (signal) => read(container, prefix + path, length, signal)),
+    prepare: () => Promise.resolve(),
+    write: async (path, bytes) => {
+      // Azure refuses the blob if it arrives with another digest.
+      const blobHTTPHeaders = { blobContentMD5: hash('md5', bytes, 'buffer') };
+      await ask(`write ${path} to`, bytes.length, (abortSignal) =>
+        container.uploadBlockBlob(prefix + path, bytes, bytes.length, { abortSignal, blobHTTPHeaders }),
+      );
+    },
+    remove: (path) => ask(`remove ${path} from`, 0, (signal) => remove(container, prefix + path, signal)),
+    sweep: () => Promise.resolve(),
+    oldVersions: () => oldVersions(place, service, ask),
+    close: () => agent.destroy(),
+  };
+}
+
+function connect(name: string, account: AzureAccount, agent: Agent, options: TargetOptions): BlobServiceClient {
+  const { endpoint, credential } = account;
+  const key = credential.kind === 'key' ? new StorageSharedKeyCredential(name, credential.secret) : undefined;
+  const signer = credential.kind === 'identity' ? { getToken: () => accessToken(credential, options) } : key;
+  // Without a proxy here, the SDK would read one from the environment. Our agent replaces it.
+  const pipeline = newPipeline(signer, {
+    retryOptions: { maxTries: 1 },
+    proxyOptions: { host: endpoint.origin, port: 0 },
+  });
+  pipeline.factories.push({
+    create: (next) => ({ sendRequest: (request) => next.sendRequest(Object.assign(request, { agent })) }),
+  });
+  return new BlobServiceClient(endpoint.href + (credential.kind === 'sas' ? `?${credential.secret}` : ''), pipeline);
+}
+
+async function read(
+  container: ContainerClient,
+  name: string,
+  length: number | undefined,
+  abortSignal: AbortSignal,
+): Promise<Buffer | null> {
+  try {
+    const blob = await container.getBlobClient(name).download(0, length, { abortSignal, maxRetryRequests: 0 });
+    return Buffer.concat((await Array.fromAsync(blob.readableStreamBody ?? [])) as Buffer[]);
+  } catch (error) {
+    if (azureCode(error) === 'BlobNotFound') return null;
+    // The file is empty.
+    if (azureCode(error) === 'InvalidRange') return Buffer.alloc(0);
+    throw error;
+  }
+}
+
+async function remove(container: ContainerClient, name: string, abortSignal: AbortSignal): Promise<void> {
+  try {
+    await container.deleteBlob(name, { abortSignal }).catch((error: unknown) => {
+      if (azureCode(error) !== 'SnapshotsPresent') throw error;
+      // Snapshots would keep erased content. Not every kind of account has them.
+      return container.deleteBlob(name, { abortSignal, deleteSnapshots: 'include' });
+    });
+  } catch (error) {
+    if (azureCode(error) !== 'BlobNotFound') throw error;
+  }
+}
+
+interface Paged<Page> {
+  byPage(settings: { continuationToken?: string; maxPageSize: number }): AsyncIterable<Page>;
+}
+
+/** Yields each page. Only a page without a marker is the last one; any page may be empty. */
+async function* pagesOf<Page extends { continuationToken?: string }>(
+  ask: Ask,
+  listing: (abortSignal: AbortSignal) => Paged<Page>,
+): AsyncGenerator<Page> {
+  const fetch = async (marker: string, signal: AbortSignal): Promise<Page> => {
+    const settings = { ...(marker !== '' && { continuationToken: marker }), maxPageSize: PAGE_BLOBS };
+    try {
+      for await (const page of listing(signal).byPage(settings)) {
+        if (marker === '' || page.continuationToken !== marker) return page;
+        break;
+      }
+    } catch (error) {
+      // The SDK takes any XML for a listing, and then misses its fields.
+      if (!(error instanceof TypeError)) throw error;
+    }
+    throw new Error('the answer is not the next page of a listing, so it may be from a proxy or another server');
+  };
+  let marker = '';
+  do {
+    const page = await ask('list', 0, fetch.bind(null, marker));
+    yield page;
+    marker = page.continuationToken ?? '';
+  } while (marker !== '');
+}
+
+async function list(container: ContainerClient, ask: Ask, prefix: string): Promise<Listing> {
+  const files: Listing['files'][number][] = [];
+  // A folder may appear on several pages.
+  const folders = new Set<string>();
+  const pages = pagesOf(ask, (abortSignal) => container.listBlobsByHierarchy('/', { prefix, abortSignal }));
+  for await (const { segment } of pages) {
+    for (const { name, properties } of segment.blobItems) {
+      const { contentLength: bytes = 0, lastModified } = properties;
+      // Some tools create an empty blob for a folder.
+      if (name !== prefix) files.push({ name: name.slice(prefix.length), bytes, modifiedAt: lastModified.getTime() });
+    }
+    for (const { name } of segment.blobPrefixes ?? []) folders.add(name.slice(prefix.length, -1));
+  }
+  return { files, folders: [...folders] };
+}
+
+/** Only Azure's management API tells whether versioning is on, but a listing shows its versions. */
+async function oldVersions(place: AzureLocation, service: BlobServiceClient, ask: Ask): Promise<string | null> {
+  const { account, container, prefix } = place;
+  const softDelete = async (): Promise<string | null> => {
+    const settings = await ask('read the settings of', 0, (abortSignal) => service.getProperties({ abortSignal }));
+    const { enabled = false, days = 0 } = settings.deleteRetentionPolicy ?? {};
+    return enabled ? `the account ${account} has soft delete for ${counted(days, 'day')}` : null;
+  };
+  const versions = async (): Promise<string | null> => {
+    const client = service.getContainerClient(container);
+    const pages = pagesOf(ask, (abortSignal) => client.listBlobsFlat({ prefix, includeVersions: true, abortSignal }));
+    for await (const { segment } of pages) {
+      if (segment.blobItems.some(({ versionId }) => versionId !== undefined)) return 'the blobs have versions';
+    }
+    return null;
+  };
+  const warnings = Object.entries({ 'soft delete': softDelete, versioning: versions }).map(async ([what, find]) => {
+    try {
+      const found = await find();
+      return found === null ? [] : `${found}: ${OLD_VERSIONS}`;
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      const why = error.code === 'PERMISSION_DENIED' ? 'the credentials may not see that' : error.message;
+      return `cannot tell whether the account ${account} has ${what} (${why}); if so, ${OLD_VERSIONS}`;
+    }
+  });
+  return (await Promise.all(warnings)).flat().join('; ') || null;
+}

@@ -33,6 +33,7 @@ export function withChartValueNames(
     .replace(/the key file \/etc\/graveyar\/[\w/-]+/g, `the key in ${secret('encryptionSecretName')}`)
     .replace(/(AWS_SECRET_ACCESS_KEY)(, AWS_PROFILE,)?/g, `$1 in ${secret('credentialsSecretName')}`)
     .replace(/AZURE_STORAGE_\w+\b(?!(,| or) AZURE)/g, `$& in ${secret('credentialsSecretName')}`)
+    .replace('NODE_EXTRA_CA_CERTS', `${parent}.authoritySecretName`)
     .replace('add ?region= or set AWS_REGION', `set ${parent}.region`)
     .replace(/"graveyar [^"]*"|(?<![\w/-])--[a-z-]+/g, (flag) => VALUES[flag] ?? flag);
 }

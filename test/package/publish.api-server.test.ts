@@ -62,6 +62,7 @@ beforeAll(async () => {
   // Other tests cover the npm packages.
   shell.standIn('npm', `echo '${JSON.stringify({ metadata: { component: {} }, components: [], dependencies: [] })}'`);
   const storage = `--storage-driver vfs --root '${shell.home}/images' --runroot '${shell.home}/run'`;
+  writeFileSync(join(shell.home, 'auth.json'), '{}');
   shell.standIn('buildah', `PATH=/usr/bin:/usr/sbin exec buildah ${storage} "$@"`);
   writeFileSync(join(shell.home, 'Dockerfile'), 'FROM scratch\nCOPY LICENSE /\n');
   await type(`'${process.execPath}' src/build/release.ts --to ~/release --registry ${registry} -- --file ~/Dockerfile`);

@@ -59,7 +59,7 @@ it('trades the newest token of a workload identity, and keeps the result until i
       if (token === null) response.writeHead(404, { 'x-ms-error-code': 'BlobNotFound' }).end();
       else if (token === 'unknown')
         response.writeHead(401).end('{"error_description":"AADSTS700213: no match. Trace ID: 1"}');
-      else response.end(JSON.stringify({ access_token: `for-${token}`, expires_in: token === 'brief' ? 0 : 3600 }));
+      else response.end(JSON.stringify({ access_token: `for-${token}`, expires_in: token === 'brief' ? 60 : 3600 }));
     });
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -72,14 +72,16 @@ it('trades the newest token of a workload identity, and keeps the result until i
     writeFileSync(`${path}/token`, `${token}\n`);
     return target.read('a');
   };
+  expect(await readWith('brief')).toBeNull();
+  // A renewal that fails must reach a caller, although the old token is still valid.
   await expect(readWith('unknown')).rejects.toThrow(/got no token from .*: AADSTS700213: no match\.$/);
-  for (const token of ['brief', 'lasting', 'unused']) expect(await readWith(token)).toBeNull();
+  for (const token of ['lasting', 'unused']) expect(await readWith(token)).toBeNull();
   target.close();
   const trade = (token: string) => `/tenant/oauth2/v2.0/token ${token}`;
   expect(seen).toEqual([
-    trade('unknown'),
     trade('brief'),
     'Bearer for-brief',
+    trade('unknown'),
     trade('lasting'),
     'Bearer for-lasting',
     'Bearer for-lasting',

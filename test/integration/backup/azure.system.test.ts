@@ -126,8 +126,8 @@ it('takes a connection string, and no proxy that is not turned on', async () => 
 
 it.each([
   ['check', 'backups', { AZURE_STORAGE_KEY: btoa('wrong') }],
-  ['check', 'backups', await sas('rwdl', -1000)],
-  ['AZURE_STORAGE_SAS_TOKEN may list, read, write and delete', 'backups', await sas('r')],
+  ['valid until', 'backups', await sas('rwdl', -1000)],
+  ['may list, read, write and delete', 'backups', await sas('r')],
   ['create the container', 'missing', AZURE_ENVIRONMENT],
 ])('advises "%s" when it is refused, and shows no secret (%#)', async (advice, container, environment) => {
   const opened = await target(azurite.newTarget().replace('backups', container), { environment });

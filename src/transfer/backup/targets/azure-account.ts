@@ -2,7 +2,7 @@
  * Finds the endpoint and the credential of an Azure storage account in the environment. Pure.
  *
  * Invariants: the first credential that is set counts, and no other is tried. So nothing asks for
- * the identity of the machine. No message quotes a value.
+ * the identity of the machine. No message quotes a secret.
  */
 import { BackupError } from '../backup-error.ts';
 import type { AzureLocation, TargetOptions } from './target.ts';
@@ -65,7 +65,8 @@ function tokenOf(text: string, source: string): Omit<AzureAccount, 'endpoint'> {
   if (!/^\w+=[^\s;?#]+$/.test(secret) || !new URLSearchParams(secret).has('sig')) {
     throw invalid(`${source} must be only the query of a SAS URL, like sv=…&sig=…`);
   }
-  return { credential: { kind: 'sas', secret }, source };
+  const end = new URLSearchParams(secret).get('se');
+  return { credential: { kind: 'sas', secret }, source: end === null ? source : `${source} (valid until ${end})` };
 }
 
 function identityOf(variable: (name: string) => string): WorkloadIdentity {

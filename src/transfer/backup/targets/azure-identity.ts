@@ -1,6 +1,9 @@
 /**
  * Trades a pod's Kubernetes token for an access token of Azure Storage, with one request: OAuth's
- * grant of client credentials, with a federated assertion. The SDK caches and renews the result.
+ * grant of client credentials, with a federated assertion.
+ *
+ * Invariant: a request waits for each renewal. The SDK would renew in the background, where a
+ * failure ends the process.
  */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
@@ -17,14 +20,33 @@ import type { TargetOptions } from './target.ts';
 
 /** This is shorter than the deadline of the request that needs the token, so the cause is named. */
 const ANSWER_MILLIS = 15_000;
+/** A token is replaced this long before it expires. */
+const MARGIN_SECONDS = 300;
 const GRANT = z.object({ access_token: z.string(), expires_in: z.coerce.number() });
 const REFUSAL = z.object({ error_description: z.string() });
 
-/** Rejects with PERMISSION_DENIED if the identity is refused, and otherwise with UNAVAILABLE. */
-export async function accessToken(
+/**
+ * Returns a function that gives a current token. It rejects with PERMISSION_DENIED if the identity
+ * is refused, and otherwise with UNAVAILABLE.
+ */
+export function accessTokens(identity: WorkloadIdentity, options: TargetOptions): () => Promise<string> {
+  let token = Promise.resolve('');
+  // The monotonic clock would stand still while the machine sleeps.
+  const now = (): number => options.clock.nowMicros() / 1e6;
+  let renewAt = -Infinity;
+  const renew = async (): Promise<string> => {
+    renewAt = Infinity;
+    const grant = await requestGrant(identity, options).finally(() => (renewAt = -Infinity));
+    renewAt = now() + grant.expires_in - MARGIN_SECONDS;
+    return grant.access_token;
+  };
+  return () => (now() < renewAt ? token : (token = renew()));
+}
+
+async function requestGrant(
   { tokenUrl, clientId, tokenFile }: WorkloadIdentity,
   { clock, signal, environment }: TargetOptions,
-): Promise<{ token: string; expiresOnTimestamp: number }> {
+): Promise<z.infer<typeof GRANT>> {
   const { agent, through } = agentFor(tokenUrl, environment);
   const failure = (code: BackupError['code'], why: string): BackupError =>
     new BackupError(code, `the workload identity got no token from ${tokenUrl.host}${through}: ${why}`);
@@ -48,9 +70,7 @@ export async function accessToken(
     .catch((error: unknown) => Promise.reject(failure('UNAVAILABLE', errorMessage(error))))
     .finally(() => agent.destroy());
   const grant = GRANT.safeParse(body).data;
-  if (grant !== undefined) {
-    return { token: grant.access_token, expiresOnTimestamp: clock.nowMicros() / 1000 + grant.expires_in * 1000 };
-  }
+  if (grant !== undefined) return grant;
   // The ids behind the reason would make each failure look like a new one.
   const [reason] = REFUSAL.safeParse(body).data?.error_description.split(/\s*Trace ID:/) ?? [];
   const isRefused = status >= 400 && status < 500 && status !== 408 && status !== 429;

@@ -19,9 +19,9 @@ interface SdkError extends Error {
 
 const ADVICE: readonly (readonly [RegExp, BackupError['code'], string])[] = [
   [
-    /^Container(NotFound|BeingDeleted)$/,
+    /NotFound$|^ContainerBeingDeleted$/,
     'INVALID_ARGUMENT',
-    'check the names and the endpoint, or create the container',
+    "check the names and that the endpoint is the account's, or create the container",
   ],
   [
     /^Blob(Archived|BeingRehydrated)$/,
@@ -60,6 +60,7 @@ function explain(error: SdkError, source: string): Explanation {
   const { statusCode: status, details } = error;
   // Further lines have the id and the time of the request.
   const [message = ''] = error.message.split('\n');
+  if (error.name === 'AbortError') return ['UNAVAILABLE', 'the connection ended in the middle of the answer'];
   if (status === undefined) return ['UNAVAILABLE', message || (error.code ?? error.name)];
   const code = azureCode(error);
   if (code === undefined) {
@@ -69,7 +70,9 @@ function explain(error: SdkError, source: string): Explanation {
     ];
   }
   // Only the details tell an expired token from a wrong one. Others repeat the whole request.
-  const detail = /^.*(time frame|expiry time|too old)/.exec(details?.authenticationErrorDetail ?? '')?.[0];
+  const detail = /^.*(time frame|expiry time|too old|did not match)/.exec(
+    details?.authenticationErrorDetail ?? '',
+  )?.[0];
   const answer = `Azure answered ${status} (${code}: ${detail ?? message})`;
   const known = ADVICE.find(([codes]) => codes.test(code));
   return known === undefined

@@ -9,7 +9,7 @@ import { counted } from '../../../lib/text/quantities.ts';
 import { BackupError } from '../backup-error.ts';
 import { azureAccount } from './azure-account.ts';
 import type { AzureAccount } from './azure-account.ts';
-import { accessToken } from './azure-identity.ts';
+import { accessTokens } from './azure-identity.ts';
 import { BlobServiceClient, newPipeline, StorageSharedKeyCredential } from './azure-library.ts';
 import { azureCode, azureRequests } from './azure-requests.ts';
 import { agentFor } from './http-proxy.ts';
@@ -53,14 +53,19 @@ export function azureTarget(place: AzureLocation, options: TargetOptions): Backu
 function connect(name: string, account: AzureAccount, agent: Agent, options: TargetOptions): BlobServiceClient {
   const { endpoint, credential } = account;
   const key = credential.kind === 'key' ? new StorageSharedKeyCredential(name, credential.secret) : undefined;
-  const signer = credential.kind === 'identity' ? { getToken: () => accessToken(credential, options) } : key;
+  const token = credential.kind === 'identity' ? accessTokens(credential, options) : null;
   // Without a proxy here, the SDK would read one from the environment. Our agent replaces it.
-  const pipeline = newPipeline(signer, {
+  const pipeline = newPipeline(key, {
     retryOptions: { maxTries: 1 },
     proxyOptions: { host: endpoint.origin, port: 0 },
   });
   pipeline.factories.push({
-    create: (next) => ({ sendRequest: (request) => next.sendRequest(Object.assign(request, { agent })) }),
+    create: (next) => ({
+      sendRequest: async (request) => {
+        if (token !== null) request.headers.set('authorization', `Bearer ${await token()}`);
+        return next.sendRequest(Object.assign(request, { agent }));
+      },
+    }),
   });
   return new BlobServiceClient(endpoint.href + (credential.kind === 'sas' ? `?${credential.secret}` : ''), pipeline);
 }

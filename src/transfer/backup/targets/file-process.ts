@@ -1,7 +1,7 @@
 /**
  * Runs the file operations of directory targets in a child process.
  *
- * A call to a network file system may hang for ever. In this process it would hold one of the four
+ * A call to a network file system may hang for ever. In this process it would hold one of the
  * threads that the log and RocksDB need too. In a worker thread it would keep the process from
  * exiting. A child can be killed, or left behind.
  *

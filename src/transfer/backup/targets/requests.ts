@@ -26,6 +26,8 @@ const REQUEST_MILLIS = 30_000;
 const BYTES_PER_DEADLINE = 4 * 1024 * 1024;
 const ATTEMPTS_MAX = 6;
 const BACKOFF = { first: 100, longest: 3_000 };
+const NODES_ADVICE = /if the root CA is installed locally.*/;
+const OUR_ADVICE = 'to trust its authority, set NODE_EXTRA_CA_CERTS';
 
 /** Returns the function that sends requests. `url` is used in messages. */
 export function repeatedRequests(url: string, options: TargetOptions, explain: (error: unknown) => Explanation): Ask {
@@ -40,7 +42,9 @@ export function repeatedRequests(url: string, options: TargetOptions, explain: (
         signal.throwIfAborted();
         const [code, why] = explain(cause);
         if (code !== 'UNAVAILABLE' || attempt === ATTEMPTS_MAX) {
-          throw new BackupError(code, `cannot ${operation} ${url}: ${why}`, { cause });
+          throw new BackupError(code, `cannot ${operation} ${url}: ${why.replace(NODES_ADVICE, OUR_ADVICE)}`, {
+            cause,
+          });
         }
       }
       await delay(clock, backoffMillis(BACKOFF, attempt, randomFraction()), signal);

@@ -36,6 +36,16 @@ const RELAPSES_MAX = 6;
 /** The count of relapses is reset when the member has served for this long. */
 const RELAPSE_RESET_MILLIS = 60_000;
 
+/**
+ * Returns the storage lag of another member, against which this one is measured. Slow disks stall
+ * for seconds now and then, and each at another time. If both are slow, that is no difference.
+ */
+export function lagToCompare(reports: DriverParts['reports'], id: number): number {
+  const { storageLagMillis = 0, disk } = reports.of(id) ?? {};
+  const areBothSlow = disk?.slowSyncMillis !== undefined && reports.own.disk?.slowSyncMillis !== undefined;
+  return Math.max(storageLagMillis, areBothSlow ? STUCK_MILLIS : 0);
+}
+
 export interface StuckDetectorParts extends Pick<
   DriverParts,
   'settings' | 'clock' | 'reports' | 'quarantine' | 'disk' | 'failure'
@@ -128,7 +138,7 @@ export class StuckDetector {
     this.#storageLagMillis = Math.max(storageMillis, remembered);
     const waitMillis = Math.max(storageMillis, this.#probe?.millis ?? 0);
     const isSuspect = storageMillis > driver.electionMillis / 2 || waitMillis > this.#limitMillis / 3;
-    const leaderLag = driver.leading ? 0 : (reports.of(driver.leaderId)?.storageLagMillis ?? 0);
+    const leaderLag = driver.leading ? 0 : lagToCompare(reports, driver.leaderId);
     this.#leaderLagMillis = Math.max(leaderLag, isSuspect ? this.#leaderLagMillis : 0);
     if (isSuspect && this.#stuck === null && this.#now - this.#reportedAt >= PROBE_MILLIS) {
       this.#reportedAt = this.#now;

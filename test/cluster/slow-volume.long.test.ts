@@ -1,10 +1,11 @@
 // Servers on an imitation of a network volume. The tests need root, FUSE and loop devices.
 import { execFileSync } from 'node:child_process';
 import { globSync, statSync } from 'node:fs';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { statusText } from '../../src/cli/cluster/status-text.ts';
 import { GraveyarClient } from '../../src/client/index.ts';
 import { MiB } from '../../src/lib/sizes.ts';
+import { nodeFileSystem } from '../../src/storage/files/node-file-system.ts';
 import { RocksKeyValue } from '../../src/storage/rocks/rocks-key-value.ts';
 import { evictFiles, mountSlowVolume, VOLUMES } from '../support/disk/slow-volume.ts';
 import { startServerProcess } from '../support/processes/server-process.ts';
@@ -54,6 +55,15 @@ it('does not name a gp3 whose bandwidth is used up', async () => {
   });
   await Promise.all(writers);
   expect(server.log.filter(({ level }) => level === 'warn')).toEqual([]);
+});
+
+it('prepares a segment in few syncs where each takes long', async () => {
+  await using volume = await mountSlowVolume();
+  const file = await nodeFileSystem.open(`${volume.path}/segment`, 'create');
+  const write = vi.spyOn(file, 'write');
+  await volume.limit({ ...VOLUMES.gp3, latencyMillis: 100 });
+  await file.preallocate(64 * MiB - 1).finally(() => file.close());
+  expect([write.mock.calls.length, statSync(file.path).size]).toEqual([8, 64 * MiB - 1]);
 });
 
 async function writeTable(directory: string, pageCacheBytes: number) {

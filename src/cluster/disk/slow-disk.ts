@@ -3,7 +3,7 @@
  * slow syncs have taken {@link SURPLUS_MILLIS} longer than the others, so a short stall is no news.
  *
  * Invariants: a sync counts as slow only if the event loop ran meanwhile, so a busy or paused
- * process does not blame its disk. Only people use the result; no decision depends on it.
+ * process does not blame its disk. The result makes no member stuck, and moves no leader.
  */
 import { SLOW_DISK_ADVICE } from '../../domain/slow-disk.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -18,11 +18,13 @@ export const SURPLUS_MILLIS = 5_000;
 export const RECOVERY_MILLIS = 10_000;
 /** Without any sync, a measurement is shown for this long. */
 export const SHOWN_MILLIS = 60_000;
+/** Longer ticks get samples between them, or a slow sync could pass unseen. */
+const SAMPLE_MILLIS = SLOW_SYNC_MILLIS / 2;
 
 interface Sync {
   readonly since: number;
   readonly bytes: number;
-  ticks: number;
+  samples: number;
 }
 
 export class SlowDisk {
@@ -30,7 +32,7 @@ export class SlowDisk {
   readonly #logger: Logger;
   readonly #tickMillis: number;
   #sync: Sync | null = null;
-  #tickedAt = -Infinity;
+  #sampledAt = -Infinity;
   #surplusMillis = 0;
   #lastSlow = { at: -Infinity, millis: 0 };
   #millis: number | undefined;
@@ -48,7 +50,7 @@ export class SlowDisk {
 
   /** Records that the log begins to write and sync this many bytes. */
   began(bytes: number): void {
-    this.#sync = { since: this.#clock.monotonicMillis(), bytes, ticks: 0 };
+    this.#sync = { since: this.#clock.monotonicMillis(), bytes, samples: 0 };
   }
 
   /** Records that these bytes are durable. */
@@ -64,11 +66,18 @@ export class SlowDisk {
 
   /** To be called with each tick. */
   tick(): void {
+    this.#sample();
+    for (let after = SAMPLE_MILLIS; after < this.#tickMillis; after += SAMPLE_MILLIS) {
+      this.#clock.setTimer(after, () => this.#sample());
+    }
+  }
+
+  #sample(): void {
     const now = this.#clock.monotonicMillis();
     // After a busy event loop, the missed ticks arrive in a burst.
-    if (now - this.#tickedAt < this.#tickMillis / 10) return;
-    this.#tickedAt = now;
-    if (this.#sync !== null) this.#sync.ticks += 1;
+    if (now - this.#sampledAt < SAMPLE_MILLIS / 10) return;
+    this.#sampledAt = now;
+    if (this.#sync !== null) this.#sync.samples += 1;
     const waited = this.#slowMillis(now);
     const wasSlow = this.#millis !== undefined;
     const isRecent = waited > 0 || now - this.#lastSlow.at < SHOWN_MILLIS;
@@ -83,10 +92,10 @@ export class SlowDisk {
 
   /** Returns how long the current sync has taken if that is slow, and otherwise 0. */
   #slowMillis(now: number): number {
-    // Between two ticks, the event loop has had a chance to learn of the end.
-    if (this.#sync === null || this.#sync.ticks < 2) return 0;
-    const { since, bytes, ticks } = this.#sync;
-    const millis = Math.min(now - since, (ticks + 1) * this.#tickMillis);
+    // Between two samples, the event loop has had a chance to learn of the end.
+    if (this.#sync === null || this.#sync.samples < 2) return 0;
+    const { since, bytes, samples } = this.#sync;
+    const millis = Math.min(now - since, (samples + 1) * SAMPLE_MILLIS);
     return millis >= SLOW_SYNC_MILLIS + bytes / BYTES_PER_MILLI ? millis : 0;
   }
 }

@@ -13,7 +13,7 @@ import type { RollbackDetector } from '../rollback-detection/rollback-detector.t
 import type { DriverParts } from '../driver/ports.ts';
 import type { RaftDriver } from '../driver/raft-driver.ts';
 import { clusterStatus } from '../membership/cluster-status.ts';
-import { SLOWER_FACTOR } from '../stuck-detector.ts';
+import { lagToCompare, SLOWER_FACTOR } from '../stuck-detector.ts';
 import type { StuckDetector } from '../stuck-detector.ts';
 import type { Leadership } from './leadership.ts';
 import { betterConnected, isFitToLead } from './successor.ts';
@@ -114,7 +114,7 @@ export class Handover {
     await rollbackDetector.refresh([asked], REPORT_TIMEOUTS);
     const id = driver.successor();
     if (id === null) return;
-    const theirs = reports.of(id)?.storageLagMillis ?? 0;
+    const theirs = lagToCompare(reports, id);
     const timeouts = STALL_TIMEOUTS + driver.storageStalledBytes / BYTES_PER_TIMEOUT;
     if (progress.stalledMillis <= Math.max(timeouts * driver.electionMillis, SLOWER_FACTOR * theirs)) return;
     await this.#handOver(id, 'the storage of this member stalls');

@@ -16,6 +16,7 @@ import { promisify } from 'node:util';
 
 import { StoreError } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
+import { systemClock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import type { FileSystem, OpenMode, StorageFile } from './file-system.ts';
 
@@ -32,10 +33,10 @@ const statDescriptor = promisify(fs.fstat);
 const ZERO_CHUNK_BYTES = 1 << 20;
 let zeros: Uint8Array | undefined;
 /**
- * Where writes are not durable, preallocation syncs this often, so that the sync of a group never
- * waits behind a long queue of dirty pages.
+ * Preallocation syncs after each piece, so that the log never waits behind many. But where a sync
+ * takes this long, the next one covers several pieces, or the log would catch up with its zeros.
  */
-const ZERO_SYNC_BYTES = 1 << 20;
+const SLOW_ZEROS = { millis: 100, pieces: 16 };
 
 /** Whether a write to a file opened for writing is durable when it returns. */
 const WRITES_ARE_DURABLE = process.platform === 'linux';
@@ -125,11 +126,19 @@ class NodeFile implements StorageFile {
     const from = await this.size();
     assert(from <= size, `${this.path} is larger than the size to preallocate`);
     zeros ??= new Uint8Array(ZERO_CHUNK_BYTES);
-    for (let at = from; at < size; at += zeros.length) {
-      if (at > from && (at - from) % ZERO_SYNC_BYTES === 0) await this.datasync();
-      await this.write([zeros.subarray(0, Math.min(zeros.length, size - at))], at);
-    }
-    await this.datasync();
+    let at = from;
+    let isSlow = false;
+    do {
+      const [start, began] = [at, systemClock.monotonicMillis()];
+      const pieces: Uint8Array[] = [];
+      for (; at < size && pieces.length < (isSlow ? SLOW_ZEROS.pieces : 1); at += zeros.length) {
+        pieces.push(zeros.subarray(0, size - at));
+      }
+      await this.write(pieces, start);
+      await this.datasync();
+      // Only a single piece shows the latency of the disk.
+      isSlow = pieces.length === 1 && systemClock.monotonicMillis() - began >= SLOW_ZEROS.millis;
+    } while (at < size);
   }
 
   async truncate(size: number): Promise<void> {

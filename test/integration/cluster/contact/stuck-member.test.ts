@@ -230,3 +230,18 @@ it('a member that restarts while it is cut off still shows its lag', async () =>
   await pass(2000);
   expect((await store.gauges()).get('lag_seconds')).toBeLessThan(1);
 });
+
+it.each(['a', 'c'] as const)('if all disks are slow, a stall of %s counts only after 16 seconds', async (name) => {
+  const cluster = await startTimedCluster();
+  const { a, members, pass, outcome, appendAt, leader } = cluster;
+  for (const { millis } of members) millis.log = 300;
+  for (let n = 0; n < 40; n++) await outcome(2000, appendAt(a));
+  expect(a.admin.status().members.map(({ disk }) => disk?.slowSyncMillis)).toEqual([300, 300, 300]);
+  const isUnchanged = () => leader() === a && members.every(({ changes }) => changes.length === 1);
+  cluster[name].millis.log = Infinity;
+  void appendAt(a);
+  await pass(15_000);
+  expect(isUnchanged()).toBe(true);
+  await pass(4000);
+  expect(isUnchanged()).toBe(false);
+});

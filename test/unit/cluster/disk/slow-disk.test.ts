@@ -3,6 +3,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { SlowDisk } from '../../../../src/cluster/disk/slow-disk.ts';
 import { systemClock } from '../../../../src/lib/clock.ts';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';
+import { ManualClock } from '../../../support/manual-clock.ts';
 
 function subject() {
   let now = 0;
@@ -45,6 +46,18 @@ describe('a disk', () => {
     pass(95_000);
     expect(disk.millis).toBe(100_000);
     expect(logger.warn.mock.calls).toMatchObject([['the disk is slow', { syncMillis: 5100 }]]);
+  });
+
+  it('is named although ticks are further apart than its syncs', () => {
+    const clock = new ManualClock();
+    const disk = new SlowDisk(clock, silentLogger, 900);
+    for (let n = 0; n < 30; n++) {
+      disk.began(0);
+      if (n % 3 === 0) disk.tick();
+      clock.advance(300);
+      disk.ended();
+    }
+    expect(disk.millis).toBe(300);
   });
 
   it('is not blamed for a busy or frozen process', () => {

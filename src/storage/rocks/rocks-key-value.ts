@@ -146,7 +146,8 @@ export class RocksKeyValue implements KeyValue {
     wrap: WrapBatch = (batch) => batch,
   ): Promise<RocksKeyValue> {
     const { isNew, walBytes } = await look(path);
-    const isDirect = wanted.pageCacheBytes !== undefined && (await suitsDirectIo(join(path, 'LOG')));
+    const serves = wanted.pageCacheBytes !== undefined && wanted.readOnly !== true;
+    const isDirect = serves && (await suitsDirectIo(join(path, 'LOG')));
     const options = { ...wanted, useDirectIOForFlushAndCompaction: isDirect };
     // The logs are trimmed before the database opens. Otherwise a member that fails at each start
     // would leave one more log each time.

@@ -11,11 +11,9 @@ import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { KiB } from '../../lib/sizes.ts';
 import type { RocksSession } from './binding.ts';
 
-export const CHECK_MILLIS = 100;
-/** Network volumes count this much as one request. */
-export const PIECE_BYTES = 256 * KiB;
-/** The pause after a read is this many times as long as the read. */
-const PAUSE_FACTOR = 3;
+const CHECK_MILLIS = 100;
+/** At 125 MB/s, a write of the log waits 4 ms behind such a read. */
+const PIECE_BYTES = 512 * KiB;
 /** Matches the number and the size of each table in the property `rocksdb.sstables`. */
 const TABLES = /^ (\d+):(\d+)/gm;
 
@@ -73,7 +71,8 @@ export class TableWarmer {
     await using file = await open(join(path, `${String(table).padStart(6, '0')}.sst`));
     const began = clock.monotonicMillis();
     await file.read(this.#piece, 0, end - start, start);
-    return PAUSE_FACTOR * (clock.monotonicMillis() - began);
+    // Others get the volume for at least half of the time.
+    return clock.monotonicMillis() - began;
   }
 
   async #findTables(): Promise<void> {

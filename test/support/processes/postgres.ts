@@ -48,9 +48,14 @@ export async function startPostgres(
   return { address, version: `PostgreSQL ${major}`, end: () => server.end('SIGQUIT') };
 }
 
-/** A pool of at most `max` connections. */
+/** A pool of at most `max` connections. They stay open, so that no burst waits for new ones. */
 export function poolOf(address: string, max: number): pg.Pool {
-  return new pg.Pool({ connectionString: `postgres://postgres@${address}/postgres`, max });
+  return new pg.Pool({
+    connectionString: `postgres://postgres@${address}/postgres`,
+    max,
+    idleTimeoutMillis: 0,
+    allowExitOnIdle: true,
+  });
 }
 
 /** The server refuses to run as root. Null: this process is not root. */

@@ -23,7 +23,7 @@ const STAGING_BYTES_MIN = 64 << 10;
  */
 const KEPT_STAGING_BYTES_MAX = 16 << 20;
 /** The size of a page of the kernel's cache, and of a block of the usual file systems. */
-export const BLOCK_BYTES = 4096;
+const BLOCK_BYTES = 4096;
 
 export class FlushEncoder {
   #staging = Buffer.alloc(STAGING_BYTES_MIN);

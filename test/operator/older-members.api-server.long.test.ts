@@ -8,7 +8,7 @@ import { checkOutRelease } from '../support/releases/checkout.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { startControlPlane } from '../tooling/kubernetes/control-plane.ts';
 
-const namespace = 'older';
+const NAMESPACE = 'older';
 const PHASE = { timeout: 5 * 60_000, interval: 500 };
 
 it('holds a target on Azure back until the image changes', { timeout: 45 * 60_000 }, async () => {
@@ -18,20 +18,26 @@ it('holds a target on Azure back until the image changes', { timeout: 45 * 60_00
   const plane = await startControlPlane({ controllers: true });
   onTestFinished(() => plane.stop());
   const { api } = plane;
-  const cluster = new ClusterHandle(api, namespace, 'foo');
+  const cluster = new ClusterHandle(api, NAMESPACE, 'foo');
   await api.create('/apis/apiextensions.k8s.io/v1/customresourcedefinitions', customResourceDefinition());
-  await api.create('/api/v1/namespaces', { metadata: { name: namespace } });
+  await api.create('/api/v1/namespaces', { metadata: { name: NAMESPACE } });
   await expect.poll(() => api.healthy(cluster.path), PHASE).toBe(true);
-  const node = new PlayedNode({ api, namespace, directory: directory.path, network: '127.77.141', programs });
+  const node = new PlayedNode({
+    api,
+    namespace: NAMESPACE,
+    directory: directory.path,
+    network: '127.77.141',
+    programs,
+  });
   onTestFinished(() => node.stop());
   await node.start();
   const flags = [
     '--namespaces',
-    namespace,
+    NAMESPACE,
     '--resync',
     '1s',
     '--lease-namespace',
-    namespace,
+    NAMESPACE,
     '--lease-duration',
     '60s',
   ];
@@ -47,7 +53,7 @@ it('holds a target on Azure back until the image changes', { timeout: 45 * 60_00
   // Without credentials, the member sends no request.
   await cluster.change({ backup: { target: 'azure://shop/backups', endpoint: 'https://127.0.0.1:1' } });
   await expect.poll(() => message('Degraded'), PHASE).toContain('members run a release before 0.7.0');
-  expect(JSON.stringify(await api.list(`/apis/apps/v1/namespaces/${namespace}/statefulsets`))).not.toContain('azure');
+  expect(JSON.stringify(await api.list(`/apis/apps/v1/namespaces/${NAMESPACE}/statefulsets`))).not.toContain('azure');
 
   await cluster.change({ image: { reference: 'graveyar-db:test' } });
   await expect

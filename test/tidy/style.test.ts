@@ -3,9 +3,10 @@ import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
 import { findAll, productSources, sources } from './sources.ts';
 
-/** `max…` names that Kubernetes, RocksDB, Node, the public API or the flags define. */
+/** `max…` names that Kubernetes, RocksDB, Azure, Node, the public API or the flags define. */
 const FOREIGN_NAMES = new Set([
   ...['maxAge', 'maxAgeSeconds', 'maxClockStep', 'maxCount', 'maxSkew', 'maxSurge', 'maxUnavailable'],
+  ...['maxPageSize', 'maxRetryRequests', 'maxTries'],
   ...['maxBackgroundJobs', 'maxConnections', 'maxOpenFiles', 'maxWriteBufferNumber'],
   ...['maxAppendSize', 'maxSize', 'maxCheckpointCount', 'maxCheckPointCount', 'maxRetryCount', 'maxSubscriberCount'],
   ...['maxLength', 'maxProperties', 'maxSchemaAgreementWaitSeconds', 'maxSessionMemory', 'MAX_SAFE_INTEGER'],

@@ -31,8 +31,7 @@ const REFUSAL = z.object({ error_description: z.string() });
  */
 export function accessTokens(identity: WorkloadIdentity, options: TargetOptions): () => Promise<string> {
   let token = Promise.resolve('');
-  // The monotonic clock would stand still while the machine sleeps.
-  const now = (): number => options.clock.nowMicros() / 1e6;
+  const now = (): number => options.clock.monotonicMillis() / 1000;
   let renewAt = -Infinity;
   const renew = async (): Promise<string> => {
     renewAt = Infinity;

@@ -96,7 +96,9 @@ export function objectStoreContract({ server, environment, proxy, target, archiv
       message: expect.stringContaining('no answer in 50 ms') as string,
     });
     const held = Promise.withResolvers<'hang'>();
-    proxy.fault = () => {
+    proxy.fault = (method) => {
+      // The last listing that was given up may arrive only now.
+      if (method !== 'PUT') return null;
       proxy.fault = () => null;
       held.resolve('hang');
       return 'hang';

@@ -98,8 +98,8 @@ export class Directory implements JobInstance {
     return this.#defining.run(async () => {
       const { name, requestId } = given;
       const existing = this.#runners.get(name);
-      if (existing?.definition.requestId === requestId) return;
       if (existing?.isGone === false) {
+        if (existing.definition.requestId === requestId) return;
         const predicate = existing.status === 'deleting' ? 'is still being deleted' : 'exists already';
         throw projectionError('PROJECTION_EXISTS', name, predicate);
       }

@@ -9,6 +9,7 @@ import { startService } from '../../support/grpc/grpc-service.ts';
 import { headers, streamsClient } from '../../support/kurrent/raw-streams.ts';
 import { callMethod, encodeFields } from '../../support/kurrent/sample-calls.ts';
 import type { Fields } from '../../support/kurrent/sample-calls.ts';
+import { ManualClock } from '../../support/manual-clock.ts';
 import { Scene } from '../../support/projections/scene.ts';
 import { add, collected, collecting, texts } from '../../support/projections/scripts.ts';
 
@@ -94,4 +95,16 @@ it('refuses an edit that another edit, or a new projection of that name, has ove
   await expect.poll(() => projections.list(), { timeout: 60_000 }).toEqual([]);
   await job.create(creation, call);
   await expect(projections.replace('p', etag, { reset: true })).rejects.toMatchObject(changed);
+});
+
+it('creates a deleted projection anew, also while its runner still pauses', async () => {
+  await using scene = await Scene.open();
+  const clock = new ManualClock();
+  const { job } = await scene.lead({ clock });
+  const call = { signal: new AbortController().signal, guard: null };
+  const creation = { name: 'p', script: SCRIPT, emit: false, stopped: true, id: crypto.randomUUID() };
+  await job.create(creation, call);
+  await job.delete('p', 'output', call);
+  await job.create(creation, call);
+  expect(await job.list(call)).toMatchObject([{ name: 'p' }]);
 });

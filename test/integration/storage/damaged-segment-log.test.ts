@@ -57,7 +57,8 @@ async function write(count: number, length: number, close: boolean): Promise<Wri
     const { segment, offsets } = await log.append([[Buffer.from(text)]]);
     places.push({ segment, offset: offsets[0] ?? 0 });
   }
-  const image = save();
+  // The open log may rename the segment that it is preparing at any moment.
+  const image = save(fs.readdirSync(directory).filter((name) => !name.endsWith('.preparing')));
   await log.close();
   if (!close) restore(image);
   const last = places.at(-1) ?? { segment: 1, offset: 0 };
@@ -69,8 +70,8 @@ async function write(count: number, length: number, close: boolean): Promise<Wri
   };
 }
 
-function save(): Map<string, Buffer> {
-  return new Map(fs.readdirSync(directory).map((name) => [name, fs.readFileSync(`${directory}/${name}`)]));
+function save(names = fs.readdirSync(directory)): Map<string, Buffer> {
+  return new Map(names.map((name) => [name, fs.readFileSync(`${directory}/${name}`)]));
 }
 
 function restore(image: Map<string, Buffer>): void {
@@ -293,6 +294,13 @@ describe('damaged segment log', () => {
     fs.writeFileSync(`${directory}/0000000002.segment.preparing`, Buffer.alloc(100, 7));
     expect(await start()).toEqual(texts);
     expect(fs.readdirSync(directory)).toEqual(['0000000001.segment']);
+  });
+
+  it('leaves even a segment that was being prepared when it refuses', async () => {
+    const { lastSegment, offsets } = await write(5, 20, true);
+    fs.writeFileSync(`${directory}/0000000002.segment.preparing`, Buffer.alloc(100, 7));
+    flip(lastSegment, (offsets[1] ?? 0) + 30, 0);
+    expectClear(await start());
   });
 });
 

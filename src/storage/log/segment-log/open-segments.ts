@@ -52,7 +52,6 @@ export class OpenSegments {
   static async open(options: SegmentLogOptions): Promise<{ segments: OpenSegments; state: LogState }> {
     const { fileSystem, directory, logId } = options;
     const segmentBytes = options.segmentBytes ?? DEFAULT_SEGMENT_BYTES;
-    await removeUnfinishedFiles(fileSystem, directory);
     // A killed process may have left a segment whose name is not durable yet. New frames are about
     // to depend on it.
     await fileSystem.syncDirectory(directory);
@@ -61,6 +60,7 @@ export class OpenSegments {
       if (files.length === 0 && options.create === false) throw logIsMissing(directory);
       if (files.length === 0) files.push(await createSegmentFile(fileSystem, directory, 1, segmentBytes, logId));
       const state = await readLog(files, options.visit);
+      await removeUnfinishedFiles(fileSystem, directory);
       await repair(state);
       const unused = files.slice(state.active + 1);
       const preparer = new SegmentPreparer(fileSystem, directory, logId, segmentBytes, unused.shift() ?? null);

@@ -43,7 +43,10 @@ it('takes the events of a server, and restores a point in time without what was 
   const address = await serve('first', AZURE_ENVIRONMENT);
   using client = new GraveyarClient(address);
   for (const name of ['ann', 'bob']) await client.append(name, [{ type: 'joined', data: { name } }]);
-  const time = formatEventTime((await client.cluster.status()).newestEventAt ?? 0);
+  const { createdAt } = (await client.readStream('bob').toArray())[0]!;
+  const time = formatEventTime(createdAt);
+  // A deletion in the same millisecond would belong to that point in time.
+  await expect.poll(() => Date.now() * 1000).toBeGreaterThan(createdAt);
   await client.deleteStream('bob');
   const run = (...args: string[]) => runInProcess(args, [], AZURE_ENVIRONMENT);
   const erased = await run(

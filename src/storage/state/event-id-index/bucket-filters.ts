@@ -67,9 +67,7 @@ export class BucketFilters {
     }));
     const wanted = bytesOf(allowances);
     this.#coverage = wanted > this.#bytesMax ? this.#bytesMax / wanted : 1;
-    while (bytesOf(allowances) > this.#bytesMax) {
-      allowances.reduce((a, b) => (worthOfLastSlice(b) < worthOfLastSlice(a) ? b : a)).slices -= 1;
-    }
+    if (wanted > this.#bytesMax) dropSlices(allowances, wanted - this.#bytesMax);
     const before = this.#runs;
     this.#runs = new Map();
     for (const allowance of allowances) {
@@ -140,12 +138,26 @@ function bytesOf(allowances: readonly Allowance[]): number {
   );
 }
 
+/** Frees at least this many bytes of whole filters. The slices of the least worth go first. */
+function dropSlices(allowances: readonly Allowance[], bytes: number): void {
+  const all = allowances.flatMap((allowance) =>
+    Array.from({ length: SLICES_MAX }, (_, at) => ({ allowance, worth: worthOf(allowance.run, at + 1) })),
+  );
+  let left = bytes;
+  for (const { allowance } of all.sort((a, b) => a.worth - b.worth)) {
+    if (left <= 0) return;
+    left -= bytesOf([allowance]);
+    allowance.slices -= 1;
+    left += bytesOf([allowance]);
+  }
+}
+
 /**
- * Is proportional to the fetches that each byte of the last slice saves. A lookup asks a small run
- * as often as a large one, so large runs give up their slices first.
+ * Is proportional to the fetches that each byte of a run's nth slice saves. A lookup asks a small
+ * run as often as a large one, so large runs give up their slices first.
  */
-function worthOfLastSlice({ run, slices }: Allowance): number {
-  return slices === 0 ? Infinity : PASSING ** slices / (run.end - run.first);
+function worthOf(run: LiveRun, nth: number): number {
+  return PASSING ** nth / (run.end - run.first);
 }
 
 /** One of a slice's 512 bits, chosen by the upper bits of a 32-bit hash. */

@@ -2,7 +2,7 @@
  * What `spec.access` of a cluster allows a namespace. Pure.
  */
 import type { Grant } from '../../src/client/access-client.ts';
-import { includes, matches, matchesAll } from '../../src/security/role.ts';
+import { coversPattern, includes, matches } from '../../src/security/role.ts';
 import type { AccessRule } from '../api/users/grants.ts';
 
 /** What `metadata` can give to any user through an ACL, besides itself. */
@@ -63,6 +63,5 @@ function allows(limit: readonly Grant[], action: string, pattern: string): boole
 }
 
 function covers({ actions, streams }: Grant, action: string, pattern: string): boolean {
-  if (!includes(actions, action)) return false;
-  return pattern.endsWith('*') ? matchesAll(streams, pattern.slice(0, -1)) : matches(streams, pattern);
+  return includes(actions, action) && coversPattern(streams, pattern);
 }

@@ -28,8 +28,9 @@ export interface User {
 /** Allows actions on streams. */
 export interface Grant {
   /**
-   * read, append, delete, erase, metadata, backup, match-hidden, group-consume, group-admin,
-   * group-push, projection-read, projection-admin, cluster-read, cluster-admin, users, full-backup.
+   * read, append, delete, erase, metadata, backup, match-hidden, match-hidden-fields,
+   * group-consume, group-admin, group-push, projection-read, projection-admin, cluster-read,
+   * cluster-admin, users, full-backup.
    */
   readonly actions: readonly string[];
   /** A stream id, or the beginning of ids followed by `*`. */

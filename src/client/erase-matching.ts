@@ -12,7 +12,7 @@ import type { ClientRemovals } from './commands/removals.ts';
 import type { RpcCaller } from './connection/caller.ts';
 import { GraveyarError } from './errors.ts';
 import { metadataMessage } from './read/search.ts';
-import type { MetadataMatch } from './read/search.ts';
+import type { MetadataMatch } from './read/request-fields.ts';
 
 /** What to erase. `within` limits a tag or a value to the streams whose ids begin with it. */
 export type EraseSelector =

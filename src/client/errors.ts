@@ -111,7 +111,7 @@ export class AppendConditionFailedError extends GraveyarError {
   override readonly name = 'AppendConditionFailedError';
   /** The position of an event that matches, or 0 if that event is {@link hidden}. */
   readonly position: number;
-  /** Whether you may not read the event. It counts because of your right `match-hidden`. */
+  /** Whether you may not read the event. It counts by `match-hidden` or `match-hidden-fields`. */
   readonly hidden: boolean;
   /** The `afterPosition` of the condition. */
   readonly afterPosition: number | null;

@@ -40,7 +40,8 @@ import type { NewEvent } from './new-event.ts';
 import { checkStore, consistencyMessage, allRead, streamRead } from './read/read-requests.ts';
 import type { Consistency, ReadAllOptions, ReadStreamOptions } from './read/read-requests.ts';
 import type { RecordedEvent } from './read/recorded-event.ts';
-import { searchWarning } from './read/search.ts';
+import { checkQuery } from './read/request-fields.ts';
+import { explainOldServer, queryWarning, searchWarning, suggestIndex } from './read/search.ts';
 import { countEvents, listEventTypes } from './read/summaries.ts';
 import type { SummaryOptions } from './read/summaries.ts';
 import { metadataStateOf, deleteStreamRequest, setMetadataRequest } from './stream-metadata.ts';
@@ -201,10 +202,19 @@ export class GraveyarClient {
     const span = this.#caller.settings.traces.startAppend('transaction');
     const request = (): Uint8Array => {
       const message = transactionMessage(parts, options);
+      const warning = queryWarning(options.condition?.query);
+      if (warning !== undefined) this.#warnOnce(warning);
       span?.stamp(message.appends, parts);
       return AppendTransactionRequest.encode(withImports(message, parts)).finish();
     };
-    const results = this.#caller.append(TRANSACTION, request, options).then(({ appends }) => appends);
+    const results = this.#caller.append(TRANSACTION, request, options).then(
+      ({ appends }) => appends,
+      (error: unknown) => {
+        throw suggestIndex(explainOldServer(error), () =>
+          checkQuery(options.condition?.query ?? { items: [] }, 'query'),
+        );
+      },
+    );
     return span?.endWith(results) ?? results;
   }
 
@@ -395,7 +405,10 @@ export class GraveyarClient {
   /** Warns once of each kind of mistake. The read itself reports invalid options. */
   #warnOfKeys(options: object): void {
     const filter = (options as ReadAllOptions | null)?.filter;
-    const warning = filter?.kind === 'search' ? searchWarning(filter) : undefined;
+    const warning =
+      filter?.kind === 'search'
+        ? searchWarning(filter)
+        : queryWarning(filter?.kind === 'query' ? filter.query : undefined);
     if (warning !== undefined) this.#warnOnce(warning);
   }
 

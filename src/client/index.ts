@@ -34,8 +34,8 @@ export type { RecordedEvent } from './read/recorded-event.ts';
 export type { EventStream } from './read/event-stream.ts';
 export type { ReadLimits } from './read/read-limits.ts';
 export type { Consistency, ReadOptions, ReadStreamOptions } from './read/read-requests.ts';
-export type { FilterInput, QueryInput, ReadTime } from './read/request-fields.ts';
-export type { FieldCondition, MetadataMatch, SearchProgress } from './read/search.ts';
+export type { FilterInput, MetadataMatch, QueryInput, ReadTime } from './read/request-fields.ts';
+export type { FieldCondition, SearchProgress } from './read/search.ts';
 export type { SummaryOptions } from './read/summaries.ts';
 export type {
   ClientOptions,

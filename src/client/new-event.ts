@@ -102,8 +102,11 @@ export function appendMessage(
 
 const noBytes = Buffer.alloc(0);
 
-/** Builds field paths only on failure, because it runs for every event. */
-function eventMessage(event: NewEvent, prefix: string, at: number): Event {
+/**
+ * Converts an event into its message. It builds field paths only on failure, because it runs for
+ * every event.
+ */
+export function eventMessage(event: NewEvent, prefix: string, at: number): Event {
   const path = (name: string): string => `${prefix}events[${at}]${name}`;
   if (typeof event !== 'object' || (event as unknown) === null) checkObject(event, path(''));
   const { id = null, type, data, metadata, tags } = event;

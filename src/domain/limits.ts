@@ -68,6 +68,8 @@ export const limits = {
   queryItemTypes: 32,
   /** The tags in one item of a query. */
   queryItemTags: 32,
+  /** The fields in all items of a query. Each alternative key counts as one. */
+  queryFields: 16,
   /** The length of a regular expression. */
   regexBytes: 1024,
   /** The length of a regular expression that lists plain names as alternatives. */

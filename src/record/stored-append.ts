@@ -4,6 +4,7 @@
  * "Append record".
  */
 import type { EventFacts, EventId, RecordedEvent } from '../domain/event.ts';
+import type { CompiledQuery } from '../domain/query/compiled-query.ts';
 import { decodeErasure, ERASURES_STREAM } from '../domain/removal/erasure.ts';
 import { decodeRetention } from '../domain/removal/retention.ts';
 import { subjectOf } from '../domain/removal/stream-metadata.ts';
@@ -56,6 +57,15 @@ export interface StoredAppend {
 /** Returns all events of the append. */
 export function eventsOf(append: StoredAppend): RecordedEvent[] {
   return Array.from({ length: append.count }, (_, ordinal) => append.event(ordinal));
+}
+
+/** Returns whether the event matches. The store's own events have no fields for a query. */
+export function matchesQuery(
+  query: Pick<CompiledQuery, 'hasFields' | 'test'>,
+  append: StoredAppend,
+  ordinal: number,
+): boolean {
+  return query.test(query.hasFields && !append.isSystem ? append.event(ordinal) : append.facts(ordinal));
 }
 
 /**

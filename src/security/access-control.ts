@@ -171,9 +171,9 @@ export class AccessControl {
     this.#clock = clock;
     const warnings = new RepeatedWarnings(logger, clock);
     this.proxies = new TrustedProxies(options.trustedProxies ?? [], warnings);
-    this.#ignoredMatch = (user, stream) => {
+    this.#ignoredMatch = (user, stream, action) => {
       options.countIgnoredMatch?.();
-      const advice = 'grant the user the action match-hidden, or a unique value may be stored twice';
+      const advice = `grant the user the action ${action}, or a unique value may be stored twice`;
       warnings.warn('hidden match', 'a condition ignored an event that an ACL hides', { user, stream, advice });
     };
     this.trail = new AuditTrail({ pipeline, clock, logger: auditLogger, stream: options.auditStream ?? null });

@@ -10,7 +10,7 @@ import type { StreamAcl } from '../domain/removal/metadata-document.ts';
 import { isMoveStream, isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts';
 import { defaultNames, EVERYBODY, USER_STREAMS, viewOf, viewReaders } from './default-acl.ts';
 import type { DefaultAcl } from './default-acl.ts';
-import { ADMINISTRATOR, ALL_STREAMS, includes, matches, matchesAll } from './role.ts';
+import { ADMINISTRATOR, ALL_STREAMS, coversPattern, includes, matches, matchesAll } from './role.ts';
 import type { AccessAction, StoredGrant, GroupAction, ProjectionAction, StreamAction } from './role.ts';
 
 /** What a user may do at the moment. */
@@ -39,6 +39,7 @@ export const NEEDS = {
   delete: { action: 'delete', list: 'delete' },
   erase: { action: 'erase', list: null },
   matchHidden: { action: 'match-hidden', list: null },
+  matchHiddenFields: { action: 'match-hidden-fields', list: null },
   readMetadata: { action: 'read', list: 'metadataRead' },
   changeMetadata: { action: 'metadata', list: 'metadataWrite' },
 } as const satisfies Readonly<Record<string, StreamNeed>>;
@@ -116,6 +117,18 @@ export function mayTouchAll(rights: Rights, action: 'erase' | 'backup', prefix: 
 /** Whether the user may do this to some streams at least. */
 export function mayTouchSome({ grants }: Rights, action: StreamAction): boolean {
   return grants.some(({ actions }) => actions.includes(action));
+}
+
+/**
+ * Returns a pattern of streams whose hidden events count in the user's conditions on tags, but not
+ * in those on fields, or null if there is none. A rule on a field would silently fail there.
+ */
+export function lacksHiddenFields(rights: Rights): string | null {
+  if (isAdministrator(rights)) return null;
+  const patternsOf = (action: StreamAction): string[] =>
+    rights.grants.filter(({ actions }) => actions.includes(action)).map(({ streams }) => streams);
+  const granted = patternsOf('match-hidden-fields');
+  return patternsOf('match-hidden').find((pattern) => !granted.some((by) => coversPattern(by, pattern))) ?? null;
 }
 
 /**

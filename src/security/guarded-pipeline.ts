@@ -9,7 +9,7 @@ import type { Append, AppendCondition, AppendResult, StreamAppend } from '../dom
 import { subjectOfPart } from '../domain/removal/decide-metadata.ts';
 import { isStoreError, StoreError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
-import { EVERY_EVENT } from '../domain/query/query.ts';
+import { EVERY_EVENT, namesFields } from '../domain/query/query.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import { wholeStreams } from '../domain/whole-streams.ts';
 import { defined, unreachable } from '../lib/assert.ts';
@@ -35,6 +35,7 @@ import { LOAD_BYTES_MAX } from '../pipeline/event-pipeline.ts';
 import { isSystemStream, subjectOf } from '../domain/removal/stream-metadata.ts';
 import {
   isAdministrator,
+  lacksHiddenFields,
   mayImport,
   mayReadAcross,
   mayReadAll,
@@ -56,7 +57,7 @@ export interface GuardParts {
   /** Every check waits for it. */
   readonly caughtUp: CatchUp;
   /** Called once for an append whose condition ignores a match that an ACL hides. */
-  readonly ignoredMatch: (user: string, streamId: string) => void;
+  readonly ignoredMatch: (user: string, streamId: string, action: AccessAction) => void;
 }
 
 /** The caller that a pipeline is guarded for. */
@@ -118,9 +119,17 @@ export class GuardedPipeline implements CallerPipeline {
   async #appendIf(condition: AppendCondition, asked: Append, signal: AbortSignal): Promise<readonly AppendResult[]> {
     let { afterPosition } = condition;
     const own = this.#caller.rights();
-    if (afterPosition !== null && !isAdministrator(own) && mayTouchSome(own, 'match-hidden')) {
+    const hasFields = condition.query.items.some(namesFields);
+    const need = hasFields ? NEEDS.matchHiddenFields : NEEDS.matchHidden;
+    const lacking = hasFields ? lacksHiddenFields(own) : null;
+    if (lacking !== null) {
+      const denied = this.#caller.refuse(need.action, `the streams ${JSON.stringify(lacking)}`);
+      const advice = `match-hidden does not cover conditions on fields, so add the grant "${need.action} on ${lacking}"`;
+      throw new StoreError(denied.code, `${denied.message}. The action ${advice}`, denied.details);
+    }
+    if (afterPosition !== null && !isAdministrator(own) && mayTouchSome(own, need.action)) {
       // The caller's read has left out hidden events, so those before its position count too.
-      const first = await this.#firstHiddenMatch(condition, signal);
+      const first = await this.#firstHiddenMatch(condition, need, signal);
       if (first <= afterPosition) afterPosition = first === 0 ? null : first - 1;
     }
     // A search stops at the first match that counts, so a failure is about the latest stream.
@@ -130,8 +139,8 @@ export class GuardedPipeline implements CallerPipeline {
       isHidden = await this.#hides(streamId);
       if (!isHidden || isSystemStream(streamId)) return isHidden;
       const rights = this.#caller.rights();
-      if (mayTouch(rights, NEEDS.matchHidden, streamId, null)) return false;
-      if (!isReported) this.#parts.ignoredMatch(rights.user, streamId);
+      if (mayTouch(rights, need, streamId, null)) return false;
+      if (!isReported) this.#parts.ignoredMatch(rights.user, streamId, need.action);
       isReported = true;
       return true;
     };
@@ -142,14 +151,14 @@ export class GuardedPipeline implements CallerPipeline {
     );
   }
 
-  /** The position of the first match that counts only by `match-hidden`, or Infinity. */
-  async #firstHiddenMatch({ query }: AppendCondition, signal: AbortSignal): Promise<number> {
+  /** The position of the first match that counts only by the action of `need`, or Infinity. */
+  async #firstHiddenMatch({ query }: AppendCondition, need: StreamNeed, signal: AbortSignal): Promise<number> {
     const visibility: Visibility = {
       hidden: async (streamIds) => {
         const all = [...streamIds()];
         const hidden = await this.visibility.hidden(() => all);
         const rights = this.#caller.rights();
-        return new Set(all.filter((id) => !hidden.has(id) || !mayTouch(rights, NEEDS.matchHidden, id, null)));
+        return new Set(all.filter((id) => !hidden.has(id) || !mayTouch(rights, need, id, null)));
       },
     };
     const read: AllRead = {

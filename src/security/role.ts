@@ -2,8 +2,20 @@
  * Roles: what users may do. A role has grants, and each grant allows actions on streams. Pure.
  */
 
-/** Actions on streams. With `match-hidden`, conditions also count events that an ACL hides. */
-const STREAM_ACTIONS = ['read', 'append', 'delete', 'erase', 'metadata', 'backup', 'match-hidden'] as const;
+/**
+ * Actions on streams. With `match-hidden`, conditions also count events that an ACL hides. A
+ * condition that names a field needs `match-hidden-fields` for that.
+ */
+const STREAM_ACTIONS = [
+  'read',
+  'append',
+  'delete',
+  'erase',
+  'metadata',
+  'backup',
+  'match-hidden',
+  'match-hidden-fields',
+] as const;
 /**
  * Actions on consumer groups, and so on the streams whose events they deliver. `group-admin`
  * includes `group-consume`, but not `group-push`, which lets the server send events to a URL.
@@ -83,4 +95,9 @@ export function matches(pattern: string, streamId: string): boolean {
 /** Whether the pattern of a grant matches every stream id that begins with the prefix. */
 export function matchesAll(pattern: string, prefix: string): boolean {
   return pattern.endsWith('*') && prefix.startsWith(pattern.slice(0, -1));
+}
+
+/** Whether the pattern of a grant matches every stream id that the other pattern matches. */
+export function coversPattern(pattern: string, other: string): boolean {
+  return other.endsWith('*') ? matchesAll(pattern, other.slice(0, -1)) : matches(pattern, other);
 }

@@ -1,11 +1,26 @@
 /**
- * Decodes the filters of events, which the server receives, and sends back with consumer groups.
+ * Converts the filters and queries of events, which the server receives, and sends back with
+ * consumer groups.
+ *
+ * Invariant: an item with fields has no types and tags where an older server looks for them. So that
+ * server refuses the item, and does not answer another question.
  */
 import type { Filter } from '../domain/query/filter.ts';
-import type { Filter as FilterMessage } from './gen/graveyar/v1/event_store.ts';
+import { namesFields, namesTerms } from '../domain/query/query.ts';
+import type { Query, QueryField, QueryItem } from '../domain/query/query.ts';
+import { invalidArgument } from '../domain/validate/validate-text.ts';
+import type {
+  Filter as FilterMessage,
+  MetadataValue,
+  Query as QueryMessage,
+  QueryItem as ItemMessage,
+} from './gen/graveyar/v1/event_store.ts';
 
-/** Returns the filter, not validated. Returns null for a search, and if no known field is set. */
-export function filterOf({ kind }: FilterMessage): Filter | null {
+/**
+ * Returns the filter, not validated. Returns null for a search, and if no known field is set.
+ * Throws like {@link queryOf}.
+ */
+export function filterOf({ kind }: FilterMessage, path = 'filter'): Filter | null {
   switch (kind?.$case) {
     case 'streamPrefix':
       return { kind: 'stream-prefix', prefix: kind.streamPrefix };
@@ -16,9 +31,47 @@ export function filterOf({ kind }: FilterMessage): Filter | null {
     case 'typeRegex':
       return { kind: 'type-regex', pattern: kind.typeRegex };
     case 'query':
-      return { kind: 'query', query: kind.query };
+      return { kind: 'query', query: queryOf(kind.query, `${path}.query`) };
     case 'search':
     case undefined:
       return null;
   }
+}
+
+/** Returns the query, not validated. Throws INVALID_ARGUMENT for an item that is incomplete. */
+export function queryOf({ items }: QueryMessage, path: string): Query {
+  return { items: items.map((item, at) => itemOf(item, () => `${path}.items[${at}].with_fields`)) };
+}
+
+function itemOf({ types, tags, withFields }: ItemMessage, path: () => string): QueryItem {
+  if (withFields === undefined) return { types, tags };
+  if (namesTerms({ types, tags })) {
+    throw invalidArgument(path(), 'is set together with types or tags', 'types and tags inside of it');
+  }
+  const item = {
+    ...withFields,
+    data: withFields.data.map((field, at) => fieldOf(field, `${path()}.data[${at}]`)),
+    metadata: withFields.metadata.map((field, at) => fieldOf(field, `${path()}.metadata[${at}]`)),
+  };
+  if (!namesFields(item)) throw invalidArgument(path(), 'has no value', 'at least one in data or metadata');
+  return item;
+}
+
+/** Returns the field, not validated. Throws INVALID_ARGUMENT if it has no value. */
+export function fieldOf({ keys, value }: MetadataValue, path: string): QueryField {
+  if (value === undefined) throw invalidArgument(`${path}.value`, 'must be set');
+  return { key: keys, value };
+}
+
+/** Returns the message of a query. */
+export function queryMessage({ items }: Query): QueryMessage {
+  return { items: items.map(itemMessage) };
+}
+
+function itemMessage(item: QueryItem): ItemMessage {
+  const terms = { types: [...item.types], tags: [...item.tags] };
+  if (!namesFields(item)) return { ...terms, withFields: undefined };
+  const values = (fields: readonly QueryField[] = []): MetadataValue[] =>
+    fields.map(({ key, value }) => ({ keys: [...key], value }));
+  return { types: [], tags: [], withFields: { ...terms, data: values(item.data), metadata: values(item.metadata) } };
 }

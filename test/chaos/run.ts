@@ -12,7 +12,7 @@ import type { Fault } from './faults/fault.ts';
 import { judgeHistory } from './judge.ts';
 import { LONE_GROUP, LONE_STREAM, LoneClients } from './lone-clients.ts';
 import { nth } from '../support/nth.ts';
-import { runSdkClients } from '../support/client/sdk-clients.ts';
+import { isUnknown, runSdkClients } from '../support/client/sdk-clients.ts';
 import { readFinalLogs } from '../support/client/final-logs.ts';
 import { GraveyarClient } from '../../src/client/index.ts';
 import { ConsumerCrowd } from '../support/consumer-groups/consumer-crowd.ts';
@@ -29,8 +29,8 @@ import { createProjections, judgeProjections, untilProjected } from './projectio
 import { Recorder } from '../support/client/recorder.ts';
 import { StoreUnderTest } from './store-under-test.ts';
 import { SdkSubscriber } from '../support/client/sdk-subscriber.ts';
-import { within } from '../support/within.ts';
-import { Workload } from '../support/client/workload.ts';
+import { pause, within } from '../support/within.ts';
+import { LABELS, Workload } from '../support/client/workload.ts';
 
 /** A further client, which ends after the signal is aborted. It rejects with a violation. */
 export type SideWork = (addresses: readonly string[], signal: AbortSignal) => Promise<void>;
@@ -201,6 +201,7 @@ async function underLoad(
     addresses,
     restMillis,
     signal: ended.signal,
+    usesFields: true,
   });
   const lone = new LoneClients(pauses);
   const survivesLoss = options.nodes >= 3;
@@ -208,6 +209,7 @@ async function underLoad(
     plain,
     survivesLoss ? runSteadyClients(addresses, pauses, ended.signal) : null,
     lone.run(nth(addresses, 0), ended.signal),
+    switchIndex(addresses, new SeededRandom(options.seed, 'index'), ended.signal),
     options.sideWork?.(addresses, ended.signal),
   ]);
   const consuming = consume(crowd, ended.signal);
@@ -259,6 +261,20 @@ async function createGroups(client: GraveyarClient): Promise<void> {
   await client.groups.create(GROUP, { settings: CROWD_SETTINGS });
   await client.groups.create(LONE_GROUP, { stream: LONE_STREAM, settings: CROWD_SETTINGS });
   client.close();
+}
+
+/** Creates and drops the index that conditions on a field use, until the signal is aborted. */
+async function switchIndex(addresses: readonly string[], random: SeededRandom, signal: AbortSignal): Promise<void> {
+  using client = new GraveyarClient(addresses, { deadlineMillis: 5_000 });
+  while (!signal.aborted) {
+    const { indexes } = client;
+    await (random.chance(0.7) ? indexes.create(LABELS, { metadata: LABELS }) : indexes.drop(LABELS)).catch(
+      (error: unknown) => {
+        if (!isUnknown(error)) throw error;
+      },
+    );
+    await pause(random.between(500, 5_000), signal);
+  }
 }
 
 /** Lets consumers come, leave and die until the signal is aborted. */

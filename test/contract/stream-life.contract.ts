@@ -12,7 +12,7 @@ import { collectEvents } from '../support/pipeline/decoded-batch.ts';
 import { ANY, proposed } from '../support/events.ts';
 import { LifeModel } from '../support/store/life-model.ts';
 import type { Expectation } from '../support/store/life-model.ts';
-import { appendOfStep, applyStep } from '../support/store/life-steps.ts';
+import { appendOfStep, applyStep, LIFE_METADATA, LIFE_TAG, NO_VISIBLE_FIELD } from '../support/store/life-steps.ts';
 import type { LifeStep } from '../support/store/life-steps.ts';
 import type { ManualClock } from '../support/manual-clock.ts';
 import { runs } from '../support/runs.ts';
@@ -215,7 +215,10 @@ async function play({ client, clock, reclaim }: LifeSubject, steps: readonly Ste
 /** Runs a step on the store. Returns the code of the error, or `done`. */
 async function act(client: LifeClient, one: LifeStep, ids: readonly number[]): Promise<string> {
   try {
-    await client.append(appendOfStep(one, ids), SIGNAL);
+    const content = one.kind === 'append' ? { tags: [LIFE_TAG], metadata: LIFE_METADATA } : {};
+    const { streams, condition } = appendOfStep(one, ids, (id) => proposed(id, content));
+    const isByField = condition !== null && ids.length % 2 === 0;
+    await client.append({ streams, condition: isByField ? NO_VISIBLE_FIELD : condition }, SIGNAL);
     return 'done';
   } catch (error) {
     if (isStoreError(error)) return error.code;

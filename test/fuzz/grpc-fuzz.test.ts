@@ -17,6 +17,7 @@ import {
   ReadStreamRequest,
   SubscribeRequest,
 } from '../../src/wire/gen/graveyar/v1/event_store.ts';
+import { queryMessage } from '../../src/wire/filter.ts';
 import { eventId } from '../support/events.ts';
 import { eventually } from '../support/eventually.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
@@ -40,7 +41,12 @@ const append = {
   events: [event],
   expectedVersion: { kind: { $case: 'revision', revision: 7 } },
 } as const;
-const query = { items: [{ types: ['type'], tags: ['one'] }] };
+const query = queryMessage({
+  items: [
+    { types: ['type'], tags: ['one'] },
+    { types: [], tags: [], data: [{ key: ['a'], value: '1' }] },
+  ],
+});
 const samples: Record<string, Uint8Array> = {
   AppendEvent: AppendEventRequest.encode({ ...append, events: [event] }).finish(),
   AppendTransaction: AppendTransactionRequest.encode({

@@ -96,3 +96,18 @@ it.each(['json', 'parquet'])('warns whenever it continues a %s export with != th
   }
   await runOld(['export', `${path}/new`, '--where', 'a!=null', ...flags]);
 });
+
+it.each(['0e67bb42', '24eac4b2'] as const)('%s refuses a query with a field, and the SDK says why', async (release) => {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  await whileServing(release, { dataDirectory: path }, async ({ address }) => {
+    using client = new GraveyarClient(address);
+    await client.append('s', [{ type: 't', data: { n: 1 } }]);
+    const query = { items: [{ tags: ['x'] }, { types: ['t'], data: { key: 'n', value: 2 } }] };
+    const reason = 'items[1]: names a field, which this server does not know';
+    await expect(client.readAll({ filter: { kind: 'query', query } }).toArray()).rejects.toThrow(reason);
+    const parts = [{ streamId: 's', events: [{ type: 'u' }] }];
+    await expect(client.transaction(parts, { condition: { query } })).rejects.toThrow(reason);
+    expect(await client.readStream('s').toArray()).toHaveLength(1);
+  });
+});

@@ -15,6 +15,7 @@ export const GRANTABLE_ACTIONS = [
   'metadata',
   'backup',
   'match-hidden',
+  'match-hidden-fields',
   'group-consume',
   'group-admin',
   'group-push',

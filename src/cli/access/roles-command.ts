@@ -17,11 +17,11 @@ import { describeDefaultAcl, missingLists } from './default-acl-text.ts';
 
 const HELP = `
 A grant is a list of actions. For actions on streams, add "on" and a stream id, or a prefix of ids that ends with "*".
-Actions on streams: read, append, delete, erase, metadata, backup, match-hidden.
+Actions on streams: read, append, delete, erase, metadata, backup, match-hidden, match-hidden-fields.
 Actions on the cluster: cluster-read, cluster-admin, users, full-backup.
 Actions on consumer groups: group-consume, group-admin, group-push (for webhooks). All need read too, for all streams that the consumer group delivers.
 The action backup reads streams and their metadata whatever their ACLs say. A complete export needs it on *.
-The action match-hidden lets the condition of a transaction fail on events that an ACL hides, without showing them.
+The action match-hidden lets the condition of a transaction fail on events that an ACL hides, without showing them. A condition that names a field needs match-hidden-fields instead.
 The action full-backup, for "graveyar backup create", reads everything, including the hashes of passwords and tokens.
 The action users is as powerful as the role admin, because its holders can give themselves any role.
 So is cluster-admin, which the role operator has: its holders can add a member that requires no authentication.

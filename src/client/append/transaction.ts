@@ -2,6 +2,7 @@
  * Transactions: appends to several streams that take effect together, and their messages.
  */
 import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { queryMessage } from '../../wire/filter.ts';
 import type {
   AppendCondition,
   AppendTransactionRequest,
@@ -12,7 +13,7 @@ import type { CallOptions } from '../client-options.ts';
 import { appendMessage } from '../new-event.ts';
 import type { Expected, NewEvent } from '../new-event.ts';
 import { checkStore } from '../read/read-requests.ts';
-import { queryMessage } from '../read/request-fields.ts';
+import { checkQuery } from '../read/request-fields.ts';
 import type { QueryInput } from '../read/request-fields.ts';
 import { deletionMessage } from '../stream-metadata.ts';
 import type { StreamDeletion } from '../stream-metadata.ts';
@@ -121,7 +122,7 @@ function hasSourcePositions({ events, firstRevision }: TransactionPart): boolean
 }
 
 function matchFields({ query, all }: { readonly query?: unknown; readonly all?: unknown }): AppendCondition {
-  if (all !== true) return { query: queryMessage(query, 'condition.query') };
+  if (all !== true) return { query: queryMessage(checkQuery(query, 'condition.query')) };
   // An older server would check the query alone.
   if (query !== undefined) throw invalid('condition', 'has both query and all', 'one of them');
   return { query, all };

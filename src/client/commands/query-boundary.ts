@@ -4,12 +4,16 @@
  * Every attempt reads all of them. A condition notices only added events, so a kept state would
  * miss that a deletion or an erasure has freed a name.
  */
+import { CompiledQuery } from '../../domain/query/compiled-query.ts';
+import { fieldTexts } from '../../domain/query/query.ts';
 import type { Query } from '../../domain/query/query.ts';
 import { defined } from '../../lib/assert.ts';
 import { checkKeys, checkText } from '../arguments.ts';
 import { StoreChangedError } from '../errors.ts';
-import { queryMessage } from '../read/request-fields.ts';
+import { eventMessage } from '../new-event.ts';
+import { checkQuery } from '../read/request-fields.ts';
 import type { QueryInput } from '../read/request-fields.ts';
+import { suggestIndex } from '../read/search.ts';
 import type { DomainEvent } from '../typed/typed-event.ts';
 import type { UntypedClient } from '../typed/untyped-client.ts';
 import type { Boundary, FoldedState, NextCall } from './boundary.ts';
@@ -31,7 +35,8 @@ export function queryBoundary<State, E extends DomainEvent>(
 ): Boundary<State> {
   checkKeys(target, ['streamId', 'query'], 'target');
   const streamId = checkText(target.streamId, 'target.streamId');
-  const query = queryMessage(target.query, 'target.query');
+  const query = checkQuery(target.query, 'target.query');
+  const compiled = new CompiledQuery(query);
   let folded: FoldedState<State> | null = null;
   const load = async (): Promise<FoldedState<State>> => {
     const read = client.readAll({ ...nextCall(), filter: { kind: 'query', query } });
@@ -42,7 +47,7 @@ export function queryBoundary<State, E extends DomainEvent>(
       }
     } catch (error) {
       if (error instanceof StoreChangedError) return load();
-      throw error;
+      throw suggestIndex(error, () => query);
     }
     return folded;
   };
@@ -52,11 +57,10 @@ export function queryBoundary<State, E extends DomainEvent>(
     keys: keysOf(streamId, query),
     cached: () => null,
     load,
-    includes: ({ type, tags = [] }) =>
-      query.items.some(
-        (item) =>
-          (item.types.length === 0 || item.types.includes(type)) && item.tags.every((tag) => tags.includes(tag)),
-      ),
+    includes: (event) => {
+      const content = compiled.hasFields ? eventMessage(event, '', 0) : {};
+      return compiled.test({ ...content, type: event.type, tags: [...new Set(event.tags)] });
+    },
     async append(events) {
       const condition = { query, afterPosition: folded?.last?.position };
       const [result] = await client.transaction([{ streamId, events }], {
@@ -74,11 +78,11 @@ const COMBINED_TAGS_MAX = 6;
 
 /**
  * Two queries overlap if an item of one has all tags of an item of the other. A common tag is not
- * enough, because all commands of a tenant may have one.
+ * enough, because all commands of a tenant may have one. A field counts as a tag here.
  */
 function keysOf(streamId: string, { items }: Query): TurnKeys {
   const keyOf = (tags: readonly string[]): string => `tags ${JSON.stringify(tags)}`;
-  const sets = items.map(({ tags }) => [...new Set(tags)].sort());
+  const sets = items.map((item) => [...new Set([...item.tags, ...fieldTexts(item)])].sort());
   return { exclusive: sets.map(keyOf), shared: [`stream ${streamId}`, ...sets.flatMap(subsetsOf).map(keyOf)] };
 }
 

@@ -3,6 +3,7 @@
  */
 import { findingWarnings, holdsAfterMatches, withoutExamples } from '../../domain/query/search-findings.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { queryMessage } from '../../wire/filter.ts';
 import { LIST } from '../../wire/lists/requests.ts';
 import {
   Direction,
@@ -27,7 +28,7 @@ import {
 } from '../arguments.ts';
 import type { ReadMethod, ReadProgress, ReadRequestBuilder } from './event-stream.ts';
 import type { ReadLimits } from './read-limits.ts';
-import { checkTime, queryMessage, timeMessage } from './request-fields.ts';
+import { checkQuery, checkTime, timeMessage } from './request-fields.ts';
 import type { FilterInput, ReadTime } from './request-fields.ts';
 import { conditionMessages } from './search.ts';
 import type { Search, SearchProgress } from './search.ts';
@@ -174,7 +175,7 @@ function readAllRequests(options: ReadAllOptions): ReadRequestBuilder {
       direction: directionOf(options),
       from: fromMessage(from),
       limit,
-      filter: readFilterMessage(options.filter),
+      filter: readFilterMessage(options.filter, true),
       consistency: consistencyMessage(options.consistency),
       store: progress.store ?? options.store ?? undefined,
       includeSystem: checkBoolean(options.includeSystem ?? false, 'includeSystem'),
@@ -239,9 +240,9 @@ const FILTER_KINDS = ['stream-prefix', 'type-prefix', 'type-regex', 'stream-rege
 
 /**
  * Converts a filter to its message. Throws InvalidArgumentError: an unknown filter must not match
- * everything.
+ * everything. Only a read may pass `takesFields`.
  */
-export function filterMessage(filter: FilterInput | null | undefined): FilterMessage | undefined {
+export function filterMessage(filter: FilterInput | null | undefined, takesFields = false): FilterMessage | undefined {
   if (filter === undefined || filter === null) return undefined;
   checkObject(filter, 'filter');
   switch (checkWord(filter.kind, FILTER_KINDS, 'filter.kind')) {
@@ -253,14 +254,19 @@ export function filterMessage(filter: FilterInput | null | undefined): FilterMes
       return { kind: { $case: 'typeRegex', typeRegex: textOf(filter, 'pattern') } };
     case 'stream-regex':
       return { kind: { $case: 'streamRegex', streamRegex: textOf(filter, 'pattern') } };
-    case 'query':
-      return { kind: { $case: 'query', query: queryMessage((filter as { query?: unknown }).query, 'filter.query') } };
+    case 'query': {
+      const query = checkQuery((filter as { query?: unknown }).query, 'filter.query', takesFields);
+      return { kind: { $case: 'query', query: queryMessage(query) } };
+    }
   }
 }
 
 /** Like {@link filterMessage}, but accepts a search too. */
-export function readFilterMessage(filter: ReadFilter | null | undefined): FilterMessage | undefined {
-  if (filter?.kind !== 'search') return filterMessage(filter);
+export function readFilterMessage(
+  filter: ReadFilter | null | undefined,
+  takesFields = false,
+): FilterMessage | undefined {
+  if (filter?.kind !== 'search') return filterMessage(filter, takesFields);
   return { kind: { $case: 'search', search: { conditions: conditionMessages(filter) } } };
 }
 

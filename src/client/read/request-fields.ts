@@ -1,17 +1,43 @@
 /**
- * Converts times and queries, which many requests contain, to their messages.
+ * Checks and converts times, queries and values of fields, which many requests contain.
  */
 import { isDate } from 'node:util/types';
 import type { Filter } from '../../domain/query/filter.ts';
-import type { QueryItem } from '../../domain/query/query.ts';
-import { asArray, checkList, checkObject, checkSpelling, checkText, checkWhole, invalid } from '../arguments.ts';
+import { FIELD_SOURCES, FIELDS_REFUSED, namesFields, namesTerms } from '../../domain/query/query.ts';
+import type { Query, QueryField, QueryItem } from '../../domain/query/query.ts';
+import {
+  asArray,
+  checkKeys,
+  checkList,
+  checkObject,
+  checkSpelling,
+  checkText,
+  checkWhole,
+  invalid,
+} from '../arguments.ts';
 
 /** A point in time. `createdAt` has the precision of events: microseconds since the epoch. */
 export type ReadTime = Date | { readonly createdAt: number };
 
-/** A query as applications write it: an item may leave out its types or its tags. */
+/** A value in the JSON data or metadata of an event. */
+export interface MetadataMatch {
+  /** The key, or its alternative spellings. A dot may lead into a nested object. */
+  readonly key: string | readonly string[];
+  /** The whole value. It is compared as text, so 42 equals '42'. */
+  readonly value: string | number | bigint | boolean;
+}
+
+/**
+ * A query as applications write it: an item may leave out its types or its tags. Only conditions,
+ * reads and command handlers accept `data` and `metadata`, and servers before 0.7.0 refuse them.
+ */
 export interface QueryInput {
-  readonly items: readonly Partial<QueryItem>[];
+  readonly items: readonly (Partial<Pick<QueryItem, 'types' | 'tags'>> & {
+    /** The data has this value, or all of these. */
+    readonly data?: MetadataMatch | readonly MetadataMatch[] | undefined;
+    /** The metadata has this value, or all of these. */
+    readonly metadata?: MetadataMatch | readonly MetadataMatch[] | undefined;
+  })[];
 }
 
 /** A filter whose query may be a {@link QueryInput}. */
@@ -36,18 +62,54 @@ export function timeMessage(time: ReadTime, field: string): { seconds: number; n
   return { seconds, nanos: (micros - seconds * 1_000_000) * 1000 };
 }
 
-/** Converts a query to its message. `field` is its path in errors. Throws InvalidArgumentError. */
-export function queryMessage(query: unknown, field: string): { items: { types: string[]; tags: string[] }[] } {
+/**
+ * Converts a {@link QueryInput}. `field` is its path in errors. Throws InvalidArgumentError, also
+ * for fields unless `takesFields` is set.
+ */
+export function checkQuery(query: unknown, field: string, takesFields = true): Query {
   checkObject(query, field);
   const { items } = query as { items?: unknown };
-  return {
-    items: checkList(items, `${field}.items`, (item, path) => {
-      checkSpelling(item, { types: /type/iu, tags: /tag/iu }, path);
-      const { types = [], tags = [] } = item as { types?: unknown; tags?: unknown };
-      return {
-        types: checkList(asArray(types), `${path}.types`, checkText),
-        tags: checkList(asArray(tags), `${path}.tags`, checkText),
-      };
-    }),
+  return { items: checkList(items, `${field}.items`, (item, path) => checkItem(item, path, takesFields)) };
+}
+
+function checkItem(given: unknown, path: string, takesFields: boolean): QueryItem {
+  checkSpelling(given, { types: /type/iu, tags: /tag/iu }, path);
+  const { types = [], tags = [], ...fields } = given as Record<string, unknown>;
+  let item: QueryItem = {
+    types: checkList(asArray(types), `${path}.types`, checkText),
+    tags: checkList(asArray(tags), `${path}.tags`, checkText),
   };
+  for (const source of FIELD_SOURCES) {
+    if (fields[source] !== undefined)
+      item = { ...item, [source]: oneOrMore(fields[source], `${path}.${source}`, checkField) };
+  }
+  if (namesFields(item) && !takesFields) throw invalid(path, FIELDS_REFUSED, 'types and tags');
+  // So if a server says this of an item, it does not know fields.
+  if (!namesFields(item) && !namesTerms(item))
+    throw invalid(path, 'matches everything', 'at least one type, tag or field');
+  return item;
+}
+
+/** Converts a {@link MetadataMatch}. Throws InvalidArgumentError. */
+export function checkField(match: unknown, field: string): QueryField {
+  checkKeys(match, ['key', 'value'], field);
+  const { key, value } = match as MetadataMatch;
+  return { key: oneOrMore(key, `${field}.key`, checkText), value: valueText(value, `${field}.value`) };
+}
+
+/** Returns the text by which a value of a field is compared. Throws InvalidArgumentError. */
+export function valueText(value: unknown, field: string): string {
+  if (typeof value === 'number' && !(Math.abs(value) <= Number.MAX_SAFE_INTEGER)) {
+    throw invalid(field, `is ${value}, which is not exact`, 'a bigint or text for numbers from 2^53 on');
+  }
+  const text = ['number', 'bigint', 'boolean'].includes(typeof value) ? String(value) : value;
+  return checkText(text, field);
+}
+
+/** Checks one item, or each item of a list that is not empty. Throws InvalidArgumentError. */
+export function oneOrMore<T>(value: unknown, field: string, check: (item: unknown, field: string) => T): T[] {
+  const list = asArray(value);
+  if (!Array.isArray(list)) return [check(value, field)];
+  if (list.length === 0) throw invalid(field, 'is an empty list', 'at least one item');
+  return checkList(list, field, check);
 }

@@ -6,21 +6,16 @@
 import { isDate } from 'node:util/types';
 import { OPERATORS } from '../../domain/query/field-condition.ts';
 import type { Operator } from '../../domain/query/field-condition.ts';
-import { exclusionWarning, keyWarning } from '../../domain/query/key-warnings.ts';
+import { createIndexCommand, exclusionWarning, keyWarning } from '../../domain/query/key-warnings.ts';
+import { fieldsOf } from '../../domain/query/query.ts';
+import type { Query } from '../../domain/query/query.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { queryMessage } from '../../wire/filter.ts';
 import type { MetadataValue, SearchCondition } from '../../wire/gen/graveyar/v1/event_store.ts';
-import { asArray, checkBoolean, checkKeys, checkList, checkText, checkWord, invalid } from '../arguments.ts';
-import { InvalidArgumentError } from '../errors.ts';
-import { queryMessage, timeMessage } from './request-fields.ts';
-import type { QueryInput, ReadTime } from './request-fields.ts';
-
-/** A value in the JSON data or metadata of an event. */
-export interface MetadataMatch {
-  /** The key, or its alternative spellings. A dot may lead into a nested object. */
-  readonly key: string | readonly string[];
-  /** The whole value. It is compared as text, so 42 equals '42'. */
-  readonly value: string | number | bigint | boolean;
-}
+import { checkBoolean, checkKeys, checkText, checkWord, invalid } from '../arguments.ts';
+import { DeadlineExceededError, InvalidArgumentError } from '../errors.ts';
+import { checkField, checkQuery, oneOrMore, timeMessage, valueText } from './request-fields.ts';
+import type { MetadataMatch, QueryInput, ReadTime } from './request-fields.ts';
 
 type FieldValue = MetadataMatch['value'] | Date | null;
 
@@ -97,7 +92,7 @@ const CONDITIONS: Readonly<
   stream: (value, field) => ({ $case: 'streamId', streamId: checkText(value, field) }),
   streamPrefix: (value, field) => ({ $case: 'streamPrefix', streamPrefix: checkText(value, field) }),
   typePrefix: (value, field) => ({ $case: 'typePrefix', typePrefix: checkText(value, field) }),
-  query: (value, field) => ({ $case: 'query', query: queryMessage(value, field) }),
+  query: (value, field) => ({ $case: 'query', query: queryMessage(checkQuery(value, field)) }),
   since: (value, field) => ({ $case: 'since', since: timeMessage(value, field) }),
   before: (value, field) => ({ $case: 'before', before: timeMessage(value, field) }),
   typeRegex: (value, field) => ({ $case: 'typeRegex', typeRegex: checkText(value, field) }),
@@ -129,9 +124,37 @@ export function searchWarning({ data, metadata, where }: Search): string | undef
   return keyWarning(keys.filter((key) => typeof key === 'string')) ?? exclusionWarning(tests);
 }
 
-/** Explains how an older server refuses a search. Returns any other error unchanged. */
+/** Like {@link searchWarning}, for the fields of a query. */
+export function queryWarning(query: QueryInput | undefined): string | undefined {
+  const items: unknown = query?.items;
+  if (!Array.isArray(items)) return undefined;
+  const fields = (items as (QueryInput['items'][number] | null)[]).flatMap((item) =>
+    [item?.data ?? [], item?.metadata ?? []].flat(),
+  );
+  return fields.length === 0 ? undefined : searchWarning({ kind: 'search', data: fields });
+}
+
+/**
+ * If the caller's deadline has ended a call by a query with a field, adds the index that may be
+ * missing. Returns the error.
+ */
+export function suggestIndex(error: unknown, query: () => Query): unknown {
+  if (!(error instanceof DeadlineExceededError) || /\bindex\b/u.test(error.message)) return error;
+  const [field] = query().items.flatMap(fieldsOf);
+  const [key] = field?.key ?? [];
+  if (field !== undefined && key !== undefined)
+    error.message += `. If the field has no index, an administrator can run: ${createIndexCommand(field.source, key)}`;
+  return error;
+}
+
+/** Explains how an older server refuses a search or a field. Returns any other error unchanged. */
 export function explainOldServer(error: unknown): unknown {
   if (!(error instanceof InvalidArgumentError)) return error;
+  const [, item] =
+    /^(\S+\.items\[\d+\]): matches everything; allowed: at least one type or tag/u.exec(error.message) ?? [];
+  if (item !== undefined) {
+    return invalid(item, 'names a field, which this server does not know', 'servers from 0.7.0 on', error);
+  }
   // This client never sends a filter without a field, so the server has dropped an unknown one.
   if (/^(all\.)?filter\.search\.conditions\[\d+\]: has no field/u.test(error.message)) {
     return invalid(
@@ -155,9 +178,8 @@ function queryOf({ query, types, tags }: Search): QueryInput | undefined {
 
 /** Converts a {@link MetadataMatch}. Throws InvalidArgumentError. */
 export function metadataMessage(match: unknown, field: string): MetadataValue {
-  checkKeys(match, ['key', 'value'], field);
-  const { key, value } = match as MetadataMatch;
-  return { keys: oneOrMore(key, `${field}.key`, checkText), value: valueText(value, `${field}.value`) };
+  const { key, value } = checkField(match, field);
+  return { keys: [...key], value };
 }
 
 function whereMessage(condition: unknown, field: string): Kind {
@@ -173,19 +195,4 @@ function whereMessage(condition: unknown, field: string): Kind {
     negated: checkBoolean(not, `${field}.not`),
   };
   return data === undefined ? { $case: 'whereMetadata', whereMetadata: where } : { $case: 'where', where };
-}
-
-function valueText(value: unknown, field: string): string {
-  if (typeof value === 'number' && !(Math.abs(value) <= Number.MAX_SAFE_INTEGER)) {
-    throw invalid(field, `is ${value}, which is not exact`, 'a bigint or text for numbers from 2^53 on');
-  }
-  const text = ['number', 'bigint', 'boolean'].includes(typeof value) ? String(value) : value;
-  return checkText(text, field);
-}
-
-function oneOrMore<T>(value: unknown, field: string, check: (item: unknown, field: string) => T): T[] {
-  const list = asArray(value);
-  if (!Array.isArray(list)) return [check(value, field)];
-  if (list.length === 0) throw invalid(field, 'is an empty list', 'at least one item');
-  return checkList(list, field, check);
 }

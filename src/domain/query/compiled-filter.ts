@@ -1,15 +1,16 @@
 /**
  * Filters, compiled once and tested for every event. Pure.
  *
- * The `scope` of a filter says what it tests: the stream id, the type, or type and tags. A caller
- * need not decode anything else. Prefixes are compared by code units. For well-formed text, which
- * the validators ensure, this equals a comparison of UTF-8 bytes.
+ * The `scope` of a filter says what it tests: the stream id, the type, or what a query names. A
+ * caller need not decode anything else. Prefixes are compared by code units. For well-formed text,
+ * which the validators ensure, this equals a comparison of UTF-8 bytes.
  */
 import { BoundedMemo } from '../../lib/collections/bounded-memo.ts';
 import type { EventFacts } from '../event.ts';
 import type { Filter } from './filter.ts';
 import { compilePattern } from './pattern.ts';
 import { CompiledQuery } from './compiled-query.ts';
+import type { TestedEvent } from './compiled-query.ts';
 import { canonicalQuery } from './query.ts';
 import type { Query } from './query.ts';
 
@@ -17,7 +18,7 @@ interface CompiledBase {
   readonly filter: Filter;
   /** Equal for filters with the same text, so subscriptions with equal keys share their work. */
   readonly key: string;
-  /** Instructions of its regular expression; 0 without one. */
+  /** Instructions of its regular expression, or as many as its fields cost. Otherwise 0. */
   readonly cost: number;
 }
 
@@ -27,17 +28,20 @@ export interface TextFilter extends CompiledBase {
   test(text: string): boolean;
 }
 
-/** A filter that tests type and tags. */
+/** A filter that tests the type and the tags, and perhaps fields. */
 export interface QueryFilter extends CompiledBase {
   readonly scope: 'query';
   readonly query: Query;
-  test(event: EventFacts): boolean;
+  readonly hasFields: boolean;
+  test(event: TestedEvent): boolean;
 }
 
 export type CompiledFilter = TextFilter | QueryFilter;
 
 /** How many distinct texts a regular expression remembers the result for. */
 const MEMO_CAPACITY = 1024;
+/** At this cost, a scan may pause after each event, which may have megabytes of data. */
+const FIELDS_COST = 4096;
 
 /**
  * Compiles a filter whose text has been validated. Throws INVALID_ARGUMENT for an invalid pattern
@@ -57,7 +61,9 @@ export function compileFilter(filter: Filter, field = 'filter'): CompiledFilter 
       const { query } = filter;
       const key = `query ${canonicalQuery(query)}`;
       const compiled = new CompiledQuery(query);
-      return { filter, key, cost: 0, scope: 'query', query, test: (event) => compiled.test(event) };
+      const { hasFields } = compiled;
+      const cost = hasFields ? FIELDS_COST : 0;
+      return { filter, key, cost, scope: 'query', query, hasFields, test: (event) => compiled.test(event) };
     }
   }
 }

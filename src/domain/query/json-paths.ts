@@ -8,13 +8,22 @@
 import { limits } from '../limits.ts';
 import type { ShapeTest } from './field-value.ts';
 
-/** Receives a scalar as UTF-8, without quotes and escapes. Returns true to end the search. */
-export type ScalarVisitor = (bytes: Uint8Array, start: number, end: number) => boolean;
+/**
+ * Receives a scalar as UTF-8, without quotes and escapes, and its path. Returns true to end the
+ * search.
+ */
+export type ScalarVisitor = (bytes: Uint8Array, start: number, end: number, path: string) => boolean;
 
-/** A node of the trie of the paths' bytes. */
+/**
+ * A node of the trie of the paths' bytes. Its children are a linked list, because a table would
+ * take a kilobyte for each byte of a path.
+ */
 interface PathNode {
-  readonly next: (PathNode | undefined)[];
-  isEnd: boolean;
+  readonly byte: number;
+  readonly sibling: PathNode | undefined;
+  child: PathNode | undefined;
+  /** The path that ends here. */
+  path: string | null;
 }
 
 const QUOTE = 0x22;
@@ -35,14 +44,18 @@ const decoder = new TextDecoder();
 
 export class JsonPaths {
   /** Each path begins with a dot here, so that the outermost object is entered like any other. */
-  readonly #root: PathNode = { next: [], isEnd: false };
+  readonly #root: PathNode = { byte: 0, sibling: undefined, child: undefined, path: null };
 
-  constructor(paths: readonly string[]) {
-    for (const path of paths) {
-      let node = this.#root;
-      for (const byte of encoder.encode(`.${path}`)) node = node.next[byte] ??= { next: [], isEnd: false };
-      node.isEnd = true;
+  constructor(paths: Iterable<string>) {
+    for (const path of paths) this.add(path);
+  }
+
+  add(path: string): void {
+    let node = this.#root;
+    for (const byte of encoder.encode(`.${path}`)) {
+      node = childOf(node, byte) ?? (node.child = { byte, sibling: node.child, child: undefined, path: null });
     }
+    node.path = path;
   }
 
   /** Visits the values in the range. Returns whether a visitor has ended the search. */
@@ -60,11 +73,11 @@ export class JsonPaths {
         at = skipSpace(bytes, last + 1, end);
         if (ignored > 0) continue;
         if (bytes[at] === COLON) path = followKey(objects[objects.length - 1], bytes, first + 1, last);
-        else if (isComplete(path, ignored) && visitString(bytes, first + 1, last, visit)) return true;
+        else if (isComplete(path, ignored) && visitString(bytes, first + 1, last, path.path, visit)) return true;
       } else if (isOpening(byte)) {
         if (isComplete(path, ignored) && visitOpening(bytes, first, end, visitShape)) return true;
         if (byte === OPEN_ARRAY) continue;
-        if (ignored > 0 || path?.next[DOT] === undefined) ignored += 1;
+        if (ignored > 0 || path === undefined || childOf(path, DOT) === undefined) ignored += 1;
         else {
           objects.push(path);
           path = undefined;
@@ -74,15 +87,21 @@ export class JsonPaths {
         else path = objects.pop();
       } else if (IS_BARE[byte] === 1) {
         at = skipBare(bytes, at, end);
-        if (isComplete(path, ignored) && visit(bytes, first, at)) return true;
+        if (isComplete(path, ignored) && visit(bytes, first, at, path.path)) return true;
       }
     }
     return false;
   }
 }
 
-function isComplete(path: PathNode | undefined, ignored: number): boolean {
-  return ignored === 0 && path?.isEnd === true;
+function childOf(node: PathNode | undefined, byte: number): PathNode | undefined {
+  let child = node?.child;
+  while (child !== undefined && child.byte !== byte) child = child.sibling;
+  return child;
+}
+
+function isComplete(node: PathNode | undefined, ignored: number): node is PathNode & { path: string } {
+  return ignored === 0 && node !== undefined && node.path !== null;
 }
 
 function isOpening(byte: number): boolean {
@@ -121,22 +140,22 @@ function closingQuote(bytes: Uint8Array, start: number, end: number): number {
 }
 
 function followKey(object: PathNode | undefined, bytes: Uint8Array, start: number, end: number): PathNode | undefined {
-  const from = object?.next[DOT];
+  const from = childOf(object, DOT);
   let node = from;
   for (let at = start; at < end && node !== undefined; at += 1) {
     const byte = bytes[at] ?? 0;
-    if (needsDecoding(byte)) return decoded(bytes, start, end).reduce((one, next) => one?.next[next], from);
-    node = node.next[byte];
+    if (needsDecoding(byte)) return decoded(bytes, start, end).reduce(childOf, from);
+    node = childOf(node, byte);
   }
   return node;
 }
 
-function visitString(bytes: Uint8Array, start: number, end: number, visit: ScalarVisitor): boolean {
+function visitString(bytes: Uint8Array, start: number, end: number, path: string, visit: ScalarVisitor): boolean {
   let at = start;
   while (at < end && !needsDecoding(bytes[at] ?? 0)) at += 1;
-  if (at === end) return visit(bytes, start, end);
+  if (at === end) return visit(bytes, start, end, path);
   const text = decoded(bytes, start, end);
-  return visit(text, 0, text.length);
+  return visit(text, 0, text.length, path);
 }
 
 /** Bytes beyond ASCII may be invalid UTF-8, which a search reads as U+FFFD. */

@@ -78,6 +78,13 @@ export function needsQuotes(path: string): boolean {
   return path.includes(',') || JSON_PATH.test(path);
 }
 
+/** Returns the command that creates an index of the field, quoted for a shell. */
+export function createIndexCommand(source: string, key: string): string {
+  const path = needsQuotes(key) ? JSON.stringify(key) : key;
+  const word = /^[\w.]+$/u.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
+  return `graveyar indexes create NAME --${source} ${word}`;
+}
+
 /** Returns the content of a JSON string, or null for any other text. */
 export function unquoted(text: string): string | null {
   if (!/^"(?:[^"\\]|\\.)*"$/u.test(text)) return null;

@@ -7,6 +7,8 @@ import { METADATA_EVENT_TYPE } from '../removal/stream-metadata.ts';
 import { anyPrefixPattern, TOMBSTONE_TYPE } from './filter.ts';
 import type { Filter } from './filter.ts';
 import type { IndexedValues } from './index-definition.ts';
+import { fieldsOf } from './query.ts';
+import type { QueryItem } from './query.ts';
 import { conditionOf } from './search.ts';
 import type { Search } from './search.ts';
 
@@ -57,6 +59,12 @@ export function lookupsOf(filter: Filter | Search | null): Lookup[] {
       : [];
   });
   return [...byId, ...byField, ...categoryLookups(filter.conditions)];
+}
+
+/** Returns a lookup for each field of the item. */
+export function lookupsOfItem(item: QueryItem): Lookup[] {
+  const types = item.types.length > 0 ? item.types : null;
+  return fieldsOf(item).map(({ source, key, value }) => ({ source, paths: key, types, values: [value] }));
 }
 
 /** Returns what a filter can ask of the type index, apart from its query, or null if nothing. */

@@ -29,7 +29,7 @@ export const NOT_SCANNED =
 export const GENERAL_LIMITS = {
   removed:
     'removed events cannot be searched, so wholly removed streams, and streams whose matches are all removed, may keep content on disks and in backups: erase those by name or by prefix',
-  conditions: 'erased events lose their tags, so they no longer count in conditions on those tags',
+  conditions: 'erased events lose their tags and fields, so they no longer count in conditions on those',
   data: notJson('data'),
   metadata: notJson('metadata'),
 };

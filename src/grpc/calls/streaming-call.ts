@@ -4,13 +4,17 @@
  */
 import { notServing } from '../../domain/errors.ts';
 import type { Filter } from '../../domain/query/filter.ts';
+import { fieldsOf } from '../../domain/query/query.ts';
 import type { Search, SearchCondition } from '../../domain/query/search.ts';
 import type { CallContext } from './call-context.ts';
 import { ServerCall } from './server-call.ts';
 import type { ServedCall } from './identified-call.ts';
 import type { Call } from './call.ts';
 
-/** A type or tag of a compiled query takes as much memory as a message of this length. */
+/**
+ * A type or tag of a compiled query takes as much memory as a message of this length. So do four
+ * characters of the key of a field.
+ */
 const QUERY_WORD_BYTES = 100;
 
 /** A method with a stream of responses. */
@@ -66,7 +70,8 @@ export class StreamingCall<Request, Message> extends ServerCall {
     if (filter?.kind === 'search') for (const condition of filter.conditions) this.#count(condition);
     if (filter?.kind !== 'query') return;
     const words = filter.query.items.reduce((sum, { types, tags }) => sum + types.length + tags.length, 0);
-    this.requests.collectDecoded(words * QUERY_WORD_BYTES);
+    const keys = filter.query.items.flatMap(fieldsOf).flatMap(({ key }) => key);
+    this.requests.collectDecoded((words + Math.ceil(keys.join('').length / 4)) * QUERY_WORD_BYTES);
     this.requests.checkMemory();
   }
 

@@ -1,40 +1,33 @@
 /**
- * Decodes filters, queries, times and consistency from their messages. Rejects a `oneof` in which
- * no field is set. Apart from filters, the caller validates text and numbers, because it has the
- * whole request.
+ * Decodes filters, times and consistency from their messages. Rejects a `oneof` in which no field
+ * is set. Apart from filters, the caller validates text and numbers, because it has the whole
+ * request.
  */
 import type { Filter } from '../../domain/query/filter.ts';
-import type { Query } from '../../domain/query/query.ts';
 import { validateFilter } from '../../domain/validate/validate-query.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import type { ReadConsistency } from '../../pipeline/event-pipeline.ts';
 import { filterOf } from '../../wire/filter.ts';
 import type {
   Filter as FilterMessage,
-  Query as QueryMessage,
   ReadConsistency as ConsistencyMessage,
 } from '../../wire/gen/graveyar/v1/event_store.ts';
 
 const KINDS = 'stream_prefix, type_prefix, type_regex, stream_regex or query';
 const linearizable: ReadConsistency = { kind: 'linearizable' };
 
-/** The query, not validated. */
-export function toQuery(message: QueryMessage): Query {
-  return { items: message.items };
-}
-
 /**
  * The filter, validated; null when the message is not set. Throws INVALID_ARGUMENT with a field
- * path that begins with `path`, also for a search.
+ * path that begins with `path`, also for a search. See `validateFilter` for `takesFields`.
  */
-export function toFilter(message: FilterMessage | undefined, path: string): Filter | null {
+export function toFilter(message: FilterMessage | undefined, path: string, takesFields = false): Filter | null {
   if (message === undefined) return null;
   if (message.kind?.$case === 'search') {
     throw invalidArgument(`${path}.search`, 'is possible only in reads and subscriptions', KINDS);
   }
-  const filter = filterOf(message);
+  const filter = filterOf(message, path);
   if (filter === null) throw invalidArgument(path, 'has no field set', `${KINDS}; in reads also search`);
-  validateFilter(filter, path);
+  validateFilter(filter, path, takesFields);
   return filter;
 }
 

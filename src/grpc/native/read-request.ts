@@ -82,7 +82,7 @@ export function readAllRequest(message: Uint8Array): AllRead {
     direction: toDirection(request.direction),
     from: toFrom(request),
     limit: toLimit(request.limit),
-    filter: toReadFilter(request.filter, 'filter'),
+    filter: toReadFilter(request.filter, 'filter', true),
     includeSystem: request.includeSystem,
     includeRemovals: request.includeRemovals,
     reportsPosition: request.reportPosition,

@@ -8,6 +8,7 @@ import { CORRELATION_KEYS } from '../../domain/query/correlation-keys.ts';
 import { OPERATORS, validateValues } from '../../domain/query/field-condition.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import type { Search, SearchCondition } from '../../domain/query/search.ts';
+import { validateField, validateKeys } from '../../domain/validate/validate-query.ts';
 import {
   invalidArgument,
   validateCount,
@@ -16,6 +17,7 @@ import {
   validateText,
 } from '../../domain/validate/validate-text.ts';
 import { defined } from '../../lib/assert.ts';
+import { fieldOf } from '../../wire/filter.ts';
 import type {
   FieldCondition,
   Filter as FilterMessage,
@@ -29,12 +31,16 @@ const CONDITIONS =
 const REPEATABLE: readonly SearchCondition['kind'][] = ['text', 'data', 'metadata', 'where'];
 
 /** Like {@link toFilter}, but accepts a search too. */
-export function toReadFilter(message: FilterMessage | undefined, path: string): Filter | Search | null {
-  if (message?.kind?.$case !== 'search') return toFilter(message, path);
+export function toReadFilter(
+  message: FilterMessage | undefined,
+  path: string,
+  takesFields = false,
+): Filter | Search | null {
+  if (message?.kind?.$case !== 'search') return toFilter(message, path, takesFields);
   const given = message.kind.search.conditions;
   const field = `${path}.search.conditions`;
   validateCount(given.length, 1, limits.searchConditions, 'conditions', () => field);
-  const conditions = given.map((condition, at) => toCondition(condition, `${field}[${at}]`));
+  const conditions = given.map((condition, at) => toCondition(condition, `${field}[${at}]`, takesFields));
   for (const [at, { kind }] of conditions.entries()) {
     if (REPEATABLE.includes(kind) || conditions.findIndex((one) => one.kind === kind) === at) continue;
     throw invalidArgument(
@@ -46,7 +52,7 @@ export function toReadFilter(message: FilterMessage | undefined, path: string): 
   return { kind: 'search', conditions };
 }
 
-function toCondition({ kind }: ConditionMessage, path: string): SearchCondition {
+function toCondition({ kind }: ConditionMessage, path: string, takesFields: boolean): SearchCondition {
   switch (kind?.$case) {
     case undefined:
       throw invalidArgument(path, 'has no field set that this server knows', CONDITIONS);
@@ -74,7 +80,7 @@ function toCondition({ kind }: ConditionMessage, path: string): SearchCondition 
       validateText(kind.text, 1, limits.searchTextBytes, () => `${path}.text`);
       return { kind: 'text', text: kind.text };
     default:
-      return defined(toFilter({ kind }, path), 'the filter of a condition');
+      return defined(toFilter({ kind }, path, takesFields), 'the filter of a condition');
   }
 }
 
@@ -87,15 +93,9 @@ function toWhere(source: 'data' | 'metadata', message: FieldCondition, path: str
   return { kind: 'where', source, ...test };
 }
 
-function validateKeys(keys: readonly string[], path: string): void {
-  validateCount(keys.length, 1, limits.searchKeys, 'keys', () => `${path}.keys`);
-  for (const [at, key] of keys.entries()) validateText(key, 1, limits.searchKeyBytes, () => `${path}.keys[${at}]`);
-}
-
 /** Returns the condition that a key has a value. Throws INVALID_ARGUMENT. */
-export function toFieldValue(kind: 'data' | 'metadata', { keys, value }: MetadataValue, path: string): SearchCondition {
-  validateKeys(keys, path);
-  if (value === undefined) throw invalidArgument(`${path}.value`, 'must be set');
-  validateText(value, 0, limits.searchTextBytes, () => `${path}.value`);
-  return { kind, keys, value };
+export function toFieldValue(kind: 'data' | 'metadata', message: MetadataValue, path: string): SearchCondition {
+  const field = fieldOf(message, path);
+  validateField(field, path);
+  return { kind, keys: field.key, value: field.value };
 }

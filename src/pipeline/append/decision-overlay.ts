@@ -61,8 +61,7 @@ export class DecisionOverlay implements DecisionView {
     const { condition } = this;
     if (condition === null) return null;
     const { recent, nextPosition } = this.#inFlight;
-    recent.begin(nextPosition);
-    condition.searchEnd = recent.start ?? nextPosition;
+    condition.searchEnd = recent.begin(nextPosition, condition.query);
     if (condition.match !== null) {
       if (condition.removals === this.#removals && !this.#inFlight.removesEvents) return condition.match;
       // The event may have been removed since it was found.
@@ -75,8 +74,10 @@ export class DecisionOverlay implements DecisionView {
     const match = recent.match(condition.query, condition.checkedEnd, tests, condition.hidden);
     this.#tests -= given - tests.left;
     if (match === 'too-many') return 'unknown';
-    if (match === null || (this.#removals === 0 && condition.hidden === null)) return match;
-    // Only the store knows whether retention has removed the event, or whether an ACL hides it.
+    if (match === null || (this.#removals === 0 && condition.hidden === null && !condition.query.hasFields))
+      return match;
+    // Only the store knows whether retention has removed the event, whether an ACL hides it, and
+    // whether it really has a field.
     condition.searchEnd = match + 1;
     return 'unknown';
   }

@@ -25,7 +25,7 @@ interface InFlightGroup {
 }
 
 export class InFlightState {
-  /** Types and tags of the newest events, including applied ones, for append conditions. */
+  /** What append conditions need to know of the newest events, including applied ones. */
   readonly recent = new RecentEvents();
   readonly #streams = new ChurningMap<string, InFlightStream>();
   readonly #groups: InFlightGroup[] = [];
@@ -102,6 +102,7 @@ export class InFlightState {
   closeGroup(bytes: number): void {
     this.#groups.push({ end: this.#nextPosition, bytes });
     this.#unappliedBytes += bytes;
+    this.recent.nextGroup();
   }
 
   /**

@@ -7,6 +7,7 @@ import { TOMBSTONE_TYPE } from '../../domain/query/filter.ts';
 import { decodeRetention } from '../../domain/removal/retention.ts';
 import { subjectOf } from '../../domain/removal/stream-metadata.ts';
 import { unreachable } from '../../lib/assert.ts';
+import { matchesQuery } from '../../record/stored-append.ts';
 import type { StoredAppend } from '../../record/stored-append.ts';
 import { NoticeRecord } from './removal-notices.ts';
 
@@ -33,7 +34,7 @@ export function selectRanges(append: StoredAppend, from: number, to: number, fil
     case 'type':
       return collectRanges(from, to, (ordinal) => filter.test(append.facts(ordinal).type));
     case 'query':
-      return collectRanges(from, to, (ordinal) => filter.test(append.facts(ordinal)));
+      return collectRanges(from, to, (ordinal) => matchesQuery(filter, append, ordinal));
     default:
       return unreachable(filter, 'filter');
   }

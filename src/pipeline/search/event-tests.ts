@@ -5,13 +5,14 @@
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import { comparedKind, isComparison, valueTest } from '../../domain/query/field-condition.ts';
-import { hasFieldValue } from '../../domain/query/field-value.ts';
+import { hasFieldValue, PARSED_BYTES_MAX, parseFields } from '../../domain/query/field-value.ts';
 import type { ShapeTest, WantedValue } from '../../domain/query/field-value.ts';
 import { JsonPaths } from '../../domain/query/json-paths.ts';
 import type { ScalarVisitor } from '../../domain/query/json-paths.ts';
 import { formsOf, nearTest } from '../../domain/query/near-value.ts';
 import type { Nearby, Search, SearchCondition } from '../../domain/query/search.ts';
 import { TextFinder } from '../../domain/query/text-finder.ts';
+import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { FieldCursor } from '../../lib/field-cursor.ts';
 import { KiB } from '../../lib/sizes.ts';
 import {
@@ -25,7 +26,7 @@ import {
   TAGS,
   TYPE,
 } from '../../lib/protobuf/event-fields.ts';
-import { readFacts } from '../../record/read-event.ts';
+import { readEvent, readFacts } from '../../record/read-event.ts';
 import { readUtf8 } from '../../record/utf8.ts';
 import type { FieldWatch, Skipped, WatchedField } from './field-watch.ts';
 
@@ -47,11 +48,6 @@ export interface EventTest {
 
 /** Parsing JSON takes this much longer than finding a text in it. */
 const JSON_COST = 8;
-/**
- * Parsing a larger document could take hundreds of megabytes. So it matches if it has the value at
- * the path, even if it is invalid elsewhere.
- */
-const PARSED_BYTES_MAX = 1024 * KiB;
 /** A search remembers this many types. It passes every event of further types. */
 const SEEN_TYPES_MAX = 2000;
 /** These say that a field has no value, so a comparison misses nothing by skipping them. */
@@ -144,7 +140,10 @@ function filterTest(condition: Filter, path: string): EventTest {
   const filter = compileFilter(condition, path);
   const isOfStream = filter.scope === 'stream';
   const matches: EventTest['matches'] = (wire, start, end) => {
-    if (filter.scope === 'query') return filter.test(readFacts(wire, start, end, ''));
+    if (filter.scope === 'query') {
+      const event = filter.hasFields ? readEvent(wire, start, end) : null;
+      return filter.test(event === null || isSystemStream(event.streamId) ? readFacts(wire, start, end, '') : event);
+    }
     const field = fieldOf(isOfStream ? STREAM_ID : TYPE, wire, start, end);
     return field !== null && filter.test(readUtf8(wire, field.start, field.end));
   };
@@ -254,9 +253,9 @@ function hasValue(
   const tag = source === 'data' ? DATA : METADATA;
   const paths = new JsonPaths(keys);
   const isWanted = scalarTest(value);
-  const visit: ScalarVisitor = (bytes, start, end) => {
+  const visit: ScalarVisitor = (bytes, start, end, path) => {
     watched.isSeen = true;
-    return isWanted(bytes, start, end);
+    return isWanted(bytes, start, end, path);
   };
   const visitShape: ShapeTest = (shape) => {
     watched.isSeen = true;
@@ -269,7 +268,7 @@ function hasValue(
     if (field === null || !paths.some(wire, field.start, field.end, visit, visitShape)) return false;
     if (field.end - field.start > PARSED_BYTES_MAX) return true;
     onParse?.();
-    return hasFieldValue(wire.subarray(field.start, field.end), keys, value, shapeTest);
+    return hasFieldValue(parseFields(wire.subarray(field.start, field.end)), keys, value, shapeTest);
   };
 }
 

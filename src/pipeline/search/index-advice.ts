@@ -5,11 +5,14 @@
  */
 import { isComparison } from '../../domain/query/field-condition.ts';
 import type { IndexStatus } from '../../domain/query/index-definition.ts';
-import { needsQuotes } from '../../domain/query/key-warnings.ts';
-import { answers, lookupsOf } from '../../domain/query/lookup.ts';
+import { createIndexCommand } from '../../domain/query/key-warnings.ts';
+import { answers, lookupsOf, lookupsOfItem } from '../../domain/query/lookup.ts';
 import type { Lookup } from '../../domain/query/lookup.ts';
+import { namesFields } from '../../domain/query/query.ts';
+import type { Query } from '../../domain/query/query.ts';
 import { conditionOf, indexedFilter } from '../../domain/query/search.ts';
 import type { Search } from '../../domain/query/search.ts';
+import { defined } from '../../lib/assert.ts';
 
 /** Clients before 0.6.0 know no findings, so this sentence is their only warning. */
 const SKIPPED = 'A comparison skips values that are not written like 1234.5 or 2026-01-31T13:45Z.';
@@ -31,17 +34,27 @@ function indexAdvice(search: Search, indexes: readonly IndexStatus[]): string | 
     return 'No index covers comparisons, "not" or "has", so the search scans. A type, tag, stream or time narrows it.';
   }
   const lookups = ofValues.length > 0 || conditionOf(search, 'stream-id') !== undefined ? ofValues : all;
-  const [first] = lookups;
-  if (first === undefined) {
+  if (lookups.length === 0) {
     const isOnlyText = conditionOf(search, 'text') !== undefined && indexedFilter(search) === null;
     return isOnlyText
       ? 'No index covers text. A search by event id, correlation id or field can use an index.'
       : undefined;
   }
+  return lookupAdvice(lookups, indexes);
+}
+
+/** Like {@link searchAdvice}, for the first item of a query whose fields lack an index. */
+export function queryAdvice({ items }: Query, indexes: readonly IndexStatus[]): string | undefined {
+  const lookups = items.filter(namesFields).map(lookupsOfItem);
+  return lookups.map((ofItem) => lookupAdvice(ofItem, indexes)).find((advice) => advice !== undefined);
+}
+
+/** Returns undefined if a ready index answers one of the lookups. There must be at least one. */
+function lookupAdvice(lookups: readonly Lookup[], indexes: readonly IndexStatus[]): string | undefined {
   const fitting = indexes.filter((index) => lookups.some((lookup) => answers(index, lookup)));
   if (fitting.some(({ state }) => state === 'ready')) return undefined;
   const index = fitting.find(({ state }) => state !== 'off') ?? fitting[0];
-  if (index === undefined) return withoutIndex(first, indexes);
+  if (index === undefined) return withoutIndex(defined(lookups[0], 'a lookup'), indexes);
   const { name, state } = index;
   if (state === 'off')
     return `The index ${name} would help, but is off. An administrator can run: graveyar indexes on ${name}`;
@@ -55,7 +68,5 @@ function withoutIndex(lookup: Lookup, indexes: readonly IndexStatus[]): string {
   }
   const [key = '', ...others] = lookup.paths;
   if (others.length > 0) return 'An index of a field helps only a condition with one key.';
-  const path = needsQuotes(key) ? JSON.stringify(key) : key;
-  const word = /^[\w.]+$/u.test(path) ? path : `'${path.replaceAll("'", "'\\''")}'`;
-  return `An index would help. An administrator can run: graveyar indexes create NAME --${lookup.source} ${word}`;
+  return `An index would help. An administrator can run: ${createIndexCommand(lookup.source, key)}`;
 }

@@ -41,6 +41,9 @@ interface BuilderHooks {
   readonly onPages?: (pages: readonly Page[]) => void;
 }
 
+/** Each alternative has the lookups for some of the wanted events, such as for one query item. */
+export type Alternatives = readonly (readonly Lookup[])[];
+
 export class Indexes {
   /** Wakes the builder whenever it may have new work. */
   readonly changes = new ConditionWaiters();
@@ -168,6 +171,15 @@ export class Indexes {
       } else if (best === null || density(found) < density(best)) best = found;
     }
     return best;
+  }
+
+  /** Like {@link find}, for the events that any of the alternatives asks for. */
+  async findAny(alternatives: Alternatives, from: number, forwards: boolean, runsMax: number): Promise<Hits | null> {
+    const parts = await Promise.all(alternatives.map((lookups) => this.find(lookups, from, forwards, runsMax)));
+    if (!parts.every((part) => part !== null)) return null;
+    const sign = forwards ? 1 : -1;
+    const next = sign * Math.min(...parts.map((part) => sign * part.next));
+    return { hits: parts.flatMap(({ hits }) => hits.filter(({ position }) => sign * position < sign * next)), next };
   }
 
   #indexFor(lookup: Lookup): ValueIndex | undefined {

@@ -5,7 +5,6 @@
  * Invariant: an index read yields only the records with a hit. Their neighbours in a page would
  * tell a reader where a hidden event has the value.
  */
-import type { Lookup } from '../../domain/query/lookup.ts';
 import { partitionPoint } from '../../lib/collections/partition-point.ts';
 import { LOAD_BYTES_MAX, LOAD_EVENTS_MAX } from '../../ports/store-reads.ts';
 import type { ReadDirection } from '../../ports/store-reads.ts';
@@ -20,7 +19,7 @@ import type { RecordLoader } from '../state/load/load-records.ts';
 import { ChunkSize } from '../state/read/chunk-size.ts';
 import { itemsInPages } from '../state/state-view.ts';
 import type { StateView } from '../state/state-view.ts';
-import type { Indexes } from './indexes.ts';
+import type { Alternatives, Indexes } from './indexes.ts';
 import type { Hit, Hits } from './run-search.ts';
 
 type Chunk = readonly StoredAppend[];
@@ -29,7 +28,7 @@ export interface IndexedRead {
   readonly view: StateView;
   readonly loader: RecordLoader;
   readonly indexes: Indexes;
-  readonly lookups: readonly Lookup[];
+  readonly alternatives: Alternatives;
   readonly from: number;
   readonly direction: ReadDirection;
   /** If the scan uses other indexes, this estimates the pages that it fetches for each position. */
@@ -53,7 +52,7 @@ export async function* readIndexed(
   read: IndexedRead,
   scan: (from: number) => AsyncIterable<Chunk>,
 ): AsyncGenerator<Chunk> {
-  const { view, indexes, lookups } = read;
+  const { view, indexes, alternatives } = read;
   const forwards = read.direction === 'forwards';
   const size = new ChunkSize();
   let next = forwards ? read.from : Math.min(read.from, view.end - 1);
@@ -69,9 +68,9 @@ export async function* readIndexed(
   };
   await indexes.follow();
   for (let runsMax = RUNS_AT_ONCE; next >= 0 && next < view.end;) {
-    const found = await indexes.find(lookups, next, forwards, runsMax);
+    const found = await indexes.findAny(alternatives, next, forwards, runsMax);
     if (found === null || (await isScanFaster(read, found, next))) {
-      const until = endOfScan(next, indexes.endFor(lookups), forwards);
+      const until = endOfScan(next, Math.min(...alternatives.map((lookups) => indexes.endFor(lookups))), forwards);
       for await (const chunk of scan(next)) {
         yield advance(chunk);
         if (!isAhead(until)) break;
@@ -88,9 +87,10 @@ export async function* readIndexed(
 
 /** Answers {@link readIndexed} in one piece. Contract: `StoreReads.loadIndexed`. */
 export async function loadIndexed(read: IndexedRead): Promise<Chunk | null> {
-  const { view, loader, indexes, lookups, from } = read;
+  const { view, loader, indexes, alternatives, from } = read;
   const forwards = read.direction === 'forwards';
-  const found = await indexes.find(lookups, forwards ? from : Math.min(from, view.end - 1), forwards, RUNS_AT_ONCE);
+  const first = forwards ? from : Math.min(from, view.end - 1);
+  const found = await indexes.findAny(alternatives, first, forwards, RUNS_AT_ONCE);
   if (found === null || found.hits.length > LOAD_EVENTS_MAX) return null;
   if (forwards ? found.next < view.end : found.next >= 0) return null;
   const prefilter = new HitPrefilter(found.hits, view.end);

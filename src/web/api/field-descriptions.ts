@@ -60,6 +60,8 @@ const accountName = { type: 'string', pattern: NAME.source };
 /** The minimum is a setting of the server. */
 const password = text(1, limits.passwordBytes);
 const aclNames = { maxItems: limits.aclNames, items: text(1, limits.aclNameBytes) };
+const queryTags = { maxItems: limits.queryItemTags, items: text(1, limits.tagBytes) };
+const queryTypes = { maxItems: limits.queryItemTypes, items: text(1, limits.eventTypeBytes) };
 const UUID = '[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12}';
 
 /** The bounds in requests. A name without a message stands for that field in all other messages. */
@@ -101,6 +103,10 @@ const BOUNDS: Readonly<Record<string, JsonSchema>> = {
   'Grant.streams': text(1, limits.streamIdBytes),
   'GroupSettings.delayMillis': { maximum: DELAY_MILLIS_MAX },
   'GroupSettings.tagPrefix': text(0, limits.tagBytes),
+  'ItemWithFields.data': { maxItems: limits.queryFields },
+  'ItemWithFields.metadata': { maxItems: limits.queryFields },
+  'ItemWithFields.tags': queryTags,
+  'ItemWithFields.types': queryTypes,
   'ListFatesRequest.after': text(0, limits.streamIdBytes),
   'ListGroupsRequest.after': text(0, limits.streamIdBytes),
   'ListStreamsRequest.prefix': text(0, limits.streamIdBytes),
@@ -111,8 +117,8 @@ const BOUNDS: Readonly<Record<string, JsonSchema>> = {
   'ParkedFilter.type': text(1, FILTER_BYTES.type),
   'ParkedSelection.ids': { maxItems: SELECTED_IDS_MAX },
   'Query.items': { minItems: 1, maxItems: limits.queryItems },
-  'QueryItem.tags': { maxItems: limits.queryItemTags, items: text(1, limits.tagBytes) },
-  'QueryItem.types': { maxItems: limits.queryItemTypes, items: text(1, limits.eventTypeBytes) },
+  'QueryItem.tags': queryTags,
+  'QueryItem.types': queryTypes,
   'RevokeTokenRequest.id': { pattern: TOKEN_ID.source },
   'SearchCondition.correlationId': text(1, limits.searchTextBytes),
   'SearchCondition.eventId': { pattern: `^${UUID}$` },

@@ -105,8 +105,9 @@ function fieldParameters(route: ApiRoute): [string, Accepted][] {
   return leaves(methodAt(route.method).input).flatMap((leaf): [string, Accepted][] => {
     const path = leaf.fields.map(({ jsonName }) => jsonName).join('.');
     const name = shortNames.get(path) ?? path;
-    // The conditions that are filters by themselves have their parameters already.
-    if (name.startsWith('filter.search.')) return [];
+    // The conditions that are filters by themselves have their parameters already, and a URL has
+    // only one query item, whose fields are `dataKey` and the like.
+    if (name.startsWith('filter.search.') || name.includes('.withFields.')) return [];
     if (name in WHERE) return [[name, { ...leaf, schema: { ...leaf.schema, description: WHERE[name] } }]];
     // A subscription has two targets, and its route stands for one of them.
     const isOtherTarget = route.answer === 'live' && name === path && !name.startsWith('store.');

@@ -99,6 +99,13 @@ describe('limits over the wire', () => {
       (n) => read({ kind: 'query', query: { items: [{ types: [], tags: times(n, (index) => `t${index}`) }] } }),
     ],
     [
+      'queryFields',
+      limits.queryFields,
+      'filter.query',
+      (n) =>
+        read({ kind: 'query', query: { items: times(n, () => ({ ...item, data: [{ key: ['k'], value: 'v' }] })) } }),
+    ],
+    [
       'nameListBytes',
       limits.nameListBytes,
       'filter.type_regex',

@@ -1,5 +1,5 @@
 // Conditions that match events in a stream that an ACL hides from the caller.
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { PermissionDeniedError } from '../../../src/client/index.ts';
 import { loggerInto } from '../../support/cluster/local-servers.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
@@ -26,7 +26,7 @@ async function scene(streams?: string) {
       condition: { query: { items: [{ types: [type], tags: [] }] }, afterPosition },
     });
   const warnings = () => lines.filter((line) => line.startsWith('a condition ignored'));
-  return { service, admin, ann, unless, warnings, counted };
+  return { service, admin, ann, unless, warnings, counted, lines };
 }
 
 it('fail with the grant, and reveal neither the stream nor the position', async () => {
@@ -84,4 +84,53 @@ it.each([
   const condition = { all: true, afterPosition: read.examinedPosition } as const;
   const append = ann.transaction([{ streamId: 'user-3', events: [{ type: 'own' }] }], { condition });
   expect(await append.then(() => 'appended', String)).toMatch(outcome);
+});
+
+describe('a condition on a field', () => {
+  const SECRET = 'secret@example.org';
+
+  async function fieldScene(...grants: string[]) {
+    const parts = await scene();
+    await parts.admin.append('user-1', [{ type: 'registered', data: { email: SECRET } }]);
+    const granted = grants.map((grant) => grant.split(' on '));
+    await parts.admin.access.setRole(
+      'unique',
+      granted.map(([action = '', streams = '']) => ({ actions: [action], streams })),
+    );
+    const { lastPosition } = await parts.admin.append('other', [{ type: 'other' }]);
+    const outcome = (value: string, afterPosition: number | null = null, key = 'email') =>
+      parts.ann
+        .transaction([{ streamId: 'user-3', events: [{ type: 'own' }] }], {
+          condition: { query: { items: [{ data: { key, value } }] }, afterPosition },
+        })
+        .then(() => 'appended', String);
+    return { ...parts, outcome, lastPosition };
+  }
+
+  it('ignores a hidden match without a grant, and logs no value', async () => {
+    const { outcome, warnings, ann, lines } = await fieldScene();
+    expect(await outcome(SECRET)).toBe('appended');
+    expect(warnings()).toEqual([expect.stringContaining('the action match-hidden-fields')]);
+    const query = { items: [{ data: { key: 'email', value: SECRET } }] };
+    expect(await ann.readAll({ filter: { kind: 'query', query } }).toArray()).toEqual([]);
+    expect(lines.join()).not.toContain(SECRET);
+  });
+
+  it.each([[[]], [['match-hidden-fields on user-1*']]])(
+    'is refused alike for any value where only match-hidden is granted: %j',
+    async (more) => {
+      const { outcome, unless } = await fieldScene('match-hidden on user-*', ...more);
+      expect(await outcome(SECRET)).toMatch(/^PermissionDenied.*add the grant "match-hidden-fields on user-\*"/);
+      expect(await outcome('free')).toBe(await outcome(SECRET));
+      await expect(unless('taken')).rejects.toMatchObject({ hidden: true });
+    },
+  );
+
+  it.each([[[]], [['match-hidden on user-*']]])('counts a hidden match with its own action: %j', async (more) => {
+    const { outcome, lastPosition } = await fieldScene('match-hidden-fields on *', ...more);
+    for (const after of [null, lastPosition])
+      expect(await outcome(SECRET, after)).toMatch(/an event that you may not read/);
+    expect(await outcome('free')).toBe('appended');
+    expect(await outcome('ann', null, 'name'), 'a user in a system stream').toBe('appended');
+  });
 });

@@ -21,6 +21,20 @@ export const INDEX_FAULTS: readonly PlantedFault[] = [
     caughtBy,
   },
   {
+    name: 'lagging-index-hides-a-match',
+    mistake: 'a condition on a field holds if its index cannot answer yet',
+    find: '?? (await loadFor(indexed));',
+    replace: '?? [];',
+    caughtBy,
+  },
+  {
+    name: 'field-counts-before-it-is-watched',
+    mistake: 'a condition trusts the newest events in memory although its field was not looked for in them',
+    find: 'since = Math.max(since, watch.since);',
+    replace: '',
+    caughtBy: { file: 'unit/pipeline/append/conditions/recent-events.test.ts', test: 'give exact answers' },
+  },
+  {
     name: 'index-of-some-types-serves-all',
     mistake: 'an index of some types answers a search of all types',
     find: 'index.source === source && hasTypes &&',

@@ -9,6 +9,7 @@ import { carryOutErasures } from '../../../src/transfer/backup/maintenance/erase
 import { AZURE_ENVIRONMENT, startAzurite } from '../../support/backup/azurite.ts';
 import type { ScriptedAnswer } from '../../support/backup/fault-proxy.ts';
 import { dataIn, storedIn } from '../../support/backup/histories.ts';
+import { nth } from '../../support/nth.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
 import { cleanEnvironment, startServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
@@ -43,7 +44,7 @@ it('takes the events of a server, and restores a point in time without what was 
   const address = await serve('first', AZURE_ENVIRONMENT);
   using client = new GraveyarClient(address);
   for (const name of ['ann', 'bob']) await client.append(name, [{ type: 'joined', data: { name } }]);
-  const { createdAt } = (await client.readStream('bob').toArray())[0]!;
+  const { createdAt } = nth(await client.readStream('bob').toArray(), 0);
   const time = formatEventTime(createdAt);
   // A deletion in the same millisecond would belong to that point in time.
   await expect.poll(() => Date.now() * 1000).toBeGreaterThan(createdAt);

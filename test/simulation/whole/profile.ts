@@ -62,6 +62,8 @@ export interface WholeProfile {
   /** It may have this many more while commits take long. */
   readonly extraGroups: number;
   readonly machinesMax: number;
+  /** Whether conditions also name a field, whose index comes and goes. */
+  readonly usesFields: boolean;
 }
 
 const WEIGHTS: Readonly<Record<WholeFault, number>> = {
@@ -85,6 +87,8 @@ const WEIGHTS: Readonly<Record<WholeFault, number>> = {
 };
 
 const TICK_MILLIS = 10;
+/** The planted faults are known to be caught by these first seeds, which use no fields. */
+const FAULT_SEEDS = 1000;
 /** More than the longest phase with faults. */
 const FAULTS_MILLIS_MAX = 6_000;
 
@@ -157,5 +161,6 @@ export function wholeProfileOf(seed: number): WholeProfile {
     groupsInFlight: pick(1, 2, 4),
     machinesMax: voters + random.between(0, 3),
     extraGroups: pick(0, 128),
+    usesFields: seed > FAULT_SEEDS && random.chance(0.5),
   };
 }

@@ -20,7 +20,7 @@ import type { Answer, Part } from '../history/history.ts';
 import { pause } from '../within.ts';
 import { appendAnswer, readAnswer, RecordingClient } from './recording-client.ts';
 import type { HistoryRecorder, StoreAccess } from './recording-client.ts';
-import { checkEvent, dataOf, NEWEST_EVENTS, tagsOf } from './workload.ts';
+import { checkEvent, dataOf, labelsOf, NEWEST_EVENTS, queryOf, tagsOf } from './workload.ts';
 import type { AppendIntent, ReadIntent, Workload } from './workload.ts';
 
 export interface SdkClientsOptions {
@@ -31,6 +31,8 @@ export interface SdkClientsOptions {
   /** Pause of a client before each operation. */
   readonly restMillis: () => number;
   readonly signal: AbortSignal;
+  /** Whether conditions also name a field, which older releases refuse. */
+  readonly usesFields?: boolean;
 }
 
 /** Maximum size of the data of an event. */
@@ -50,7 +52,11 @@ export async function runSdkClients(options: SdkClientsOptions): Promise<void> {
   const run = async (index: number): Promise<void> => {
     // Each client starts with a different member.
     const turned = addresses.map((_, at) => addresses[(at + index) % addresses.length] ?? '');
-    const access = new SdkAccess(turned, index % 2 === 0 ? null : { client: shared, session });
+    const access = new SdkAccess(
+      turned,
+      index % 2 === 0 ? null : { client: shared, session },
+      options.usesFields === true,
+    );
     try {
       const client = new RecordingClient(access, workload, recorder);
       await client.run(
@@ -78,8 +84,10 @@ class SdkAccess implements StoreAccess {
   /** For reads that may be stale: they go to one member. */
   readonly #single: GraveyarClient;
   readonly #shared: Shared | null;
+  readonly #usesFields: boolean;
 
-  constructor(addresses: readonly string[], shared: Shared | null) {
+  constructor(addresses: readonly string[], shared: Shared | null, usesFields: boolean) {
+    this.#usesFields = usesFields;
     this.#client = new GraveyarClient(addresses, { deadlineMillis: DEADLINE_MILLIS });
     this.#single = new GraveyarClient(addresses[0] ?? '', { deadlineMillis: DEADLINE_MILLIS });
     this.#shared = shared;
@@ -108,16 +116,16 @@ class SdkAccess implements StoreAccess {
     if (kind === 'append') {
       const [{ stream, expected }] = parts;
       const to = this.#shared?.session ?? this.#client;
-      return [await to.append(stream, eventsOf(parts[0]), { expectedVersion: expected })];
+      return [await to.append(stream, eventsOf(parts[0], this.#usesFields), { expectedVersion: expected })];
     }
     const appends = parts.map((part) => ({
       streamId: part.stream,
-      events: eventsOf(part),
+      events: eventsOf(part, this.#usesFields),
       expectedVersion: part.expected,
     }));
     if (condition === null) return this.#client.transaction(appends);
-    const { tag, after } = condition;
-    const query = { items: [{ types: [], tags: [tag] }] };
+    const { after } = condition;
+    const query = queryOf(condition, parts, this.#usesFields);
     return this.#client.transaction(appends, {
       condition: { query, ...(after === null ? {} : { afterPosition: after }) },
     });
@@ -139,8 +147,14 @@ class SdkAccess implements StoreAccess {
   }
 }
 
-function eventsOf({ ids }: Part): NewEvent[] {
-  return ids.map((id) => ({ id, type: 'tested', data: dataOf(id, DATA_BYTES_MAX), tags: tagsOf(id) }));
+function eventsOf({ ids }: Part, hasLabels: boolean): NewEvent[] {
+  return ids.map((id) => ({
+    id,
+    type: 'tested',
+    data: dataOf(id, DATA_BYTES_MAX),
+    tags: tagsOf(id),
+    ...(hasLabels && { metadata: labelsOf(id) }),
+  }));
 }
 
 async function outcomeOf(work: () => Promise<Answer | null>): Promise<Answer | null> {

@@ -3,6 +3,7 @@
  * few busy streams, chosen by what the clients have learned. All drawn from the seed. Must not know
  * how operations are carried out.
  */
+import type { Query } from '../../../src/domain/query/query.ts';
 import { hashText } from '../hash.ts';
 import type { Answer, Condition, Expected, Part } from '../history/history.ts';
 import type { SeededRandom } from '../seeded-random.ts';
@@ -161,4 +162,22 @@ export function checkEvent(
 ): void {
   if (Buffer.compare(data, dataOf(id, dataBytesMax)) === 0 && tags.join() === tagsOf(id).join()) return;
   throw new Error(`event ${id} has other data or tags than were appended`);
+}
+
+/** The key under which {@link labelsOf} repeats the tags of an event in its metadata. */
+export const LABELS = 'labels';
+
+/** Metadata with the tags of an event, so that a condition on a field can stand for one on a tag. */
+export function labelsOf(id: string): Uint8Array {
+  return new TextEncoder().encode(JSON.stringify({ [LABELS]: tagsOf(id) }));
+}
+
+/** Returns the query of a condition. If events have labels, half of all queries name that field. */
+export function queryOf({ tag }: Condition, parts: readonly Part[], hasLabels: boolean): Query {
+  const isByField = hasLabels && hashText(`query of ${parts[0]?.ids[0]}`) % 2 === 0;
+  return {
+    items: [
+      isByField ? { types: [], tags: [], metadata: [{ key: [LABELS], value: tag }] } : { types: [], tags: [tag] },
+    ],
+  };
 }

@@ -1,10 +1,13 @@
 /**
  * A seeded run of appends, removals, erasures, changed indexes and disturbances. After each round,
- * filtered reads and searches must equal a scan of the store, with and without hidden streams.
+ * conditions on fields, filtered reads and searches must equal a scan of the store. Reads are also
+ * tried with hidden streams.
  */
 import { deepStrictEqual } from 'node:assert/strict';
-import { hasFieldValue } from '../../../src/domain/query/field-value.ts';
+import { isStoreError } from '../../../src/domain/errors.ts';
+import { hasFieldValue, parseFields } from '../../../src/domain/query/field-value.ts';
 import { BUILT_IN_INDEXES } from '../../../src/domain/query/index-definition.ts';
+import type { Query } from '../../../src/domain/query/query.ts';
 import type { SearchCondition } from '../../../src/domain/query/search.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import type { ComposedPipeline } from '../../../src/pipeline/create-pipeline.ts';
@@ -15,7 +18,7 @@ import { MemoryKeyValue } from '../../../src/storage/key-value/memory-key-value.
 import { VALUES_MAX } from '../../../src/storage/indexes/value-hashes.ts';
 import { ReadResponse } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
 import type { RecordedEvent } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
-import { eventId, proposed } from '../events.ts';
+import { eventId, part, proposed, transaction } from '../events.ts';
 import { anyStep, emptyIf, REFUSED } from '../pipeline/cache-runs.ts';
 import type { LoadSubject } from '../pipeline/load-subjects.ts';
 import { SeededRandom } from '../seeded-random.ts';
@@ -75,6 +78,7 @@ export async function runIndexedReads(open: () => Promise<LoadSubject>, seed: nu
       if (round % 6 === 1) appends.push(choosing(ids++, { builtIn, fields: FIELDS.filter(() => random.chance(0.7)) }));
       await Promise.all(appends.map((append) => leader.append(append, signal).catch(emptyIf(REFUSED))));
       if (round % 5 === 4) await subject.disturb();
+      await compareConditions(await subject.leader(), random, () => ids++);
       await Promise.all(subject.readers().map((reader) => compare(reader, random, ids)));
     }
   } catch (cause) {
@@ -104,7 +108,65 @@ function anyEvent(random: SeededRandom, id: number) {
   });
 }
 
-type Question = readonly [AllRead['filter'], (event: RecordedEvent) => boolean];
+type Question<Asked = AllRead['filter']> = readonly [Asked, (event: RecordedEvent) => boolean];
+
+/** These queries use no index, one, two, and one together with the index of types. */
+function fieldQueries(random: SeededRandom): Question<Query>[] {
+  const [customer, cause] = [pick(random, VALUES), pick(random, VALUES)];
+  const key = pick(random, ['$causationId', 'user']);
+  const [data, metadata] = [[{ key: CUSTOMERS.paths, value: customer }], [{ key: [key], value: cause }]];
+  const any = { types: [], tags: [] };
+  const ofCustomer = (event: RecordedEvent) => hasFieldValue(parseFields(event.data), CUSTOMERS.paths, customer);
+  const ofCause = (event: RecordedEvent) => hasFieldValue(parseFields(event.metadata), [key], cause);
+  return [
+    [{ items: [{ ...any, data }] }, ofCustomer],
+    [{ items: [{ ...any, data, metadata }] }, (event) => ofCustomer(event) && ofCause(event)],
+    [
+      {
+        items: [
+          { ...any, data },
+          { ...any, metadata },
+        ],
+      },
+      (event) => ofCustomer(event) || ofCause(event),
+    ],
+    [
+      {
+        items: [
+          { types: ['paid'], tags: [], data },
+          { types: ['sent'], tags: [], metadata },
+        ],
+      },
+      (event) => (event.type === 'paid' ? ofCustomer(event) : ofCause(event)),
+    ],
+    [
+      {
+        items: [
+          { ...any, data },
+          { types: ['sent'], tags: [] },
+        ],
+      },
+      (event) => event.type === 'sent' || ofCustomer(event),
+    ],
+  ];
+}
+
+/** Each condition must fail just before the last match, and hold at it. */
+async function compareConditions(leader: ComposedPipeline, random: SeededRandom, nextId: () => number): Promise<void> {
+  const read = { direction: 'forwards', from: null, limit: null, filter: null } as const;
+  const batches = await Array.fromAsync(leader.readAll({ ...read, consistency: { kind: 'linearizable' } }, signal));
+  const all = batches.flatMap(({ wire }) => ReadResponse.decode(wire).events);
+  const [query, test] = pick(random, fieldQueries(random));
+  const last = all.findLast(test)?.position ?? null;
+  const outcome = (afterPosition: number | null) =>
+    leader.append(transaction([part('probe', [nextId()])], { query, afterPosition }), signal).then(
+      () => 'accepted',
+      (error: unknown) => (isStoreError(error) ? error.code : error),
+    );
+  const label = `a condition on ${JSON.stringify(query)} with a match at ${String(last)}`;
+  if (last !== null) deepStrictEqual(await outcome(last === 0 ? null : last - 1), 'APPEND_CONDITION_FAILED', label);
+  deepStrictEqual(await outcome(last), 'accepted', label);
+}
 
 function questions(random: SeededRandom, ids: number): Question[] {
   const search = (...conditions: SearchCondition[]) => ({ kind: 'search', conditions }) as const;
@@ -113,16 +175,20 @@ function questions(random: SeededRandom, ids: number): Question[] {
   const pattern = pick(random, ['^a-|^a$', '^(?:A-|b-1)']);
   const keys = pick(random, [['correlationId'], ['correlationId', '$causationId'], ['correlationId', 'user']]);
   const ofCustomer = { kind: 'data', keys: CUSTOMERS.paths, value } as const;
-  const hasCustomer = ({ data }: RecordedEvent) => hasFieldValue(data, CUSTOMERS.paths, value);
+  const hasCustomer = ({ data }: RecordedEvent) => hasFieldValue(parseFields(data), CUSTOMERS.paths, value);
   const paid = { kind: 'query', query: { items: [{ types: ['paid'], tags: [] }] } } as const;
   return [
+    ...fieldQueries(random).map(([query, test]): Question => [
+      { kind: 'query', query },
+      (event) => event.type === '$removal' || test(event),
+    ]),
     [{ kind: 'stream-prefix', prefix }, ({ streamId }) => streamId.startsWith(prefix)],
     [{ kind: 'stream-regex', pattern }, ({ streamId }) => new RegExp(pattern).test(streamId)],
     [search({ kind: 'event-id', id }), (event) => event.id === id],
-    [search({ kind: 'metadata', keys, value }), ({ metadata }) => hasFieldValue(metadata, keys, value)],
+    [search({ kind: 'metadata', keys, value }), ({ metadata }) => hasFieldValue(parseFields(metadata), keys, value)],
     [
       search({ ...ofCustomer, value: 'x', ignoresCase: true }),
-      ({ data }) => ['x', 'X'].some((x) => hasFieldValue(data, CUSTOMERS.paths, x)),
+      ({ data }) => ['x', 'X'].some((x) => hasFieldValue(parseFields(data), CUSTOMERS.paths, x)),
     ],
     [search(ofCustomer), hasCustomer],
     [
@@ -134,7 +200,7 @@ function questions(random: SeededRandom, ids: number): Question[] {
         values: [value, 'x', 'X'],
         negated: false,
       }),
-      ({ data }) => [value, 'x', 'X'].some((one) => hasFieldValue(data, CUSTOMERS.paths, one)),
+      ({ data }) => [value, 'x', 'X'].some((one) => hasFieldValue(parseFields(data), CUSTOMERS.paths, one)),
     ],
     [search(ofCustomer, paid), (event) => event.type === 'paid' && hasCustomer(event)],
     [

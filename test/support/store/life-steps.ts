@@ -40,6 +40,12 @@ export type LifeStep =
 /** The tag of all events that steps append. */
 export const LIFE_TAG = 'life';
 const NOTHING_VISIBLE = { query: { items: [{ types: [], tags: [LIFE_TAG] }] }, afterPosition: null };
+/** The same, for events whose metadata is {@link LIFE_METADATA}. */
+export const NO_VISIBLE_FIELD = {
+  query: { items: [{ types: [], tags: [], metadata: [{ key: ['label'], value: LIFE_TAG }] }] },
+  afterPosition: null,
+};
+export const LIFE_METADATA = Buffer.from(JSON.stringify({ label: LIFE_TAG }));
 
 /** Carries the step out on the model. `ids` are those of the appended events. */
 export function applyStep(model: LifeModel, one: LifeStep, ids: readonly number[], now: number): Outcome {

@@ -109,7 +109,12 @@ function matches(query: Query, event: ProposedEvent): boolean {
   for (const item of query.items) {
     const typeFits = item.types.length === 0 || item.types.some((type) => type === event.type);
     const tagsFit = !item.tags.some((tag) => !event.tags.some((own) => own === tag));
-    if (typeFits && tagsFit) return true;
+    // The model knows only fields at the top of valid data.
+    const fieldsFit = (item.data ?? []).every(({ key, value }) => {
+      const data = JSON.parse(Buffer.from(event.data).toString()) as Record<string, unknown>;
+      return key.some((name) => String(data[name]) === value);
+    });
+    if (typeFits && tagsFit && fieldsFit) return true;
   }
   return false;
 }

@@ -21,7 +21,7 @@ import {
   DeleteStreamRequest,
   StoreIdentity as StoreMessage,
 } from '../../../wire/gen/graveyar/v1/event_store.ts';
-import { toQuery } from '../filter-request.ts';
+import { queryOf } from '../../../wire/filter.ts';
 import { isCanonicalAppend } from './canonical/check-append.ts';
 import { isChecked } from './canonical/checked-messages.ts';
 import { readCanonicalAppend, VERSIONS } from './canonical/read-append.ts';
@@ -187,5 +187,8 @@ function readTransaction(reader: RequestReader, prepared: PreparedEvents): Appen
 function toCondition({ query, all = false, afterPosition }: ConditionMessage): AppendCondition {
   if (query === undefined && !all) throw invalidArgument('condition.query', 'must be set');
   if (query !== undefined && all) throw invalidArgument('condition', 'has both query and all', 'one of them');
-  return { query: query === undefined ? EVERY_EVENT : toQuery(query), afterPosition: afterPosition ?? null };
+  return {
+    query: query === undefined ? EVERY_EVENT : queryOf(query, 'condition.query'),
+    afterPosition: afterPosition ?? null,
+  };
 }

@@ -8,6 +8,7 @@ import type { Filter } from '../../../domain/query/filter.ts';
 import type { GroupStatus } from '../../../jobs/consumer-groups/group-status.ts';
 import type { LagSamples } from '../../../jobs/consumer-groups/lag/lag-history.ts';
 import { settingsInEffect } from '../../../jobs/consumer-groups/state/tuning.ts';
+import { queryMessage } from '../../../wire/filter.ts';
 import { GetGroupResponse, ListGroupsResponse } from '../../../wire/gen/graveyar/v1/consumer_groups.ts';
 import type {
   ConsumerGroup,
@@ -93,9 +94,7 @@ function filterMessage(filter: Filter): FilterMessage {
       return { kind: { $case: 'streamRegex', streamRegex: filter.pattern } };
     case 'type-regex':
       return { kind: { $case: 'typeRegex', typeRegex: filter.pattern } };
-    case 'query': {
-      const items = filter.query.items.map(({ types, tags }) => ({ types: [...types], tags: [...tags] }));
-      return { kind: { $case: 'query', query: { items } } };
-    }
+    case 'query':
+      return { kind: { $case: 'query', query: queryMessage(filter.query) } };
   }
 }

@@ -5,21 +5,24 @@
  * newest events are left to check.
  *
  * Invariants: the number of searches at once and the number of appends here are bounded; a search
- * ends when its append is answered, at the latest after `waitMillisMax`.
+ * ends when its append is answered, at the latest after `waitMillisMax`. A search for fields that
+ * does not fit into a load may read the whole store. Such a *scan* has slots of its own, and at most
+ * half of the room for appends, so that other conditions go on.
  *
  * A search before admission would also run for duplicates and on followers. A search in order, with
  * a budget, would reject conditions that are merely slow.
  */
 import type { CompiledQuery } from '../../../domain/query/compiled-query.ts';
 import { EVERY_EVENT } from '../../../domain/query/query.ts';
-import type { Query } from '../../../domain/query/query.ts';
 import { isStoreError, StoreError } from '../../../domain/errors.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
 import type { WorkSlices } from '../../../lib/flow/work-slices.ts';
 import { describeDuration } from '../../../lib/text/quantities.ts';
 import type { StoreReads } from '../../../ports/store-reads.ts';
+import { matchesQuery } from '../../../record/stored-append.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
+import { queryAdvice } from '../../search/index-advice.ts';
 import type { ConditionProgress } from './condition-progress.ts';
 import type { PendingAppend } from '../pending-append.ts';
 
@@ -36,11 +39,40 @@ export interface ConditionLimits {
 }
 
 type Chunk = readonly StoredAppend[];
+type Chunks = AsyncIterable<Chunk> | Iterable<Chunk>;
 
 /** When at most this many positions are left, the newest events in memory cover them. */
 const CLOSE = 1024;
-/** Events tested between two readings of the clock. */
+/** Events tested between two readings of the clock, unless their content is tested. */
 const TESTS_AT_ONCE = 64;
+/** Scans share the processor, so with more of them, all would miss their deadline. */
+const SCANS_MAX = 4;
+
+/** The appends in one kind of search, or waiting for it. */
+class Room {
+  count = 0;
+  #bytes = 0;
+  readonly #limits: Pick<ConditionLimits, 'appendsMax' | 'bytesMax'>;
+
+  constructor(appendsMax: number, bytesMax: number) {
+    this.#limits = { appendsMax, bytesMax };
+  }
+
+  /** Counts the append during `work`. Rejects with OVERLOADED if there is no room. */
+  async hold({ bytes, condition }: PendingAppend, work: () => Promise<unknown>): Promise<void> {
+    const { appendsMax, bytesMax } = this.#limits;
+    if (this.count >= appendsMax) throw overloaded('appends', appendsMax, condition?.advice);
+    if (this.count > 0 && this.#bytes + bytes > bytesMax) throw overloaded('bytes', bytesMax, condition?.advice);
+    this.count += 1;
+    this.#bytes += bytes;
+    try {
+      await work();
+    } finally {
+      this.count -= 1;
+      this.#bytes -= bytes;
+    }
+  }
+}
 
 export class ConditionChecks {
   readonly #store: StoreReads;
@@ -49,8 +81,10 @@ export class ConditionChecks {
   readonly #slices: WorkSlices;
   readonly #searches: ConcurrencyLimit;
   readonly #searched: (pending: PendingAppend) => void;
+  readonly #scans = new ConcurrencyLimit(SCANS_MAX);
+  readonly #room: Room;
+  readonly #scanRoom: Room;
   #count = 0;
-  #bytes = 0;
 
   /** `searched` gets each append after its search, answered or not. */
   constructor(
@@ -65,6 +99,8 @@ export class ConditionChecks {
     this.#slices = context.slices;
     this.#searches = new ConcurrencyLimit(limits.searchesMax);
     this.#searched = searched;
+    this.#room = new Room(limits.appendsMax, limits.bytesMax);
+    this.#scanRoom = new Room(Math.ceil(limits.appendsMax / 2), limits.bytesMax / 2);
   }
 
   /** Appends in a search or waiting for one. */
@@ -77,53 +113,71 @@ export class ConditionChecks {
    * is aborted when decided appends may never be applied; that ends the wait.
    */
   async search(pending: PendingAppend, condition: ConditionProgress, over: AbortSignal): Promise<void> {
-    const refusal = this.#overload(pending);
     this.#count += 1;
-    this.#bytes += pending.bytes;
     const left = pending.admittedAt + this.#limits.waitMillisMax - this.#clock.monotonicMillis();
     const cancel = this.#clock.setTimer(Math.max(0, left), () => {
-      pending.fail(expired(this.#limits.waitMillisMax));
+      pending.fail(expired(this.#limits.waitMillisMax, condition.advice));
     });
     try {
-      if (refusal !== null) pending.fail(refusal);
-      else await this.#searches.run(() => this.#search(pending, condition, over));
+      await this.#room.hold(pending, async () => {
+        const { query, hasFields } = condition.query;
+        if (await this.#searches.run(() => this.#search(pending, condition, over, !hasFields))) return;
+        condition.advice = queryAdvice(query, await this.#store.indexes());
+        await this.#scanRoom.hold(pending, () => this.#scans.run(() => this.#search(pending, condition, over, true)));
+      });
     } catch (error) {
       if (isStoreError(error)) pending.fail(error);
       else if (!over.aborted) throw error;
     } finally {
       cancel();
       this.#count -= 1;
-      this.#bytes -= pending.bytes;
       this.#searched(pending);
     }
   }
 
-  async #search(pending: PendingAppend, condition: ConditionProgress, over: AbortSignal): Promise<void> {
-    if (pending.answered) return;
+  /** Resolves to false if the search must go on with more than a load, but may not. */
+  async #search(
+    pending: PendingAppend,
+    condition: ConditionProgress,
+    over: AbortSignal,
+    mayStream: boolean,
+  ): Promise<boolean> {
+    if (pending.answered) return true;
     const { searchEnd } = condition;
     if (this.#store.appliedEnd < searchEnd) await this.#store.waitForApplied(searchEnd, over);
     // Events that were applied in the meantime are searched too, unless they are few.
     do {
       const end = this.#store.appliedEnd;
-      if (condition.checkedEnd < end && !(await this.#searchUpTo(end, pending, condition))) return;
+      if (condition.checkedEnd < end) {
+        condition.removals = this.#store.removals;
+        const candidates = await this.#candidates(condition, mayStream);
+        if (candidates === null) return false;
+        if (!(await this.#searchUpTo(end, candidates, pending, condition))) return true;
+      }
       condition.checkedEnd = Math.max(condition.checkedEnd, end);
       condition.searched = true;
     } while (this.#store.appliedEnd - condition.checkedEnd > CLOSE);
+    return true;
   }
 
   /**
    * Resolves to true when no event below `end` matches. Resolves to false also when the append was
    * answered in the meantime.
    */
-  async #searchUpTo(end: number, pending: PendingAppend, condition: ConditionProgress): Promise<boolean> {
+  async #searchUpTo(
+    end: number,
+    candidates: Chunks,
+    pending: PendingAppend,
+    condition: ConditionProgress,
+  ): Promise<boolean> {
     const { query, checkedEnd } = condition;
-    condition.removals = this.#store.removals;
-    for await (const chunk of await this.#candidates(query.query, checkedEnd)) {
+    const step = query.hasFields ? 1 : TESTS_AT_ONCE;
+    for await (const chunk of candidates) {
       for (const append of chunk) {
         if (append.firstPosition >= end) return true;
         if (query.query === EVERY_EVENT && append.isSystem) continue;
-        for (let at = Math.max(0, checkedEnd - append.firstPosition); at < append.count; at += TESTS_AT_ONCE) {
-          const match = firstMatch(query, append, at, Math.min(at + TESTS_AT_ONCE, append.count));
+        for (let at = Math.max(0, checkedEnd - append.firstPosition); at < append.count; at += step) {
+          const match = firstMatch(query, append, at, Math.min(at + step, append.count));
           if (match !== null && (condition.hidden === null || !(await condition.ignores(append.streamId)))) {
             condition.match = match;
             return false;
@@ -138,18 +192,12 @@ export class ConditionChecks {
     return true;
   }
 
-  /** The appends from this position on that may match. */
-  async #candidates(query: Query, from: number): Promise<AsyncIterable<Chunk> | Iterable<Chunk>> {
-    if (query === EVERY_EVENT) return this.#store.readAll(from, 'forwards', '', false);
-    const loaded = await this.#store.loadQuery(query, from, 'forwards');
-    return loaded === null ? this.#store.readQuery(query, from, 'forwards') : [loaded];
-  }
-
-  #overload(pending: PendingAppend): StoreError | null {
-    const { appendsMax, bytesMax } = this.#limits;
-    if (this.#count >= appendsMax) return overloaded('appends', appendsMax);
-    if (this.#count > 0 && this.#bytes + pending.bytes > bytesMax) return overloaded('bytes', bytesMax);
-    return null;
+  /** The unchecked appends that may match, or null if they need a streamed read that may not be. */
+  async #candidates({ query: { query }, checkedEnd }: ConditionProgress, mayStream: boolean): Promise<Chunks | null> {
+    if (query === EVERY_EVENT) return this.#store.readAll(checkedEnd, 'forwards', '', false);
+    const loaded = await this.#store.loadQuery(query, checkedEnd, 'forwards');
+    if (loaded !== null) return [loaded];
+    return mayStream ? this.#store.readQuery(query, checkedEnd, 'forwards') : null;
   }
 }
 
@@ -158,18 +206,18 @@ export class ConditionChecks {
  */
 function firstMatch(query: CompiledQuery, append: StoredAppend, from: number, to: number): number | null {
   for (let ordinal = from; ordinal < to; ordinal++) {
-    if (query.test(append.facts(ordinal))) return append.firstPosition + ordinal;
+    if (matchesQuery(query, append, ordinal)) return append.firstPosition + ordinal;
   }
   return null;
 }
 
-function expired(waitMillisMax: number): StoreError<'DEADLINE_EXCEEDED'> {
+function expired(waitMillisMax: number, advice: string | undefined): StoreError<'DEADLINE_EXCEEDED'> {
   const reason = `the append's condition could not be evaluated within ${describeDuration(waitMillisMax)}`;
-  const advice = 'use a rarer tag or type, or a later position';
-  return new StoreError('DEADLINE_EXCEEDED', `${reason}; nothing was done: ${advice}`, { reason });
+  const rest = advice === undefined ? ': use a rarer tag or type, or a later position' : `. ${advice}`;
+  return new StoreError('DEADLINE_EXCEEDED', `${reason}; nothing was done${rest}`, { reason });
 }
 
-function overloaded(unit: string, limit: number): StoreError<'OVERLOADED'> {
-  const message = `too many append conditions are being evaluated: the server takes ${limit} ${unit}; nothing was done, try again later`;
+function overloaded(unit: string, limit: number, advice: string | undefined): StoreError<'OVERLOADED'> {
+  const message = `too many append conditions are being evaluated: the server takes ${limit} ${unit}; nothing was done, try again later${advice === undefined ? '' : `. ${advice}`}`;
   return new StoreError('OVERLOADED', message, { queue: `appends with a condition, in ${unit}`, limit });
 }

@@ -23,6 +23,8 @@ export class ConditionProgress {
   searchEnd = 0;
   /** Whether the store was searched. Then only few events are left to check. */
   searched = false;
+  /** Says for people which index would spare the condition its scan. */
+  advice: string | undefined;
 
   constructor({ query, afterPosition, hides }: AppendCondition) {
     this.#hides = hides;

@@ -1,6 +1,7 @@
 /**
- * Types and tags of the newest events, in memory. The part of an append condition that must be
- * checked in the order of appends is checked here, without a read of the store.
+ * Types, tags and watched fields of the newest events, in memory. The part of an append condition
+ * that must be checked in the order of appends is checked here, without a read of the store. The
+ * content of events is not kept, so only the store can confirm a match by a field.
  *
  * Invariants: holds every event from `start` up to the newest decided one, applied or not.
  * Recording begins with the first condition and ends after a whole generation without one, so that
@@ -9,13 +10,16 @@
  */
 import type { DecidedAppend } from '../../../domain/append.ts';
 import type { CompiledQuery } from '../../../domain/query/compiled-query.ts';
+import { fieldsOf, namesFields, namesTerms } from '../../../domain/query/query.ts';
 import type { QueryItem } from '../../../domain/query/query.ts';
 import { isSystemStream } from '../../../domain/removal/stream-metadata.ts';
+import { partitionPoint } from '../../../lib/collections/partition-point.ts';
+import { termOf, WatchedFields } from './watched-fields.ts';
 
 /** Limits of one generation. */
 export interface GenerationBounds {
   readonly events: number;
-  /** UTF-16 code units of their types, tags and stream ids. */
+  /** UTF-16 code units of their types, tags, stream ids and terms of fields. */
   readonly characters: number;
 }
 
@@ -27,13 +31,16 @@ interface PlacedFacts {
   readonly type: string;
   readonly tags: readonly string[];
   /**
-   * The last check that tested this event. A check tests each event once, even if several items of
-   * the query may match it.
+   * The last check that tested this event. A check tests each event once for all items without
+   * fields, even if several of them may match it.
    */
   testedBy: number;
 }
 
 const NONE: readonly PlacedFacts[] = [];
+const NO_TERMS: readonly string[] = [];
+/** An entry of a map takes as much memory as this many characters. */
+const ENTRY_CHARACTERS = 64;
 
 class Generation {
   readonly start: number;
@@ -43,12 +50,16 @@ class Generation {
   readonly #ordinary: PlacedFacts[] = [];
   readonly #byType = new Map<string, PlacedFacts[]>();
   readonly #byTag = new Map<string, PlacedFacts[]>();
+  readonly #byField = new Map<string, PlacedFacts[]>();
+  /** The events whose fields are unknown, and so may have any value. */
+  readonly #unexamined: PlacedFacts[] = [];
 
   constructor(start: number) {
     this.start = start;
   }
 
-  add(facts: PlacedFacts): void {
+  /** `terms` is null if the fields of the event are unknown. */
+  add(facts: PlacedFacts, terms: readonly string[] | null): void {
     this.events += 1;
     this.characters += facts.type.length + facts.streamId.length;
     if (!isSystemStream(facts.streamId)) this.#ordinary.push(facts);
@@ -57,14 +68,28 @@ class Generation {
       this.characters += tag.length;
       addTo(this.#byTag, tag, facts);
     }
+    if (terms === null) this.#unexamined.push(facts);
+    for (const term of terms ?? NO_TERMS) {
+      this.characters += term.length + ENTRY_CHARACTERS;
+      addTo(this.#byField, term, facts);
+    }
+  }
+
+  /** Returns, for each field of the item, lists with all events that may have the field. */
+  withFields(item: QueryItem): Lists[] {
+    return fieldsOf(item).map(({ source, key: keys, value }) => [
+      ...keys.map((key) => this.#byField.get(termOf(source, key, value)) ?? NONE),
+      this.#unexamined,
+    ]);
   }
 
   /**
    * Lists that together contain every event the item can match: that of its rarest tag, or those of
-   * its types.
+   * its types. The item must have no fields.
    */
-  candidates({ types, tags }: QueryItem): readonly (readonly PlacedFacts[])[] {
-    if (types.length === 0 && tags.length === 0) return [this.#ordinary];
+  candidates(item: QueryItem): Lists {
+    if (!namesTerms(item)) return [this.#ordinary];
+    const { types, tags } = item;
     const ofTypes = types.map((type) => this.#byType.get(type) ?? NONE);
     let length = types.length === 0 ? Infinity : ofTypes.reduce((sum, list) => sum + list.length, 0);
     let candidates = ofTypes;
@@ -80,6 +105,7 @@ class Generation {
 
 export class RecentEvents {
   readonly #bounds: GenerationBounds;
+  #fields = new WatchedFields();
   #young: Generation | null = null;
   #old: Generation | null = null;
   /** Whether a condition was checked since the younger generation began. */
@@ -97,16 +123,24 @@ export class RecentEvents {
 
   /**
    * To be called for each condition. Events are held from `nextPosition` on, if not from earlier.
+   * Returns the position from which on {@link match} can answer the query.
    */
-  begin(nextPosition: number): void {
+  begin(nextPosition: number, { query, hasFields }: CompiledQuery): number {
     this.#asked = true;
     this.#young ??= new Generation(nextPosition);
+    return Math.max(this.start ?? nextPosition, hasFields ? this.#fields.watch(query, nextPosition) : 0);
+  }
+
+  /** To be called between two groups of appends. */
+  nextGroup(): void {
+    this.#fields.nextGroup();
   }
 
   /** Discards everything, because events may have been removed. */
   clear(): void {
     this.#young = null;
     this.#old = null;
+    if (!this.#fields.isEmpty) this.#fields = new WatchedFields();
   }
 
   /** Adds the events of the newest decided append. */
@@ -117,16 +151,20 @@ export class RecentEvents {
       this.#young = this.#asked ? new Generation(firstPosition) : null;
       if (this.#young === null) this.#old = null;
       this.#asked = false;
+      this.#fields.dropUnused();
     }
-    for (const [ordinal, { type, tags }] of events.entries()) {
-      this.#young?.add({ position: firstPosition + ordinal, streamId, type, tags, testedBy: 0 });
+    const examines = !this.#fields.isEmpty && !isSystemStream(streamId);
+    for (const [ordinal, event] of events.entries()) {
+      const facts = { position: firstPosition + ordinal, streamId, type: event.type, tags: event.tags, testedBy: 0 };
+      this.#young?.add(facts, examines ? this.#fields.termsOf(event) : NO_TERMS);
     }
   }
 
   /**
    * The position of an event at or after `from` that the query matches; null when there is none.
-   * `from` must not be below {@link start}. Each tested event uses up one of `tests`; returns
-   * `too-many` when none are left. Events of `ignored` streams do not match.
+   * If the query has fields, the event only may match. `from` must not be below the result of
+   * {@link begin}. Each tested event uses up one of `tests`; returns `too-many` when none are left.
+   * Events of `ignored` streams do not match.
    */
   match(
     query: CompiledQuery,
@@ -137,23 +175,44 @@ export class RecentEvents {
     this.#checks += 1;
     for (const generation of [this.#young, this.#old]) {
       if (generation === null) continue;
-      for (const item of query.query.items) {
-        for (const list of generation.candidates(item)) {
+      for (const [number, item] of query.query.items.entries()) {
+        const byField = namesFields(item) ? generation.withFields(item) : null;
+        for (const list of byField === null ? generation.candidates(item) : shortest(byField)) {
           // Conditions mostly concern the newest few events, so search from the end.
           for (let at = list.length - 1; at >= 0; at--) {
             const facts = list[at];
             if (facts === undefined || facts.position < from) break;
-            if (facts.testedBy === this.#checks) continue;
-            facts.testedBy = this.#checks;
+            if (byField === null) {
+              if (facts.testedBy === this.#checks) continue;
+              facts.testedBy = this.#checks;
+            }
             if (tests.left <= 0) return 'too-many';
             tests.left -= 1;
-            if (query.test(facts) && ignored?.has(facts.streamId) !== true) return facts.position;
+            const isMatch =
+              byField === null
+                ? query.test(facts)
+                : (query.itemsByTerms(facts) & (1 << number)) !== 0 && isInAll(byField, facts);
+            if (isMatch && ignored?.has(facts.streamId) !== true) return facts.position;
           }
         }
       }
     }
     return null;
   }
+}
+
+/** Lists of events, each in the order of positions. */
+type Lists = readonly (readonly PlacedFacts[])[];
+
+function shortest(byField: readonly Lists[]): Lists {
+  const sizeOf = (lists: Lists): number => lists.reduce((sum, { length }) => sum + length, 0);
+  return byField.reduce((best, lists) => (sizeOf(lists) < sizeOf(best) ? lists : best));
+}
+
+function isInAll(byField: readonly Lists[], facts: PlacedFacts): boolean {
+  const hasIt = (list: readonly PlacedFacts[]): boolean =>
+    list[partitionPoint(list.length, (at) => (list[at]?.position ?? 0) < facts.position)] === facts;
+  return byField.every((lists) => lists.some(hasIt));
 }
 
 function addTo(index: Map<string, PlacedFacts[]>, term: string, facts: PlacedFacts): void {

@@ -8,6 +8,7 @@
 import type { StreamHead } from '../../../domain/append.ts';
 import { streamTombstoned } from '../../../domain/errors.ts';
 import type { Lookup, TypeLookup } from '../../../domain/query/lookup.ts';
+import { namesFields } from '../../../domain/query/query.ts';
 import type { Query } from '../../../domain/query/query.ts';
 import { decodeRetention, KEEP_ALL, streamExists, visibleFrom } from '../../../domain/removal/retention.ts';
 import type { Retention, VisibleFrom } from '../../../domain/removal/retention.ts';
@@ -38,6 +39,7 @@ import { EventCache } from '../cache/event-cache.ts';
 import { RecentKeys } from '../cache/tables.ts';
 import type { ErasedForRead, Erasures } from '../erasures.ts';
 import { isForgottenRecord, readIdsKeptFrom } from '../forgotten-records.ts';
+import { loadFieldQuery, readFieldQuery } from '../../indexes/field-queries.ts';
 import type { IndexReader } from '../../indexes/index-store.ts';
 import { Indexes } from '../../indexes/indexes.ts';
 import { loadIndexed, readIndexed } from '../../indexes/read-indexed.ts';
@@ -193,7 +195,7 @@ export class EventReads {
       view: raw,
       loader: this.#loaderFrom(view, from),
       indexes: this.indexes,
-      lookups,
+      alternatives: [lookups],
       from,
       direction,
     };
@@ -246,11 +248,17 @@ export class EventReads {
   readQuery(query: Query, from: number, direction: ReadDirection, lookups: readonly Lookup[] = []): Chunks {
     const view = this.#applied.view();
     const loader = this.#loaderFrom(view, from);
+    const read = { view, loader, indexes: this.indexes, from, direction };
+    if (query.items.some(namesFields)) {
+      return readFieldQuery(read, query, (terms, next) =>
+        terms === null ? readVisible(view, next, direction) : readQuery(view, loader, terms, next, direction),
+      );
+    }
     const scan = (next: number): Chunks => readQuery(view, loader, query, next, direction);
     if (lookups.length === 0) return scan(from);
     const scanDensity = (next: number): Promise<number> =>
       queryDensity({ ...view, cachedList: loader.cachedList }, query, next, direction);
-    return readIndexed({ view, loader, indexes: this.indexes, lookups, from, direction, scanDensity }, scan);
+    return readIndexed({ ...read, alternatives: [lookups], scanDensity }, scan);
   }
 
   loadIndexed(
@@ -260,12 +268,15 @@ export class EventReads {
   ): Promise<readonly StoredAppend[] | null> {
     const view = this.#batchingView();
     const loader = new RecordLoader(this.loadReader, this.#cache);
-    return loadIndexed({ view, loader, indexes: this.indexes, lookups, from, direction });
+    return loadIndexed({ view, loader, indexes: this.indexes, alternatives: [lookups], from, direction });
   }
 
   loadQuery(query: Query, from: number, direction: ReadDirection): Promise<readonly StoredAppend[] | null> {
     const loader = new RecordLoader(this.loadReader, this.#cache);
-    return loadQuery({ view: this.#batchingView(), loader, frequent: this.#frequent }, query, from, direction);
+    const parts = { view: this.#batchingView(), loader, frequent: this.#frequent };
+    const load = (terms: Query): Promise<readonly StoredAppend[] | null> => loadQuery(parts, terms, from, direction);
+    if (!query.items.some(namesFields)) return load(query);
+    return loadFieldQuery({ ...parts, indexes: this.indexes, from, direction }, query, load);
   }
 
   positionAtTime(micros: number): Promise<number> {
@@ -401,6 +412,12 @@ export class EventReads {
     if (head !== null) await this.#applied.untilVisible(head.lastPosition);
     return head;
   }
+}
+
+/** Reads all appends that the view has. A newer view would let one part of a read run ahead. */
+async function* readVisible(view: StateView, from: number, direction: ReadDirection): Chunks {
+  const read = direction === 'forwards' ? readAllForwards : readAllBackwards;
+  for await (const chunk of read(view, from)) yield await view.visible(recordsIn(chunk));
 }
 
 /**

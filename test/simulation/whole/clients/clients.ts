@@ -5,9 +5,10 @@
  */
 import { RecordingClient } from '../../../support/client/recording-client.ts';
 import type { StoreAccess } from '../../../support/client/recording-client.ts';
-import { Workload } from '../../../support/client/workload.ts';
+import { LABELS, Workload } from '../../../support/client/workload.ts';
 import type { AppendIntent, ReadIntent } from '../../../support/client/workload.ts';
 import type { Answer } from '../../../support/history/history.ts';
+import { choosing } from '../../../support/indexes/indexed-node.ts';
 import type { SeededRandom } from '../../../support/seeded-random.ts';
 import { Violation } from '../../virtual/violation.ts';
 import { callMember, machineAfter } from './client-call.ts';
@@ -42,7 +43,8 @@ export class WholeClients {
   }
 
   start(): void {
-    const { restMicros, clients } = this.#world.profile;
+    const { restMicros, clients, usesFields } = this.#world.profile;
+    if (usesFields) this.#switchIndex().catch((error: unknown) => this.#world.violated(error));
     for (let i = 0; i < clients; i++) {
       const client = new RecordingClient(this.#access(FIRST_CLIENT + i), this.#workload, this.recorder);
       client
@@ -66,6 +68,21 @@ export class WholeClients {
     return (await client.perform(this.#workload.plain())).result === 'ok';
   }
 
+  /** Creates and drops the index of the field, until the clients stop. */
+  async #switchIndex(): Promise<void> {
+    const index = { name: LABELS, source: 'metadata', paths: [LABELS], types: null } as const;
+    for (let id = 1; !this.#stopped; id++) {
+      const append = choosing(id, { builtIn: {}, fields: this.#random.chance(0.7) ? [index] : [] });
+      const machine = this.#choose();
+      this.#busy++;
+      await callMember(this.#world, FIRST_CLIENT - 2, machine, CALL_TIMEOUT_MICROS, (pipeline, signal) =>
+        pipeline.append(append, signal),
+      ).catch((error: unknown) => machineAfter(this.#world, error, machine));
+      this.#busy--;
+      await this.#rest(1_000, 400_000);
+    }
+  }
+
   #access(client: number): StoreAccess {
     const counted = async (operation: Promise<Answer | null>): Promise<Answer | null> => {
       this.#busy++;
@@ -80,7 +97,8 @@ export class WholeClients {
   }
 
   async #append(client: number, intent: AppendIntent): Promise<Answer | null> {
-    const append = appendOf(intent, this.#world.profile.dataBytesMax);
+    const { dataBytesMax, usesFields } = this.#world.profile;
+    const append = appendOf(intent, dataBytesMax, usesFields ? 'labels' : undefined);
     let machine = this.#choose();
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       const ask = (target: WholeMachine): Promise<Answer> =>

@@ -9,7 +9,7 @@ import type { EventBatch, ReadConsistency } from '../../../../src/pipeline/event
 import { ReadResponse } from '../../../../src/wire/gen/graveyar/v1/event_store.ts';
 import type { RecordedEvent } from '../../../../src/wire/gen/graveyar/v1/event_store.ts';
 import { appendAnswer, readAnswer } from '../../../support/client/recording-client.ts';
-import { checkEvent, dataOf, NEWEST_EVENTS, tagsOf } from '../../../support/client/workload.ts';
+import { checkEvent, dataOf, labelsOf, NEWEST_EVENTS, queryOf, tagsOf } from '../../../support/client/workload.ts';
 import type { AppendIntent, ReadIntent } from '../../../support/client/workload.ts';
 import type { Answer, Expected } from '../../../support/history/history.ts';
 import { NoAnswer } from './client-call.ts';
@@ -19,7 +19,7 @@ import { isPlain } from '../life/record.ts';
 export function appendOf(
   { parts, condition }: AppendIntent,
   dataBytesMax: number,
-  metadata = new Uint8Array(0),
+  metadata: Uint8Array | 'labels' = new Uint8Array(0),
 ): Append {
   const streams = parts.map(({ stream, ids, expected }) => ({
     streamId: stream,
@@ -28,13 +28,13 @@ export function appendOf(
       type: 'simulated',
       data: dataOf(id, dataBytesMax),
       contentType: 'application/octet-stream',
-      metadata,
+      metadata: metadata === 'labels' ? labelsOf(id) : metadata,
       tags: tagsOf(id),
     })),
     expectedVersion: versionOf(expected),
   }));
   if (condition === null) return { streams, condition };
-  const query = { items: [{ types: [], tags: [condition.tag] }] };
+  const query = queryOf(condition, parts, metadata === 'labels');
   return { streams, condition: { query, afterPosition: condition.after } };
 }
 

@@ -1,7 +1,7 @@
 // What is asked of an index, and what is put into it, must include every match.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { hasFieldValue } from '../../../../src/domain/query/field-value.ts';
+import { hasFieldValue, parseFields } from '../../../../src/domain/query/field-value.ts';
 import { NO_CHOICES } from '../../../../src/domain/query/index-definition.ts';
 import { JsonPaths } from '../../../../src/domain/query/json-paths.ts';
 import { lookupsOf } from '../../../../src/domain/query/lookup.ts';
@@ -44,7 +44,9 @@ it('the scanner finds every value that a search matches', () => {
         return false;
       });
       const values = ['7', '-1e+3', 'null', '', '"{:\\', '😀', '\uFEFFé'];
-      expect(found).toEqual(expect.arrayContaining(values.filter((value) => hasFieldValue(bytes, [path], value))));
+      expect(found).toEqual(
+        expect.arrayContaining(values.filter((value) => hasFieldValue(parseFields(bytes), [path], value))),
+      );
     }
   });
   fc.assert(property, { numRuns: 300 });

@@ -57,6 +57,19 @@ describe('a compiled query', () => {
 });
 
 describe('canonicalQuery', () => {
+  it('has the released text without fields, and tells fields apart', () => {
+    const terms = { types: ['B', 'A'], tags: ['x'] };
+    const textOf = (fields: Partial<QueryItem>): string => canonicalQuery({ items: [{ ...terms, ...fields }] });
+    expect([textOf({}), textOf({ data: [] })]).toEqual(Array(2).fill('[[["A","B"],["x"]]]'));
+    const [one, other] = [
+      { key: ['a', 'b'], value: '1' },
+      { key: ['a'], value: '1' },
+    ];
+    expect(textOf({ data: [one, other] })).toBe(textOf({ data: [other, { ...one, key: ['b', 'a'] }, one] }));
+    const distinct = [{}, { data: [one] }, { metadata: [one] }, { data: [other] }, { data: [{ ...one, value: '2' }] }];
+    expect(new Set(distinct.map(textOf)).size).toBe(distinct.length);
+  });
+
   it('does not depend on the order, and matches the same events', () => {
     fc.assert(
       fc.property(query, query, event, (a, b, e) => {

@@ -1,7 +1,7 @@
 // What the conditions on text and metadata match.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { hasFieldValue } from '../../../../src/domain/query/field-value.ts';
+import { hasFieldValue, parseFields } from '../../../../src/domain/query/field-value.ts';
 import { TextFinder } from '../../../../src/domain/query/text-finder.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { runs } from '../../../support/runs.ts';
@@ -77,12 +77,12 @@ it.each([
   ['{id:a}', 'id', 'a', false],
   ['["a"]', '0', 'a', false],
 ])('tests %j for %s = %j: %s', (metadata, key, value, expected) => {
-  expect(hasFieldValue(Buffer.from(metadata), ['other', key], value)).toBe(expected);
+  expect(hasFieldValue(parseFields(Buffer.from(metadata)), ['other', key], value)).toBe(expected);
 });
 
 it('reads the deepest metadata, and that with the most escapes', () => {
   const half = limits.metadataBytes / 2 - 10;
   for (const other of ['['.repeat(half) + ']'.repeat(half), `"${'\\n'.repeat(half)}"`]) {
-    expect(hasFieldValue(Buffer.from(`{"a":${other},"b":1}`), ['a', 'b'], '1')).toBe(true);
+    expect(hasFieldValue(parseFields(Buffer.from(`{"a":${other},"b":1}`)), ['a', 'b'], '1')).toBe(true);
   }
 });

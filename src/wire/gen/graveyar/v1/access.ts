@@ -57,8 +57,9 @@ export interface User {
 /** What the holders of a role may do. */
 export interface Grant {
   /**
-   * Actions: read, append, delete, erase, metadata, backup, match-hidden, group-consume, group-admin,
-   * group-push, projection-read, projection-admin, cluster-read, cluster-admin, users, full-backup.
+   * Actions: read, append, delete, erase, metadata, backup, match-hidden, match-hidden-fields,
+   * group-consume, group-admin, group-push, projection-read, projection-admin, cluster-read,
+   * cluster-admin, users, full-backup.
    */
   actions: string[];
   /**

@@ -124,7 +124,10 @@ export interface AppendConditionFailed {
   afterPosition?:
     | number
     | undefined;
-  /** True if the caller may not read the event. It counts because of the action match-hidden. */
+  /**
+   * True if the caller may not read the event. It counts because of the action match-hidden or
+   * match-hidden-fields.
+   */
   hidden?: boolean | undefined;
 }
 

@@ -381,6 +381,28 @@ export interface QueryItem {
   types: string[];
   /** Up to 32 tags, all of which the event must have. */
   tags: string[];
+  /**
+   * Instead of types and tags: an item that also names fields. Only for conditions and ReadAll,
+   * CountEvents and ListEventTypes. Servers before 0.7.0 refuse it as an item that matches
+   * everything.
+   */
+  withFields: ItemWithFields | undefined;
+}
+
+/**
+ * Matches an event that has one of the types, all of the tags, and all of the values. It needs at
+ * least one value. The values of a whole query may have 16 keys. Erased events, and those of system
+ * streams, have no values.
+ */
+export interface ItemWithFields {
+  /** See QueryItem. */
+  types: string[];
+  /** See QueryItem. */
+  tags: string[];
+  /** Values that the event must have in its data. */
+  data: MetadataValue[];
+  /** Values that the event must have in its metadata. */
+  metadata: MetadataValue[];
 }
 
 /** Selects events of the whole store. Exactly one kind must be set. */
@@ -2735,7 +2757,7 @@ export const Query: MessageFns<Query> = {
 };
 
 function createBaseQueryItem(): QueryItem {
-  return { types: [], tags: [] };
+  return { types: [], tags: [], withFields: undefined };
 }
 
 export const QueryItem: MessageFns<QueryItem> = {
@@ -2745,6 +2767,9 @@ export const QueryItem: MessageFns<QueryItem> = {
     }
     for (const v of message.tags) {
       writer.uint32(18).string(v!);
+    }
+    if (message.withFields !== undefined) {
+      ItemWithFields.encode(message.withFields, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -2776,6 +2801,93 @@ export const QueryItem: MessageFns<QueryItem> = {
             }
 
             message.tags.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.withFields = ItemWithFields.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseItemWithFields(): ItemWithFields {
+  return { types: [], tags: [], data: [], metadata: [] };
+}
+
+export const ItemWithFields: MessageFns<ItemWithFields> = {
+  encode(message: ItemWithFields, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.types) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.tags) {
+      writer.uint32(18).string(v!);
+    }
+    for (const v of message.data) {
+      MetadataValue.encode(v!, writer.uint32(26).fork()).join();
+    }
+    for (const v of message.metadata) {
+      MetadataValue.encode(v!, writer.uint32(34).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ItemWithFields {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseItemWithFields();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.types.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.tags.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.data.push(MetadataValue.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.metadata.push(MetadataValue.decode(reader, reader.uint32()));
             continue;
           }
         }

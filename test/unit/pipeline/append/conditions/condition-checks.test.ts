@@ -132,6 +132,32 @@ describe('an append with a slow condition', () => {
   });
 });
 
+describe('an append whose condition scans for a field', () => {
+  const data = [{ key: ['email'], value: 'ann@example.org' }];
+  const scanning: AppendCondition = { query: { items: [{ types: [], tags: [], data }] }, afterPosition: null };
+
+  it('leaves slots and room to conditions on tags', async () => {
+    const conditions = { ...DEFAULT_APPEND_OPTIONS.conditions, searchesMax: 1, appendsMax: 12 };
+    const { bench, search } = await filled({ conditions });
+    const asked = [1, 2, 3, 4, 5, 6, 7].map((n) => bench.ask(transaction([part(`s${n}`, [n])], scanning)));
+    await bench.load();
+    expect([search.open, ...asked.map(({ answer }) => answer).slice(5)]).toEqual([4, undefined, 'OVERLOADED']);
+    const byTag = bench.ask(transaction([part('t', [8])], never));
+    await bench.load();
+    expect([search.open, byTag.answer]).toEqual([5, undefined]);
+  });
+
+  it('fails with the command that creates the index, and without its value', async () => {
+    const { bench } = await filled();
+    const failure = bench.pipeline
+      .append(transaction([part('s', [1])], scanning), new AbortController().signal)
+      .catch(String);
+    await bench.load();
+    bench.clock.advance(DEFAULT_APPEND_OPTIONS.conditions.waitMillisMax);
+    expect(await failure).toMatch(/within 10 s.*nothing was done\. .* graveyar indexes create NAME --data email$/);
+  });
+});
+
 async function filled(
   options: ConstructorParameters<typeof AppendBench>[0] = {},
 ): Promise<{ readonly bench: AppendBench; readonly search: SlowSearch }> {

@@ -1,0 +1,203 @@
+// Queries that name fields, in conditions, reads and command handlers, through each API.
+import { credentials } from '@grpc/grpc-js';
+import { describe, expect, it, onTestFinished } from 'vitest';
+import type { GraveyarClient, QueryInput } from '../../../src/client/index.ts';
+import { MiB } from '../../../src/lib/sizes.ts';
+import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
+import { startTestStore } from '../../../src/testing/index.ts';
+import { queryMessage } from '../../../src/wire/filter.ts';
+import { ConsumerGroupsClient, CreateGroupRequest } from '../../../src/wire/gen/graveyar/v1/consumer_groups.ts';
+import { startLocal } from '../../support/cluster/local-servers.ts';
+import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
+import { loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';
+import { take } from '../../support/releases/run-release.ts';
+import { MemoryStore } from '../../support/store/memory-store.ts';
+import { webOfTest } from '../../support/web/web-of-test.ts';
+
+const ANN = 'ann@example.org';
+const FAILED = 'APPEND_CONDITION_FAILED';
+const byEmail = (value: string): QueryInput => ({ items: [{ types: ['registered'], data: { key: 'email', value } }] });
+
+function outcomeOf(work: Promise<unknown>): Promise<unknown> {
+  return work.then(
+    () => 'done',
+    (error: unknown) => (error as { code?: unknown }).code,
+  );
+}
+
+function register(client: GraveyarClient, streamId: string, email: string): Promise<unknown> {
+  const events = [{ type: 'registered', data: { email } }];
+  return outcomeOf(client.transaction([{ streamId, events }], { condition: { query: byEmail(email) } }));
+}
+
+describe.each([true, false])('a rule on an e-mail address, with an index: %s', (isIndexed) => {
+  async function start() {
+    const server = await startLocal({});
+    const client = server.client();
+    // No load can have this many events of the type.
+    for (let n = 0; n < 140; n++) await client.append('old', [{ type: 'registered', data: { email: `old-${n}` } }]);
+    if (isIndexed) await client.indexes.create('email', { data: 'email' });
+    const race = async (email: string) => {
+      const all = await Promise.all(Array.from({ length: 50 }, (_, n) => register(client, `user-${n}`, email)));
+      return ['done', FAILED].map((outcome) => all.filter((one) => one === outcome).length);
+    };
+    return { server, client, race };
+  }
+
+  it('lets one of 50 racing registrations win, and none after a client of KurrentDB', async () => {
+    const { server, race } = await start();
+    expect(await race(ANN)).toEqual([1, 49]);
+    const sdk = await loadSdk('@kurrent/kurrentdb-client');
+    const event = sdk.jsonEvent({ type: 'registered', data: { email: 'bob@example.org' } });
+    await sdkClient(sdk, server.address).appendToStream('moved-1', event);
+    expect(await race('bob@example.org')).toEqual([0, 50]);
+    expect(server.log).not.toContain('example.org');
+  });
+
+  it('frees the address at an erasure and at a deletion', async () => {
+    const { client } = await start();
+    const outcomes = [await register(client, 'a', ANN), await register(client, 'b', ANN)];
+    await client.eraseEvents('a', 'all', { reason: 'request' });
+    outcomes.push(await register(client, 'b', ANN), await register(client, 'c', ANN));
+    await client.deleteStream('b');
+    outcomes.push(await register(client, 'c', ANN));
+    expect(outcomes).toEqual(['done', FAILED, 'done', FAILED, 'done']);
+  });
+});
+
+it('matches where a search does, in reads, counts and conditions', async () => {
+  const client = (await serviceOfTest()).client();
+  const documents = [
+    ...['{"a":{"b":7}}', '{"a.b":"7"}', '{"a":[{"b":1},{"b":[7]}]}', '\uFEFF{"a":{"b":"\\u0037"}}', '{"c":7}'],
+    ...['{"a":{"b":7.0}}', '{"a":{"b":[[7]]}}', '{"a":{"b":7}', '{"a":{"b":7,"b":8}}', '[{"c":7}]', '{"b":7}', '7', ''],
+    ...[MiB, MiB + 1].map((length) => '{"c":7'.padEnd(length)),
+  ];
+  const data = { key: ['a.b', 'c'], value: 7 };
+  const query = { items: [{ data }] };
+  const failed: number[] = [];
+  for (const document of documents) {
+    const { lastPosition } = await client.append('s', [{ type: 't', data: Buffer.from(document) }]);
+    const condition = { query, afterPosition: lastPosition === 0 ? null : lastPosition - 1 };
+    const outcome = await outcomeOf(client.transaction([{ streamId: 'p', events: [{ type: 'p' }] }], { condition }));
+    if (outcome === FAILED) failed.push(lastPosition);
+  }
+  const searched = await client.readAll({ filter: { kind: 'search', data } }).toArray();
+  expect(searched.map(({ revision }) => revision)).toEqual([0, 1, 2, 3, 4, 14]);
+  const positions = searched.map(({ position }) => position);
+  expect(failed).toEqual(positions);
+  for (const kind of ['query', 'search'] as const) {
+    const read = await client.readAll({ filter: { kind, query } }).toArray();
+    expect(read.map(({ position }) => position)).toEqual(positions);
+    expect(await client.countEvents({ filter: { kind, query } })).toBe(positions.length);
+  }
+});
+
+it('reports how far a read has looked, so that only a later match fails the condition', async () => {
+  const client = (await serviceOfTest()).client();
+  const query = { items: [{ metadata: { key: 'course', value: 7 } }, { tags: ['closed'] }] };
+  const enrol = (course: number) => [{ type: 'enrolled', metadata: { course } }];
+  await client.append('s', [...enrol(7), { type: 'x', tags: ['closed'] }, ...enrol(8)]);
+  const read = client.readAll({ filter: { kind: 'query', query }, reportPosition: true });
+  expect([(await read.toArray()).length, read.examinedPosition]).toEqual([2, 2]);
+  const condition = { query, afterPosition: read.examinedPosition };
+  const append = (course: number) => client.transaction([{ streamId: 's', events: enrol(course) }], { condition });
+  await append(8);
+  await append(7);
+  await expect(append(7)).rejects.toMatchObject({ code: FAILED, position: 4 });
+});
+
+it('lets a command handler of the test kit fold only matching events, and take turns only for equal values', async () => {
+  const store = await startTestStore();
+  onTestFinished(() => store.stop());
+  const decided: string[] = [];
+  const handler = store.client.typed<{ type: 'registered'; data: { email: string } }>().commandHandler({
+    initialState: () => 0,
+    evolve: (count: number) => count + 1,
+    decide: (email: string, count) => {
+      decided.push(`${email} ${count}`);
+      return [email, 'unrelated'].map((one) => ({ type: 'registered' as const, data: { email: one } }));
+    },
+  });
+  const results = await Promise.all(
+    ['a', 'a', 'b'].map((email, n) => handler.handle({ streamId: `user-${n}`, query: byEmail(email) }, email)),
+  );
+  expect(results.map(({ state }) => state)).toEqual([1, 2, 1]);
+  expect(decided).toEqual(['a 0', 'b 0', 'a 1']);
+});
+
+it('decides over HTTP, and refuses items that are incomplete', async () => {
+  const { api } = await webOfTest(await serviceOfTest());
+  const data = [{ keys: ['email'], value: ANN }];
+  const appends = [{ streamId: 'user-1', events: [{ type: 'registered', data: { email: ANN } }] }];
+  const body = (item: object, afterPosition?: number) => ({
+    appends,
+    condition: { query: { items: [item] }, afterPosition },
+  });
+  const item = { withFields: { types: ['registered'], data } };
+  await api.ok('POST /transactions', body(item));
+  expect(await api.failure('POST /transactions', body(item))).toContain(FAILED);
+  const page = await api.ok(`GET /events?type=registered&dataKey=email&dataValue=${ANN}&reportPosition=true`);
+  expect(page).toMatchObject({ events: [{ position: 0 }], examinedPosition: 0 });
+  await api.ok('POST /transactions', body(item, 0));
+  for (const [wrong, message] of [
+    [{ ...item, types: ['registered'] }, 'is set together with types or tags'],
+    [{ withFields: { types: ['registered'], data: [] } }, 'has no value'],
+    [{ withFields: { data: [{ keys: ['email'] }] } }, 'data[0].value: must be set'],
+    [{ withFields: { data: [{ value: ANN }] } }, 'has 0 keys'],
+    [{ types: ['registered'], data }, 'data'],
+  ] as const) {
+    const { status, text } = await api.send('POST /transactions', body(wrong));
+    expect([status, text]).toEqual([400, expect.stringContaining(message)]);
+  }
+});
+
+it('is refused by subscriptions, consumer groups and projections', async () => {
+  const server = await startLocal({});
+  const client = server.client();
+  const query = byEmail(ANN);
+  const refusal = 'items[0]: names a field, which only conditions and reads can do';
+  for (const kind of ['query', 'search'] as const) {
+    await expect(async () => take(client.subscribe({ filter: { kind, query } }), 1)).rejects.toThrow(refusal);
+  }
+  await expect(client.groups.create('g', { filter: { kind: 'query', query } })).rejects.toThrow(refusal);
+  const script = `fromQuery(${JSON.stringify(query)}).when({ $any: () => {} })`;
+  await expect(client.serverProjections.create('p', script)).rejects.toThrow('"data"');
+
+  const raw = new ConsumerGroupsClient(server.address, credentials.createInsecure());
+  onTestFinished(() => raw.close());
+  const message = queryMessage({ items: [{ types: ['t'], tags: [], data: [{ key: ['a'], value: '1' }] }] });
+  const all = { filter: { kind: { $case: 'query', query: message } }, includeSystem: false } as const;
+  const request = {
+    ...CreateGroupRequest.decode(Buffer.of()),
+    name: 'g',
+    source: { kind: { $case: 'all', all } },
+  } as const;
+  expect(String(await new Promise((resolve) => raw.createGroup(request, resolve)))).toContain(refusal);
+});
+
+it("names the missing index also if the caller's deadline passes first", async () => {
+  const store = await MemoryStore.open();
+  const scanning = Promise.withResolvers<undefined>();
+  store.readQuery = async function* () {
+    await scanning.promise;
+    yield [];
+  };
+  const pipeline = createPipeline(store);
+  const client = (await serviceOfTest({ pipeline })).client();
+  onTestFinished(() => scanning.resolve(undefined));
+  await client.append('s', [{ type: 't' }]);
+  const [query, deadlineMillis] = [{ items: [{ metadata: { key: 'user id', value: ANN } }] }, 300];
+  const handler = client.typed().commandHandler({ initialState: () => 0, evolve: () => 0, decide: () => [] });
+  const command = /graveyar indexes create NAME --metadata 'user id'$/;
+  await expect(handler.handle({ streamId: 's', query }, undefined, { deadlineMillis })).rejects.toThrow(command);
+  const parts = [{ streamId: 's', events: [{ type: 't' }] }];
+  await expect(client.transaction(parts, { condition: { query }, deadlineMillis })).rejects.toThrow(command);
+});
+
+it('warns of a key that looks like a JSONPath, which would never match', async () => {
+  const warnings: string[] = [];
+  const client = (await serviceOfTest()).client({ onWarning: (text) => void warnings.push(text) });
+  const query = { items: [{ data: { key: '$.email', value: ANN } }] };
+  await client.transaction([{ streamId: 's', events: [{ type: 't' }] }], { condition: { query } });
+  expect(warnings).toEqual([expect.stringContaining('looks like a JSONPath')]);
+});

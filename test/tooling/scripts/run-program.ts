@@ -19,6 +19,7 @@ const SCRIPTS: Readonly<Record<string, Programs>> = {
     reads: ['bench/reads.ts', 'processor time of reads and of deliveries to subscribers'],
     search: ['bench/search/run-search.ts', 'searches compared with a read, and appends during a search'],
     indexes: ['bench/search/run-indexes.ts', 'lookups in a small and a large store, and what indexes cost appends'],
+    conditions: ['bench/search/run-conditions.ts', 'appends with a condition on a tag and on an indexed field'],
     failover: ['bench/failover.ts', 'time from killing the leader to the next append'],
     recovery: ['bench/recovery.ts', 'time to recover from network partitions'],
     large: ['bench/large/run-large.ts', 'the tasks of an operator on 50 million events with 1 GiB, beside a writer'],

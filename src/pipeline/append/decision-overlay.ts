@@ -74,8 +74,8 @@ export class DecisionOverlay implements DecisionView {
     const match = recent.match(condition.query, condition.checkedEnd, tests, condition.hidden);
     this.#tests -= given - tests.left;
     if (match === 'too-many') return 'unknown';
-    if (match === null || (this.#removals === 0 && condition.hidden === null && !condition.query.hasFields))
-      return match;
+    const isCertain = this.#removals === 0 && condition.hidden === null && !condition.query.hasFields;
+    if (match === null || isCertain) return match;
     // Only the store knows whether retention has removed the event, whether an ACL hides it, and
     // whether it really has a field.
     condition.searchEnd = match + 1;

@@ -21,11 +21,11 @@ const { values } = parseArgs({
 const IN_FLIGHT = 64;
 const TURN_MILLIS = 4000;
 const EVENTS_PER_APPEND = 50;
-const type = 'registered';
+const TYPE = 'registered';
 
 const emailOf = (name: string): string => `${hash('md5', name).slice(0, 16)}@example.org`;
 const eventOf = (email: string) => ({
-  type,
+  type: TYPE,
   tags: [`email:${email}`],
   data: { email, plan: 'basic', locale: 'de-AT' },
 });
@@ -51,8 +51,8 @@ async function fill(client: GraveyarClient): Promise<void> {
 }
 
 const sides: Readonly<Record<string, (email: string) => QueryInput>> = {
-  tag: (email) => ({ items: [{ types: [type], tags: [`email:${email}`] }] }),
-  field: (value) => ({ items: [{ types: [type], data: { key: 'email', value } }] }),
+  tag: (email) => ({ items: [{ types: [TYPE], tags: [`email:${email}`] }] }),
+  field: (value) => ({ items: [{ types: [TYPE], data: { key: 'email', value } }] }),
 };
 
 async function compare(client: GraveyarClient, pid: number): Promise<void> {

@@ -18,6 +18,12 @@ const ANN = 'ann@example.org';
 const FAILED = 'APPEND_CONDITION_FAILED';
 const byEmail = (value: string): QueryInput => ({ items: [{ types: ['registered'], data: { key: 'email', value } }] });
 
+const filtersOf = (query: QueryInput) =>
+  [
+    { kind: 'query', query },
+    { kind: 'search', query },
+  ] as const;
+
 function outcomeOf(work: Promise<unknown>): Promise<unknown> {
   return work.then(
     () => 'done',
@@ -85,10 +91,10 @@ it('matches where a search does, in reads, counts and conditions', async () => {
   expect(searched.map(({ revision }) => revision)).toEqual([0, 1, 2, 3, 4, 14]);
   const positions = searched.map(({ position }) => position);
   expect(failed).toEqual(positions);
-  for (const kind of ['query', 'search'] as const) {
-    const read = await client.readAll({ filter: { kind, query } }).toArray();
+  for (const filter of filtersOf(query)) {
+    const read = await client.readAll({ filter }).toArray();
     expect(read.map(({ position }) => position)).toEqual(positions);
-    expect(await client.countEvents({ filter: { kind, query } })).toBe(positions.length);
+    expect(await client.countEvents({ filter })).toBe(positions.length);
   }
 });
 
@@ -156,8 +162,8 @@ it('is refused by subscriptions, consumer groups and projections', async () => {
   const client = server.client();
   const query = byEmail(ANN);
   const refusal = 'items[0]: names a field, which only conditions and reads can do';
-  for (const kind of ['query', 'search'] as const) {
-    await expect(async () => take(client.subscribe({ filter: { kind, query } }), 1)).rejects.toThrow(refusal);
+  for (const filter of filtersOf(query)) {
+    await expect(async () => take(client.subscribe({ filter }), 1)).rejects.toThrow(refusal);
   }
   await expect(client.groups.create('g', { filter: { kind: 'query', query } })).rejects.toThrow(refusal);
   const script = `fromQuery(${JSON.stringify(query)}).when({ $any: () => {} })`;

@@ -179,7 +179,7 @@ export const NODE_FAULTS: readonly PlantedFault[] = [
   {
     name: 'in-flight-condition-unseen',
     mistake: 'conditions are checked only against applied events',
-    find: 'if (match === null || (this.#removals === 0 && condition.hidden === null)) return match;',
+    find: 'if (match === null || isCertain) return match;',
     replace: 'if (match === null || this.#removals === 0) return null;',
     caughtBy: whole(300),
   },

@@ -167,7 +167,7 @@ export function checkEvent(
 /** The key under which {@link labelsOf} repeats the tags of an event in its metadata. */
 export const LABELS = 'labels';
 
-/** Metadata with the tags of an event, so that a condition on a field can stand for one on a tag. */
+/** Repeats the tags of an event, so that a condition on a field can stand for one on a tag. */
 export function labelsOf(id: string): Uint8Array {
   return new TextEncoder().encode(JSON.stringify({ [LABELS]: tagsOf(id) }));
 }

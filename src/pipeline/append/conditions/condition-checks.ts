@@ -6,8 +6,8 @@
  *
  * Invariants: the number of searches at once and the number of appends here are bounded; a search
  * ends when its append is answered, at the latest after `waitMillisMax`. A search for fields that
- * does not fit into a load may read the whole store. Such a *scan* has slots of its own, and at most
- * half of the room for appends, so that other conditions go on.
+ * does not fit into a load may read the whole store. Such a *scan* has slots of its own, and at
+ * most half of the room for appends, so that other conditions go on.
  *
  * A search before admission would also run for duplicates and on followers. A search in order, with
  * a budget, would reject conditions that are merely slow.

@@ -79,6 +79,11 @@ function checkItem(given: unknown, path: string, takesFields: boolean): QueryIte
     types: checkList(asArray(types), `${path}.types`, checkText),
     tags: checkList(asArray(tags), `${path}.tags`, checkText),
   };
+  for (const [key, value] of Object.entries(fields)) {
+    // An item may carry keys of the application, but to ignore a field would widen the query.
+    if (!FIELD_SOURCES.some((source) => source === key) && looksLikeFields(value))
+      throw invalid(`${path}.${key}`, 'looks like a field, but has an unknown name', 'data or metadata');
+  }
   for (const source of FIELD_SOURCES) {
     if (fields[source] !== undefined)
       item = { ...item, [source]: oneOrMore(fields[source], `${path}.${source}`, checkField) };
@@ -88,6 +93,15 @@ function checkItem(given: unknown, path: string, takesFields: boolean): QueryIte
   if (!namesFields(item) && !namesTerms(item))
     throw invalid(path, 'matches everything', 'at least one type, tag or field');
   return item;
+}
+
+/** Recognizes a field, a list of fields, and an object with such `data` or `metadata`. */
+function looksLikeFields(value: unknown): boolean {
+  const { data, metadata } = (value ?? {}) as Record<string, unknown>;
+  const all = [value, data, metadata].flat() as (Record<string, unknown> | null | undefined)[];
+  return all.some(
+    (one) => (one?.['key'] ?? one?.['keys'] ?? one?.['op']) !== undefined && one?.['value'] !== undefined,
+  );
 }
 
 /** Converts a {@link MetadataMatch}. Throws InvalidArgumentError. */

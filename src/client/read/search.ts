@@ -140,7 +140,9 @@ export function queryWarning(query: QueryInput | undefined): string | undefined 
  */
 export function suggestIndex(error: unknown, query: () => Query): unknown {
   if (!(error instanceof DeadlineExceededError) || /\bindex\b/u.test(error.message)) return error;
-  const [field] = query().items.flatMap(fieldsOf);
+  const field = query()
+    .items.flatMap(fieldsOf)
+    .find(({ key }) => key.length === 1);
   const [key] = field?.key ?? [];
   if (field !== undefined && key !== undefined)
     error.message += `. If the field has no index, an administrator can run: ${createIndexCommand(field.source, key)}`;

@@ -200,6 +200,17 @@ it("names the missing index also if the caller's deadline passes first", async (
   await expect(client.transaction(parts, { condition: { query }, deadlineMillis })).rejects.toThrow(command);
 });
 
+it('refuses a field under a misspelt key, but still ignores other keys of the application', async () => {
+  const client = (await serviceOfTest()).client();
+  const field = { key: 'user', value: 'bob' };
+  const read = (more: object) =>
+    client.readAll({ filter: { kind: 'query', query: { items: [{ types: ['paid'], ...more }] } } }).toArray();
+  for (const [key, value] of Object.entries({ metaData: field, date: [field], withFields: { data: [field] } })) {
+    await expect(read({ [key]: value })).rejects.toThrow(`items[0].${key}: looks like a field`);
+  }
+  expect(await read({ date: new Date(), label: { value: 1 }, none: null })).toEqual([]);
+});
+
 it('warns of a key that looks like a JSONPath, which would never match', async () => {
   const warnings: string[] = [];
   const client = (await serviceOfTest()).client({ onWarning: (text) => void warnings.push(text) });

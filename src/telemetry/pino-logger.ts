@@ -1,14 +1,11 @@
 /**
  * The production logger, based on pino. It writes one JSON object per line for machines, or one
- * short line for people.
- *
- * Writes are synchronous, so that the last line before the process ends is never lost. This is
- * cheap, because the store logs little. Must not know what the fields mean.
+ * short line for people. Must not know what the fields mean.
  */
-import { writeSync } from 'node:fs';
 import { pino } from 'pino';
 import type { Logger as Pino } from 'pino';
 import { printable, printableLines } from '../lib/text/printable.ts';
+import { writeToStderr } from './log-output.ts';
 import type { LogFields, Logger, LogLevel } from './logger.ts';
 
 export type LogFormat = 'json' | 'pretty';
@@ -16,7 +13,7 @@ export type LogFormat = 'json' | 'pretty';
 export interface PinoLoggerOptions {
   readonly level: LogLevel;
   readonly format: LogFormat;
-  /** Gets every line with its newline. Default: standard error, synchronously. */
+  /** Gets every line with its newline. Default: standard error. */
   readonly write?: (line: string) => void;
   /** Fields that are added to every line. */
   readonly fields?: LogFields;
@@ -56,15 +53,6 @@ function wrap(target: Pino): Logger {
     debug: (message, fields = {}) => target.debug(fields, message),
     child: (fields) => wrap(target.child(fields)),
   };
-}
-
-function writeToStderr(line: string): void {
-  try {
-    writeSync(2, line);
-  } catch {
-    // The reader of the log has gone (closed pipe) or has stopped (full pipe). The store continues
-    // without the log.
-  }
 }
 
 /** The logged form of an error: its typed details if it has them, the stack, and its causes. */

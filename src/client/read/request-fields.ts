@@ -74,7 +74,8 @@ export function checkQuery(query: unknown, field: string, takesFields = true): Q
 
 function checkItem(given: unknown, path: string, takesFields: boolean): QueryItem {
   checkSpelling(given, { types: /type/iu, tags: /tag/iu }, path);
-  const { types = [], tags = [], ...fields } = given as Record<string, unknown>;
+  const fields = given as Record<string, unknown>;
+  const { types = [], tags = [] } = fields;
   let item: QueryItem = {
     types: checkList(asArray(types), `${path}.types`, checkText),
     tags: checkList(asArray(tags), `${path}.tags`, checkText),

@@ -211,6 +211,21 @@ it('refuses a field under a misspelt key, but still ignores other keys of the ap
   expect(await read({ date: new Date(), label: { value: 1 }, none: null })).toEqual([]);
 });
 
+it('takes a field from a getter of a class', async () => {
+  class Item {
+    readonly types = ['t'];
+    get data() {
+      return { key: 'n', value: 2 };
+    }
+  }
+  const client = (await serviceOfTest()).client();
+  await client.append(
+    's',
+    [1, 2].map((n) => ({ type: 't', data: { n } })),
+  );
+  expect(await client.countEvents({ filter: { kind: 'query', query: { items: [new Item()] } } })).toBe(1);
+});
+
 it('warns of a key that looks like a JSONPath, which would never match', async () => {
   const warnings: string[] = [];
   const client = (await serviceOfTest()).client({ onWarning: (text) => void warnings.push(text) });

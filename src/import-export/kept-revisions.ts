@@ -29,7 +29,11 @@ export class KeptRevisions {
     this.#isDryRun = isDryRun;
   }
 
-  /** Rejects if the server cannot keep revisions. Such a server sees no append in the request. */
+  /**
+   * Rejects if the server is too old to keep revisions. The check sends an invalid append, so it
+   * stores nothing. The SDK puts an append with `firstRevision` into the field `imports`. An old
+   * server does not know that field, and so complains that `appends` is empty.
+   */
   async checkServer(): Promise<void> {
     const part = { streamId: '', events: [], firstRevision: 0 };
     await this.#client.transaction([part], { sequence: true }).catch((error: unknown) => {

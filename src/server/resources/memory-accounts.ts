@@ -17,7 +17,11 @@ import type { MemoryPlan } from './memory-plan.ts';
 export interface MemoryAccounts {
   readonly requests: ByteBudget;
   readonly responses: ByteBudget;
-  /** Its limit includes the largest loan, and `lendToCache` sets aside what is not idle. */
+  /**
+   * The memory of the cache of events. Its limit is the cache's own share plus the most that the
+   * cache may borrow from `requests` and `responses`. While these two accounts need their memory,
+   * `lendToCache` lowers the capacity of the cache.
+   */
   readonly eventCache: ByteBudget;
   readonly loads: ByteBudget;
   readonly snapshots: ByteBudget;

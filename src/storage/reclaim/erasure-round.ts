@@ -2,8 +2,9 @@
  * One round of erasures: it takes their content out of the pages, the indexes, the engine's files
  * and the log, in this order. After a crash, the round begins again.
  *
- * Invariant: only pages in the garbage note cost more than a read. So a member does not repeat
- * erasures whose content it never had.
+ * Invariant: a round compacts files and rewrites indexes only for the pages in the garbage note
+ * (`state/garbage.ts`), which lists the pages whose former content may still be on this disk. If a
+ * member has received a page that was already erased, as in a snapshot, it only reads that page.
  */
 import type { Clock } from '../../lib/clock.ts';
 import type { Pace } from '../../lib/flow/pace.ts';

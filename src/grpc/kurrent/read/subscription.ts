@@ -150,8 +150,10 @@ class SubscriptionAnswers {
     if (position === null || position - this.#reported < (this.#interval ?? Infinity)) return [];
     if (position >= this.#request.positions.importedEnd)
       return [Buffer.concat(this.#checkpointsUpTo(position).map(answer))];
-    // Within the states of a take-over, each checkpoint reads back to the same imported event. So
-    // the distance between such checkpoints doubles.
+    // A move from KurrentDB can store a long series of projection states, which have no position in
+    // the source. A checkpoint in that series must search backwards for the last imported event,
+    // and always finds the same event. To save these reads, the distance to the next checkpoint
+    // doubles for as long as the client's position stays the same.
     const repeatedFor = this.#reported - (this.#repeated?.since ?? Infinity);
     return position - this.#reported < repeatedFor ? [] : this.#checkpointAt(position);
   }

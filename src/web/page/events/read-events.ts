@@ -63,7 +63,11 @@ export function onlyIn(store: EventPage['store']): QueryParameters {
   return { 'store.clusterId': store?.clusterId, 'store.lineage': store?.lineage };
 }
 
-/** Returns the store's next position. A search that no index narrows counts every position. */
+/**
+ * Returns the position that the store's next event will get. A search reports how many positions it
+ * has examined, and how many remain. This search matches every event and uses no index, so the two
+ * numbers add up to all positions of the store.
+ */
 export async function readEnd(signal: AbortSignal, store?: EventPage['store']): Promise<number> {
   const query = { direction: 'backwards', limit: 1, searchMillis: 1, ...onlyIn(store) };
   const { examined = 0, remaining = 0 } = await readPage({ payloadBytesMax: 0 }, undefined, query, signal);

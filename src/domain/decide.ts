@@ -39,12 +39,17 @@ export interface Duplicate {
   readonly deletions?: { readonly parts: readonly StreamAppend[]; readonly conflict: StoreError };
 }
 
+/** What to store. The positions are consecutive, and begin at the next position of the place. */
+export interface Accepted {
+  readonly kind: 'accepted';
+  /** If the append skips revisions, this metadata event records them. It is stored first. */
+  readonly jump: DecidedAppend | null;
+  /** One part for each stream, in the order of the append. */
+  readonly parts: readonly DecidedAppend[];
+}
+
 export type Decision =
-  /**
-   * One part for each stream, in the order of the append. Positions are consecutive from the
-   * place's. A jump has its metadata event as a further part before them.
-   */
-  | { readonly kind: 'accepted'; readonly parts: readonly DecidedAppend[] }
+  | Accepted
   | Duplicate
   /**
    * One of STREAM_TOMBSTONED, EVENT_ID_CONFLICT, STREAM_NOT_FOUND, WRONG_EXPECTED_VERSION,
@@ -105,7 +110,7 @@ export function decide(append: Append, view: DecisionView, place: DecisionPlace)
     if (position === 'unknown') return { kind: 'condition-unknown' };
     if (position !== null) return { kind: 'rejected', error: conditionFailed(append.condition, position) };
   }
-  return { kind: 'accepted', parts: accept(append, streams, view, place) };
+  return accept(append, streams, view, place);
 }
 
 /** Decides an append that repeats stored events. Returns null if all its events are new. */
@@ -238,7 +243,7 @@ function accept(
   streams: readonly (StreamView | undefined)[],
   view: DecisionView,
   place: DecisionPlace,
-): DecidedAppend[] {
+): Accepted {
   // The parts of a sequence are decided one by one, so only the first part can be a jump.
   const jump = append.streams[0] === undefined ? null : decideJump(append.streams[0], view, place);
   let position = place.nextPosition + (jump?.events.length ?? 0);
@@ -260,7 +265,7 @@ function accept(
     ends?.set(part.streamId, { streamNumber, lastRevision: firstRevision + part.events.length - 1 });
     return decided;
   });
-  return jump === null ? parts : [jump, ...parts];
+  return { kind: 'accepted', jump, parts };
 }
 
 /** The events as they are stored. */

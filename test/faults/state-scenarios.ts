@@ -3,6 +3,7 @@
  * configuration, its snapshots, and the times of its events. Each throws if its promise is broken.
  */
 import { snapshotSource } from '../../src/cluster/snapshot/send-snapshot.ts';
+import { DEFAULT_APPEND_OPTIONS } from '../../src/pipeline/append/append-options.ts';
 import { EventClock } from '../../src/pipeline/append/event-clock.ts';
 import { EventState } from '../../src/storage/state/event-state.ts';
 import { encodeGroup } from '../../src/record/group.ts';
@@ -38,7 +39,7 @@ export async function chunksAreWholeTransactions(): Promise<void> {
 /** Events get no earlier time than the event before them when the system clock is set back. */
 export function timeNeverGoesBack(): void {
   const clock = new ManualClock();
-  const time = new EventClock(clock, { stepMillisMax: 1000, held: () => undefined, ahead: () => undefined });
+  const time = new EventClock({ ...DEFAULT_APPEND_OPTIONS, clock, clockStepMillisMax: 1000 });
   const last = clock.nowMicros() + 1;
   const next = time.next(last);
   ensure(next >= last, 'time never goes back', () => `${next} follows ${last}`);

@@ -22,7 +22,6 @@ import type { AppendOptions } from './append-options.ts';
 import { IMPORT_STREAM } from '../system/await-import.ts';
 import { ConditionChecks } from './conditions/condition-checks.ts';
 import { decideGroup } from './decide-group.ts';
-import type { GroupTime } from './decide-group.ts';
 import { needOf } from './decision-need.ts';
 import { takeGroup } from './group-appends.ts';
 import { EventClock } from './event-clock.ts';
@@ -79,15 +78,7 @@ export class AppendPipeline {
       if (this.#groups.broken) this.#over.abort();
       this.#awaken();
     });
-    this.#eventClock = new EventClock(this.#options.clock, {
-      stepMillisMax: this.#options.clockStepMillisMax,
-      held: (aheadMillis) => {
-        this.#reportClock(aheadMillis);
-      },
-      ahead: (millis) => {
-        this.#reportLead(millis);
-      },
-    });
+    this.#eventClock = new EventClock(this.#options);
     this.#room = new RoomForRemovals(store, this.#options.clock);
     this.gaps = new QueryGaps(store);
     this.#conditions = new ConditionChecks(reads, this.#options.conditions, this.#options, (pending) => {
@@ -208,15 +199,7 @@ export class AppendPipeline {
         this.#admission.putBack(group);
         return;
       }
-      const { observer } = this.#options;
-      const awaitsImport =
-        this.#options.awaitsImport && !facts.heads.has(IMPORT_STREAM) && inFlight.stream(IMPORT_STREAM) === undefined;
-      const time: GroupTime = {
-        // Imported events may be years old, which is no sign that the clock has jumped.
-        now: this.#eventClock.next(awaitsImport ? 0 : inFlight.lastCreatedAt),
-        clock: this.#eventClock,
-        awaitsImport,
-      };
+      const time = this.#eventClock.forGroup(inFlight, facts);
       const decided = decideGroup(group, inFlight, facts, time, this.#store);
       this.#postpone(decided.postponed);
       if (decided.decisions.length === 0) return;
@@ -225,7 +208,7 @@ export class AppendPipeline {
       inFlight.closeGroup(bytes);
       const { accepted } = decided;
       const events = accepted.reduce((sum, part) => sum + part.events.length, 0);
-      observer.groupDecided(accepted.length, events, bytes);
+      this.#options.observer.groupDecided(accepted.length, events, bytes);
     } catch (error) {
       if ((this.#groups.broken || this.#stale) && this.#failure === null) {
         // Nothing of this group was decided. Decide it later, on fresh state.
@@ -293,33 +276,6 @@ export class AppendPipeline {
     this.#inFlight = null;
     this.#stale = false;
     if (this.#failure === null) this.#over = new AbortController();
-  }
-
-  #reportClock(aheadMillis: number | null): void {
-    const { observer, logger } = this.#options;
-    observer.clockHeld(aheadMillis);
-    if (aheadMillis === null) {
-      logger.info('event times follow the system clock again');
-      return;
-    }
-    logger.warn('the system clock jumped ahead: event times ignore it until it has been steady for 15 minutes', {
-      aheadSeconds: Math.round(aheadMillis / 1000),
-      advice: 'if the clock is wrong, correct it before then',
-    });
-  }
-
-  #reportLead(millis: number | null): void {
-    const { logger } = this.#options;
-    if (millis === null) {
-      logger.info('the system clock has caught up with the newest event');
-      return;
-    }
-    const effect = 'new events get its time until the clock catches up, and their deadlines wait that much longer';
-    logger.warn(`the newest event is ahead of the system clock: ${effect}`, {
-      aheadSeconds: Math.round(millis / 1000),
-      advice:
-        'if this clock is right, a wrong one set the time of earlier events: export them, and import them into a new store with --keep-times',
-    });
   }
 
   #fail(error: unknown): void {

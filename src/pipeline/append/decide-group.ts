@@ -3,25 +3,22 @@
  * before it. Accepted appends are added to the in-flight state. Synchronous: nothing happens
  * between two decisions.
  */
-import type { Append, AppendResult, DecidedAppend, DecisionFacts, StreamAppend } from '../../domain/append.ts';
+import type { Append, AppendResult, DecidedAppend, DecisionFacts } from '../../domain/append.ts';
 import { decide } from '../../domain/decide.ts';
-import type { Duplicate, DuplicatePart } from '../../domain/decide.ts';
 import { FIRST_LEVEL, levelOf } from '../../domain/feature-level.ts';
-import { isStoreError, notServing, StoreError } from '../../domain/errors.ts';
-import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
-import { mayForget } from '../../domain/removal/kept-ids.ts';
+import { notServing, StoreError } from '../../domain/errors.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { defined } from '../../lib/assert.ts';
-import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { MiB } from '../../lib/sizes.ts';
 import { formatEventTime } from '../../lib/text/event-time.ts';
 import type { Store } from '../../ports/store.ts';
 import { END_OF_IMPORT, keepsTime } from '../system/await-import.ts';
 import { DecisionOverlay } from './decision-overlay.ts';
 import { AHEAD_MICROS } from './event-clock.ts';
-import type { EventClock } from './event-clock.ts';
+import type { GroupTime } from './event-clock.ts';
 import type { InFlightState } from './in-flight-state.ts';
+import { locateDuplicate, positionSources } from './locate-duplicate.ts';
 import type { PendingAppend } from './pending-append.ts';
 
 /** An append with the answer that its caller gets once the group is durable. */
@@ -45,12 +42,6 @@ const EARLIEST_MICROS = 1;
  */
 const COPIED_BYTES_MAX = 4 * MiB;
 
-/**
- * A group looks up this many positions of repeated events at a time. A thousand lookups at once
- * delay all other reads, so the leader would count as stalled, and at each retry its successor too.
- */
-const LOOKUPS_MAX = 8;
-
 export interface DecidedGroup {
   /** In the order of the group, without appends that were answered before. */
   readonly decisions: readonly AppendDecision[];
@@ -58,15 +49,6 @@ export interface DecidedGroup {
   readonly accepted: readonly DecidedAppend[];
   /** Appends that are not decided yet, because their conditions need a search of the store. */
   readonly postponed: readonly PendingAppend[];
-}
-
-/** The time that the events of a group get. */
-export interface GroupTime {
-  /** The time for events whose append gives none. */
-  readonly now: number;
-  readonly clock: Pick<EventClock, 'kept' | 'isHeld'>;
-  /** Whether the store awaits an import when the group begins. */
-  readonly awaitsImport: boolean;
 }
 
 /**
@@ -86,7 +68,7 @@ export function decideGroup(
   const postponed: PendingAppend[] = [];
   let { awaitsImport } = time;
   const copies = { bytes: 0 };
-  const sources = { view, inFlight, store, lookups: new ConcurrencyLimit(LOOKUPS_MAX) };
+  const sources = positionSources(view, inFlight, store);
 
   /** Returns null if the condition of the append needs a search. */
   const decideOne = (append: Append, pending: PendingAppend | null): Answer | null => {
@@ -99,18 +81,19 @@ export function decideGroup(
     if (decision.kind === 'condition-unknown') return null;
     if (decision.kind === 'rejected') return decision.error;
     if (decision.kind === 'duplicate') return locateDuplicate(decision, sources);
+    const { jump, parts } = decision;
     const refusal =
       (time.clock.isHeld ? refusalOfOldTime(append, view) : null) ??
       (pending?.append.isSequence === true ? refusalOfOtherTime(asked ?? createdAt, createdAt) : null) ??
       (pending === null ? null : refusalOf(append, pending.bytes, store)) ??
-      refusalOfCopy(append, decision.parts, copies);
+      (jump === null ? null : refusalOfCopy(jump, copies));
     if (refusal !== null) return refusal;
-    for (const part of decision.parts) {
+    for (const part of jump === null ? parts : [jump, ...parts]) {
       inFlight.add(part);
       accepted.push(part);
     }
     if (asked === undefined && !isBackdated) awaitsImport = false;
-    return requestedParts(append, decision.parts).map(acceptedResult);
+    return parts.map(acceptedResult);
   };
 
   for (const pending of group) {
@@ -181,17 +164,11 @@ function refusalOf(append: Append, bytes: number, store: Store): StoreError | nu
 }
 
 /** Counts the metadata that a jump copies, and refuses the jump if its group has too much. */
-function refusalOfCopy(append: Append, parts: readonly DecidedAppend[], copies: { bytes: number }): StoreError | null {
-  if (parts.length === append.streams.length) return null;
-  copies.bytes += parts[0]?.events[0]?.data.length ?? 0;
+function refusalOfCopy(jump: DecidedAppend, copies: { bytes: number }): StoreError | null {
+  copies.bytes += jump.events[0]?.data.length ?? 0;
   if (copies.bytes <= COPIED_BYTES_MAX) return null;
   const message = `appends that skip revisions may copy ${COPIED_BYTES_MAX} bytes of stream metadata at once; nothing was appended: try again`;
   return new StoreError('OVERLOADED', message, { queue: 'copied stream metadata, in bytes', limit: COPIED_BYTES_MAX });
-}
-
-/** Leaves out the metadata event of a jump. */
-function requestedParts(append: Append, parts: readonly DecidedAppend[]): readonly DecidedAppend[] {
-  return parts.length === append.streams.length ? parts : parts.slice(1);
 }
 
 function acceptedResult(part: DecidedAppend): AppendResult {
@@ -203,97 +180,4 @@ function acceptedResult(part: DecidedAppend): AppendResult {
     lastPosition: part.firstPosition + last,
     duplicate: false,
   };
-}
-
-/** Where positions are found. An append leaves `inFlight` only after `store` has applied it. */
-interface PositionSources {
-  readonly view: DecisionOverlay;
-  readonly inFlight: InFlightState;
-  readonly store: Store;
-  readonly lookups: ConcurrencyLimit;
-}
-
-/**
- * Finds the revisions and positions that a repeated append got the first time. It never rejects
- * with a StoreError. Call it right after the decision, because later decisions change the view.
- */
-async function locateDuplicate(
-  { parts, deletions }: Duplicate,
-  sources: PositionSources,
-): Promise<readonly AppendResult[] | StoreError> {
-  try {
-    const located = Promise.all(parts.map((part) => locatePart(part, sources)));
-    if (deletions === undefined) return await located;
-    const end = located.then((results) => Math.max(...results.map(({ lastPosition }) => lastPosition)));
-    const count = deletions.parts.length;
-    const found = await Promise.all(deletions.parts.map((part) => locateDeletion(part, end, count, sources)));
-    return found.every((result) => result !== null) ? [...(await located), ...found] : deletions.conflict;
-  } catch (error) {
-    if (isStoreError(error)) return error;
-    throw error;
-  }
-}
-
-async function locatePart(part: DuplicatePart, sources: PositionSources): Promise<AppendResult> {
-  const { streamId, firstRevision, lastRevision } = part;
-  const first = positionOf(streamId, firstRevision, sources);
-  const last = lastRevision === firstRevision ? first : positionOf(streamId, lastRevision, sources);
-  const [firstPosition, lastPosition] = await Promise.all([first, last]);
-  return { firstRevision, lastRevision, firstPosition, lastPosition, duplicate: true };
-}
-
-/**
- * A transaction stores its `count` deletions right after its last event, whose position is
- * `lastEvent`. Resolves with null if the metadata of the stream did not change there, or if the
- * stream still has events from before.
- */
-async function locateDeletion(
-  part: StreamAppend,
-  lastEvent: Promise<number>,
-  count: number,
-  sources: PositionSources,
-): Promise<AppendResult | null> {
-  const { view } = sources;
-  const subject = subjectOfPart(part);
-  const retention = view.retention(subject);
-  const { state, forgottenBelow, skippedBelow = 0 } = retention;
-  const hasNewEvents = (view.stream(subject)?.head.lastRevision ?? -1) >= forgottenBelow;
-  let high = view.stream(part.streamId)?.head.lastRevision;
-  const end = await lastEvent;
-  if (high === undefined) return null;
-  const locate = (revision: number): Promise<AppendResult> =>
-    locatePart({ streamId: part.streamId, firstRevision: revision, lastRevision: revision }, sources);
-  // A tombstone is final, and the store forgets the metadata events before it.
-  if (part.change === 'tombstone') return state === 'tombstoned' ? locate(high) : null;
-  if (forgottenBelow === 0) return null;
-  // If the first event after the deletion is forgotten, no retry can prove the deletion.
-  const ifForgotten = mayForget(subject, retention) ? -1 : undefined;
-  if (hasNewEvents && (await positionOf(subject, Math.max(forgottenBelow, skippedBelow), sources, ifForgotten)) < end)
-    return null;
-  // A binary search finds the first event of the metadata stream after `end`.
-  let low = 0;
-  while (low < high) {
-    const middle = Math.floor((low + high) / 2);
-    if ((await positionOf(part.streamId, middle, sources)) > end) high = middle;
-    else low = middle + 1;
-  }
-  const found = await locate(low);
-  return found.lastPosition > end && found.lastPosition <= end + count ? found : null;
-}
-
-async function positionOf(
-  streamId: string,
-  revision: number,
-  { view, inFlight, store, lookups }: PositionSources,
-  ifForgotten?: number,
-): Promise<number> {
-  const head = view.stream(streamId)?.head;
-  if (revision === head?.lastRevision) return head.lastPosition;
-  if (revision === 0 && head !== undefined) return head.streamNumber;
-  const position =
-    inFlight.stream(streamId)?.positionOf(revision) ?? (await lookups.run(() => store.positionOf(streamId, revision)));
-  if (position !== null) return position;
-  if (ifForgotten !== undefined) return ifForgotten;
-  const reason = `stream "${streamId}" was deleted, or forgot these events, while the append was decided`;
-  throw new StoreError('OUTCOME_UNKNOWN', `${reason}; repeat the append`, { reason });
 }

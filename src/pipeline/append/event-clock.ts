@@ -3,8 +3,8 @@
  * follow a jump far ahead at once. Otherwise a clock that is wrong for a moment would determine the
  * time of all later events.
  *
- * A clock that is ahead by more than `stepMillisMax` is followed only after it has been steady for
- * a while. Until then, event time advances with the monotonic clock. The idea comes from the
+ * A clock that is ahead by more than `clockStepMillisMax` is followed only after it has been steady
+ * for a while. Until then, event time advances with the monotonic clock. The idea comes from the
  * stepout threshold of NTP (RFC 5905, section 11).
  *
  * The limit is large, because a store that was stopped for weeks sees the same jump. A start does
@@ -14,7 +14,10 @@
  * A time that was trusted earlier, even before a restart, vouches for a clock that is near it. Such
  * a time never becomes the time of an event, so a wrong one does no lasting harm.
  */
-import type { Clock } from '../../lib/clock.ts';
+import type { DecisionFacts } from '../../domain/append.ts';
+import { IMPORT_STREAM } from '../system/await-import.ts';
+import type { AppendOptions } from './append-options.ts';
+import type { InFlightState } from './in-flight-state.ts';
 
 /** How long a clock must run without a jump before it is followed, however far ahead it is. */
 const STEADY_MILLIS = 15 * 60 * 1000;
@@ -25,22 +28,15 @@ const LATEST_MICROS = 7_258_118_400_000_000;
 /** Differences between the clocks of two members are normal up to this. */
 export const AHEAD_MICROS = 60_000_000;
 
-export interface EventClockOptions {
-  /**
-   * How far the clock may be ahead of the event time and still be followed at once, in
-   * milliseconds.
-   */
-  readonly stepMillisMax: number;
-  /**
-   * Called when the clock is no longer followed, with how far it is ahead; called with null when it
-   * is followed again.
-   */
-  readonly held: (aheadMillis: number | null) => void;
-  /**
-   * Called when the newest event is ahead of the clock by more than a minute, with how far: new
-   * events get its time until the clock has caught up. Called with null when it has.
-   */
-  readonly ahead: (millis: number | null) => void;
+type EventClockOptions = Pick<AppendOptions, 'clock' | 'clockStepMillisMax' | 'awaitsImport' | 'observer' | 'logger'>;
+
+/** The time that the events of a group get. */
+export interface GroupTime {
+  /** The time for events whose append gives none. */
+  readonly now: number;
+  readonly clock: Pick<EventClock, 'kept' | 'isHeld'>;
+  /** Whether the store awaits an import when the group begins. */
+  readonly awaitsImport: boolean;
 }
 
 interface Reading {
@@ -49,7 +45,6 @@ interface Reading {
 }
 
 export class EventClock {
-  readonly #clock: Clock;
   readonly #options: EventClockOptions;
   /** The first reading after the last observed jump of the clock. */
   #steadySince: Reading;
@@ -60,10 +55,17 @@ export class EventClock {
   #held = false;
   #ahead = false;
 
-  constructor(clock: Clock, options: EventClockOptions) {
-    this.#clock = clock;
+  constructor(options: EventClockOptions) {
     this.#options = options;
     this.#steadySince = this.#read();
+  }
+
+  /** Returns the time for the next group. `facts` are those that were loaded for that group. */
+  forGroup(inFlight: InFlightState, facts: DecisionFacts): GroupTime {
+    const awaitsImport =
+      this.#options.awaitsImport && !facts.heads.has(IMPORT_STREAM) && inFlight.stream(IMPORT_STREAM) === undefined;
+    // Imported events may be years old, which is no sign that the clock has jumped.
+    return { now: this.next(awaitsImport ? 0 : inFlight.lastCreatedAt), clock: this, awaitsImport };
   }
 
   /**
@@ -76,7 +78,7 @@ export class EventClock {
     if (!this.#isNear(this.#steadySince, now)) this.#steadySince = now;
     const expected = this.#expected(last, now);
     const follows = this.#trusts(now, expected === 0 ? now.micros : expected);
-    this.#report(follows ? null : (now.micros - expected) / 1000);
+    this.#reportHold(follows ? null : (now.micros - expected) / 1000);
     const micros = follows ? Math.max(now.micros, last) : Math.min(expected, Math.max(last, LATEST_MICROS));
     this.#given = { micros: follows ? now.micros : micros, monotonicMillis: now.monotonicMillis };
     return micros;
@@ -104,13 +106,14 @@ export class EventClock {
 
   #trusts(now: Reading, expected: number): boolean {
     if (now.micros > LATEST_MICROS) return false;
-    if (now.micros <= expected + this.#options.stepMillisMax * 1000 || this.#isNear(this.#trusted, now)) return true;
+    if (now.micros <= expected + this.#options.clockStepMillisMax * 1000 || this.#isNear(this.#trusted, now))
+      return true;
     const since = this.#steadySince;
     return this.#isNear(since, now) && now.monotonicMillis - since.monotonicMillis >= STEADY_MILLIS;
   }
 
   #isNear(earlier: Reading | null, now: Reading): boolean {
-    return earlier !== null && Math.abs(now.micros - after(earlier, now)) <= this.#options.stepMillisMax * 1000;
+    return earlier !== null && Math.abs(now.micros - after(earlier, now)) <= this.#options.clockStepMillisMax * 1000;
   }
 
   /** Whether the last result of {@link next} was behind the clock, which had jumped ahead. */
@@ -123,24 +126,46 @@ export class EventClock {
    * `last` or in the future.
    */
   kept(micros: number, last: number): number {
-    return Math.max(last, Math.min(micros, this.#clock.nowMicros(), LATEST_MICROS));
+    return Math.max(last, Math.min(micros, this.#options.clock.nowMicros(), LATEST_MICROS));
   }
 
-  #report(aheadMillis: number | null): void {
+  /** Reports when the clock is no longer followed, and with null when it is followed again. */
+  #reportHold(aheadMillis: number | null): void {
     if (this.#held === (aheadMillis !== null)) return;
     this.#held = aheadMillis !== null;
-    this.#options.held(aheadMillis);
+    const { observer, logger } = this.#options;
+    observer.clockHeld(aheadMillis);
+    if (aheadMillis === null) {
+      logger.info('event times follow the system clock again');
+      return;
+    }
+    logger.warn('the system clock jumped ahead: event times ignore it until it has been steady for 15 minutes', {
+      aheadSeconds: Math.round(aheadMillis / 1000),
+      advice: 'if the clock is wrong, correct it before then',
+    });
   }
 
+  /** Reports when the newest event is ahead of the clock, and when the clock has caught up. */
   #reportLead(micros: number): void {
     const isAhead = micros > AHEAD_MICROS;
     if (this.#ahead === isAhead) return;
     this.#ahead = isAhead;
-    this.#options.ahead(isAhead ? micros / 1000 : null);
+    const { logger } = this.#options;
+    if (!isAhead) {
+      logger.info('the system clock has caught up with the newest event');
+      return;
+    }
+    const effect = 'new events get its time until the clock catches up, and their deadlines wait that much longer';
+    logger.warn(`the newest event is ahead of the system clock: ${effect}`, {
+      aheadSeconds: Math.round(micros / 1_000_000),
+      advice:
+        'if this clock is right, a wrong one set the time of earlier events: export them, and import them into a new store with --keep-times',
+    });
   }
 
   #read(): Reading {
-    return { micros: this.#clock.nowMicros(), monotonicMillis: this.#clock.monotonicMillis() };
+    const { clock } = this.#options;
+    return { micros: clock.nowMicros(), monotonicMillis: clock.monotonicMillis() };
   }
 }
 

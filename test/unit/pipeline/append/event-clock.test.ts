@@ -1,6 +1,7 @@
 // The time of events: steps of the clock on both sides of the limit, and the time until the clock
 // is followed again.
 import { beforeEach, describe, expect, it } from 'vitest';
+import { DEFAULT_APPEND_OPTIONS } from '../../../../src/pipeline/append/append-options.ts';
 import { EventClock } from '../../../../src/pipeline/append/event-clock.ts';
 
 const SECOND = 1_000_000;
@@ -17,13 +18,18 @@ const clock = {
   setTimer: () => () => undefined,
 };
 let told: (number | null)[];
-let leads: (number | null)[];
+let logged: [string, unknown][];
 
 function eventClock(): EventClock {
-  return new EventClock(clock, {
-    stepMillisMax: (10 * DAY) / 1000,
-    held: (millis) => void told.push(millis),
-    ahead: (millis) => void leads.push(millis),
+  const log = (message: string, fields?: Readonly<Record<string, unknown>>): void => {
+    logged.push([message, fields?.['aheadSeconds']]);
+  };
+  return new EventClock({
+    ...DEFAULT_APPEND_OPTIONS,
+    clock,
+    clockStepMillisMax: (10 * DAY) / 1000,
+    observer: { ...DEFAULT_APPEND_OPTIONS.observer, clockHeld: (millis) => void told.push(millis) },
+    logger: { ...DEFAULT_APPEND_OPTIONS.logger, warn: log, info: log },
   });
 }
 
@@ -31,7 +37,7 @@ beforeEach(() => {
   wall = START;
   elapsed = 0;
   told = [];
-  leads = [];
+  logged = [];
 });
 
 describe('the time of imported events', () => {
@@ -68,12 +74,13 @@ describe('the time of events', () => {
   it('reports once when the newest event is ahead of the clock, and when the clock has caught up', () => {
     const time = eventClock();
     time.next(START + MINUTE);
-    expect(leads).toEqual([]);
+    expect(logged).toEqual([]);
     for (let i = 0; i < 2; i += 1) expect(time.next(START + 2 * MINUTE)).toBe(START + 2 * MINUTE);
-    expect(leads).toEqual([(2 * MINUTE) / 1000]);
+    const warning = [expect.stringContaining('the newest event is ahead of the system clock'), 120];
+    expect(logged).toEqual([warning]);
     elapsed += MINUTE;
     time.next(START + 2 * MINUTE);
-    expect(leads).toEqual([(2 * MINUTE) / 1000, null]);
+    expect(logged).toEqual([warning, ['the system clock has caught up with the newest event', undefined]]);
   });
 
   it('follows a step of the clock up to the limit at once, and advances independently beyond it', () => {

@@ -1,6 +1,7 @@
 // The note of an idle store, in the table of the CQL engine.
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { DEFAULT_APPEND_OPTIONS } from '../../../../src/pipeline/append/append-options.ts';
 import { EventClock } from '../../../../src/pipeline/append/event-clock.ts';
 import type { ClusterAdmin } from '../../../../src/ports/cluster-admin.ts';
 import type { ClockNote } from '../../../../src/ports/replicated-node.ts';
@@ -18,7 +19,7 @@ const NEWEST = new ManualClock().micros;
 async function run(clockNote: ClockNote, day: number, idleDays = 0): Promise<number> {
   const clock = new ManualClock();
   clock.jump(day * DAY_MILLIS);
-  const eventClock = new EventClock(clock, { stepMillisMax: STEP_MILLIS, held: () => null, ahead: () => null });
+  const eventClock = new EventClock({ ...DEFAULT_APPEND_OPTIONS, clock, clockStepMillisMax: STEP_MILLIS });
   const node = { clockNote, admin: { status: () => ({ newestEventAt: NEWEST }) } as ClusterAdmin };
   const settings = { dataDirectory: '', maxClockStep: STEP_MILLIS };
   const stop = await keepIdleTime(settings, { node, eventClock, clock, logger: silentLogger });

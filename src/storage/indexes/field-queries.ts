@@ -31,7 +31,7 @@ export async function* readFieldQuery(
     return;
   }
   const byFields = readIndexed({ ...read, alternatives: indexed.map(lookupsOfItem) }, (from) => scanFor(indexed, from));
-  yield* others.length === 0 ? byFields : merged(byFields, scanFor(others, read.from), read.direction);
+  yield* others.length === 0 ? byFields : merged(byFields, scanFor(others, read.from), read);
 }
 
 /** Answers {@link readFieldQuery} in one piece. `load` goes by types and tags alone. */
@@ -58,13 +58,13 @@ function splitItems({ indexes }: FieldRead, { items }: Query): Record<'indexed' 
 }
 
 /** The end identifies an append, also after its first events were removed. */
-function rankOf({ firstPosition, count }: StoredAppend, direction: ReadDirection): number {
+function rankOfEnd({ firstPosition, count }: StoredAppend, direction: ReadDirection): number {
   return (direction === 'forwards' ? 1 : -1) * (firstPosition + count);
 }
 
 /** Returns each append once, in the direction. */
 function inOrder(appends: Chunk, direction: ReadDirection): Chunk {
-  const byRank = new Map(appends.map((append) => [rankOf(append, direction), append]));
+  const byRank = new Map(appends.map((append) => [rankOfEnd(append, direction), append]));
   return [...byRank].sort(([one], [other]) => one - other).map(([, append]) => append);
 }
 
@@ -72,7 +72,7 @@ function inOrder(appends: Chunk, direction: ReadDirection): Chunk {
 async function* merged(
   one: AsyncIterable<Chunk>,
   other: AsyncIterable<Chunk>,
-  direction: ReadDirection,
+  { view, direction }: FieldRead,
 ): AsyncGenerator<Chunk> {
   const sideOf = (chunks: AsyncIterable<Chunk>) => ({ chunks: chunks[Symbol.asyncIterator](), reached: -Infinity });
   const [first, second] = [sideOf(one), sideOf(other)];
@@ -83,10 +83,12 @@ async function* merged(
       const next = await behind.chunks.next();
       const last = next.done === true ? undefined : next.value.at(-1);
       if (next.done === true) behind.reached = Infinity;
-      else if (last !== undefined) behind.reached = rankOf(last, direction);
+      else if (last !== undefined) behind.reached = rankOfEnd(last, direction);
+      // Events may have been removed or erased since they were fetched.
+      if (held.length > 0) held = await view.visible(held);
       const all = inOrder([...held, ...(next.done === true ? [] : next.value)], direction);
       const isDue = (append: StoredAppend): boolean =>
-        rankOf(append, direction) <= Math.min(first.reached, second.reached);
+        rankOfEnd(append, direction) <= Math.min(first.reached, second.reached);
       held = all.filter((append) => !isDue(append));
       yield all.filter(isDue);
     }

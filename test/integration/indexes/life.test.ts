@@ -2,6 +2,7 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { NO_CHOICES } from '../../../src/domain/query/index-definition.ts';
 import type { AllRead } from '../../../src/pipeline/event-pipeline.ts';
+import type { StoredAppend } from '../../../src/record/stored-append.ts';
 import { checkState } from '../../../src/storage/check/check-state.ts';
 import { RUN_SHAPE } from '../../../src/storage/indexes/index-builder.ts';
 import type { KeyValue } from '../../../src/storage/key-value/key-value.ts';
@@ -61,6 +62,22 @@ async function filled(appends: number, ...parameters: Parameters<typeof openInde
   }
   return node;
 }
+
+it('a read by an index and by a type does not return what is erased while it runs', async () => {
+  const node = await filled(3, new CountingKeyValue());
+  const byField = { types: [], tags: [], data: [{ key: CUSTOMERS.paths, value: SECRET }] };
+  const query = { items: [byField, { types: ['other'], tags: [] }] };
+  const hasAnySecret = (appends: readonly StoredAppend[]) =>
+    appends.some(({ bytes }) => Buffer.from(bytes).includes(SECRET));
+  const read = () => node.store.readQuery(query, 0, 'forwards');
+  expect(hasAnySecret((await Array.fromAsync(read())).flat())).toBe(true);
+  let isErased = false;
+  for await (const chunk of read()) {
+    expect(hasAnySecret(chunk)).toBe(false);
+    if (!isErased) await node.change(ERASE);
+    isErased = true;
+  }
+});
 
 it('a lookup reads a few entries, and a restart reads only the memtable again', async () => {
   const keyValue = new CountingKeyValue();

@@ -121,6 +121,8 @@ export interface AppendResult {
   readonly lastPosition: number;
   /** True when the events existed before this append. */
   readonly duplicate: boolean;
+  /** Whether the events are the first ones since their stream was deleted. */
+  readonly recreated?: true;
 }
 
 /** The end of a stream that exists. */

@@ -76,6 +76,8 @@ describe(`the compatible API with invalid input (seed ${seed})`, () => {
       if (metadata.get('exception')[0] === 'persistent-subscription-failed') return;
       // They expect UNKNOWN for the deletion of a running projection.
       if (method === 'Projections/Delete' && details.startsWith('disable the projection')) return;
+      // They expect UNKNOWN for a projection that exists too.
+      if (method === 'Projections/Create' && details.includes('received Conflict instead')) return;
       // KurrentDB denies writes to $all even to administrators.
       if (code === status.PERMISSION_DENIED && requests.some((one) => one.includes('$all'))) return;
       expect(EXPECTED, `${method}: ${details}: ${requests.map((one) => one.toString('hex')).join(' ')}`).toContain(

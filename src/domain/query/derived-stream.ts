@@ -11,15 +11,17 @@ import { validateFilter } from '../validate/validate-query.ts';
 /** The type of a link. Its data is `revision@stream`. */
 export const LINK_TYPE = '$>';
 
-const CATEGORY = '$ce-';
-const EVENT_TYPE = '$et-';
+/** The name of a category's stream of links begins with this. */
+export const CATEGORY_PREFIX = '$ce-';
+const EVENT_TYPE_PREFIX = '$et-';
 const UTF8 = new TextDecoder();
 
 /** The filter that selects the events of the stream, not validated. Null: it is a stored stream. */
 export function derivedFilter(stream: string): Filter | null {
-  if (stream.startsWith(CATEGORY)) return { kind: 'stream-prefix', prefix: `${stream.slice(CATEGORY.length)}-` };
-  if (!stream.startsWith(EVENT_TYPE)) return null;
-  return { kind: 'query', query: { items: [{ types: [stream.slice(EVENT_TYPE.length)], tags: [] }] } };
+  if (stream.startsWith(CATEGORY_PREFIX))
+    return { kind: 'stream-prefix', prefix: `${stream.slice(CATEGORY_PREFIX.length)}-` };
+  if (!stream.startsWith(EVENT_TYPE_PREFIX)) return null;
+  return { kind: 'query', query: { items: [{ types: [stream.slice(EVENT_TYPE_PREFIX.length)], tags: [] }] } };
 }
 
 /** Like {@link derivedFilter}, but validates the filter. Throws INVALID_ARGUMENT. */

@@ -338,6 +338,11 @@ export class GroupRunner implements ConsumerHost {
     await this.#finish(reason);
   }
 
+  /** See `GroupStatus.checkpointedUntil`. */
+  get checkpointedUntil(): number | null | undefined {
+    return this.#schedule.isBehind(this.dispatcher) ? this.#schedule.settledUntil : undefined;
+  }
+
   async #finish(reason = new Error('the consumer group has no consumers')): Promise<void> {
     this.#ending = true;
     this.#feed.stop();

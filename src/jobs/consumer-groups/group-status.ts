@@ -34,6 +34,8 @@ export interface GroupStatus extends GroupStats, Readonly<Pick<ServedGroup, 'has
   readonly consumers: readonly ConsumerStatus[];
   /** The place up to which every event is settled, or null if there is no such place. */
   readonly settledUntil: number | null;
+  /** The `settledUntil` of the last checkpoint. It is set only if newer progress is unsaved. */
+  readonly checkpointedUntil?: number | null | undefined;
   /** The events of the lag lie between these places, inclusive. It is null without lag. */
   readonly waiting: { readonly first: number; readonly last: number } | null;
   /** With a delay: when the next event becomes due, in microseconds since the epoch. */
@@ -137,6 +139,7 @@ function statusOf(
     delivered: group.delivered,
     overlapMillis: Math.max(0, Math.ceil((overlapUntil - parts.clock.nowMicros()) / 1000)),
     settledUntil: settledUntil(unsettled),
+    checkpointedUntil: group.runner?.checkpointedUntil,
     waiting: count === 0 ? null : { first, last },
     lagEvents: count,
     lagIsUpperBound: !isExact,

@@ -201,7 +201,7 @@ export class Projections {
   /** Follows a creation or update, which has checked the rights. See {@link untilCaughtUp}. */
   async awaitCatchUp(name: string, deadline: number): Promise<void> {
     const { store, clock } = this.#options;
-    const runner = this.#started?.runners.find(({ definition }) => definition.name === name);
+    const runner = this.#startedRunner(name);
     if (runner !== undefined) await untilCaughtUp(runner, store.appliedEnd, deadline, clock);
   }
 
@@ -213,6 +213,18 @@ export class Projections {
 
   stop(name: string, call: ProjectionCall): Promise<void> {
     return this.#change(name, { isStarted: false }, call);
+  }
+
+  /** Stops a projection like {@link stop}, but KurrentDB's clients then expect another status. */
+  async abort(name: string, call: ProjectionCall): Promise<void> {
+    await this.stop(name, call);
+    const runner = this.#startedRunner(name);
+    if (runner?.status === 'stopped') runner.isAborted = true;
+  }
+
+  /** Whether {@link abort} was the last change of the projection, and this leader has made it. */
+  isAborted(name: string): boolean {
+    return this.#startedRunner(name)?.isAborted ?? false;
   }
 
   /** Erases the states and the output. A stopped projection stays stopped. */
@@ -334,6 +346,10 @@ export class Projections {
     });
     if (!signal.aborted) this.#started = directory;
     return directory;
+  }
+
+  #startedRunner(name: string): Runner | undefined {
+    return this.#started?.runners.find(({ definition }) => definition.name === name);
   }
 
   /** Returns the instance, after making sure that this member still leads. */

@@ -98,6 +98,8 @@ export class Runner {
   fault: Fault | null = null;
   /** Why the last step has failed, for users. It is null after a step has succeeded. */
   lastError: string | null = null;
+  /** See `Projections.isAborted`. */
+  isAborted = false;
   logs: readonly string[] = [];
   /** Whether the projection is deleted. */
   isGone = false;
@@ -227,6 +229,7 @@ export class Runner {
       this.#removals = null;
       this.fault = null;
       this.lastError = null;
+      this.isAborted = false;
       this.changes.changed();
     });
   }

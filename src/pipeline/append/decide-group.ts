@@ -86,14 +86,14 @@ export function decideGroup(
       (time.clock.isHeld ? refusalOfOldTime(append, view) : null) ??
       (pending?.append.isSequence === true ? refusalOfOtherTime(asked ?? createdAt, createdAt) : null) ??
       (pending === null ? null : refusalOf(append, pending.bytes, store)) ??
-      (jump === null ? null : refusalOfCopy(jump, copies));
+      refusalOfCopy(jump, copies);
     if (refusal !== null) return refusal;
     for (const part of jump === null ? parts : [jump, ...parts]) {
       inFlight.add(part);
       accepted.push(part);
     }
     if (asked === undefined && !isBackdated) awaitsImport = false;
-    return parts.map(acceptedResult);
+    return parts.map((part) => acceptedResult(part, view));
   };
 
   for (const pending of group) {
@@ -164,20 +164,23 @@ function refusalOf(append: Append, bytes: number, store: Store): StoreError | nu
 }
 
 /** Counts the metadata that a jump copies, and refuses the jump if its group has too much. */
-function refusalOfCopy(jump: DecidedAppend, copies: { bytes: number }): StoreError | null {
+function refusalOfCopy(jump: DecidedAppend | null, copies: { bytes: number }): StoreError | null {
+  if (jump === null) return null;
   copies.bytes += jump.events[0]?.data.length ?? 0;
   if (copies.bytes <= COPIED_BYTES_MAX) return null;
   const message = `appends that skip revisions may copy ${COPIED_BYTES_MAX} bytes of stream metadata at once; nothing was appended: try again`;
   return new StoreError('OVERLOADED', message, { queue: 'copied stream metadata, in bytes', limit: COPIED_BYTES_MAX });
 }
 
-function acceptedResult(part: DecidedAppend): AppendResult {
+function acceptedResult(part: DecidedAppend, view: DecisionOverlay): AppendResult {
   const last = part.events.length - 1;
-  return {
+  const result = {
     firstRevision: part.firstRevision,
     lastRevision: part.firstRevision + last,
     firstPosition: part.firstPosition,
     lastPosition: part.firstPosition + last,
     duplicate: false,
   };
+  const { state, removedBelow } = view.retention(part.streamId);
+  return state === 'deleted' && part.firstRevision === removedBelow ? { ...result, recreated: true } : result;
 }

@@ -1,4 +1,5 @@
-// `$ce-` and `$et-` streams, and the metadata of a recreated stream, through a published SDK.
+// `$ce-` and `$et-` streams, tombstones and the metadata of recreated streams, through an SDK.
+import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
@@ -52,6 +53,28 @@ it.each(['$ce-order', '$et-Placed'])('%s can be read, followed and consumed from
     { groupName: 'g', settings: { startFrom: 3n } },
   ]);
   await Promise.all([subscription.unsubscribe(), consumer.unsubscribe()]);
+});
+
+it('a link names its cause and its correlation id, and in a category its stream', async () => {
+  const service = await compatibleService();
+  const [client, own] = [sdkClient(sdk, service.address), service.client()];
+  const stream = 'order-"\\ü';
+  const given = [{ $correlationId: 'a"\n' }, { $correlationId: 7 }, { inner: { $correlationId: 'b' } }, {}];
+  const events = given.map((metadata) => ({ id: randomUUID(), type: 'Placed', metadata }));
+  await own.append(stream, events);
+  const metadataIn = (view: string): Promise<unknown[]> =>
+    Array.fromAsync(client.readStream(view, { resolveLinkTos: true }), ({ link }) => link?.metadata);
+  const expected = events.map(({ id }, at) => ({ $causedBy: id, $correlationId: ['a"\n', '7'][at] }));
+  expect(await metadataIn('$et-Placed')).toEqual(expected);
+  expect(await metadataIn('$ce-order')).toEqual(expected.map((metadata) => ({ ...metadata, $o: stream })));
+  await own.eraseEvents(stream, [0], { reason: 'request' });
+  expect((await metadataIn('$ce-order'))[0]).toEqual({ $causedBy: events[0]?.id, $o: stream });
+});
+
+it('a tombstone is a binary event', async () => {
+  const client = sdkClient(sdk, (await compatibleService()).address);
+  await client.tombstoneStream('s');
+  expect(await eventsOf(client.readAll())).toMatchObject([{ type: '$streamDeleted', isJson: false }]);
 });
 
 it('the metadata of a recreated stream can be written back without deleting it again', async () => {

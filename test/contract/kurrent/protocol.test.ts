@@ -60,7 +60,7 @@ describe('Append', () => {
     const { address } = await compatibleService();
     const client = streamsClient(address);
     expect(await append(client, [optionsOf('$users'), eventOf()])).toMatchObject({ code: INVALID_ARGUMENT });
-    expect(await append(client, [optionsOf('$$s'), eventOf()])).toMatchObject({ code: INVALID_ARGUMENT });
+    expect(await append(client, [optionsOf('$$s'), eventOf(), eventOf()])).toMatchObject({ code: INVALID_ARGUMENT });
     const many = Array.from({ length: 10_000 }, () => eventOf());
     const accepted = { result: { success: { currentRevisionOption: { currentRevision: 9_999n } } } };
     expect(await append(client, [optionsOf('s'), ...many])).toMatchObject(accepted);
@@ -184,7 +184,7 @@ describe('BatchAppend', () => {
   it.each([
     ['MaximumAppendSizeExceeded', '67,108,864 bytes', 's', 5, 13 * 2 ** 20],
     ['MaximumAppendSizeExceeded', '10,000 events', 's', 10_001, 1],
-    ['BadRequest', 'do not set metadata', '$$s', 1, 1],
+    ['BadRequest', 'do not set metadata', '$$s', 2, 1],
   ])('answers %s with "%s"', async (type, text, stream, length, bytes) => {
     const client = streamsClient((await compatibleService()).address);
     const data = Buffer.alloc(bytes);

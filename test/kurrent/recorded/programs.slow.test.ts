@@ -20,11 +20,11 @@ it('the recorded programs get the recorded answers', { timeout: 900_000 }, async
 
 it('the command takes a connection string, and fails if a step differs', async () => {
   const { address } = await startSecuredServer();
-  const args = [`kurrentdb://admin@${address}?tls=false`, '--strict', '--only', '^(seed-1001|append-nothing)$'];
+  const args = [`kurrentdb://admin@${address}?tls=false`, '--strict', '--only', '^(seed-1001|event-long-type)$'];
   const env = { ...process.env, GRAVEYAR_SOURCE_PASSWORD: ADMIN_PASSWORD };
   const run = promisify(execFile)(process.execPath, [join(import.meta.dirname, 'run-programs.ts'), ...args], { env });
   const stdout: unknown = expect.stringMatching(
-    /^append-nothing, step 1: .*\nsame: 1, known differences: 0, different: 1\n$/s,
+    /^event-long-type, step 0: .*\nsame: 1, known differences: 0, different: 1\n$/s,
   );
   await expect(run).rejects.toMatchObject({ code: 1, stdout });
 });

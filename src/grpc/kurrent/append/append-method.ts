@@ -79,14 +79,13 @@ function encodeOutcome(outcome: AppendOutcome, options: Options): Uint8Array {
 }
 
 /** Encodes AppendResp.success. The generated encoder would allocate native memory for each call. */
-function encodeSuccess(revision: number | null, position: number | null): Uint8Array {
-  const positionBytes = position === null ? 0 : 2 * (1 + varintLength(position));
+function encodeSuccess(revision: number | null, position: number): Uint8Array {
+  const positionBytes = 2 * (1 + varintLength(position));
   const length = 1 + varintLength(revision ?? 0) + fieldLength(positionBytes);
   const out = new MessageBuffer().begin(fieldLength(length)).field(delimitedTag(1), length);
   if (revision === null) out.field(delimitedTag(2), 0);
   else out.field(varintTag(1), revision);
-  if (position === null) out.field(delimitedTag(4), 0);
-  else out.field(delimitedTag(3), positionBytes).field(varintTag(1), position).field(varintTag(2), position);
+  out.field(delimitedTag(3), positionBytes).field(varintTag(1), position).field(varintTag(2), position);
   return out.take().subarray(PREFIX_BYTES);
 }
 

@@ -55,13 +55,12 @@ export function writeOutcome(out: MessageBuffer, append: BatchedAppend, outcome:
     return;
   }
   // By hand, because the generated code allocates a writer and a buffer for each answer.
-  const position = outcome.position ?? 0;
-  const positionBytes = position === 0 ? 0 : 2 * (1 + varintLength(position));
+  const { position } = outcome;
+  const positionBytes = 2 * (1 + varintLength(position));
   const successBytes = 1 + varintLength(revision ?? 0) + fieldLength(positionBytes);
   beginAnswer(out, append, successBytes).field(delimitedTag(3), successBytes);
   out.field(revision === null ? delimitedTag(2) : varintTag(1), revision ?? 0);
-  if (position === 0) out.field(delimitedTag(4), 0);
-  else out.field(delimitedTag(3), positionBytes).field(varintTag(1), position).field(varintTag(2), position);
+  out.field(delimitedTag(3), positionBytes).field(varintTag(1), position).field(varintTag(2), position);
 }
 
 /** Adds the answer to an append that failed. `status`: what a call would end with. */

@@ -5,9 +5,7 @@
  */
 import type { Append } from '../../../domain/append.ts';
 import { isStoreError, StoreError, streamTombstoned } from '../../../domain/errors.ts';
-import { decodeRetention } from '../../../domain/removal/retention.ts';
-import { metadataStreamOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
-import { lastEvent } from '../../../pipeline/read/stream-reads.ts';
+import { SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import { deletionOf } from '../../native/metadata-request.ts';
 import type { Deletion } from '../../native/metadata-request.ts';
@@ -21,7 +19,7 @@ import type { StoreParts } from '../parts.ts';
 import { checkLeader, positionsOf } from '../parts.ts';
 import { twice, wirePosition } from '../values/position.ts';
 import { readStreamName } from '../values/stream-name.ts';
-import { refuseDeleted } from './run-append.ts';
+import { refuseDeleted, withDeletedRevision } from './deleted-streams.ts';
 import { refuseSystemName } from './stream-part.ts';
 
 interface DeletionRequest extends Deletion {
@@ -81,18 +79,10 @@ async function runDeletion(
     if (!error.is('WRONG_EXPECTED_VERSION')) throw error;
     await refuseDeleted(parts, deletion, signal);
     if (expectedVersion.kind !== 'revision') throw error;
-    const actualRevision = error.details.actualRevision ?? (await lastDeletedRevision(parts, streamId, signal));
-    throw new StoreError(error.code, error.message, { ...error.details, expected, actualRevision });
+    throw await withDeletedRevision(
+      parts,
+      new StoreError(error.code, error.message, { ...error.details, expected }),
+      signal,
+    );
   }
-}
-
-/** Clients tell a deleted stream from one that never existed by its last revision. */
-async function lastDeletedRevision(
-  { pipeline }: StoreParts,
-  streamId: string,
-  signal: AbortSignal,
-): Promise<number | null> {
-  const change = await lastEvent(pipeline, metadataStreamOf(streamId), signal);
-  const deleted = change === null ? 0 : decodeRetention(change.metadata).forgottenBelow;
-  return deleted === 0 ? null : deleted - 1;
 }

@@ -3,28 +3,29 @@
  * answer, not an error, and a repeated append succeeds only with the expected version that it had.
  */
 import type { AppendResult, StreamAppend, StreamCheck } from '../../../domain/append.ts';
-import { isStoreError, streamTombstoned } from '../../../domain/errors.ts';
+import { isStoreError } from '../../../domain/errors.ts';
 import { holdsForReadable, isStrictRetry } from '../../../domain/expected-version.ts';
 import { subjectOf } from '../../../domain/removal/stream-metadata.ts';
 import { validateStreamId } from '../../../domain/validate/validate-text.ts';
 import { LINEARIZABLE, LOCAL, streamBatches } from '../../../pipeline/read/stream-reads.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import { defined } from '../../../lib/assert.ts';
-import type { CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
+import type { AllRead, CallerPipeline, EventBatch } from '../../../pipeline/event-pipeline.ts';
 import { setMetadata } from '../../../pipeline/system/stream-changes.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { warnOfIgnoredWrites } from '../compatibility-warnings.ts';
 import { appendDefaultAcl, setsDefaultAcl } from './default-acl-append.ts';
+import { recordRecreations, refuseDeleted, withDeletedRevision } from './deleted-streams.ts';
 import { refusalOfName, streamPart } from './stream-part.ts';
 
 /**
- * Revision and position, as clients see it, are those of the append's last event; null when it had
- * none to store.
+ * Revision and position, as clients see it, are those of the append's last event. An append that
+ * stores nothing has the stream's last revision, if there is one, and the store's last position.
  */
 export type AppendOutcome =
-  | { readonly kind: 'appended'; readonly revision: number | null; readonly position: number | null }
-  /** Nothing was appended. `revision` is the stream's last one; null when it does not exist. */
+  | { readonly kind: 'appended'; readonly revision: number | null; readonly position: number }
+  /** Nothing was appended. `revision` is the stream's last one; null if it never had an event. */
   | { readonly kind: 'conflict'; readonly revision: number | null };
 
 /** An append as it was requested, not validated. */
@@ -53,6 +54,7 @@ export async function runAppend(
     if (result.duplicate && (await isRepeatedElsewhere(parts.pipeline, part, result, signal)))
       return { kind: 'conflict', revision: await last() };
     if (result.duplicate || part.change !== undefined) await warnOfIgnoredWrites(parts, [part], results, signal);
+    if (result.recreated === true) await recordRecreations(parts, [part], results, signal);
     const positions = await positionsOf(parts, null);
     const position = await positions.ofResult(result);
     return { kind: 'appended', revision: result.lastRevision, position };
@@ -61,13 +63,13 @@ export async function runAppend(
     if (error.is('WRONG_EXPECTED_VERSION') || error.is('EVENT_ID_CONFLICT')) call.countFailure(error);
     if (error.is('WRONG_EXPECTED_VERSION')) {
       await refuseDeleted(parts, { streamId, expectedVersion }, signal);
-      return { kind: 'conflict', revision: error.details.actualRevision };
+      return { kind: 'conflict', revision: (await withDeletedRevision(parts, error, signal)).details.actualRevision };
     }
     if (error.is('EVENT_ID_CONFLICT')) return { kind: 'conflict', revision: await last() };
     if (!error.is('STREAM_TOMBSTONED') || subjectOf(streamId) === null) throw error;
     // Clients may set the metadata of a tombstoned stream, but can never read it.
     parts.warn('metadata was not stored, because its stream is tombstoned', error.details);
-    return { kind: 'appended', revision: null, position: null };
+    return { kind: 'appended', revision: null, position: await lastPosition(parts, signal) };
   }
 }
 
@@ -92,34 +94,37 @@ async function checkOnly(
   signal: AbortSignal,
 ): Promise<AppendOutcome> {
   validateStreamId(streamId, () => 'stream_identifier');
+  // The position is taken first, so that a subscriber from there misses no event after the check.
+  const position = await lastPosition(parts, signal);
   const revision =
     (await lastRevision(pipeline, streamId, signal)) ?? (await headRevision(parts.pipeline, streamId, signal));
-  if (holdsForReadable(expectedVersion, revision)) return { kind: 'appended', revision, position: null };
+  if (holdsForReadable(expectedVersion, revision)) return { kind: 'appended', revision, position };
   await refuseDeleted(parts, { streamId, expectedVersion }, signal);
   const document = await parts.pipeline.metadata(streamId, LOCAL, signal);
   if (expectedVersion.kind === 'stream-exists' && document !== null)
-    return { kind: 'appended', revision: null, position: null };
+    return { kind: 'appended', revision: null, position };
+  if (document?.deleted !== true || document.removedBelow === 0) return { kind: 'conflict', revision };
   // A deleted stream still matches its last revision.
-  const holds =
-    document?.deleted === true &&
-    expectedVersion.kind === 'revision' &&
-    expectedVersion.revision === document.removedBelow - 1;
-  return holds
-    ? { kind: 'appended', revision: expectedVersion.revision, position: null }
-    : { kind: 'conflict', revision };
+  const deleted = document.removedBelow - 1;
+  return holdsForReadable(expectedVersion, deleted)
+    ? { kind: 'appended', revision: deleted, position }
+    : { kind: 'conflict', revision: deleted };
 }
 
-/**
- * To be called after a conflict. If the stream was expected to exist and is deleted, clients get
- * the error of a tombstoned stream instead.
- */
-export async function refuseDeleted(
-  { pipeline }: StoreParts,
-  { streamId, expectedVersion }: StreamCheck,
-  signal: AbortSignal,
-): Promise<void> {
-  if (expectedVersion.kind !== 'stream-exists' || subjectOf(streamId) !== null) return;
-  if ((await pipeline.metadata(streamId, LOCAL, signal))?.deleted === true) throw streamTombstoned(streamId);
+/** The client's position of the store's newest event, or 0 if there is none. */
+async function lastPosition(parts: StoreParts, signal: AbortSignal): Promise<number> {
+  const positions = await positionsOf(parts, signal);
+  const read: AllRead = {
+    direction: 'backwards',
+    from: null,
+    limit: 1,
+    filter: null,
+    includeSystem: true,
+    consistency: LINEARIZABLE,
+  };
+  for await (const batch of parts.pipeline.readAll(read, signal))
+    return (await positions.upTo(batch.lastPosition)).commit;
+  return 0;
 }
 
 /**

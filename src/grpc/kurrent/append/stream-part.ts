@@ -6,7 +6,7 @@ import type { ExpectedVersion, StreamAppend } from '../../../domain/append.ts';
 import { StoreError } from '../../../domain/errors.ts';
 import type { ProposedEvent } from '../../../domain/event.ts';
 import { validateMetadataAppend, validateStreamAppend } from '../../../domain/validate/validate-append.ts';
-import { subjectOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
+import { METADATA_EVENT_TYPE, subjectOf, SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
 import { invalidArgument, validateStreamId } from '../../../domain/validate/validate-text.ts';
 import { NEEDS } from '../../../security/decide.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
@@ -52,5 +52,7 @@ export function streamPart(
 ): StreamAppend {
   const part = { streamId, expectedVersion, events };
   if (subjectOf(streamId) === null) return validateStreamAppend(part);
-  return { ...validateMetadataAppend(part), mayBeWrittenBack: true };
+  // KurrentDB takes an event of any type for metadata, but our storage knows metadata by its type.
+  const typed = events.map((event) => ({ ...event, type: METADATA_EVENT_TYPE }));
+  return { ...validateMetadataAppend({ ...part, events: typed }), mayBeWrittenBack: true };
 }

@@ -59,7 +59,7 @@ export async function subscriptionInfo(
     averagePerSecond: 0,
     totalItems: BigInt(status.delivered),
     countSinceLastMeasurement: 0n,
-    lastCheckpointedEventPosition: await place(doneUntil(status, lastPlace)),
+    lastCheckpointedEventPosition: await place(checkpointOf(status, stream, lastPlace)),
     lastKnownEventPosition: await place(lastPlace),
     resolveLinkTos: settings.resolveLinks,
     startFrom: annotatedStart(definition, 'givenStart') ?? startInEffect(definition, positions),
@@ -97,9 +97,12 @@ function measurements(millis: readonly number[]): { key: string; value: bigint }
 
 /**
  * Clients compute the lag as the distance from this place to the last event. So the place passes
- * over events that were removed, or that the filter does not match.
+ * over events that were removed, or that the filter does not match. Progress counts only once it is
+ * stored, except in a view, where the gaps between a few revisions would look like a large lag.
  */
-function doneUntil({ waiting, settledUntil }: GroupStatus, lastPlace: number | null): number | null {
+function checkpointOf(status: GroupStatus, stream: string, lastPlace: number | null): number | null {
+  const { waiting, settledUntil, checkpointedUntil } = status;
+  if (checkpointedUntil !== undefined && derivedFilter(stream) === null) return checkpointedUntil;
   const place = Math.max(settledUntil ?? -1, waiting === null ? (lastPlace ?? -1) : waiting.first - 1);
   return place === -1 ? null : place;
 }

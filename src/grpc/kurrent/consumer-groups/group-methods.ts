@@ -36,6 +36,8 @@ import { ALL, nameOf, readTarget, targetOf } from './group-target.ts';
 
 const NO_FIELDS = new Uint8Array(0);
 const noFields = (): Uint8Array => NO_FIELDS;
+/** The most streams of deleted persistent subscriptions that a member remembers. */
+const FORMER_STREAMS_MAX = 1000;
 
 /** Creates the calls of each method. */
 export function groupMethods(
@@ -43,6 +45,7 @@ export function groupMethods(
   groupsOf: GroupsOf,
   forwarder: Forwarder | null,
 ): Record<keyof typeof PersistentSubscriptionsService, CallFactory> {
+  const formerStreams = new Set<string>();
   return {
     create: unary({
       read: readCreate,
@@ -71,7 +74,11 @@ export function groupMethods(
         return readTarget(options?.streamOption, options?.groupName ?? '');
       },
       target: nameOf,
-      run: async (target, _, call) => groupsOf(call).delete(await groupName(groupsOf(call), target)),
+      run: async (target, _, call) => {
+        await groupsOf(call).delete(await groupName(groupsOf(call), target));
+        if (formerStreams.size === FORMER_STREAMS_MAX) formerStreams.clear();
+        formerStreams.add(target.stream);
+      },
       encode: noFields,
     }),
     getInfo: unary({
@@ -85,14 +92,7 @@ export function groupMethods(
       },
       encode: (subscription) => GetInfoResp.encode({ subscriptionInfo: subscription }).finish(),
     }),
-    list: unary({
-      read: readListedStream,
-      run: (stream, signal, call) =>
-        listed(parts, groupsOf(call), stream, signal).catch((error: unknown) => {
-          throw isStoreError(error) && error.is('NOT_LEADER') ? listNotLeader(error) : error;
-        }),
-      encode: (subscriptions) => ListResp.encode({ subscriptions }).finish(),
-    }),
+    list: listMethod(parts, groupsOf, formerStreams),
     replayParked: unary({
       read: (message) => {
         const { options } = decodeRequest(ReplayParkedReq, message);
@@ -119,6 +119,24 @@ export function restartMethod(groupsOf: GroupsOf | null, path: string, forwarder
     await groupsOf?.(call).dropSubscribers();
   };
   return leaderCalls({ read: () => null, run, encode: noFields }, path, forwarder, true);
+}
+
+/**
+ * Clients expect an error for a stream without a persistent subscription. But until it restarts,
+ * KurrentDB gives an empty list for a stream that has had one. These are the `formerStreams`.
+ */
+function listMethod(parts: StoreParts, groupsOf: GroupsOf, formerStreams: ReadonlySet<string>): CallFactory {
+  return unary({
+    read: readListedStream,
+    run: async (stream, signal, call) => {
+      const found = await listed(parts, groupsOf(call), stream, signal).catch((error: unknown) => {
+        throw isStoreError(error) && error.is('NOT_LEADER') ? listNotLeader(error) : error;
+      });
+      if (found.length > 0 || stream === null || formerStreams.has(stream)) return found;
+      throw groupNotFound({ stream, group: '' });
+    },
+    encode: (subscriptions) => ListResp.encode({ subscriptions }).finish(),
+  });
 }
 
 /** The stream whose consumer groups to list; null: those of all. */
@@ -150,10 +168,7 @@ async function listed(
       found.push(await infoOf(parts, status, signal));
       after = status.definition.name;
     }
-    if (page.more) continue;
-    // Clients expect an error instead of an empty list.
-    if (found.length === 0 && stream !== null) throw groupNotFound({ stream, group: '' });
-    return found;
+    if (!page.more) return found;
   }
 }
 

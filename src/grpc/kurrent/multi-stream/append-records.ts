@@ -12,6 +12,7 @@ import type { FailedCheck } from '../../../domain/stream-checks.ts';
 import { validateExpectedVersion, validateTransaction } from '../../../domain/validate/validate-append.ts';
 import { invalidArgument, validateCount, validateUserStreamId } from '../../../domain/validate/validate-text.ts';
 import { SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
+import { recordRecreations } from '../append/deleted-streams.ts';
 import { refuseSystemName } from '../append/stream-part.ts';
 import { wholeStreams } from '../../../domain/whole-streams.ts';
 import { unary } from '../../calls/unary-call.ts';
@@ -55,6 +56,7 @@ export function appendRecordsMethod(parts: StoreParts): CallFactory {
       const byStream = new Map(results.map((result, at) => [answered[at]?.streamId ?? '', result]));
       if (isRepeated) await checkRepetition(pipeline, append, byStream, signal);
       await warnOfIgnoredWrites(parts, answered, results, signal);
+      await recordRecreations(parts, answered, results, signal);
       return responseOf(append, byStream, await positionsOf({ pipeline }, null));
     },
     encode: (response) => AppendRecordsResponse.encode(response).finish(),

@@ -2,10 +2,12 @@
  * AppendSession: one atomic append to several streams, which arrive one per message.
  */
 import type { Append, AppendResult, StreamAppend } from '../../../domain/append.ts';
+import { isStoreError } from '../../../domain/errors.ts';
 import { limits } from '../../../domain/limits.ts';
 import { validateTransaction } from '../../../domain/validate/validate-append.ts';
 import { validateCount, validateStreamId } from '../../../domain/validate/validate-text.ts';
 import { SYSTEM_PREFIX } from '../../../domain/removal/stream-metadata.ts';
+import { recordRecreations, withDeletedRevision } from '../append/deleted-streams.ts';
 import { refuseSystemName } from '../append/stream-part.ts';
 import type { ServedCall } from '../../calls/identified-call.ts';
 import type { CallFactory } from '../../calls/unary-call.ts';
@@ -53,12 +55,19 @@ class SessionCollector implements Collector {
     const reserved = [...this.#streams.keys()].find((stream) => stream.startsWith(SYSTEM_PREFIX));
     if (reserved !== undefined) await refuseSystemName(call, 'append', reserved, 'stream');
     const append: Append = validateTransaction({ streams: [...this.#streams.values()], condition: null });
-    const results = await this.#parts.pipelineOf(call).append(append, signal);
+    const results = await this.#parts
+      .pipelineOf(call)
+      .append(append, signal)
+      .catch(async (error: unknown) => {
+        const isConflict = isStoreError(error) && error.is('WRONG_EXPECTED_VERSION');
+        throw isConflict ? await withDeletedRevision(this.#parts, error, signal) : error;
+      });
     for (const [at, part] of append.streams.entries()) {
       const conflict = await repetitionConflict(this.#parts.pipeline, part, results[at], signal);
       if (conflict !== null) throw conflict;
     }
     await warnOfIgnoredWrites(this.#parts, append.streams, results, signal);
+    await recordRecreations(this.#parts, append.streams, results, signal);
     return encodeResults(append, results, await positionsOf(this.#parts, null));
   }
 }

@@ -3,7 +3,7 @@
  * redirects the client. A system projection is stored only from its first Enable on.
  */
 import { status as Code } from '@grpc/grpc-js';
-import { isStoreError, StoreError } from '../../../domain/errors.ts';
+import { isStoreError } from '../../../domain/errors.ts';
 import { invalidArgument } from '../../../domain/validate/validate-text.ts';
 import type { NewProjection, ProjectionCall, Projections } from '../../../jobs/projections/projections.ts';
 import { kurrentStateJson } from '../../../jobs/projections/sandbox/script.ts';
@@ -16,11 +16,11 @@ import {
 import { clip } from '../../../wire/error-details.ts';
 import * as wire from '../../../wire/gen/bigint/kurrent/v1/projectionmanagement.ts';
 import { decodeRequest } from '../../../wire/request-reader.ts';
+import { ProtocolError } from '../../../wire/status.ts';
 import { StreamingCall } from '../../calls/streaming-call.ts';
 import { unary } from '../../calls/unary-call.ts';
 import type { CallFactory } from '../../calls/unary-call.ts';
 import { projectionCall } from '../../native/projection-methods.ts';
-import { CompatibleError } from '../compatible-error.ts';
 import { positionsOf } from '../parts.ts';
 import type { StoreParts } from '../parts.ts';
 import { detailsOf, unstoredDetails } from './statistics.ts';
@@ -45,7 +45,9 @@ export function projectionMethods(
     });
   return {
     create: method(readCreate, async (projection, call, deadline) => {
-      await create(job, projection, call);
+      await create(job, projection, call).catch((error: unknown) => {
+        throw isStoreError(error) && error.is('PROJECTION_EXISTS') ? refusal(error.message, 'Conflict') : error;
+      });
       await job.awaitCatchUp(projection.name, deadline);
     }),
     update: method(optionsOf(wire.UpdateReq), async ({ name, query, emitOption }, call, deadline) => {
@@ -57,13 +59,14 @@ export function projectionMethods(
     delete: method(optionsOf(wire.DeleteReq), async ({ name, deleteEmittedStreams }, call) => {
       refuseAmong(SYSTEM_NAMES, name, 'deleted');
       call.guard?.check('projection-admin', name);
-      if ((await job.get(name, call)).status === 'running') throw stillRunning(name);
+      if ((await job.get(name, call)).status === 'running')
+        throw refusal(`disable the projection "${name}" first`, 'OperationFailed');
       await job.delete(name, deleteEmittedStreams ? 'emitted' : 'states', call);
     }),
     enable: method(optionsOf(wire.EnableReq), ({ name }, call) => enable(job, name, call)),
-    disable: method(optionsOf(wire.DisableReq), ({ name }, call) => {
+    disable: method(optionsOf(wire.DisableReq), ({ name, writeCheckpoint }, call) => {
       refuseAmong(SYSTEM_FILTERS, name, 'stopped');
-      return unlessUnstored(name, job.stop(name, call));
+      return unlessUnstored(name, writeCheckpoint ? job.stop(name, call) : job.abort(name, call));
     }),
     reset: method(optionsOf(wire.ResetReq), ({ name }, call) => unlessUnstored(name, job.reset(name, call))),
     state: reading('state'),
@@ -128,13 +131,9 @@ async function create(
   try {
     await job.create({ ...projection, kurrentRules: true }, call);
   } catch (error) {
-    if (!isStoreError(error)) throw error;
+    if (!isStoreError(error) || !error.is('MEMBER_OUTDATED')) throw error;
     // The call must go on working during an upgrade from 0.3.0.
-    if (error.is('MEMBER_OUTDATED')) return job.create(fallback, call);
-    // The manuals of the Node and Go SDKs tell applications to search the message for this word.
-    throw error.is('PROJECTION_EXISTS')
-      ? new StoreError(error.code, `${error.message} (Conflict)`, error.details)
-      : error;
+    await job.create(fallback, call);
   }
 }
 
@@ -162,7 +161,9 @@ async function* statistics(
   if (mode?.$case === 'oneTime' || mode?.$case === 'transient') return;
   if (mode?.$case === 'name') {
     const found = await unlessUnstored(mode.name, job.get(mode.name, call));
-    yield found === null ? unstoredDetails(mode.name) : await detailsOf(found, await positionsOf(parts, call.signal));
+    yield found === null
+      ? unstoredDetails(mode.name)
+      : await detailsOf(found, job, await positionsOf(parts, call.signal));
     return;
   }
   const stored = await job.list(call);
@@ -171,7 +172,7 @@ async function* statistics(
     const isVisible = call.guard?.may('projection-read', name) ?? true;
     if (isVisible && !stored.some((one) => one.name === name)) yield unstoredDetails(name);
   }
-  for (const projection of stored) yield await detailsOf(projection, positions);
+  for (const projection of stored) yield await detailsOf(projection, job, positions);
 }
 
 /** Resolves with null if the call is about a system projection that is not stored. */
@@ -188,8 +189,10 @@ function refuseAmong(names: readonly string[], name: string, change: string): vo
   if (names.includes(name)) throw invalidArgument('options.name', `the system projection ${name} cannot be ${change}`);
 }
 
-/** The Python SDK searches the message for the text in parentheses. */
-function stillRunning(name: string): Error {
-  const message = `disable the projection "${name}" first (Envelope callback expected Updated, received OperationFailed instead)`;
-  return new CompatibleError(Code.UNKNOWN, message, 'operation-failed', {});
+/** KurrentDB has no status for these refusals, so clients search for the text in parentheses. */
+function refusal(reason: string, received: 'Conflict' | 'OperationFailed'): Error {
+  return new ProtocolError(
+    Code.UNKNOWN,
+    `${reason} (Envelope callback expected Updated, received ${received} instead)`,
+  );
 }

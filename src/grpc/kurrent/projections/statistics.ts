@@ -1,7 +1,8 @@
 /**
- * Server projections as KurrentDB's clients list them, together with its system projections. Pure.
+ * Server projections as KurrentDB's clients list them, together with its system projections.
  */
 import type { ServerProjection, ServerProjectionStatus } from '../../../domain/server-projection.ts';
+import type { Projections } from '../../../jobs/projections/projections.ts';
 import { SYSTEM_FILTERS } from '../../../jobs/projections/sandbox/system-scripts.ts';
 import type { StatisticsResp_Details as Details } from '../../../wire/gen/bigint/kurrent/v1/projectionmanagement.ts';
 import { printPosition, twice } from '../values/position.ts';
@@ -11,8 +12,8 @@ import type { Positions } from '../values/position.ts';
 const STATUSES: Record<ServerProjectionStatus, string> = {
   running: 'Running',
   stopped: 'Stopped',
-  faulted: 'Faulted',
-  blocked: 'Faulted',
+  faulted: 'Faulted (Enabled)',
+  blocked: 'Faulted (Enabled)',
   resetting: 'Preparing',
   deleting: 'Deleting/Stopped',
 };
@@ -44,7 +45,11 @@ export function unstoredDetails(name: string): Details {
 }
 
 /** Describes a stored projection. */
-export async function detailsOf(projection: ServerProjection, positions: Positions): Promise<Details> {
+export async function detailsOf(
+  projection: ServerProjection,
+  job: Projections,
+  positions: Positions,
+): Promise<Details> {
   const { name, status, error, fault, position, lagPositions } = projection;
   const checkpoint = printPosition(position === null ? twice(0) : await positions.upTo(position));
   const done = (position ?? -1) + 1;
@@ -52,7 +57,7 @@ export async function detailsOf(projection: ServerProjection, positions: Positio
   if (error !== null) reasons.unshift(fault === null ? error : `event ${fault.revision}@${fault.streamId}: ${error}`);
   return {
     ...unstoredDetails(name),
-    status: STATUSES[status],
+    status: job.isAborted(name) ? 'Aborted/Stopped' : STATUSES[status],
     stateReason: reasons.join('\n'),
     // Clients wait for 100, so rounding must not get there early.
     progress: lagPositions === 0 ? 100 : Math.min(99.9, (100 * done) / (done + lagPositions)),

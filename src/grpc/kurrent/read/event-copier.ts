@@ -9,10 +9,12 @@ import { fieldLength } from '../../../lib/protobuf/write-fields.ts';
 import { varintLength } from '../../../lib/varint.ts';
 import * as stored from '../../../lib/protobuf/event-fields.ts';
 import { readEvent, readSourcePosition } from '../../../record/read-event.ts';
+import { readUtf8 } from '../../../record/utf8.ts';
 import { varintTag, delimitedTag } from '../message-buffer.ts';
 import type { MessageBuffer } from '../message-buffer.ts';
 import type { Positions } from '../values/position.ts';
 import { ticks } from '../values/ticks.ts';
+import { linkMetadata } from './links.ts';
 import { shownMetadata } from './metadata-event.ts';
 
 /** How a client wants events. */
@@ -112,15 +114,14 @@ export class EventCopier {
 
   /** Turns the event into a link to it. The id stays, so that consumers may acknowledge either. */
   showAsLinkIn(view: string, positions: Positions): void {
-    if (!this.isLink) {
-      const revision = Buffer.from(`${this.#value(stored.REVISION)}@`);
-      this.#replace(stored.DATA, Buffer.concat([revision, this.#content(stored.STREAM_ID)]));
-    }
+    const streamId = this.#text(stored.STREAM_ID);
+    const metadata = linkMetadata(view, this.#text(stored.ID), streamId, this.#content(stored.METADATA));
+    if (!this.isLink) this.#replace(stored.DATA, Buffer.from(`${this.#value(stored.REVISION)}@${streamId}`));
     if (view !== this.#view.name) this.#view = { name: view, bytes: Buffer.from(view) };
     this.#replace(stored.STREAM_ID, this.#view.bytes);
     this.#replace(stored.TYPE, LINK_BYTES);
     this.#replace(stored.CONTENT_TYPE, NO_BYTES);
-    this.#replace(stored.METADATA, NO_BYTES);
+    this.#replace(stored.METADATA, Buffer.from(metadata));
     this.#values[stored.REVISION >> 3] = positions.numbering(view).write(this.#value(stored.POSITION));
   }
 
@@ -175,6 +176,7 @@ export class EventCopier {
     if (shown.kind === 'document') return;
     this.#replace(stored.STREAM_ID, Buffer.from(shown.streamId));
     this.#replace(stored.TYPE, Buffer.from(TOMBSTONE_TYPE));
+    this.#replace(stored.CONTENT_TYPE, NO_BYTES);
     this.#replace(stored.REVISION, LAST_REVISION);
   }
 
@@ -198,6 +200,10 @@ export class EventCopier {
 
   #content(tag: number): Uint8Array {
     return this.#wire.subarray(this.#start(tag), this.#start(tag) + this.#value(tag));
+  }
+
+  #text(tag: number): string {
+    return readUtf8(this.#wire, this.#start(tag), this.#start(tag) + this.#value(tag));
   }
 
   /** Writes the stored field `tag` under the number `field`. */

@@ -11,7 +11,7 @@ import { encodeRecordedEvent } from '../../../record/write-event.ts';
 import { MessageBuffer, varintTag, delimitedTag } from '../message-buffer.ts';
 import { EventCopier } from './event-copier.ts';
 import type { EventForm } from './event-copier.ts';
-import { linkedEvent } from './links.ts';
+import { isResolvable, linkedEvent } from './links.ts';
 
 /** An event that the server builds for a response, such as a link in a `-parked` stream. */
 export interface ListedEvent extends RecordedEvent {
@@ -64,8 +64,9 @@ export class EventMessages extends MessageBuffer {
   addStored(wire: Uint8Array, start: number, end: number, retries?: number): Promise<void> | null {
     const { form } = this.#recipient;
     original.open(wire, start, end);
-    if (form.resolveLinks && original.isLink) return this.#addLink(wire, start, end, retries);
-    if (form.resolveLinks && form.derived !== null) this.#write(resolved.open(wire, start, end), original, retries);
+    const resolves = form.resolveLinks && (!original.isLink || isResolvable(original.data));
+    if (resolves && original.isLink) return this.#addLink(wire, start, end, retries);
+    if (resolves && form.derived !== null) this.#write(resolved.open(wire, start, end), original, retries);
     else this.#write(original, null, retries);
     return null;
   }

@@ -1,11 +1,18 @@
 /**
- * Finds the events that links point to, with the rights of the caller.
+ * Finds the events that links point to, with the rights of the caller, and describes the links of
+ * `$ce-` and `$et-`.
  */
+import { CORRELATION_ID } from '../../../domain/consumer-group.ts';
 import { isStoreError } from '../../../domain/errors.ts';
-import { linkTarget } from '../../../domain/query/derived-stream.ts';
+import { CATEGORY_PREFIX, linkTarget } from '../../../domain/query/derived-stream.ts';
 import { validateStreamId } from '../../../domain/validate/validate-text.ts';
 import { FieldCursor } from '../../../lib/field-cursor.ts';
+import { parseObject } from '../../../lib/text/raw-members.ts';
 import type { CallerPipeline, EventBatch, ReadConsistency } from '../../../pipeline/event-pipeline.ts';
+import { asBuffer, readUtf8 } from '../../../record/utf8.ts';
+
+/** A number of 64 bits has a sign and 19 digits, and `@` follows it. */
+const NUMBER_BYTES_MAX = 21;
 
 /** After other errors, the event may exist, and a consumer must not skip it. */
 const UNREACHABLE = new Set([
@@ -15,6 +22,24 @@ const UNREACHABLE = new Set([
   'PERMISSION_DENIED',
   'INVALID_ARGUMENT',
 ]);
+
+/** KurrentDB resolves a link if its data begins with a number. An erased link has no data. */
+export function isResolvable(data: Uint8Array): boolean {
+  return data.length === 0 || /^[+-]?\d+(?:@|$)/u.test(readUtf8(data, 0, Math.min(data.length, NUMBER_BYTES_MAX)));
+}
+
+/**
+ * Returns the metadata that KurrentDB gives the link to an event in a view. It lacks the members
+ * `$v`, `$c` and `$p`, by which KurrentDB's own projections resume.
+ */
+export function linkMetadata(view: string, id: string, streamId: string, metadata: Uint8Array): string {
+  const origin = view.startsWith(CATEGORY_PREFIX) ? `"$o":${JSON.stringify(streamId)},` : '';
+  const bytes = asBuffer(metadata);
+  const value = bytes.includes(CORRELATION_ID) ? parseObject(bytes.toString())?.[CORRELATION_ID] : undefined;
+  const isGiven = (typeof value === 'string' && value !== '') || typeof value === 'number';
+  const correlation = isGiven ? `,"${CORRELATION_ID}":${JSON.stringify(String(value))}` : '';
+  return `{${origin}"$causedBy":"${id}"${correlation}}`;
+}
 
 /**
  * Returns the stored bytes of the event that a link with this data points to. Returns null if that

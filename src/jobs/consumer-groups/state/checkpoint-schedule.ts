@@ -2,6 +2,7 @@
  * Decides when the progress of a consumer group is written. Pure.
  */
 import type { GroupSettings } from '../../../domain/consumer-group.ts';
+import { settledUntil } from '../dispatch/checkpoint.ts';
 import type { GroupCheckpoint } from '../dispatch/checkpoint.ts';
 import type { Dispatcher } from '../dispatch/dispatcher.ts';
 
@@ -23,6 +24,8 @@ type Progress = Pick<Dispatcher, 'changes' | 'examined' | 'counts' | 'replay'>;
 const partsOf = ({ replay }: Progress): number => Math.floor(replay.unopened / REPLAY_PART.events);
 
 export class CheckpointSchedule {
+  /** The place up to which the last checkpoint has settled every event, if there is one. */
+  settledUntil: number | null;
   readonly #settings: GroupSettings;
   readonly #changesMin: number;
   #writtenAt: number;
@@ -30,11 +33,12 @@ export class CheckpointSchedule {
   #after: number;
 
   /** The interval causes a checkpoint only if there are at least `changesMin` changes. */
-  constructor(settings: GroupSettings, { after }: GroupCheckpoint, now: number, changesMin = 1) {
+  constructor(settings: GroupSettings, checkpoint: GroupCheckpoint, now: number, changesMin = 1) {
     this.#changesMin = changesMin;
     this.#settings = settings;
     this.#writtenAt = now;
-    this.#after = after ?? -1;
+    this.#after = checkpoint.after ?? -1;
+    this.settledUntil = settledUntil(checkpoint);
   }
 
   /** Whether an event was settled or parked, or a delivery failed, since the last checkpoint. */
@@ -60,9 +64,10 @@ export class CheckpointSchedule {
   }
 
   /** A checkpoint is durable. It contains the first `changes` of {@link Dispatcher.changes}. */
-  written({ after }: GroupCheckpoint, changes: number, now: number): void {
+  written(checkpoint: GroupCheckpoint, changes: number, now: number): void {
     this.#changes = changes;
-    this.#after = after ?? -1;
+    this.#after = checkpoint.after ?? -1;
+    this.settledUntil = settledUntil(checkpoint);
     this.#writtenAt = now;
   }
 }

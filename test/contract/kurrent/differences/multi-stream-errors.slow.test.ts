@@ -9,6 +9,7 @@ import { kurrentMethods } from '../../../../src/grpc/kurrent/methods.ts';
 import {
   AppendConsistencyViolationErrorDetails,
   AppendRecordSizeExceededErrorDetails,
+  StreamRevisionConflictErrorDetails,
 } from '../../../../src/wire/gen/bigint/kurrent/v2/stream_errors.ts';
 import { Status } from '../../../../src/wire/gen/google/rpc/status.ts';
 import { elect, server } from '../../../support/grpc/elected-servers.ts';
@@ -44,6 +45,20 @@ async function call(service: GrpcService, method: string, ...requests: Fields[])
   const type = typed?.typeUrl.split('.').at(-1);
   return { code, reason, type, detail: typed?.value ?? Buffer.alloc(0), trailers: metadata.getMap() };
 }
+
+it('a deleted stream keeps its revision in a conflict, and its recreation changes its metadata', async () => {
+  const service = await compatibleService();
+  const own = service.client();
+  for (const stream of ['a', 'b']) {
+    await own.append(stream, [{ type: 't' }]);
+    await own.deleteStream(stream);
+  }
+  const { detail } = await call(service, SESSION, part('a', REVISION_5));
+  expect(StreamRevisionConflictErrorDetails.decode(detail)).toMatchObject({ actualRevision: 0n });
+  await call(service, SESSION, part('a'));
+  await call(service, RECORDS, { 1: recordOf('b') });
+  for (const stream of ['a', 'b']) expect(await own.streamMetadata(stream)).toMatchObject({ revision: 1 });
+});
 
 async function storeWithTombstone() {
   const service = await compatibleService();

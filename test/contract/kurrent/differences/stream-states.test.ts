@@ -179,6 +179,47 @@ it('a read tells the last revision of an emptied stream, and the first one after
   expect(await messages('s', { backwards: true })).toEqual(['last 33']);
 });
 
+it('an append that stores nothing has the position of the newest event', async () => {
+  const { write, batch, remove, setMetadata } = await store();
+  const endingAt = (commitPosition: bigint) => ({
+    result: { success: { positionOption: { position: { commitPosition, preparePosition: commitPosition } } } },
+  });
+  for (const send of [write, batch]) expect(await send('s', ANY, [])).toMatchObject(endingAt(0n));
+  expect(await write('other', ANY, events(2))).toMatchObject(endingAt(2n));
+  for (const send of [write, batch]) expect(await send('s', NO_STREAM, [])).toMatchObject(endingAt(2n));
+  await remove('tombstone', 'other');
+  const unstored = await setMetadata('other', {});
+  expect(unstored).toMatchObject(endingAt(3n));
+  expect(unstored).toMatchObject({ result: { success: { currentRevisionOption: { $case: 'noStream' } } } });
+});
+
+it('a conflict names the last revision of a deleted stream', async () => {
+  const { write, remove } = await store();
+  await write('s', ANY, events(3));
+  await remove('delete', 's');
+  for (const count of [0, 1]) {
+    expect(await write('s', at(1n), events(count))).toMatchObject({
+      result: { wrongExpectedVersion: { currentRevisionOption: { currentRevision: 2n } } },
+    });
+  }
+});
+
+it.each([
+  ['any version', ANY],
+  ['no stream', NO_STREAM],
+  ['the last revision', at(0n)],
+])('an append that expects %s and recreates a stream adds one revision to its metadata', async (_, expected) => {
+  const { write, batch, remove, messages } = await store();
+  for (const [stream, send] of Object.entries({ a: write, b: batch })) {
+    await write(stream, ANY);
+    await remove('delete', stream);
+    expect(await send(stream, expected)).toMatchObject(stored(1));
+    await write(stream, ANY);
+    expect(await messages(`$$${stream}`, { backwards: true, count: 1n })).toEqual(['{"$tb":1}', 'last 1']);
+    expect(await messages(stream)).toEqual([1, 2, 'last 2']);
+  }
+});
+
 it('the error for the metadata of a tombstoned stream names the metadata stream', async () => {
   const { remove, messages } = await store();
   await remove('tombstone', 's');

@@ -23,7 +23,7 @@ it('a projection runs from its creation to its deletion', async () => {
   const links = `fromStream('till').when({ sold(s, e) { linkTo('buyer-' + e.data.to, e) } })`;
   await client.createProjection('by buyer', links, { emitEnabled: true, trackEmittedStreams: true });
   await client.createProjection('sum', sum('e.data.price.cents'));
-  await expect(client.createProjection('sum', links)).rejects.toThrow(/ALREADY_EXISTS.*Conflict/);
+  await expect(client.createProjection('sum', links)).rejects.toThrow(/UNKNOWN.*received Conflict instead/);
   const ann = { partition: 'buyer-ann' };
   expect(await client.getProjectionState('sum', ann)).toEqual({});
 
@@ -32,7 +32,9 @@ it('a projection runs from its creation to its deletion', async () => {
     [{ cents: 5 }, null].map((price) => ({ type: 'sold', data: { to: 'ann', price } })),
   );
   const status = () => client.getProjectionStatus('sum');
-  await expect.poll(status, SOON).toMatchObject({ projectionStatus: 'Faulted', eventsProcessedAfterRestart: 1n });
+  await expect
+    .poll(status, SOON)
+    .toMatchObject({ projectionStatus: 'Faulted (Enabled)', eventsProcessedAfterRestart: 1n });
   expect((await status()).stateReason).toMatch(/buyer-ann.*line 2/);
   expect((await status()).progress).toBeLessThan(100);
   await client.updateProjection('sum', sum('(e.data.price?.cents ?? 1)'));
@@ -54,6 +56,12 @@ it('a projection runs from its creation to its deletion', async () => {
   expect(await read('$projections-sum-result')).toHaveLength(2);
 
   await expect(client.deleteProjection('by buyer')).rejects.toThrow('disable the projection "by buyer" first');
+  const statusOfLinks = async () => (await client.getProjectionStatus('by buyer')).status;
+  await client.abortProjection('by buyer');
+  expect(await statusOfLinks()).toBe('Aborted/Stopped');
+  await own.serverProjections.start('by buyer');
+  await own.serverProjections.stop('by buyer');
+  expect(await statusOfLinks()).toBe('Stopped');
   await client.abortProjection('by buyer');
   await client.deleteProjection('by buyer', { deleteEmittedStreams: true });
   await expect

@@ -61,7 +61,9 @@ function expected(event: RecordedEvent, structured: boolean) {
 function linkTo(event: RecordedEvent, streamId: string): RecordedEvent {
   const data = Buffer.from(`${event.revision}@${event.streamId}`);
   const revision = positions.write(event.position);
-  return { ...event, streamId, revision, type: '$>', contentType: '', data, metadata: Buffer.alloc(0) };
+  const $o = streamId.startsWith('$ce-') ? event.streamId : undefined;
+  const metadata = Buffer.from(JSON.stringify({ $o, $causedBy: event.id }));
+  return { ...event, streamId, revision, type: '$>', contentType: '', data, metadata };
 }
 
 it('the generated decoders read a copied event, its link in a view, and its retries', () => {

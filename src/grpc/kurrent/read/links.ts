@@ -13,6 +13,7 @@ import { asBuffer, readUtf8 } from '../../../record/utf8.ts';
 
 /** A number of 64 bits has a sign and 19 digits, and `@` follows it. */
 const NUMBER_BYTES_MAX = 21;
+const CORRELATION_BYTES = Buffer.from(CORRELATION_ID);
 
 /** After other errors, the event may exist, and a consumer must not skip it. */
 const UNREACHABLE = new Set([
@@ -34,11 +35,14 @@ export function isResolvable(data: Uint8Array): boolean {
  */
 export function linkMetadata(view: string, id: string, streamId: string, metadata: Uint8Array): string {
   const origin = view.startsWith(CATEGORY_PREFIX) ? `"$o":${JSON.stringify(streamId)},` : '';
-  const bytes = asBuffer(metadata);
-  const value = bytes.includes(CORRELATION_ID) ? parseObject(bytes.toString())?.[CORRELATION_ID] : undefined;
+  return `{${origin}"$causedBy":"${id}"${metadata.length === 0 ? '' : correlationMember(asBuffer(metadata))}}`;
+}
+
+function correlationMember(metadata: Buffer): string {
+  // Searching the bytes is much cheaper than parsing them.
+  const value = metadata.includes(CORRELATION_BYTES) ? parseObject(metadata.toString())?.[CORRELATION_ID] : undefined;
   const isGiven = (typeof value === 'string' && value !== '') || typeof value === 'number';
-  const correlation = isGiven ? `,"${CORRELATION_ID}":${JSON.stringify(String(value))}` : '';
-  return `{${origin}"$causedBy":"${id}"${correlation}}`;
+  return isGiven ? `,"${CORRELATION_ID}":${JSON.stringify(String(value))}` : '';
 }
 
 /**

@@ -70,7 +70,8 @@ export class CallRetries {
     }
     this.#redirected = false;
     const millis = Math.max(requestedPause(failure), this.#backoff.next());
-    if (clock.monotonicMillis() + millis >= this.#deadline) throw afterDoubt(failure, this.doubt);
+    if (clock.monotonicMillis() + millis >= this.#deadline)
+      throw afterDoubt(afterNotLeader(failure, this.#refusal), this.doubt);
     await pause(clock, millis, signal);
   }
 }
@@ -83,6 +84,13 @@ function afterRefusal(failure: Error, refusal: Error | null): Error {
   if (refusal === null || !(failure instanceof DeadlineExceededError)) return failure;
   const message = `${failure.message}; previous answer: ${refusal.message}`;
   return new DeadlineExceededError(message, failure.retryable, { cause: failure.cause });
+}
+
+/** When most members are down, only the answer of the others shows that there is no leader. */
+function afterNotLeader(failure: Error, refusal: Error | null): Error {
+  if (failure === refusal || !(refusal instanceof NotLeaderError)) return failure;
+  const message = `${failure.message}; previous answer: ${refusal.message}`;
+  return new UnavailableError('UNAVAILABLE', message, { cause: failure.cause });
 }
 
 /**

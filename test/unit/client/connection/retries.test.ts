@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import type { GraveyarError } from '../../../../src/client/errors.ts';
 import {
+  NotLeaderError,
   OverloadedError,
   UnauthenticatedError,
   UnavailableError,
@@ -37,6 +38,21 @@ it.each<[GraveyarError, GraveyarError, string]>([
   clock.advance(9);
   retries.reached(last);
   await expect(retries.after(last, last.retryable, undefined)).rejects.toMatchObject({ code });
+});
+
+it('names the answer of a member without a leader, although the last member was unreachable', async () => {
+  const clock = new ManualClock();
+  const settings = { deadlineMillis: 10, backoff: { first: 1, longest: 1 }, clock, traces: new Traces(false) };
+  const retries = new CallRetries(settings, 10);
+  const leaderless = new NotLeaderError('no leader is known', { leaderId: null, endpoint: null });
+  const paused = retries.after(leaderless, true, undefined);
+  clock.advance(10);
+  await paused;
+  await expect(retries.after(lost, true, undefined)).rejects.toMatchObject({
+    code: 'UNAVAILABLE',
+    retryable: true,
+    message: 'connection lost; previous answer: no leader is known',
+  });
 });
 
 it('waits as long as the server says before the next attempt', async () => {

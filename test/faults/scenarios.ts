@@ -37,7 +37,7 @@ import {
   projectionsForget,
   projectionsHandleOnce,
 } from '../support/projections/scenarios.ts';
-import { tornFlushLeavesNothing } from './storage-scenarios.ts';
+import * as storage from './storage-scenarios.ts';
 
 const VOTERS = [1, 2, 3];
 
@@ -309,7 +309,10 @@ export const SCENARIOS = {
   'a pre-vote spares the term': preVoteSparesTheTerm,
   'a lonely leader steps down': lonelyLeaderStepsDown,
   'a lease keeps the leader': leaseKeepsTheLeader,
-  'a torn flush leaves nothing': tornFlushLeavesNothing,
+  'a torn flush leaves nothing': storage.tornFlushLeavesNothing,
+  'a hole is refused': storage.holeIsRefused,
+  'a damaged mark loses nothing': storage.damagedMarkLosesNothing,
+  'a recovered flush is durable': storage.recoveredFlushIsDurable,
   'a configuration is kept': configurationIsKept,
   'chunks of a snapshot are whole transactions': chunksAreWholeTransactions,
   'a restore answers as the original did': () => seeded(runRestores, 6),

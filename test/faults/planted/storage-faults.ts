@@ -33,14 +33,14 @@ export const STORAGE_FAULTS: readonly PlantedFault[] = [
     mistake: 'a damaged mark ends the log, although the flush after it is complete',
     find: 'if (frame === null && batch.length === 0 && frames > 0) {',
     replace: 'if (frame === null && batch.length === 0 && frames < 0) {',
-    caughtBy: { seeds: 6_000 },
+    caughtBy: { scenario: 'a damaged mark loses nothing' },
   },
   {
     name: 'hole-ignored',
     mistake: 'a gap before durable records counts as the end of the log',
     find: 'if (tail.proof !== null) {',
     replace: 'if (tail.proof !== null && tail.usedEnd < 0) {',
-    caughtBy: { seeds: 300 },
+    caughtBy: { scenario: 'a hole is refused' },
   },
   {
     name: 'checksum-ignored',
@@ -54,7 +54,7 @@ export const STORAGE_FAULTS: readonly PlantedFault[] = [
     mistake: 'recovery considers the last flush durable because it can be read',
     find: '    await file.write([bytes], from);\n',
     replace: '',
-    caughtBy: { seeds: 6_000 },
+    caughtBy: { scenario: 'a recovered flush is durable' },
   },
   {
     name: 'hard-state-lost-among-entries',

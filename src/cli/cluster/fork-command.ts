@@ -105,8 +105,11 @@ async function fork(paths: readonly string[], flags: ForkFlags, terminal: Termin
     else await write(stdout, `${into} has a cluster already and was not changed\n`);
     return;
   }
-  if (flags.json === true) await writeJson(stdout, made);
-  else await write(stdout, `${into ?? path} is now cluster ${made.clusterId} with ${counted(made.events, 'event')}\n`);
+  if (flags.json === true) return writeJson(stdout, made);
+  await write(stdout, `${into ?? path} is now cluster ${made.clusterId} with ${counted(made.events, 'event')}\n`);
+  terminal.stderr.write(
+    'note: unless you named the directories of a majority of the voters, the last events may be lost\n',
+  );
 }
 
 function checkPaths(paths: readonly string[], { into, dropSnapshot: drops }: ForkFlags): void {

@@ -3,6 +3,7 @@
  * graveyarclusters`): leader, voters, health, match index. Pure. Only the operator knows about pods
  * and volumes, so it may call a member unhealthy that is healthy here.
  */
+import { ROOM_AGAIN } from '../../domain/disk-room.ts';
 import type { ClusterMember, ClusterState, Moments } from '../../client/index.ts';
 import { describeRisks, UNSYNCED } from '../../config/exposure.ts';
 import { describeSlowDisk } from '../../domain/slow-disk.ts';
@@ -74,7 +75,7 @@ function priorityRows(members: readonly ClusterMember[]): string[][] {
 function disksRow(members: readonly ClusterMember[]): string[][] {
   const full = members.flatMap(({ name, disk }) => {
     if (disk === null || disk.level === 'ample') return [];
-    return [`${name} has ${mebibytes(disk.freeBytes)} free of ${mebibytes(disk.reserveBytes)} reserved`];
+    return [`${name} has ${mebibytes(disk.freeBytes)} free, and needs ${mebibytes(disk.reserveBytes * ROOM_AGAIN)}`];
   });
   return full.length === 0 ? [] : [['disks', `full: ${full.join('; ')}`]];
 }

@@ -17,7 +17,8 @@ import type { FileImportFlags } from './run-file-import.ts';
 type Flags = FileImportFlags & { readonly json?: boolean };
 
 const UNFINISHED = 'streams may be empty or incomplete until you run the same command again; keep their writers paused';
-const OTHER_READERS = 'subscriptions, read models and readers that you may not see get these events again too';
+const OTHER_READERS =
+  'these events also arrive again at subscriptions, read models, and any consumer groups or projections that you have no right to list';
 
 /** Rejects with a conflict after it has named the streams that it cannot rebuild. */
 export async function runRebuild(path: string, flags: Flags, terminal: Terminal): Promise<void> {

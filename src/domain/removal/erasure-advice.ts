@@ -45,7 +45,7 @@ export function projectionLabel(name: string, kind = 'server projection'): strin
 
 /** The user must find the other stream, because an imported event does not record its origin. */
 export const OTHER_STREAMS =
-  'if "backup extract" has copied these events, the content remains in their newer revisions, or with --as in the other stream: erase that too';
+  'if these events were ever brought back with "backup extract", erase their copies too: they are in newer revisions, or in the stream that "extract --as" named';
 
 /** Says what a selection with this many events and streams erases. */
 export function describeMatches(events: number, streams: number): string {

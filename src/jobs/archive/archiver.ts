@@ -102,8 +102,10 @@ async function openArchiveOf(parts: ArchiverParts, mayCreate: boolean, signal: A
   const target = await openTarget(signal);
   onAbort(signal, () => target.close());
   if (!mayCreate && (await isMissing(target, folderOf(identity.lineage)))) {
+    // Without the key, the command would write every event unencrypted.
+    const command = `graveyar backup create${key === null ? '' : ' --key-file KEY'}`;
     throw new ArchiveDamage(
-      `the archive of this store is missing in ${target.url}: make it available to every member; if it is gone for good, begin a new one there with "graveyar backup create"`,
+      `the archive of this store is missing in ${target.url}: make it available to every member; if it is gone for good, begin a new one there with "${command}"`,
     );
   }
   return openOrCreateArchive(target, { ...identity, ancestors }, key);

@@ -48,6 +48,15 @@ it.for([
   }),
 );
 
+it('asks for the key in the command that replaces a lost archive, if it encrypts', () =>
+  ArchivedCluster.run(['a'], async (scene) => {
+    await scene.archived('a', await scene.append(1, 's'));
+    await scene.close('a');
+    await rm(scene.target, { recursive: true });
+    await scene.open('a', { key: new Uint8Array(32) });
+    await withdrawn(scene, 'with "graveyar backup create --key-file KEY"');
+  }));
+
 it('waits for a backup after its bucket was emptied, although it has written later files', () =>
   ArchivedCluster.run(['a'], async (scene) => {
     await scene.archived('a', await scene.append(1, 's'));

@@ -199,7 +199,9 @@ describe('cluster fork', () => {
       expect([code, stderr]).toEqual([2, expect.stringContaining(`${nth(flags, 0)}: must`)]);
     }
     expect(await graveyar(...fork, '--inspect')).toBe(before);
-    await graveyar(...fork, '--name', 'ü'.repeat(63), '--owner', 'o'.repeat(300));
+    const forked = await run([...fork, '--name', 'ü'.repeat(63), '--owner', 'o'.repeat(300)]);
+    expect(forked.code, forked.stderr).toBe(0);
+    expect(forked.stderr).toContain('the last events may be lost');
     expect(await graveyar('check', at('fork'))).toContain('is sound');
   });
 });

@@ -2,6 +2,11 @@
 // events after that, and continues by itself.
 import { afterEach, describe, expect, it } from 'vitest';
 import { randomUUID } from 'node:crypto';
+import { statusText } from '../../../../src/cli/cluster/status-text.ts';
+import { stateOf } from '../../../../src/client/cluster-state.ts';
+import type { StoreError } from '../../../../src/domain/errors.ts';
+import { stateMessage } from '../../../../src/grpc/native/cluster-state.ts';
+import { MiB } from '../../../../src/lib/sizes.ts';
 import { MemoryCluster } from '../../../support/cluster/memory-cluster.ts';
 import type { Member } from '../../../support/cluster/memory-cluster.ts';
 import { FREE } from '../../../support/cluster/settable-disk.ts';
@@ -97,6 +102,10 @@ describe('a majority without room', () => {
     const { pipeline } = leader;
     const refusal = await pipeline.append(append('s', [2]), SIGNAL).catch((error: unknown) => error);
     expect(refusal).toMatchObject({ code: 'DISK_FULL', details: { freeBytes: FREE.full } });
+    // The status names the same limit as the error.
+    const { neededBytes } = (refusal as StoreError<'DISK_FULL'>).details;
+    const status = statusText(stateOf(stateMessage(leader.node.admin.status(), [])), 0);
+    expect(status).toContain(`free, and needs ${Math.floor(neededBytes / MiB).toLocaleString('en-US')} MiB`);
     // An append that is already stored is answered as before.
     expect(await pipeline.append(append('old', [1]), SIGNAL)).toMatchObject([{ duplicate: true, firstPosition: 0 }]);
     await pipeline.append(deletion('old'), SIGNAL);

@@ -7,7 +7,7 @@ permissions:
   contents: read
 jobs:
   test:
-    # The tests may take 60 minutes. A new runner must also download and build their programs.
+    # The tests may take 90 minutes. A new runner must also download and build their programs.
     timeout-minutes: 120
     runs-on: ubuntu-24.04
     container:

@@ -16,7 +16,10 @@ async function graveyar({ address }: GrpcService, ...args: string[]): Promise<st
   return stdout;
 }
 
-/** The types of the events to which the stream `list` leads, with a dash for none. */
+/**
+ * The types of the events to which the stream `list` leads, with a dash for none. A malformed
+ * link is read as an event of its own.
+ */
 async function linked({ address }: GrpcService): Promise<string> {
   const client = KurrentDBClient.connectionString(`kurrentdb://${address}?tls=false`);
   const read = client.readStream('list', { resolveLinkTos: true });
@@ -35,7 +38,7 @@ async function truncated(): Promise<GrpcService> {
   await client.setStreamMetadata('s', { truncateBefore: 2 });
   await client.deleteStream('deleted');
   await client.deleteStream('closed', { tombstone: true });
-  expect(await linked(source)).toBe('-d--w---ce');
+  expect(await linked(source)).toBe('-d--w$>--ce');
   return source;
 }
 
@@ -65,7 +68,7 @@ it('translates what it can in a file that names no targets, and leaves links tha
   const [source, target] = [await truncated(), await compatibleService()];
   const written = '{"stream":"list","type":"$>","dataText":"2@s"}\n';
   const { stderr } = await importInto(target, (await graveyar(source, 'read', '--all', '--json')) + written);
-  expect(await linked(target)).toMatch(/^.{7}-c.e$/);
+  expect(await linked(target)).toMatch(/^.{5}\$>.-c.e$/);
   expect(stderr).toContain('may lead to another event');
 });
 

@@ -128,7 +128,9 @@ describe('a change that does not affect the pod template:', () => {
     await cluster.change({ settings: { logLevel: 'warn' } });
     await expect.poll(async () => (await pod()).metadata.uid, soon).not.toBe(uid);
     await cluster.change({ storage: { size: '2Gi' } });
+    // The cluster settles once its volume is large enough, and warns until the request is lowered.
     await settle();
+    await expect.poll(() => messageOf('Warning'), soon).toBe('there is no warning');
     // Kubernetes allows lowering a request only to more than the capacity of the volume.
     expect((await claim()).spec.resources?.requests.storage).toBe(String(2 * 1024 ** 3 + 1));
   });

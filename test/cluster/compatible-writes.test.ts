@@ -61,6 +61,16 @@ it('runs every write, and then fails each as the leader does', async () => {
   }
 });
 
+it.each(APPENDS)('%s recreates a deleted stream, and gives its metadata a new revision', async (method) => {
+  const stream = `recreated-${APPENDS.indexOf(method)}`;
+  const client = cluster.client();
+  await client.append(stream, [{ type: 't' }]);
+  await call(follower, 'Streams/Delete', stream);
+  expect((await call(follower, method, stream)).code).toBe(Code.OK);
+  expect(await client.streamMetadata(stream)).toMatchObject({ revision: 1, metadata: { truncateBefore: 1 } });
+  expect((await client.readStream(stream).toArray())[0]?.revision).toBe(1);
+});
+
 it.each(WRITES.filter((method) => method.startsWith('Streams/')))(
   'names the leader if %s requires it',
   async (method) => {

@@ -1,6 +1,8 @@
 // `$ce-` and `$et-` streams, tombstones and the metadata of recreated streams, through an SDK.
 import { randomUUID } from 'node:crypto';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
+import { StoreError } from '../../../src/domain/errors.ts';
+import { silentLogger } from '../../../src/telemetry/logger.ts';
 import { eventually } from '../../support/eventually.ts';
 import { compatibleService } from '../../support/kurrent/compatible-service.ts';
 import { streamSettings } from '../../support/kurrent/node-groups.ts';
@@ -87,4 +89,26 @@ it('the metadata of a recreated stream can be written back without deleting it a
   expect(metadata).toEqual({ truncateBefore: 1 });
   await client.setStreamMetadata('s', { ...metadata, owner: 'ann' });
   expect(await eventsOf(client.readStream('s'))).toHaveLength(1);
+});
+
+it('an append that recreates a stream succeeds with a warning if its metadata cannot be written', async () => {
+  const warn = vi.fn();
+  const { address, pipeline } = await compatibleService({ logger: { ...silentLogger, warn } });
+  const client = sdkClient(sdk, address);
+  const appendOne = () => client.appendToStream('s', sdk.jsonEvent({ type: 't', data: {} }));
+  await appendOne();
+  await client.deleteStream('s');
+  const append = pipeline.append.bind(pipeline);
+  vi.spyOn(pipeline, 'append').mockImplementation((request, ...rest) =>
+    request.streams[0]?.streamId === '$$s'
+      ? Promise.reject(new StoreError('NOT_SERVING', 'the member is stopping', { reason: 'stopping' }))
+      : append(request, ...rest),
+  );
+  expect(await appendOne()).toMatchObject({ nextExpectedRevision: 1n });
+  expect(warn).toHaveBeenCalledWith(
+    'the metadata of a recreated stream did not get a new revision',
+    expect.objectContaining({ streamId: 's', reason: 'the member is stopping' }),
+  );
+  expect((await client.getStreamMetadata('s')).metadata).toEqual({ truncateBefore: 1 });
+  expect(await eventsOf(client.readStream('s'))).toMatchObject([{ revision: 1n }]);
 });

@@ -19,6 +19,7 @@ import { condaPrograms } from '../tooling/kubernetes/conda-programs.ts';
 import { buildImage, buildReleaseImage } from '../tooling/kubernetes/image/build-image.ts';
 import { machineObstacle, runInMachine } from '../tooling/kubernetes/machine.ts';
 import { prepareNode, startNode } from '../tooling/kubernetes/node/node.ts';
+import { npmProgram } from '../tooling/npm-programs.ts';
 import { AppendingClient } from '../support/client/appending-client.ts';
 import { cassandraJars } from '../support/cql/cassandra-files.ts';
 import { CONDA_VERSIONS } from '../tooling/kubernetes/versions.ts';
@@ -73,6 +74,7 @@ async function outside(): Promise<number> {
   if (form === 'full') {
     await loadCompatibleSdk();
     await condaPrograms('seaweedfs');
+    await npmProgram('azurite');
   }
   if (form === 'cql') await cassandraJars();
   const helm = await helmProgram();

@@ -119,6 +119,12 @@ export class Life {
     const fresh = stale.every((back) => back === 0);
     const look = { observed, planned: plan(observed, this.#rules), truth: truthOf(world), fresh };
     if (fresh) checkPlan(world, look.planned, observed, look.truth);
+    // The operator plans each step again from live lists. Other steps must be safe without that,
+    // but no plan can choose a voter to remove while it takes a deleted volume for a lasting one.
+    const hidesDeletion = [...claims.claims.values()].some(
+      ({ member, deleting }) => !deleting && world.api.claims.get(member)?.deleting === true,
+    );
+    if (!fresh && hidesDeletion && look.planned.step?.kind === 'remove') return this.#look([0, 0, 0, 0], deaf);
     return look;
   }
 

@@ -4,6 +4,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { runs, TEST_SEED } from '../../support/runs.ts';
+import type { Round } from './life.ts';
 import type { Story } from './story.ts';
 import { KEPT_VOLUMES, live, stories } from './story.ts';
 
@@ -22,4 +23,16 @@ describe('the plan, whatever fails,', () => {
       options,
     );
   });
+});
+
+it('a scale-down keeps its majority although the cache still hides the deletion of a claim', () => {
+  const quiet: Round = { what: 'nothing', pick: 0, mishap: 'none', deaf: 0, stale: [0, 0, 0, 0] };
+  const rounds: Round[] = [
+    ...Array.from({ length: 3 }, () => quiet),
+    { ...quiet, what: 'delete-claim-by-hand', pick: 17 },
+    { ...quiet, deaf: 10, stale: [0, 0, 0, 1] },
+    { ...quiet, what: 'evict', pick: 23, stale: [0, 3, 0, 0] },
+    ...Array.from({ length: 10 }, () => quiet),
+  ];
+  expect(live({ seed: 0, replicas: 1, earlier: 'all', members: 3, rounds })).toBeGreaterThan(0);
 });

@@ -1,8 +1,9 @@
-// The operator cannot use an object, a Secret or the store's users: the status says why.
-import { beforeEach, describe, expect, it } from 'vitest';
+// The operator cannot use an object, a Secret or the store's users: the status says why. And it
+// takes no step on the word of its caches alone.
+import { beforeEach, describe, expect, it, vi } from 'vitest';
 import type { ClusterSpecInput } from '../../../../operator/api/cluster-spec.ts';
 import type { ClusterStatus } from '../../../../operator/api/cluster-status.ts';
-import { API_GROUP_VERSION, KIND } from '../../../../operator/api/graveyar-cluster.ts';
+import { API_GROUP_VERSION, KIND, PAUSED_ANNOTATION } from '../../../../operator/api/graveyar-cluster.ts';
 import { Reconciler } from '../../../../operator/controller/reconciler.ts';
 import type { AppliedAccess, ReconcileResult } from '../../../../operator/controller/reconciler.ts';
 import { EventRecorder } from '../../../../operator/kubernetes/event-recorder.ts';
@@ -187,4 +188,18 @@ describe.each([{ size: '1Gi' }, { cql: MINIMAL_CQL }])('the status of a cluster 
     await reconcile();
     expect(JSON.stringify(statusNow())).not.toMatch(/wrong password|accessHash/);
   });
+});
+
+it.each([
+  { paused: 'false', created: 1 },
+  { paused: 'true', created: 0 },
+])('a step is planned again from live objects, where paused is $paused', async ({ paused, created }) => {
+  api.lists = [{ items: [], resourceVersion: '1', continueToken: null }];
+  await change({ storage: { size: '1Gi' }, security: { mode: 'Disabled' } }, {});
+  const cached = api.objects.get('shop/orders');
+  const live = { ...cached, metadata: { ...cached?.metadata, annotations: { [PAUSED_ANNOTATION]: paused } } };
+  const get = api.get.bind(api);
+  vi.spyOn(api, 'get').mockImplementation((kind, at) => (kind.kind === KIND ? Promise.resolve(live) : get(kind, at)));
+  expect(await reconcile()).toMatchObject({ kind: 'done' });
+  expect(api.applied.filter(({ kind }) => kind === 'StatefulSet')).toHaveLength(created);
 });

@@ -78,10 +78,13 @@ function pendingOf(
 }
 
 /** Returns why the expansion of a claim is stuck, or null if it is done or in progress. */
-export function resizeErrorOf({ spec, status = {} }: Claim): string | null {
-  const { capacity, conditions = [], allocatedResourceStatuses } = status;
-  if (bytesOf(capacity?.storage) >= bytesOf(spec?.resources?.requests?.storage)) return null;
+export function resizeErrorOf(claim: Claim): string | null {
+  const { capacity, conditions = [], allocatedResourceStatuses } = claim.status ?? {};
+  const requested = bytesOf(claim.spec?.resources?.requests?.storage);
+  if (bytesOf(capacity?.storage) >= requested) return null;
   const stage = allocatedResourceStatuses?.storage ?? '';
+  // The resizer tries a changed request anew. After a failure on the node, it keeps the old size.
+  if (stage.startsWith('Controller') && GIVEN_UP.test(stage) && !isAllocated(claim, requested)) return null;
   const errors = conditions
     .filter(({ type = '', status: value }) => value === 'True' && FAILED_CONDITIONS.has(type))
     .map(({ type = '', message = '' }) => [type, message.trim()].filter((part) => part !== '').join(': '));

@@ -110,7 +110,8 @@ function beingReplaced({ voters, learners }: ClusterView, { name }: Instance): s
 }
 
 /** Adds the new member in the instance of a voter that has lost its volume, as a learner. */
-export const replaceLost: Subreconciler = ({ observed, view, rules }) => {
+export const replaceLost: Subreconciler = (state) => {
+  const { view, rules } = state;
   for (const voter of view.voters) {
     const { instance, name, id } = voter;
     if (instance?.answer.kind !== 'waiting' || instance.answer.memberId === id) continue;
@@ -118,7 +119,7 @@ export const replaceLost: Subreconciler = ({ observed, view, rules }) => {
     const { memberId } = instance.answer;
     const what = `${name} lost the volume of ${id} and has an empty one (${memberId})`;
     if (!rules.mayAddLearner(view)) return wait('ReplacingMember', `${what}; waiting for the current learner`);
-    if (awaitsRoom(observed, instance.claim)) return wait('ReplacingMember', `${what}; waiting for it to grow`);
+    if (awaitsRoom(state, instance.claim)) return wait('ReplacingMember', `${what}; waiting for it to grow`);
     const step = { kind: 'add-learner', leader: view.leader.name, member: name, memberId } as const;
     return doStep('ReplacingMember', step, 'AddingMember', `${what}; adding it as a learner`);
   }

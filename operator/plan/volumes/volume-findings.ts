@@ -11,7 +11,7 @@ import type { ClusterView } from '../cluster-view.ts';
 import type { ReconcileState } from '../subreconciler.ts';
 import { followsClaim, GROWS_BELOW, roomOf, sizedInstances, sizeText } from './growth.ts';
 import type { Sized } from './growth.ts';
-import { resizeMaintenance } from './volume-size.ts';
+import { resizedMembers } from './volume-size.ts';
 
 const STUCK = 'VolumeExpansionStuck';
 /** The API server's own words already name the claim. */
@@ -76,7 +76,7 @@ export function volumeWarnings(state: ReconcileState): Problem[] {
 
 function stuckVolumes(state: ReconcileState): { name: string; text: string; degrades: boolean; isRefused: boolean }[] {
   const { lastFailures, resource } = state.observed;
-  const planned = resizeMaintenance(state).flatMap((one) => (one.kind === 'resize-claim' ? one.member : []));
+  const planned = resizedMembers(state);
   return sizedInstances(state).flatMap(({ name, claim }) => {
     const failure = lastFailures.find(({ action, member }) => action === 'resize-claim' && member === name);
     const refusal = planned.includes(name) ? failure?.message.replace(REQUEST_LINE, '') : undefined;

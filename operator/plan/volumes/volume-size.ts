@@ -45,12 +45,15 @@ function holdingBytes({ claims, resource: { name, status, copies } }: Observed, 
 
 /**
  * Returns whether an empty volume from an old claim template is still growing to hold the data. A
- * stuck expansion holds up no repair, because the data may fit.
+ * stuck expansion holds up no repair, because the data may fit. A failed request that the operator
+ * is about to change is not stuck yet.
  */
-export function awaitsRoom(observed: Observed, claim: ObservedClaim): boolean {
+export function awaitsRoom(state: ReconcileState, claim: ObservedClaim): boolean {
+  const { observed } = state;
   const { member, capacityBytes, expansion, resizeError, resizeNeedsRestart } = claim;
   const isRefused = observed.lastFailures.some((one) => one.action === 'resize-claim' && one.member === member);
-  const isStuck = isRefused || expansion !== undefined || resizeError !== null || resizeNeedsRestart;
+  const isRetried = expansion === 'failed' && resizedMembers(state).includes(member);
+  const isStuck = isRefused || resizeNeedsRestart || (!isRetried && (expansion !== undefined || resizeError !== null));
   return !isStuck && capacityBytes < holdingBytes(observed, member);
 }
 
@@ -79,6 +82,11 @@ export function resizeMaintenance(state: ReconcileState): Maintenance[] {
       if (bytes === claim.requestedBytes) return [];
       return [{ kind: 'resize-claim', member: name, claimUid: claim.uid, bytes, isOfSpec: bytes === wanted }];
     });
+}
+
+/** Returns the members whose claims are resized now. */
+export function resizedMembers(state: ReconcileState): string[] {
+  return resizeMaintenance(state).flatMap((one) => (one.kind === 'resize-claim' ? one.member : []));
 }
 
 /**

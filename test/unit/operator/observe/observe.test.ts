@@ -121,12 +121,18 @@ describe('a claim', () => {
   });
   const error = { type: 'ControllerResizeError', status: 'True', message: 'the pool is full' };
   const infeasible = { storage: 'ControllerResizeInfeasible' };
+  const failedAt = (size: string, stage: string): Claim['status'] => ({
+    allocatedResources: { storage: size },
+    allocatedResourceStatuses: { storage: stage },
+  });
 
   it.each([
     ['ControllerResizeError: the pool is full', claimWith({ conditions: [error] })],
     ['NodeResizeError', claimWith({ conditions: [{ type: 'NodeResizeError', status: 'True' }] })],
     ['ControllerResizeInfeasible', claimWith({ allocatedResourceStatuses: infeasible })],
     ['NodeResizeFailed', claimWith({ allocatedResourceStatuses: { storage: 'NodeResizeFailed' } })],
+    ['ControllerResizeInfeasible', claimWith(failedAt('2Gi', 'ControllerResizeInfeasible'))],
+    ['NodeResizeInfeasible', claimWith(failedAt('9Gi', 'NodeResizeInfeasible'))],
     [
       'ControllerResizeInfeasible, ControllerResizeError: the pool is full',
       claimWith({ allocatedResourceStatuses: infeasible, conditions: [error] }),
@@ -142,6 +148,7 @@ describe('a claim', () => {
       claimWith({ conditions: [{ type: 'FileSystemResizePending', status: 'True' }] }),
     ],
     ['has grown after an error', claimWith({ conditions: [error], allocatedResourceStatuses: infeasible }, '2Gi')],
+    ['asks for less after an error', claimWith({ ...failedAt('9Gi', infeasible.storage), conditions: [error] })],
     ['failed once', claimWith({ conditions: [{ ...error, status: 'False' }] })],
     ['has no resize status', claimWith({})],
   ])('that %s reports no error', (_, claim) => {

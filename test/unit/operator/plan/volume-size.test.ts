@@ -196,13 +196,18 @@ describe('with a maximum,', () => {
 });
 
 it('copies the data to a replaced volume once that has grown, or cannot', () => {
-  const stepWith = (claim: object): string => {
+  const stepWith = (claim: object, more: Partial<Scene> = {}): string => {
     const empty = member(3, { ...claim, answers: { kind: 'waiting', memberId: 301 } });
-    return stepOf({ members: [member(1, claimed(4000, 4000)), member(2), empty] });
+    return stepOf({ members: [member(1, claimed(4000, 4000)), member(2), empty], ...more });
   };
   expect(stepWith(claimed(4000, 1000))).toBe('nothing');
   expect(stepWith(claimed(4000, 4000))).toBe('add-learner foo-3');
   expect(stepWith(claimed(4000, 1000, { expansion: 'overdue' }))).toBe('add-learner foo-3');
+  expect(stepWith(claimed(4000, 1000, stuck))).toBe('add-learner foo-3');
+  // The operator lowers this request, and the volume may then grow.
+  expect(stepWith(claimed(9000, 1000, stuck))).toBe('nothing');
+  const lastFailures = [{ action: 'resize-claim', member: 'foo-3', message: 'forbidden' }];
+  expect(stepWith(claimed(9000, 1000, stuck), { observed: { lastFailures } })).toBe('add-learner foo-3');
 });
 
 it('gives a new member a volume that holds the data', () => {

@@ -55,8 +55,8 @@ export function isDown({ pod, answer }: Instance): boolean {
 
 /**
  * Returns a member that has the current template but does not work yet, which pauses the rollout.
- * Quarantined members do not count, because a template causes no quarantine. With too little
- * memory, one restart is enough.
+ * A quarantine or a deleted claim does not count, because a template causes neither. With too
+ * little memory, one restart is enough.
  */
 function unprovenMember({ observed, instances, view }: StateWithLeader): Instance | undefined {
   return [...instances.values()].find((instance) => {
@@ -65,7 +65,9 @@ function unprovenMember({ observed, instances, view }: StateWithLeader): Instanc
     if (pod.templateHash !== observed.templateHash || pod.oldRevision || answer.kind === 'waiting') return false;
     if (observed.resource.lowMemoryLimit !== undefined && pod.lastTermination !== undefined) return true;
     const voter = view.voters.find((one) => one.name === name);
-    return answer.kind === 'unreachable' || (voter !== undefined && !voter.healthy && voter.quarantine === null);
+    if (answer.kind === 'unreachable') return true;
+    if (voter === undefined || voter.healthy || voter.quarantine !== null) return false;
+    return voter.volumeStays || !voter.works || pod.state !== 'ready';
   });
 }
 

@@ -9,6 +9,7 @@ import type { Story } from './story.ts';
 import { KEPT_VOLUMES, live, stories } from './story.ts';
 
 const options = { numRuns: Number(process.env['PLAN_RUNS'] ?? runs(300)), seed: TEST_SEED };
+const quiet: Round = { what: 'nothing', pick: 0, mishap: 'none', deaf: 0, stale: [0, 0, 0, 0] };
 
 describe('the plan, whatever fails,', () => {
   it.each<readonly [string, fc.Arbitrary<Story>]>([
@@ -26,7 +27,6 @@ describe('the plan, whatever fails,', () => {
 });
 
 it('a scale-down keeps its majority although the cache still hides the deletion of a claim', () => {
-  const quiet: Round = { what: 'nothing', pick: 0, mishap: 'none', deaf: 0, stale: [0, 0, 0, 0] };
   const rounds: Round[] = [
     ...Array.from({ length: 3 }, () => quiet),
     { ...quiet, what: 'delete-claim-by-hand', pick: 17 },
@@ -35,4 +35,16 @@ it('a scale-down keeps its majority although the cache still hides the deletion 
     ...Array.from({ length: 10 }, () => quiet),
   ];
   expect(live({ seed: 0, replicas: 1, earlier: 'all', members: 3, rounds })).toBeGreaterThan(0);
+});
+
+it('a rollout repairs broken members although the claim of an updated one is being deleted', () => {
+  const rounds: Round[] = [
+    { ...quiet, what: 'isolate-template' },
+    ...Array.from({ length: 4 }, () => quiet),
+    { ...quiet, what: 'mend-template' },
+    ...Array.from({ length: 3 }, () => quiet),
+    { ...quiet, what: 'delete-claim-by-hand', pick: 4 },
+    quiet,
+  ];
+  expect(live({ seed: 0, replicas: 1, earlier: 'all', members: 5, rounds })).toBeGreaterThan(0);
 });

@@ -66,8 +66,7 @@ function unprovenMember({ observed, instances, view }: StateWithLeader): Instanc
     if (observed.resource.lowMemoryLimit !== undefined && pod.lastTermination !== undefined) return true;
     const voter = view.voters.find((one) => one.name === name);
     if (answer.kind === 'unreachable') return true;
-    if (voter === undefined || voter.healthy || voter.quarantine !== null) return false;
-    return voter.volumeStays || !voter.works || pod.state !== 'ready';
+    return voter?.quarantine === null && !(voter.works && pod.state === 'ready');
   });
 }
 

@@ -21,12 +21,12 @@ import { temporaryDirectory } from '../../support/temporary-directory.ts';
 const INSTANCE = fileURLToPath(new URL('../../support/read-models/postgres-list.ts', import.meta.url));
 const directory = await temporaryDirectory();
 chmodSync(directory.path, 0o755);
-let server = await startPostgres(directory.path);
+const server = await startPostgres(directory.path);
 afterAll(() => server.end().then(directory.remove));
 let databases = 0;
 
-async function newDatabase(): Promise<{ url: string; pool: pg.Pool }> {
-  const url = `postgres://postgres@${server.address}/`;
+async function newDatabase(address = server.address): Promise<{ url: string; pool: pg.Pool }> {
+  const url = `postgres://postgres@${address}/`;
   const admin = new pg.Pool({ connectionString: `${url}postgres` });
   await admin.query(`create database model${++databases}`).finally(() => admin.end());
   const pool = new pg.Pool({ connectionString: `${url}model${databases}` });
@@ -226,7 +226,12 @@ describe('the manual', () => {
   });
 
   it('takes its application through a rolling update, a dead database, a restore and an erasure', async () => {
-    const { pool } = await newDatabase();
+    // After a crash, PostgreSQL syncs every file, and the shared server has ten thousand.
+    const home = await temporaryDirectory();
+    chmodSync(home.path, 0o755);
+    let postgres = await startPostgres(home.path);
+    onTestFinished(() => postgres.end().then(home.remove));
+    const { pool } = await newDatabase(postgres.address);
     const data = await temporaryDirectory();
     const flags = ['--port', String((await freePorts(1))[0])];
     let store = await startServerProcess({ dataDirectory: `${data.path}/first`, flags });
@@ -253,10 +258,10 @@ describe('the manual', () => {
     await old[Symbol.asyncDispose]();
     await backup('create', '--address', store.address, '--to', `${data.path}/archive`);
 
-    await server.end();
+    await postgres.end();
     const opening = open(updated, 'd');
     await eventually('a failed attempt', () => warnings.some((message) => message.includes('ECONNREFUSED')));
-    server = await startPostgres(directory.path, 'select 1', Number(server.address.split(':')[1]));
+    postgres = await startPostgres(home.path, 'select 1', Number(postgres.address.split(':')[1]));
     await opening;
     expect(await listed()).toBe('A@X,B@X,C@X,D@X');
 

@@ -42,8 +42,16 @@ export async function startPostgres(
   const server = new PeerProcess(command, words, join(directory, 'log'), { cwd: directory });
   const address = `127.0.0.1:${port}`;
   const pool = poolOf(address, 1);
-  const create = (): Promise<boolean> => pool.query(firstStatement).then(Boolean, () => false);
-  await server.until(eventually('PostgreSQL', create, 30_000).finally(() => pool.end()));
+  let refusal: unknown;
+  const create = (): Promise<boolean> =>
+    pool.query(firstStatement).then(Boolean, (error: unknown) => {
+      refusal = error;
+      return false;
+    });
+  const ready = eventually('PostgreSQL', create, 30_000).catch((cause: unknown) => {
+    throw new Error(`PostgreSQL did not start; its last answer was ${String(refusal)}`, { cause });
+  });
+  await server.until(ready.finally(() => pool.end()));
   // Unlike SIGKILL, this ends its other processes too.
   return { address, version: `PostgreSQL ${major}`, end: () => server.end('SIGQUIT') };
 }

@@ -218,6 +218,7 @@ const MANUALS = [
   ['0.4.0', checkOutRelease('d5dd0d9f').root],
   ['0.5.0', checkOutRelease('5e7bbda1').root],
   ['0.6.0', checkOutRelease('24eac4b2').root],
+  ['0.7.0', checkOutRelease('f37e2640').root],
 ] as const;
 
 it.each(MANUALS)('the example application of %s compiles, passes its tests and runs', async (manual, root) => {

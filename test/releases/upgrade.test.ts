@@ -53,6 +53,7 @@ it.each([
   ['d5dd0d9f', '0.4.0'],
   ['5e7bbda1', '0.5.0'],
   ['24eac4b2', '0.6.0'],
+  ['f37e2640', '0.7.0'],
 ] as const)('upgrades the members of %s one by one, and no append fails', async (release, shown) => {
   const cluster = await clusterOf(release);
   const client = cluster.client();
@@ -98,7 +99,7 @@ it('goes back release by release to 0.2.0 as the manual says, and keeps every ev
   const cluster = await clusterOf(null);
   const client = cluster.client();
   const acknowledged: number[] = [];
-  for (const release of ['24eac4b2', '5e7bbda1', 'd5dd0d9f', '057f8db3', '8288002e'] as const) {
+  for (const release of ['f37e2640', '24eac4b2', '5e7bbda1', 'd5dd0d9f', '057f8db3', '8288002e'] as const) {
     const leader = await cluster.leader();
     for (const node of [...cluster.nodes.filter((other) => other !== leader), leader]) {
       await client.append('numbers', [{ type: 'Counted', data: acknowledged.length }]);

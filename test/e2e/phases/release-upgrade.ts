@@ -14,7 +14,7 @@ import { imageValues, OPERATOR, OPERATOR_NAMESPACE, STORE } from '../test-cluste
 import type { Image } from '../test-cluster.ts';
 import { clientOptions, secretOf } from './secured-store.ts';
 
-export const RELEASE = '24eac4b2';
+export const RELEASE = 'f37e2640';
 /** The namespace of the store. */
 export const RELEASED = 'released';
 

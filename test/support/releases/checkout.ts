@@ -8,8 +8,17 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync }
 import { join } from 'node:path';
 import { ROOT } from '../../tooling/source-tree.ts';
 
-/** The commits that were released, oldest first. The last five are versions 0.2.0 to 0.6.0. */
-export const RELEASES = ['5c81a1b', '0e67bb42', '8288002e', '057f8db3', 'd5dd0d9f', '5e7bbda1', '24eac4b2'] as const;
+/** The commits that were released, oldest first. The last six are versions 0.2.0 to 0.7.0. */
+export const RELEASES = [
+  '5c81a1b',
+  '0e67bb42',
+  '8288002e',
+  '057f8db3',
+  'd5dd0d9f',
+  '5e7bbda1',
+  '24eac4b2',
+  'f37e2640',
+] as const;
 export type ReleaseName = (typeof RELEASES)[number];
 
 /** The files of a release. */
@@ -31,6 +40,7 @@ const BUNDLERS: Partial<Record<ReleaseName, string>> = {
   d5dd0d9f: 'src/build/client-package/bundle.ts',
   '5e7bbda1': 'src/build/client-package/bundle.ts',
   '24eac4b2': 'src/build/client-package/bundle.ts',
+  f37e2640: 'src/build/client-package/bundle.ts',
 };
 
 /** Unpacks a release unless it is in the cache. Safe for several processes at once. */

@@ -29,6 +29,21 @@ const ISOLATED = [
   'test/simulation/**',
   'test/unit/client/long-operations.*',
 ];
+/**
+ * These fail if something takes longer than a few seconds of real time, so no other test runs
+ * beside them. None is a quick test.
+ */
+export const ALONE = [
+  'test/cli/serve.system.test.ts',
+  'test/cluster/lost-quorum.test.ts',
+  'test/contract/client/cut-off-member.slow.test.ts',
+  'test/contract/client/deadlines.slow.test.ts',
+  'test/contract/client/unreachable-servers.slow.test.ts',
+  'test/contract/grpc/deadlines.slow.test.ts',
+  'test/integration/cql/failing-node.system.test.ts',
+  'test/integration/sandbox/runaway.test.ts',
+  'test/operator/query-members.test.ts',
+];
 /** These run a second time, against servers with a worker thread. */
 const WITH_WORKER_THREADS = [
   'test/contract/grpc/{calls,connections,deadlines.slow,forwarding,standard-services}',
@@ -60,10 +75,23 @@ const files = Object.groupBy(globSync('test/**/*.test.ts', { cwd: ROOT, exclude:
 const workerFiles = WITH_WORKER_THREADS.flatMap((name) => globSync(`${name}.test.ts`, { cwd: ROOT }));
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
+type Project = Options & { name: string; include: string[] };
 
-function project(name: string, options: Options = {}): Options & { name: string; include: string[] } {
+function project(name: string, options: Options = {}): Project {
   const forks: Options = { pool: 'forks', globalSetup: ['test/tooling/native-libraries.ts'] };
   return { include: files[name] ?? [], ...forks, ...options, name };
+}
+
+/**
+ * A project, and a second one for its files that run alone. Vitest runs a project without
+ * `fileParallelism` after all others, even with `--maxWorkers`.
+ */
+function withAlone(whole: Project): Project[] {
+  const alone = whole.include.filter((path) => ALONE.includes(path));
+  return [
+    { ...whole, include: whole.include.filter((path) => !alone.includes(path)) },
+    { ...whole, name: `${whole.name}-alone`, include: alone, fileParallelism: false },
+  ];
 }
 
 /** All projects. Each lists the paths of its files. */
@@ -71,11 +99,14 @@ export const PROJECTS = [
   project('tidy', { pool: 'threads', isolate: false, globalSetup: [] }),
   // Each further project would start new workers, which load and optimize the server again.
   project('quick', { isolate: false }),
-  ...['isolated', 'slow', 'system', 'long'].map((name) => project(name)),
+  project('isolated'),
+  ...withAlone(project('slow')),
+  ...withAlone(project('system')),
+  ...withAlone(project('workers', { include: workerFiles, env: { TEST_WORKERS: '1' } })),
+  project('long'),
   // These two need the whole machine.
-  project('e2e'),
+  project('e2e', { fileParallelism: false }),
   project('serial', { fileParallelism: false }),
-  project('workers', { include: workerFiles, env: { TEST_WORKERS: '1' } }),
 ];
 
 /** Starts the system tests first. Many of them take minutes, and the last one would run alone. */

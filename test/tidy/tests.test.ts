@@ -3,9 +3,9 @@
 import { readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
-import { longParts, QUICK_TASKS, SYSTEM_STAGES } from '../tooling/scripts/commands.ts';
+import { longParts, QUICK_TASKS, SYSTEM_TASKS } from '../tooling/scripts/commands.ts';
 import { NEEDS_OUTSIDE_DATA } from '../tooling/scripts/steps.ts';
-import { PROJECTS } from '../vitest.config.ts';
+import { ALONE, PROJECTS } from '../vitest.config.ts';
 import { files, findAll, ROOT, sources } from './sources.ts';
 
 const byPath = new Map(sources.map((source) => [source.path, source]));
@@ -33,7 +33,7 @@ function selectedBy(projects: readonly string[], args: readonly string[] = []): 
 
 describe('the test commands', () => {
   const parts = longParts(1);
-  const tasks = [...QUICK_TASKS, ...SYSTEM_STAGES.flat(), ...Object.values(parts).flatMap((part) => part.tasks)];
+  const tasks = [...QUICK_TASKS, ...SYSTEM_TASKS, ...Object.values(parts).flatMap((part) => part.tasks)];
   const runs = tasks.filter((task) => 'projects' in task);
   const selected = new Set(runs.flatMap(({ projects, args }) => selectedBy(projects, args)));
 
@@ -76,6 +76,19 @@ describe('tests', () => {
         : null,
     );
     expect(marked).toEqual([]);
+  });
+
+  it('that limit a measured time run alone', () => {
+    const limitsTime =
+      /expect\(((performance|Date)\.now\(\) - \w+|took|elapsed)\)\.toBeLessThan|', \{ timeout: \d_?\d{3} \}/;
+    const ofCi = PROJECTS.filter(({ name }) => !['long', 'serial', 'e2e'].includes(name));
+    const limiting = (isAlone: boolean): string[] =>
+      ofCi
+        .filter(({ fileParallelism }) => (fileParallelism === false) === isAlone)
+        .flatMap(({ include }) => include.filter((path) => limitsTime.test(byPath.get(path)?.text ?? '')));
+    expect(limiting(true)).toContain('test/cluster/lost-quorum.test.ts');
+    expect(limiting(false)).toEqual([]);
+    expect(ALONE.filter((path) => !selectedBy(['slow-alone', 'system-alone']).includes(path))).toEqual([]);
   });
 
   it('draw no seed, which would be the same in each run of a loop under TEST_SEED', () => {

@@ -142,18 +142,6 @@ describe('a shutdown', () => {
     expect(server.liveCalls).toBe(0);
   });
 
-  it.each([
-    ['has sent nothing', ''],
-    ['does not close its side', 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0'],
-  ])('does not wait for a client without calls that %s', { timeout: 9_000 }, async (_, sent) => {
-    const { port, server, client } = await serviceOfTest({});
-    const socket = connect({ port, host: '127.0.0.1', allowHalfOpen: true }).on('error', () => undefined);
-    socket.write(sent);
-    await client().append('s', [{ type: 't' }]);
-    await expect(server.stop(3_600_000)).resolves.toBeUndefined();
-    socket.destroy();
-  });
-
   it('aborts calls that exceed the grace period', async () => {
     const { pipeline, held } = holdingPipeline();
     const { client, server } = await serviceOfTest({ pipeline });

@@ -1,4 +1,5 @@
 // Deadlines that pass in real time. No clock of a test can drive them, because gRPC has its own.
+import { connect } from 'node:net';
 import { describe, expect, it, vi } from 'vitest';
 import { DeadlineExceededError, GraveyarClient, UnavailableError } from '../../../src/client/index.ts';
 import { StoreError } from '../../../src/domain/errors.ts';
@@ -24,6 +25,20 @@ describe('a call', () => {
     // The client's deadline passes slightly earlier, so its cancellation may arrive first.
     const reason = held[0]?.signal.reason as StoreError;
     expect(['DEADLINE_EXCEEDED', 'CANCELLED']).toContain(reason.code);
+  });
+});
+
+describe('a shutdown', () => {
+  it.each([
+    ['has sent nothing', ''],
+    ['does not close its side', 'PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0'],
+  ])('does not wait for a client without calls that %s', { timeout: 9_000 }, async (_, sent) => {
+    const { port, server, client } = await serviceOfTest({});
+    const socket = connect({ port, host: '127.0.0.1', allowHalfOpen: true }).on('error', () => undefined);
+    socket.write(sent);
+    await client().append('s', [{ type: 't' }]);
+    await expect(server.stop(3_600_000)).resolves.toBeUndefined();
+    socket.destroy();
   });
 });
 

@@ -29,16 +29,17 @@ export const QUICK_TASKS: readonly Task[] = [
 
 const PREPARE = 'test/tooling/kubernetes/prepare.ts';
 
-/** What `npm run test:system` runs, in this order. The tasks of one stage run at once. */
-export const SYSTEM_STAGES: readonly (readonly Task[])[] = [
-  [{ name: 'packages and downloads', command: 'node', args: [PREPARE] }],
-  [
-    // Only the last stage needs these, so they take the time that the tests leave.
-    { name: 'programs and image for pods', command: 'nice', args: ['-n', '10', 'node', PREPARE, '--build'] },
-    // With two workers, the cores idle for a fifth of the time while tests wait for their servers.
-    { projects: ['slow', 'workers', 'system'], args: ['--maxWorkers=3'] },
-  ],
-  [{ projects: ['e2e'] }],
+/**
+ * What `npm run test:system` runs, one task after the other. Nothing is built beside a test,
+ * because a build would take its processor time.
+ */
+export const SYSTEM_TASKS: readonly Task[] = [
+  { name: 'packages and downloads', command: 'node', args: [PREPARE] },
+  // With two workers, the cores idle for a fifth of the time while tests wait for their servers.
+  { projects: ['slow', 'workers', 'system'], args: ['--maxWorkers=3'] },
+  { projects: ['slow-alone', 'workers-alone', 'system-alone'] },
+  { name: 'programs and image for pods', command: 'node', args: [PREPARE, '--build'] },
+  { projects: ['e2e'] },
 ];
 
 const DRAWS_CASES = /\bfc\.(assert|check|sample)\(|^import .*\b(TEST_SEED|seedsFor)\b/m;

@@ -3,7 +3,7 @@
  * they select run.
  */
 import { installNativeLibraries } from '../native-libraries.ts';
-import { QUICK_TASKS, SYSTEM_STAGES } from './commands.ts';
+import { QUICK_TASKS, SYSTEM_TASKS } from './commands.ts';
 import { FOR_SYSTEM, requirePrerequisites } from './prerequisites.ts';
 import { finish, runTask } from './steps.ts';
 import type { Step } from './steps.ts';
@@ -14,7 +14,8 @@ const SYSTEM_NOTICE = `Where it is missing, these tests install:
 They mount small file systems, create network namespaces and run pods.`;
 
 async function runQuick(filter: readonly string[]): Promise<Step[]> {
-  if (filter.length > 0) return [await runTask({ projects: ['quick', 'isolated', 'tidy', 'slow'], args: filter })];
+  const projects = ['quick', 'isolated', 'tidy', 'slow', 'slow-alone'];
+  if (filter.length > 0) return [await runTask({ projects, args: filter })];
   return Promise.all(QUICK_TASKS.map(runTask));
 }
 
@@ -23,7 +24,7 @@ async function runSystem(filter: readonly string[]): Promise<Step[]> {
   console.log(SYSTEM_NOTICE);
   installNativeLibraries();
   if (filter.length > 0) return [await runTask({ projects: ['*'], args: filter })];
-  return (await Array.fromAsync(SYSTEM_STAGES, (tasks) => Promise.all(tasks.map(runTask)))).flat();
+  return Array.fromAsync(SYSTEM_TASKS, runTask);
 }
 
 const [script, ...filter] = process.argv.slice(2);

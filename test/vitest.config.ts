@@ -23,9 +23,7 @@ const FOLDERS: Readonly<Partial<Record<Tier, readonly string[]>>> = {
 
 /** Quick tests share their processes, except these, which change or measure the whole process. */
 const ISOLATED = [
-  'test/contract/grpc/forwarding.*',
-  'test/integration/grpc/{missing-hooks,worker-validation}.*',
-  'test/integration/{net/*,wire/*,security/admin-reset,web/page-*}.*',
+  'test/integration/{grpc/missing-hooks,net/*,web/page-*}.*',
   'test/simulation/**',
   'test/unit/client/long-operations.*',
 ];
@@ -46,10 +44,10 @@ export const ALONE = [
 ];
 /** These run a second time, against servers with a worker thread. */
 const WITH_WORKER_THREADS = [
-  'test/contract/grpc/{calls,connections,deadlines.slow,forwarding,standard-services}',
+  'test/contract/grpc/{calls,connections,deadlines,forwarding,standard-services}',
   'test/contract/kurrent/{hostile-requests,protocol}',
   'test/contract/security/{certificates,groups,strangers,user-limits}',
-  'test/integration/grpc/{broken-calls,kept-memory,reset-calls}.quick',
+  'test/integration/grpc/{broken-calls,kept-memory,reset-calls}',
 ];
 
 function tierOf(path: string): Tier {
@@ -72,7 +70,7 @@ function projectOf(path: string): string {
 }
 
 const files = Object.groupBy(globSync('test/**/*.test.ts', { cwd: ROOT, exclude: ['**/node_modules'] }), projectOf);
-const workerFiles = WITH_WORKER_THREADS.flatMap((name) => globSync(`${name}.test.ts`, { cwd: ROOT }));
+const workerFiles = WITH_WORKER_THREADS.flatMap((name) => globSync(`${name}{,.quick,.slow}.test.ts`, { cwd: ROOT }));
 
 type Options = NonNullable<TestProjectInlineConfiguration['test']>;
 type Project = Options & { name: string; include: string[] };

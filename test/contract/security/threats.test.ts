@@ -214,7 +214,7 @@ const HELD: Readonly<Record<string, () => Promise<void>>> = {
 /** Lines that other tests cover. */
 const ELSEWHERE: Readonly<Record<string, string>> = {
   'has a certificate of another authority': 'test/integration/server/forged-certificates.quick.test.ts',
-  'is a member of another cluster': 'test/integration/peer/peer-transport.quick.test.ts',
+  'is a member of another cluster': 'test/integration/peer/peer-transport.test.ts',
   "has the operator's token": 'test/unit/security/authentication/operator-token.test.ts',
   'may scrape the metrics': 'test/unit/web/request-guard.test.ts',
   'sends endless or broken requests': 'test/abuse/abuse.long.test.ts',

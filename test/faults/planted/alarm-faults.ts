@@ -37,7 +37,7 @@ export const ALARM_FAULTS: readonly PlantedFault[] = [
     mistake: 'a request that a member will repeat is logged as a refused connection',
     find: '} else if (isStoreError(error) && error.retryable) {',
     replace: '} else if (false) {',
-    caughtBy: { file: 'integration/peer/peer-transport.quick.test.ts', test: 'refused for good' },
+    caughtBy: { file: 'integration/peer/peer-transport.test.ts', test: 'refused for good' },
   },
   {
     name: 'dropped-connection-denied',

@@ -56,13 +56,13 @@ export const CLIENT_FAULTS: readonly PlantedFault[] = [
     mistake: 'a connection that died with another one gets the next call',
     find: 'if (brokeAt - this.#heardAt < this.#pingMillis(this.#keepaliveMultiplier)) return;',
     replace: 'return;',
-    caughtBy: { file: 'integration/wire/connection.quick.test.ts', test: 'when another one broke' },
+    caughtBy: { file: 'integration/wire/connection.test.ts', test: 'when another one broke' },
   },
   {
     name: 'erased-state-stays-cached',
     mistake: 'a cached state outlives an erasure by its own client',
     find: 'isOutdated: this.#removals.watch(streamId),',
     replace: 'isOutdated: () => false,',
-    caughtBy: { file: 'contract/client/typed/kept-states.test.ts', test: 'erased during the command' },
+    caughtBy: { file: 'contract/client/typed/kept-states.slow.test.ts', test: 'erased during the command' },
   },
 ];

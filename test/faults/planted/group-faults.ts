@@ -73,7 +73,7 @@ export const GROUP_FAULTS: readonly PlantedFault[] = [
     find: '&& !this.dispatcher.parked.isUnparking',
     replace: '',
     caughtBy: {
-      file: 'contract/kurrent/consumer-groups/subscribers.test.ts',
+      file: 'contract/kurrent/consumer-groups/subscribers.slow.test.ts',
       test: 'the last consumer leaves meanwhile',
     },
   },

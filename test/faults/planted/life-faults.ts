@@ -61,6 +61,6 @@ export const LIFE_FAULTS: readonly PlantedFault[] = [
     mistake: 'a selection erases snapshots only after the match that leads to them',
     find: 'await eraseSnapshotsIn(snapshots, {',
     replace: 'await eraseSnapshotsIn([], {',
-    caughtBy: { file: 'contract/erase-matching.test.ts', test: 'repeated after a crash' },
+    caughtBy: { file: 'contract/erase-matching.slow.test.ts', test: 'repeated after a crash' },
   },
 ];

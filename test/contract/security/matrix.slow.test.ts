@@ -50,7 +50,7 @@ const OF_STREAMS: Record<keyof typeof EventStoreService, string> = {
   appendTransaction: /**/ 'ddi ddi ddi ddi aai adi ddi aai',
   readStream: /*       */ 'ddd ddd ddd aad aad add aad aaa',
   loadUnordered: /*    */ 'ddd ddd ddd aad aad add aad aaa',
-  // These show only what the caller may read: see visibility.test.ts.
+  // These show only what the caller may read: see visibility.slow.test.ts.
   readAll: /*          */ 'ddd ddd ddd aaa aaa aaa aaa aaa',
   countEvents: /*      */ 'ddd ddd ddd aaa aaa aaa aaa aaa',
   listEventTypes: /*   */ 'ddd ddd ddd aaa aaa aaa aaa aaa',

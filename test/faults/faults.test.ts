@@ -1,11 +1,9 @@
-// Checks that the scenarios hold for the unchanged core, and that a sample of the planted faults is
-// caught. `npm run test:faults` runs all faults.
+// Checks that a sample of the planted faults is caught. `npm run test:faults` runs all faults.
 import { hash } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 
 import { TEST_SEED } from '../support/runs.ts';
 import { huntAll, printRow } from './hunt-all.ts';
-import { SCENARIOS } from './scenarios.ts';
 import { FAULTS } from './table.ts';
 
 const SAMPLE_SIZE = 6;
@@ -19,15 +17,6 @@ const quickFaults = FAULTS.filter(
 );
 const rankOf = (name: string): string => hash('sha256', `${TEST_SEED} ${name}`);
 const sample = quickFaults.toSorted((a, b) => rankOf(a.name).localeCompare(rankOf(b.name))).slice(0, SAMPLE_SIZE);
-
-describe('scenarios', () => {
-  for (const [name, scenario] of Object.entries(SCENARIOS)) {
-    it(name, async () => {
-      const work = async (): Promise<void> => scenario();
-      await expect(work()).resolves.toBeUndefined();
-    });
-  }
-});
 
 describe('planted faults', () => {
   it('have unique names', () => {

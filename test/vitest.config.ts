@@ -2,13 +2,14 @@
 // any other file has the tier of its top folder. `tooling/scripts` says which command runs which
 // projects. Deadlines are generous because machines are shared and busy.
 import { globSync } from 'node:fs';
-import { matchesGlob, sep } from 'node:path';
+import { matchesGlob, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vitest/config';
 import type { TestProjectInlineConfiguration } from 'vitest/config';
 import { BaseSequencer } from 'vitest/node';
 import type { TestSpecification } from 'vitest/node';
 import { DIRECT_IMPORTS, shareCompileCache } from './tooling/compile-cache.ts';
+import { TIMES } from './tooling/selection/times.ts';
 
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 const TIERS = ['quick', 'slow', 'system', 'long'] as const;
@@ -107,11 +108,12 @@ export const PROJECTS = [
   project('serial', { fileParallelism: false }),
 ];
 
-/** Starts the system tests first. Many of them take minutes, and the last one would run alone. */
+/** Starts the longest slow and system tests first, because the last one would run alone. */
 class LongFilesFirst extends BaseSequencer {
   override async sort(specifications: TestSpecification[]): Promise<TestSpecification[]> {
-    const rankOf = (one: TestSpecification): number => (one.project.name === 'system' ? 0 : 1);
-    return (await super.sort(specifications)).sort((a, b) => rankOf(a) - rankOf(b));
+    const secondsOf = ({ project: { name }, moduleId }: TestSpecification): number =>
+      ['slow', 'system'].includes(name) ? (TIMES[relative(ROOT, moduleId)] ?? Number.MAX_SAFE_INTEGER) : 0;
+    return (await super.sort(specifications)).sort((a, b) => secondsOf(b) - secondsOf(a));
   }
 }
 

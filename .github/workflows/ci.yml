@@ -7,8 +7,8 @@ permissions:
   contents: read
 jobs:
   test:
-    # The tests may take 90 minutes. A new runner must also download and build their programs.
-    timeout-minutes: 120
+    # The tests may take 45 minutes. A new runner must also download and build their programs.
+    timeout-minutes: 90
     runs-on: ubuntu-24.04
     container:
       # Debian 12 with git, and with Rust for one of KurrentDB's clients.
@@ -22,6 +22,9 @@ jobs:
           fetch-depth: 0
       - uses: ./.github/actions/set-up
       - run: bash .ci/run
+        env:
+          # A push has no such base, and gets the default.
+          TEST_BASE: ${{ github.event.pull_request.base.sha }}
   macos:
     timeout-minutes: 30
     runs-on: macos-15

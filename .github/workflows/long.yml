@@ -1,4 +1,4 @@
-name: Long tier
+name: Nightly
 on:
   schedule:
     - cron: '17 2 * * *'
@@ -11,7 +11,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
+        script: ['test:long --']
         part: [faults, random, simulations, chaos, chaos-cql, soak, cql, kurrent, system, pods]
+        include:
+          - { script: 'test:all -- --part', part: 1/4 }
+          - { script: 'test:all -- --part', part: 2/4 }
+          - { script: 'test:all -- --part', part: 3/4 }
+          - { script: 'test:all -- --part', part: 4/4 }
     runs-on: ubuntu-24.04
     container:
       # Debian 12 with git, and with Rust for one of KurrentDB's clients.
@@ -24,7 +30,7 @@ jobs:
           # The tests take earlier releases from the history.
           fetch-depth: 0
       - uses: ./.github/actions/set-up
-      - run: npm ci && npm run test:long -- ${{ matrix.part }}
+      - run: npm ci && npm run ${{ matrix.script }} ${{ matrix.part }}
   scylla:
     timeout-minutes: 90
     strategy:

@@ -3,8 +3,9 @@
 import { readFileSync } from 'node:fs';
 import ts from 'typescript';
 import { describe, expect, it } from 'vitest';
-import { longParts, QUICK_TASKS, SYSTEM_TASKS } from '../tooling/scripts/commands.ts';
+import { longParts, QUICK_TASKS, systemTasks } from '../tooling/scripts/commands.ts';
 import { NEEDS_OUTSIDE_DATA } from '../tooling/scripts/steps.ts';
+import { SYSTEM_FILES } from '../tooling/selection/system-files.ts';
 import { ALONE, PROJECTS } from '../vitest.config.ts';
 import { files, findAll, ROOT, sources } from './sources.ts';
 
@@ -33,7 +34,8 @@ function selectedBy(projects: readonly string[], args: readonly string[] = []): 
 
 describe('the test commands', () => {
   const parts = longParts(1);
-  const tasks = [...QUICK_TASKS, ...SYSTEM_TASKS, ...Object.values(parts).flatMap((part) => part.tasks)];
+  const system = systemTasks(SYSTEM_FILES.map(({ path }) => path));
+  const tasks = [...QUICK_TASKS, ...system, ...Object.values(parts).flatMap((part) => part.tasks)];
   const runs = tasks.filter((task) => 'projects' in task);
   const selected = new Set(runs.flatMap(({ projects, args }) => selectedBy(projects, args)));
 
@@ -60,9 +62,10 @@ describe('the test commands', () => {
     }
   });
 
-  it('run in the workflow with every part of the long tier', () => {
+  it('run in the nightly workflow with every part', () => {
     const workflow = readFileSync(`${ROOT}/.github/workflows/long.yml`, 'utf8');
     expect(workflow).toContain(`part: [${Object.keys(parts).join(', ')}]`);
+    expect(workflow.match(/(?<='test:all -- --part', part: )\S+/g)).toEqual(['1/4', '2/4', '3/4', '4/4']);
   });
 });
 

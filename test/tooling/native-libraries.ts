@@ -1,6 +1,6 @@
 /**
  * Ensures that the RocksDB binding loads before any test runs. It needs the system library
- * libatomic, which slim images lack. Only `npm run test:system` installs it.
+ * libatomic, which slim images lack. `npm test` does not install it.
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';

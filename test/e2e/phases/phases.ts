@@ -26,7 +26,7 @@ import { NAMESPACE, OPERATOR, OPERATOR_NAMESPACE, STORE } from '../test-cluster.
 export interface Phase {
   readonly name: string;
   readonly run: (scene: Scene) => Promise<void>;
-  /** Whether the short form, which CI runs, has this phase too. */
+  /** Whether the short form has this phase too. */
   readonly short?: true;
   /** How many of the first phases must run before it. Default: the three that create the store. */
   readonly needs?: number;

@@ -4,6 +4,7 @@
  */
 import { globSync } from 'node:fs';
 import { LIKE_SCYLLA } from '../../support/cql/like-scylla.ts';
+import { PROJECTS } from '../../vitest.config.ts';
 import { ROOT } from '../source-tree.ts';
 import { filesUsing } from '../uses.ts';
 import { FOR_CASSANDRA, FOR_PODS, FOR_SYSTEM } from './prerequisites.ts';
@@ -29,18 +30,35 @@ export const QUICK_TASKS: readonly Task[] = [
 
 const PREPARE = 'test/tooling/kubernetes/prepare.ts';
 
-/**
- * What `npm run test:system` runs, one task after the other. Nothing is built beside a test,
- * because a build would take its processor time.
- */
-export const SYSTEM_TASKS: readonly Task[] = [
-  { name: 'packages and downloads', command: 'node', args: [PREPARE] },
-  // With two workers, the cores idle for a fifth of the time while tests wait for their servers.
-  { projects: ['slow', 'workers', 'system'], args: ['--maxWorkers=3'] },
-  { projects: ['slow-alone', 'workers-alone', 'system-alone'] },
-  { name: 'programs and image for pods', command: 'node', args: [PREPARE, '--build'] },
-  { projects: ['e2e'] },
+/** With two workers, the cores idle for a fifth of the time while tests wait for their servers. */
+export const SYSTEM_WORKERS = 3;
+
+/** Nothing is built beside a test, because a build would take its processor time. */
+const SYSTEM_STAGES = [
+  {
+    name: 'slow and system tests',
+    before: { name: 'packages and downloads', command: 'node', args: [PREPARE] },
+    projects: ['slow', 'workers', 'system', 'slow-alone', 'workers-alone', 'system-alone'],
+  },
+  {
+    name: 'tests on real pods',
+    before: { name: 'programs and image for pods', command: 'node', args: [PREPARE, '--build'] },
+    projects: ['e2e'],
+  },
 ];
+
+/** The projects of `npm run test:system`. */
+export const SYSTEM_PROJECTS = SYSTEM_STAGES.flatMap(({ projects }) => projects);
+
+/** The tasks that run these files of `npm run test:system`, one task after the other. */
+export function systemTasks(paths: readonly string[]): Task[] {
+  return SYSTEM_STAGES.flatMap(({ name, before, projects }) => {
+    const ofStage = PROJECTS.filter((project) => projects.includes(project.name)).flatMap(({ include }) => include);
+    const files = paths.filter((path) => ofStage.includes(path));
+    const args = [`--maxWorkers=${SYSTEM_WORKERS}`, ...files];
+    return files.length === 0 ? [] : [before, { name, projects, args }];
+  });
+}
 
 const DRAWS_CASES = /\bfc\.(assert|check|sample)\(|^import .*\b(TEST_SEED|seedsFor)\b/m;
 /** Other parts of the long tier run far more of these. */
@@ -92,7 +110,7 @@ export function longParts(seed: number): Readonly<Record<string, Part>> {
   };
 }
 
-/** Runs every random test of CI once in each round, as CI does for as many commits. */
+/** Runs every random test of the other tiers once in each round, with the round's own seed. */
 function randomRounds(first: number): Task[] {
   const paths = globSync('test/**/*.test.ts', { cwd: ROOT, exclude: ['**/node_modules'] });
   const random = filesUsing(paths, DRAWS_CASES).filter((path) => !HAS_OWN_PART.test(path));

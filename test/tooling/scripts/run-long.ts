@@ -1,6 +1,6 @@
 /**
- * `npm run test:long [-- PART...]`: the tests that do not fit into CI. Without names, all parts
- * run. Each run draws a new seed and prints it; TEST_SEED repeats it.
+ * `npm run test:long [-- PART...]`: the long tier. Without names, all parts run. Each run draws a
+ * new seed and prints it; TEST_SEED repeats it.
  */
 import { drawSeed } from '../../support/runs.ts';
 import { shareCompileCache } from '../compile-cache.ts';

@@ -2,16 +2,12 @@
  * `npm test` and `npm run test:system`. Further arguments go to vitest: then only the tests that
  * they select run.
  */
-import { installNativeLibraries } from '../native-libraries.ts';
-import { QUICK_TASKS, SYSTEM_TASKS } from './commands.ts';
+import { SYSTEM_FILES } from '../selection/system-files.ts';
+import { QUICK_TASKS } from './commands.ts';
 import { FOR_SYSTEM, requirePrerequisites } from './prerequisites.ts';
+import { prepareSystem, runSystemFiles } from './run-system.ts';
 import { finish, runTask } from './steps.ts';
 import type { Step } from './steps.ts';
-
-const SYSTEM_NOTICE = `Where it is missing, these tests install:
- - with apt-get: libatomic1, Chromium, PostgreSQL, nginx, a container registry, Skopeo, and the programs of a Kubernetes node
- - into ~/.cache/graveyar-db and the caches of Maven and Go: Cassandra, SeaweedFS, etcd, Kubernetes and Helm
-They mount small file systems, create network namespaces and run pods.`;
 
 async function runQuick(filter: readonly string[]): Promise<Step[]> {
   const projects = ['quick', 'isolated', 'tidy', 'slow', 'slow-alone'];
@@ -21,10 +17,9 @@ async function runQuick(filter: readonly string[]): Promise<Step[]> {
 
 async function runSystem(filter: readonly string[]): Promise<Step[]> {
   if (filter.length === 0) requirePrerequisites(FOR_SYSTEM);
-  console.log(SYSTEM_NOTICE);
-  installNativeLibraries();
+  prepareSystem();
   if (filter.length > 0) return [await runTask({ projects: ['*'], args: filter })];
-  return Array.fromAsync(SYSTEM_TASKS, runTask);
+  return runSystemFiles(SYSTEM_FILES);
 }
 
 const [script, ...filter] = process.argv.slice(2);

@@ -14,6 +14,8 @@ const STEP_MILLIS = 120 * 60_000;
 const SLOWEST_FILES = 20;
 const FAILURES_SHOWN = 10;
 const FAILURE_CHARACTERS = 600;
+/** A command may name hundreds of files. */
+const COMMAND_CHARACTERS = 500;
 /** The data of these tests is no part of the repository, so CI may skip them. */
 export const NEEDS_OUTSIDE_DATA: readonly string[] = ['test/raft/conformance.system.test.ts'];
 
@@ -30,7 +32,7 @@ interface Tests {
 /** What a step runs: a program, or tests. */
 export type Task = { readonly name: string; readonly command: string; readonly args: readonly string[] } | Tests;
 
-interface Timed {
+export interface Timed {
   readonly name: string;
   readonly millis: number;
 }
@@ -72,7 +74,8 @@ export function runTask(task: Task): Promise<Step> {
 /** Runs a program with this version of Node and prints its output. */
 async function check(name: string, command: string, args: readonly string[], env: Tests['env'] = {}): Promise<Step> {
   const started = Date.now();
-  console.log(`\n== ${name}: ${[command, ...args].join(' ')}`);
+  const line = [command, ...args].join(' ');
+  console.log(`\n== ${name}: ${line.slice(0, COMMAND_CHARACTERS)}${line.length > COMMAND_CHARACTERS ? ' …' : ''}`);
   const child = spawn(command, args, {
     cwd: ROOT,
     stdio: 'inherit',
@@ -134,10 +137,10 @@ function failuresOf({ name, status, message, assertionResults }: VitestReport['t
 }
 
 /**
- * Prints the times, the first failures, and `N passed, N failed` as the last line. The process
- * then fails if anything has failed and, with CI=true on Linux, if a test was skipped.
+ * Prints the times, the first failures, the remark, and `N passed, N failed` as the last line. The
+ * process then fails if anything has failed and, with CI=true on Linux, if a test was skipped.
  */
-export function finish(steps: readonly Step[]): void {
+export function finish(steps: readonly Step[], remark = ''): void {
   const slowestFirst = (all: readonly Timed[]): Timed[] => all.toSorted((a, b) => b.millis - a.millis);
   const files = steps.flatMap((step) => step.files);
   printTimes('folders, summed over all workers', slowestFirst(foldersOf(files)));
@@ -155,6 +158,7 @@ export function finish(steps: readonly Step[]): void {
   const mustRunAll = process.env['CI'] === 'true' && process.platform === 'linux';
   const isSkipForbidden = mustRunAll && steps.some((step) => step.skipsOwnTests);
   if (sum('skipped') > 0) console.log(`\n${sum('skipped')} skipped${isSkipForbidden ? ', which CI forbids' : ''}`);
+  if (remark !== '') console.log(`\n${remark}`);
   console.log(`\n${sum('passed')} passed, ${sum('failed')} failed`);
   process.exitCode = sum('failed') > 0 || isSkipForbidden ? 1 : 0;
 }

@@ -11,7 +11,7 @@ import { FOR_SYSTEM, requirePrerequisites } from './prerequisites.ts';
 import { prepareSystem, runSystemFiles } from './run-system.ts';
 import { finish, runTask } from './steps.ts';
 
-/** Far more than help, because the tests on real pods cannot be divided. */
+/** More parts would not end sooner, because the longest file cannot be divided. */
 const PARTS_MAX = 99;
 
 interface Part {

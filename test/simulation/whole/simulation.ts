@@ -16,7 +16,7 @@ import { groupProfileOf } from './consumer-groups/profile.ts';
 import type { GroupProfile } from './consumer-groups/profile.ts';
 import { Ledger } from './clients/ledger.ts';
 import { Life } from './life/life.ts';
-import { lifeProfileOf } from './life/profile.ts';
+import { ERASURE_PAUSE_MICROS, lifeProfileOf } from './life/profile.ts';
 import type { LifeProfile } from './life/profile.ts';
 import { LifeRecord } from './life/record.ts';
 import { WholeMachine } from './machine.ts';
@@ -143,13 +143,16 @@ class WholeSimulation extends Simulation<WholeProfile> implements WholeWorld {
     // Checking for the end costs about as much as an event.
     if (this.scheduler.events % EVENTS_PER_CHECK !== 0 && now <= this.#recoveryDeadline) return;
     const waiting = this.#waitingFor();
-    if (waiting === null) {
+    const unfinished = waiting ?? this.#life?.erasing ?? null;
+    // A round of erasures may have begun during the faults, so the next one first waits its pause.
+    const deadline = this.#recoveryDeadline + (waiting === null ? ERASURE_PAUSE_MICROS : 0);
+    if (unfinished === null) {
       this.#judging = true;
       this.#judge().catch((error: unknown) => {
         this.violated(error);
       });
-    } else if (now > this.#recoveryDeadline) {
-      this.violated(new Violation('a healthy quorum makes progress', `${waiting}; ${describeMachines(this)}`));
+    } else if (now > deadline) {
+      this.violated(new Violation('a healthy quorum makes progress', `${unfinished}; ${describeMachines(this)}`));
     }
   }
 

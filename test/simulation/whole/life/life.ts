@@ -39,7 +39,12 @@ export class Life {
 
   /** What the end of the run still waits for; null: nothing. */
   get waitingFor(): string | null {
-    return this.#clients.busy > 0 ? 'steps of clients have not ended' : this.#erasures.waitingFor;
+    return this.#clients.busy > 0 ? 'steps of clients have not ended' : null;
+  }
+
+  /** What is still to be erased; null: nothing. */
+  get erasing(): string | null {
+    return this.#erasures.waitingFor;
   }
 
   /** Compares all that the members have with the record. Rejects with a {@link Violation}. */

@@ -4,7 +4,13 @@
  * so that it changes nothing else about a seed.
  */
 import type { DriverSettings } from '../../../../src/cluster/driver/settings.ts';
+import { CHECKS_MAX } from '../../../../src/storage/reclaim/reclaimer.ts';
 import { SeededRandom } from '../../../support/seeded-random.ts';
+
+const CHECK_MILLIS = [10, 50, 300];
+
+/** The longest pause that a machine makes between two rounds of erasures. */
+export const ERASURE_PAUSE_MICROS = CHECKS_MAX * Math.max(...CHECK_MILLIS) * 1000;
 
 /** Times in microseconds. */
 export interface LifeProfile {
@@ -44,7 +50,7 @@ export function reclaimingOf(seed: number, machine: number): Reclaiming {
   return {
     reclaim: {
       bytesPerSecond: random.pick([0, 200_000, 100_000_000, 100_000_000]) ?? 0,
-      checkMillis: random.pick([10, 50, 300]) ?? 10,
+      checkMillis: random.pick(CHECK_MILLIS) ?? 10,
       everythingMillis: random.pick([100, 500, 2_000]) ?? 100,
     },
   };

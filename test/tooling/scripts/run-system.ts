@@ -1,6 +1,6 @@
 /**
- * What the commands share that run slow and system tests: they say what they install, check what
- * they need, and can record the times of their files.
+ * What the commands share that run slow and system tests: they say what they install, and can
+ * record the times of their files.
  */
 import { installNativeLibraries } from '../native-libraries.ts';
 import type { SystemFile } from '../selection/system-files.ts';

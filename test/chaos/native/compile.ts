@@ -5,7 +5,14 @@ import { dirname, join } from 'node:path';
 import { hashText } from '../../support/hash.ts';
 import { cacheDirectory } from '../../tooling/kubernetes/go-programs.ts';
 
-const FLAGS = { 'delay-line': [], 'slow-volume': [], 'hang-disk': ['-shared', '-fPIC', '-ldl'] };
+const FLAGS = {
+  'delay-line': [],
+  'hang-disk': ['-shared', '-fPIC', '-ldl'],
+  'slow-volume': [],
+  'unsynced-log': ['-shared', '-fPIC'],
+  'volatile-disk': [],
+  'write-back': [],
+};
 
 /** Whether this is Linux with a C compiler. */
 export function canCompile(): boolean {

@@ -79,14 +79,9 @@ export class RaftLogStore implements RaftStorage {
     const log = await SegmentLog.open({
       ...options,
       visit: (payload, number, location) => void replayFrame(replay, directory, payload, number, location),
+      verify: () => checkAgainstState(directory, replay, applied),
     });
-    try {
-      checkAgainstState(directory, replay, applied);
-      return new RaftLogStore(options, log, replay);
-    } catch (error) {
-      await log.close();
-      throw error;
-    }
+    return new RaftLogStore(options, log, replay);
   }
 
   /** The hard state last persisted. */

@@ -60,6 +60,7 @@ export class OpenSegments {
       if (files.length === 0 && options.create === false) throw logIsMissing(directory);
       if (files.length === 0) files.push(await createSegmentFile(fileSystem, directory, 1, segmentBytes, logId));
       const state = await readLog(files, options.visit);
+      options.verify?.();
       await removeUnfinishedFiles(fileSystem, directory);
       await repair(state);
       const unused = files.slice(state.active + 1);

@@ -62,6 +62,8 @@ export interface SegmentLogOptions {
   readonly flushBytesMax?: number;
   /** Receives all existing payloads. */
   readonly visit: FrameVisitor;
+  /** Runs after the last payload, and before any file is changed. It throws to refuse the log. */
+  readonly verify?: () => void;
 }
 
 /** Counters since the log was opened, and current sizes. */

@@ -136,13 +136,19 @@ function copyOf({ fileSystem, path }: DataLocations): ConfigurationCopy {
 }
 
 /** The error when this member cannot get its data from others. */
-function beyondRepair({ path }: DataLocations, damage: StoreError, hasTransport: boolean): StoreError {
+function beyondRepair(
+  { path }: DataLocations,
+  damage: StoreError<'STORAGE_CORRUPT'>,
+  hasTransport: boolean,
+): StoreError {
   const rejoin = hasTransport
     ? '; if the cluster has other members, start this one with an empty data directory, --join and --join-token-file instead'
     : '';
   const advice =
     `run "graveyar check ${path}" to see the damage, and use another copy of the directory, or run "graveyar backup restore" into a new one${rejoin}. ` +
     'Do not delete or truncate files in it: acknowledged events would be lost';
+  // The first attempt of this process may have failed with this very error.
+  if (damage.details.advice === advice) return damage;
   const message = `the data in ${path} is damaged, and no other member is known that has it: ${findingOf(damage)}; ${advice}`;
   return new StoreError('STORAGE_CORRUPT', message, { path, advice }, { cause: damage });
 }

@@ -9,7 +9,7 @@ import { DataDirectory } from '../storage/files/directory/data-directory.ts';
 import { textFile } from '../storage/files/directory/text-file.ts';
 import { nodeFileSystem } from '../storage/files/node-file-system.ts';
 import { RaftLogStore } from '../storage/log/raft-log/raft-log-store.ts';
-import { openState } from '../storage/rocks/open-state.ts';
+import { recoverState } from './recover-state.ts';
 import { silentLogger } from '../telemetry/logger.ts';
 import { openDisk, waitForSpace } from './disk/open-disk.ts';
 import type { OpenDisk } from './disk/open-disk.ts';
@@ -105,7 +105,7 @@ async function openStarted(
     memberId,
     clusterId,
     joinCluster: (joined) => directory.joinCluster(joined),
-    openState: () => openState(directory.statePath, engine),
+    openState: () => recoverState(directory, engine, logger),
     release: async () => {
       try {
         await oldData.stop();

@@ -49,7 +49,6 @@ export interface CqlKeyValueParts {
 }
 
 export class CqlKeyValue implements KeyValue {
-  readonly recoveredBytes = 0;
   readonly #parts: CqlKeyValueParts;
   readonly #writer: KeyWriter;
   readonly #meta: Map<number, Uint8Array>;

@@ -63,12 +63,6 @@ export interface WriteBatch {
 
 export interface KeyValue extends KeyValueReader {
   /**
-   * Bytes of the write-ahead log from which opening recovered writes. Older writes were read from
-   * synced files. After a crash, the owner should verify this part first.
-   */
-  readonly recoveredBytes: number;
-
-  /**
    * Atomically applies the changes that `fill` makes. `fill` is called immediately and
    * synchronously. The changes are visible when it settles and durable after the next
    * {@link flush}. After a crash, the state has all writes up to some point and none after it. A

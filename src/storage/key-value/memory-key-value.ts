@@ -94,7 +94,6 @@ const NOTHING = new Uint8Array(0);
 
 /** An empty key-value store in memory. `flush` and `close` make nothing durable. */
 export class MemoryKeyValue implements KeyValue {
-  readonly recoveredBytes = 0;
   /** Null once it is closed. */
   #leaves: SortedLeaves | null = new SortedLeaves();
   #bytes = 0;

@@ -24,13 +24,11 @@ interface Found {
 
 /** Takes ownership of the engine. The caller bounds the size of what it writes. */
 export class OverlayKeyValue implements KeyValue {
-  readonly recoveredBytes: number;
   readonly #engine: KeyValue;
   readonly #changes = new MemoryKeyValue();
 
   constructor(engine: KeyValue) {
     this.#engine = engine;
-    this.recoveredBytes = engine.recoveredBytes;
   }
 
   async getMany(keys: readonly Uint8Array[]): Promise<(Uint8Array | null)[]> {

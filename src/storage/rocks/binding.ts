@@ -69,6 +69,8 @@ export interface RocksDatabase extends RocksSession {
 export interface RocksOptions {
   readonly createIfMissing?: boolean;
   readonly readOnly?: boolean;
+  /** Reads no write-ahead log, and goes back to an earlier flush if a table is missing. */
+  readonly bestEffortsRecovery?: boolean;
   readonly maxBackgroundJobs?: number;
   readonly useDirectIOForFlushAndCompaction?: boolean;
   readonly maxOpenFiles?: number;

@@ -3,28 +3,29 @@
  * not know what keys mean.
  *
  * Writes go to RocksDB's own write-ahead log without a sync. A crash of the process loses nothing.
- * A crash of the machine may revert the state to an earlier write; replaying the Raft log restores
- * the rest.
+ * A crash of the machine may revert the state to an earlier write, at most to the last flush;
+ * replaying the Raft log restores the rest. Logs with a hole are never replayed.
  *
  * Records share one column family with the indexes. A family of their own gains too little for a
  * migration and a private interface of the binding.
  */
-import { mkdir, readdir, stat } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { StoreError } from '../../domain/errors.ts';
 import { assert } from '../../lib/assert.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { CancelTimer } from '../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
-import { corruption } from '../../record/corruption.ts';
+import { nodeFileSystem } from '../files/node-file-system.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../key-value/key-value.ts';
 import type { KeyRange } from '../state/keys.ts';
 import { compactRange, openRocksDatabase } from './binding.ts';
 import type { RocksDatabase, RocksOptions } from './binding.ts';
 import { suitsDirectIo } from './direct-io.ts';
 import { deleteOldInfoLogs, keepInfoLogsTrimmed, trimInfoLogs } from './info-log.ts';
+import { inspectFiles } from './inspect-files.ts';
+import type { DatabaseFiles } from './inspect-files.ts';
 import { ReadThreads, readThreadsOf } from './read-threads.ts';
-import { checkRecordFraming } from './record-framing.ts';
 import { rocksError } from './rocks-error.ts';
 import { scanRange } from './rocks-scan.ts';
 import { sharedKeys } from './shared-keys.ts';
@@ -82,6 +83,8 @@ export interface EngineOptions extends RocksOptions {
    * tables must not delay the log; see direct-io.ts.
    */
   readonly pageCacheBytes?: number;
+  /** Runs before write-ahead logs with a hole are deleted. If it rejects, no file is changed. */
+  readonly beforeDroppingLogs?: () => Promise<void>;
 }
 
 /** Limits of the resources that RocksDB may use in this process. */
@@ -94,7 +97,6 @@ export type EngineLimits = Pick<
 type WrapBatch = (batch: WriteBatch) => WriteBatch;
 
 export class RocksKeyValue implements KeyValue {
-  readonly recoveredBytes: number;
   readonly givesOwnPages = true;
   readonly #reads = new ReadThreads(readThreadsOf(process.env['UV_THREADPOOL_SIZE']));
   readonly readsAtOnce = this.#reads.count;
@@ -113,17 +115,10 @@ export class RocksKeyValue implements KeyValue {
   /** Set while the database is opened again. */
   #renewing: Promise<void> | null = null;
 
-  private constructor(
-    path: string,
-    database: RocksDatabase,
-    options: EngineOptions,
-    recoveredBytes: number,
-    wrap: WrapBatch,
-  ) {
+  private constructor(path: string, database: RocksDatabase, options: EngineOptions, wrap: WrapBatch) {
     this.#path = path;
     this.#database = database;
     this.#options = options;
-    this.recoveredBytes = recoveredBytes;
     this.#wrap = wrap;
     this.#stopTrimming = options.readOnly === true ? null : keepInfoLogsTrimmed(path, systemClock);
     if (options.useDirectIOForFlushAndCompaction !== true) return;
@@ -137,15 +132,23 @@ export class RocksKeyValue implements KeyValue {
 
   /**
    * Opens the database in `path`. Creates one if the directory is empty or missing; its parent must
-   * exist. Throws STORAGE_LOCKED if the database is in use, STORAGE_CORRUPT if its files are
-   * damaged, and STORAGE_IO.
+   * exist. If its write-ahead logs have a hole, it has the state of the last flush. Throws
+   * STORAGE_LOCKED if the database is in use, STORAGE_CORRUPT if its files are damaged, and
+   * STORAGE_IO.
    */
   static async open(
     path: string,
     wanted: EngineOptions = {},
     wrap: WrapBatch = (batch) => batch,
   ): Promise<RocksKeyValue> {
-    const { isNew, walBytes } = await look(path);
+    const { isNew, brokenLogs } = await look(path);
+    const isBroken = brokenLogs.length > 0;
+    if (isBroken && wanted.readOnly !== true) {
+      await wanted.beforeDroppingLogs?.();
+      // A power loss may keep any of these logs. The next start then judges them anew.
+      for (const log of brokenLogs) await nodeFileSystem.unlink(log);
+      await nodeFileSystem.syncDirectory(path);
+    }
     const serves = wanted.pageCacheBytes !== undefined && wanted.readOnly !== true;
     const isDirect = serves && (await suitsDirectIo(join(path, 'LOG')));
     const options = { ...wanted, useDirectIOForFlushAndCompaction: isDirect };
@@ -153,9 +156,10 @@ export class RocksKeyValue implements KeyValue {
     // would leave one more log each time.
     if (options.readOnly !== true) await trimInfoLogs(path);
     try {
-      const database = openRocksDatabase(path, { ...OPTIONS, ...options, createIfMissing: isNew });
+      const bestEffortsRecovery = isBroken && options.readOnly === true;
+      const database = openRocksDatabase(path, { ...OPTIONS, ...options, createIfMissing: isNew, bestEffortsRecovery });
       await database.ready();
-      return new RocksKeyValue(path, database, options, walBytes, wrap);
+      return new RocksKeyValue(path, database, options, wrap);
     } catch (error) {
       throw rocksError(path, error);
     }
@@ -279,28 +283,14 @@ export class RocksKeyValue implements KeyValue {
   }
 }
 
-/**
- * Inspects the directory before RocksDB opens it, because RocksDB would create a new database over
- * the old files if CURRENT is missing.
- */
-async function look(path: string): Promise<{ readonly isNew: boolean; readonly walBytes: number }> {
+/** Creates the directory if need be, and inspects its files. */
+async function look(path: string): Promise<DatabaseFiles> {
   try {
     // RocksDB itself hangs if it cannot create the directory.
     await mkdir(path).catch((error: unknown) => {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
     });
-    const names = await readdir(path);
-    const isData = (name: string): boolean => /^(\d+\.(sst|log|blob)|MANIFEST-\d+|CURRENT)$/.test(name);
-    if (!names.includes('CURRENT')) {
-      const left = names.find(isData);
-      if (left === undefined) return { isNew: true, walBytes: 0 };
-      throw corruption(`the RocksDB database ${path}`, `it contains ${left}, but the file CURRENT is missing`);
-    }
-    const walFiles = names.filter((name) => name.endsWith('.log'));
-    const manifests = names.filter((name) => name.startsWith('MANIFEST-'));
-    for (const name of [...manifests, ...walFiles]) await checkRecordFraming(join(path, name));
-    const sizes = await Promise.all(walFiles.map(async (name) => (await stat(join(path, name))).size));
-    return { isNew: false, walBytes: sizes.reduce((sum, size) => sum + size, 0) };
+    return await inspectFiles(path);
   } catch (error) {
     if (error instanceof StoreError) throw error;
     const reason = (error as Error).message;

@@ -165,7 +165,7 @@ export class EventState {
     };
     const state = new EventState(keyValue, opened, options);
     state.#consistentEnd = await readConsistentEnd(keyValue, meta.consistentFrom);
-    await state.#verifyRecovered();
+    await state.#verifyEnd();
     await state.#restoreEventIds();
     return state;
   }
@@ -453,17 +453,9 @@ export class EventState {
     };
   }
 
-  /**
-   * Reads back everything that the engine recovered from its write-ahead log, and one chunk beyond
-   * it, without gaps. This detects an engine that forgot a data file and with it writes older than
-   * the write-ahead log.
-   */
-  async #verifyRecovered(): Promise<void> {
-    let bytes = 0;
-    for await (const appends of this.records(Number.MAX_SAFE_INTEGER, 'backwards')) {
-      for (const append of appends) bytes += append.bytes.length;
-      if (bytes > this.#keyValue.recoveredBytes) return;
-    }
+  /** Reads the newest chunk of records, which fails if it has a gap or ends too early. */
+  async #verifyEnd(): Promise<void> {
+    for await (const _ of this.records(Number.MAX_SAFE_INTEGER, 'backwards')) return;
   }
 
   /**

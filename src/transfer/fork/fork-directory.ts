@@ -26,10 +26,10 @@ import type { StateEntry } from '../../storage/state-entry.ts';
 import { EventState } from '../../storage/state/event-state.ts';
 import { decodeGroup } from '../../record/group.ts';
 import type { ItemGroup } from '../../record/group.ts';
-import type { KeyValue } from '../../storage/key-value/key-value.ts';
 import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
 import { inspectRaftLog } from '../../storage/log/raft-log/inspect.ts';
 import type { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts';
+import { recoverState } from '../../cluster/recover-state.ts';
 import { openState } from '../../storage/rocks/open-state.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../cluster/membership/configuration.ts';
 import { newClusterKey } from '../../cluster/membership/cluster-secrets.ts';
@@ -186,7 +186,7 @@ async function rewrite(
   lineage: string,
 ): Promise<number> {
   const { statePath, logPath, identity } = directory;
-  const keyValue: KeyValue = await openState(statePath);
+  const keyValue = await recoverState(directory);
   try {
     const state = await EventState.open(keyValue, statePath);
     const places = {

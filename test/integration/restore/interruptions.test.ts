@@ -1,7 +1,7 @@
 // Each command that moves a store is interrupted at each of its operations. What it leaves is
 // refused or whole, and running it again completes it.
-import { cpSync, existsSync, readdirSync, rmSync } from 'node:fs';
-import { afterAll, describe, expect, it } from 'vitest';
+import { cpSync, existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openReplicatedStore } from '../../../src/cluster/open-replicated-store.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
@@ -9,6 +9,7 @@ import { readForks } from '../../../src/pipeline/check-store-identity.ts';
 import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
 import { DataDirectory } from '../../../src/storage/files/directory/data-directory.ts';
 import { keepDiscarded } from '../../../src/storage/files/directory/discarded-data.ts';
+import { nodeFileSystem } from '../../../src/storage/files/node-file-system.ts';
 import type { Archive } from '../../../src/transfer/backup/archive.ts';
 import { BackupError } from '../../../src/transfer/backup/backup-error.ts';
 import { createBackup } from '../../../src/transfer/backup/create-backup.ts';
@@ -25,6 +26,7 @@ import { memoryTarget } from '../../support/backup/memory-target.ts';
 import type { TargetFiles } from '../../support/backup/memory-target.ts';
 import { interruptEach, UNDISTURBED } from '../../support/disk/interruptions.ts';
 import type { Step } from '../../support/disk/interruptions.ts';
+import { logsIn } from '../../support/disk/two-logs.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
 import { restoreInMemory } from '../../support/restore/archived-store.ts';
 import { StoreWriter } from '../../support/store/store-writer.ts';
@@ -75,13 +77,35 @@ function reset(content: 'nothing' | 'the source'): void {
 const UNCHANGED = { data: ['a', 'b'], forks: [], isNew: false };
 const WHOLE = { data: ['a', 'b'], forks: [[parent.lineage, 2]], isNew: true };
 
+const COMMANDS = [
+  ['restore', restoreFrom(ARCHIVE), 'nothing'],
+  ['copy', ['copy', '--from', SOURCE, '--to', NEW], 'nothing'],
+  ['fork --into', ['cluster', 'fork', SOURCE, '--into', NEW], 'nothing'],
+  ['fork', ['cluster', 'fork', NEW], 'the source'],
+] as const;
+const SALVAGE = ['salvage', [...restoreFrom(ARCHIVE), '--salvage'], 'nothing'] as const;
+
 describe('a data directory', () => {
-  it.each([
-    ['restore', restoreFrom(ARCHIVE), 'nothing'],
-    ['copy', ['copy', '--from', SOURCE, '--to', NEW], 'nothing'],
-    ['fork --into', ['cluster', 'fork', SOURCE, '--into', NEW], 'nothing'],
-    ['fork', ['cluster', 'fork', NEW], 'the source'],
-  ] as const)('is refused or whole after an interrupted %s', async (_, args, content) => {
+  it.each([...COMMANDS, SALVAGE])('needs no unsynced write once a %s lets servers start', async (_, args, content) => {
+    reset(content);
+    const atThatMoment = `${NEW}.cut`;
+    const rename = nodeFileSystem.rename.bind(nodeFileSystem);
+    onTestFinished(() => void vi.restoreAllMocks());
+    vi.spyOn(nodeFileSystem, 'rename').mockImplementation(async (from, to) => {
+      await rename(from, to);
+      if (to !== `${NEW}/identity.json`) return;
+      rmSync(atThatMoment, { recursive: true, force: true });
+      cpSync(NEW, atThatMoment, { recursive: true });
+    });
+    await graveyar(args);
+    vi.restoreAllMocks();
+    reset('nothing');
+    renameSync(atThatMoment, NEW);
+    for (const log of logsIn(NEW)) rmSync(log);
+    expect(await started()).toEqual(WHOLE);
+  });
+
+  it.each(COMMANDS)('is refused or whole after an interrupted %s', async (_, args, content) => {
     const judge = async (succeeded: boolean): Promise<void> => {
       const found = existsSync(NEW) && readdirSync(NEW).length > 0 ? await started() : 'untouched';
       expect(succeeded ? [WHOLE] : [WHOLE, UNCHANGED, 'refused', 'untouched']).toContainEqual(found);

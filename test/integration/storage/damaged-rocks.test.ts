@@ -18,6 +18,7 @@ import { encodeGroup } from '../../../src/record/group.ts';
 import { RocksKeyValue } from '../../../src/storage/rocks/rocks-key-value.ts';
 import type { StoredAppend } from '../../../src/record/stored-append.ts';
 import { Decider } from '../../support/store/decided.ts';
+import { fragmentsOf } from '../../support/disk/two-logs.ts';
 import { proposed } from '../../support/events.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import type { TemporaryDirectory } from '../../support/temporary-directory.ts';
@@ -169,18 +170,31 @@ describe('RocksDB files', { timeout: ALL ? 3_600_000 : 120_000 }, () => {
     });
   }
 
-  it('are refused immediately if a flipped bit creates a record on which RocksDB would hang', async () => {
+  it('are not given to RocksDB if a flipped bit creates a record on which it would hang', async () => {
     for (const name of await filesLike(/^MANIFEST-|\.log$/)) {
       const bytes = await readFile(join(image, name));
-      let records = 0;
-      for (let at = 0; at + 7 <= bytes.length && records < 5; at += 7 + bytes.readUInt16LE(at + 4), records += 1) {
-        const damaged = Buffer.from(bytes);
-        damaged[at + 6] = (damaged[at + 6] ?? 0) | 4;
-        const opened = outcomeOf((path) => writeFile(join(path, name), damaged));
-        expect(await opened, `${name} at byte ${at}`).toEqual({ outcome: 'refused', index: 0 });
+      const fragments = fragmentsOf(bytes).slice(0, 5);
+      const expected = name.endsWith('.log') ? { outcome: 'sound', index: 8 } : { outcome: 'refused', index: 0 };
+      for (const { at } of fragments) {
+        for (const type of [5, 11, 131]) {
+          const damaged = Buffer.from(bytes).fill(type, at + 6, at + 7);
+          const opened = outcomeOf((path) => writeFile(join(path, name), damaged));
+          expect(await opened, `${name} with type ${type} at byte ${at}`).toEqual(expected);
+        }
       }
-      expect(records, name).toBeGreaterThan(1);
+      expect(fragments.length, name).toBeGreaterThan(1);
     }
+  });
+
+  it('never replay a log over a flush that the manifest has forgotten', async () => {
+    const [name = ''] = await filesLike(/^MANIFEST-/);
+    const indexes = new Set<number>();
+    for (const { at } of fragmentsOf(await readFile(join(image, name)))) {
+      const { outcome, index } = await outcomeOf((path) => truncate(join(path, name), at));
+      expect(outcome, `cut at byte ${at}`).not.toBe('reported');
+      indexes.add(index);
+    }
+    expect([...indexes]).toEqual([0, 4, GROUPS]);
   });
 
   it('not needed for reading (options, identity, its own log) do no harm when damaged', async () => {

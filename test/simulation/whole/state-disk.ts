@@ -132,7 +132,6 @@ export async function openSimulatedState(
     await memory.write((target) => replay(batch, target));
   };
   return {
-    recoveredBytes: disk.length * 1_000,
     getMany: async (keys) => {
       await reading();
       return memory.getMany(keys);

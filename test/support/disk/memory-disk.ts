@@ -166,7 +166,6 @@ export class MemoryDisk {
       if (this.#off) throw new StoreError('STORAGE_IO', 'the power is off', { path: '/data/state', reason: 'off' });
     };
     return {
-      recoveredBytes: memory.recoveredBytes,
       getMany: (keys) =>
         this.isDamaged
           ? Promise.reject(corruption('a page', 'a bit is flipped'))

@@ -38,7 +38,6 @@ export interface RemovalKeyValueParts extends RemovalDatabase {
 type Change = readonly [key: Uint8Array, value: Uint8Array | null];
 
 export class RemovalKeyValue implements KeyValue {
-  readonly recoveredBytes = 0;
   readonly #parts: RemovalKeyValueParts;
   readonly #writer: KeyWriter;
   readonly #garbage: Garbage;

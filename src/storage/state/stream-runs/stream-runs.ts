@@ -62,7 +62,6 @@ type Change = readonly [key: Uint8Array, value: Uint8Array | null];
  * them only if its range lies within their kind.
  */
 export class StreamRuns implements KeyValue {
-  readonly recoveredBytes: number;
   readonly givesOwnPages: boolean;
   readonly readsAtOnce: number | undefined;
   readonly #engine: KeyValue;
@@ -73,7 +72,6 @@ export class StreamRuns implements KeyValue {
   #written: Promise<void> = Promise.resolve();
 
   private constructor(engine: KeyValue, limits: RunLimits, run: OpenRun) {
-    this.recoveredBytes = engine.recoveredBytes;
     this.#engine = engine;
     this.givesOwnPages = engine.givesOwnPages === true;
     this.readsAtOnce = engine.readsAtOnce;

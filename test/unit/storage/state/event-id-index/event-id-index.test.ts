@@ -142,7 +142,6 @@ describe('event id index', () => {
       },
       scan: memory.scan.bind(memory),
       write: memory.write.bind(memory),
-      recoveredBytes: 0,
     });
     const shape = { runBits: 2, bucketBits: 1, mergeBits: 1 };
     const filled = new Subject(await EventState.open(keyValue, 'here', shape));

@@ -18,7 +18,7 @@ type Tier = (typeof TIERS)[number];
 /** The folders that are not listed here are `slow`. */
 const FOLDERS: Readonly<Partial<Record<Tier, readonly string[]>>> = {
   quick: ['unit', 'tidy', 'contract', 'docs', 'raft'],
-  system: ['chaos', 'chart', 'e2e', 'operator', 'package', 'page', 'tooling'],
+  system: ['chaos', 'chart', 'e2e', 'operator', 'package', 'page', 'power', 'tooling'],
   long: ['cql', 'kurrent'],
 };
 

@@ -20,6 +20,8 @@ export interface Moment {
   /** Counts only the flushes that commit the journal, where files appear, grow and vanish. */
   readonly onlyJournal?: boolean;
   readonly millis: number;
+  /** Ends the wait early. */
+  readonly signal?: AbortSignal;
 }
 
 const OFFSETS = { off: 0, victims: 4, counter: 8, onlyJournal: 12, countdown: 16 };
@@ -65,7 +67,8 @@ export class Mains implements AsyncDisposable {
       this.#write('onlyJournal', Number(moment.onlyJournal ?? false));
       this.#write('countdown', moment.flushes);
       const end = performance.now() + moment.millis;
-      while (performance.now() < end && this.#read('countdown') > 0) await pause(2);
+      const isDue = (): boolean => performance.now() >= end || moment.signal?.aborted === true;
+      while (!isDue() && this.#read('countdown') > 0) await pause(2);
       this.#write('countdown', 0);
       this.#isCutting = false;
     }

@@ -7,7 +7,7 @@ import { LIKE_SCYLLA } from '../../support/cql/like-scylla.ts';
 import { PROJECTS } from '../../vitest.config.ts';
 import { ROOT } from '../source-tree.ts';
 import { filesUsing } from '../uses.ts';
-import { FOR_CASSANDRA, FOR_PODS, FOR_SYSTEM } from './prerequisites.ts';
+import { FOR_CASSANDRA, FOR_PODS, FOR_POWER, FOR_SYSTEM } from './prerequisites.ts';
 import type { Prerequisite } from './prerequisites.ts';
 import type { Task } from './steps.ts';
 
@@ -62,7 +62,7 @@ export function systemTasks(paths: readonly string[]): Task[] {
 
 const DRAWS_CASES = /\bfc\.(assert|check|sample)\(|^import .*\b(TEST_SEED|seedsFor)\b/m;
 /** Other parts of the long tier run far more of these. */
-const HAS_OWN_PART = /^test\/(faults|chaos|soak|cql|simulation\/(seeds|cql-log))\b|\.long\.test\.ts$/;
+const HAS_OWN_PART = /^test\/(faults|chaos|power|soak|cql|simulation\/(seeds|cql-log))\b|\.long\.test\.ts$/;
 const RANDOM_ROUNDS = Number(process.env['RANDOM_ROUNDS'] ?? 12);
 /** A test takes consecutive seeds for its runs, and none takes this many. */
 const SEEDS_PER_ROUND = 100_003;
@@ -101,6 +101,12 @@ export function longParts(seed: number): Readonly<Record<string, Part>> {
         script('chaos', 'cql', '--minutes=4', `--seed=${seed}`, '--lasting=all'),
         script('chaos', 'cql', '--minutes=2', `--seed=${seed}`, '--only=stale', '--like-scylla'),
       ],
+    },
+    power: {
+      needs: FOR_POWER,
+      tasks: ['ext4', 'xfs'].map((name) =>
+        script('test:power', `--file-system=${name}`, '--power-losses=200', `--seed=${seed}`),
+      ),
     },
     soak: { needs: [], tasks: [script('soak', '--minutes=60', `--seed=${seed}`)] },
     cql: CQL_PART,

@@ -34,6 +34,7 @@ const PROBES = {
   micromamba: { what: 'micromamba, to install programs from conda-forge', command: ['micromamba', '--version'] },
   python: { what: 'Python 3 with venv (Debian: python3-venv)', command: ['python3', '-c', 'import ensurepip'] },
   cc: { what: 'a C compiler (Debian: gcc and libc6-dev)', command: ['cc', '--version'] },
+  devices: { what: 'FUSE and loop devices', command: ['ls', '/dev/fuse', '/dev/loop-control'] },
   rust: { what: 'Rust, with cargo', command: ['cargo', '--version'] },
 } satisfies Record<string, Probe>;
 
@@ -41,7 +42,8 @@ export type Prerequisite = keyof typeof PROBES;
 
 export const FOR_CASSANDRA: readonly Prerequisite[] = ['java', 'maven'];
 export const FOR_PODS: readonly Prerequisite[] = ['debian', 'root', 'history', 'go', 'openssl', 'micromamba'];
-export const FOR_SYSTEM: readonly Prerequisite[] = [...FOR_PODS, ...FOR_CASSANDRA, 'python', 'cc'];
+export const FOR_POWER: readonly Prerequisite[] = ['debian', 'root', 'cc', 'devices'];
+export const FOR_SYSTEM: readonly Prerequisite[] = [...FOR_PODS, ...FOR_CASSANDRA, 'python', ...FOR_POWER];
 
 function isMissing({ command: [program, ...args], accepts }: Probe): boolean {
   const { status, stdout } = spawnSync(program, args, { cwd: import.meta.dirname, encoding: 'utf8', timeout: 60_000 });

@@ -30,6 +30,7 @@ export const CORE: readonly string[] = [
   'faults/scenarios',
   'integration/storage/damaged-segment-log',
   'integration/storage/segment-log-crash',
+  'power/power',
   'simulation/seeds',
   // Erased content is gone.
   'cluster/erased-markers',

@@ -7,6 +7,7 @@
  * acknowledged events that the other members lack (`diverged-log`).
  */
 import { z } from 'zod';
+import { decodeChecked, encodeChecked } from '../lib/text/checked-json.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import type { RaftDriver } from './driver/raft-driver.ts';
 import type { Quarantine } from './quarantine.ts';
@@ -25,16 +26,12 @@ const REJOINING = z.object({ addresses: z.array(z.string()).min(1), token: z.str
 
 /** Null: the next member waits to be added. */
 export function encodeRejoining(rejoining: Rejoining | null): string {
-  return JSON.stringify(rejoining);
+  return rejoining === null ? 'null' : encodeChecked(rejoining);
 }
 
 /** Null also for a missing or damaged file: the member then waits to be added. */
 export function decodeRejoining(text: string | null): Rejoining | null {
-  try {
-    return REJOINING.nullable().parse(JSON.parse(text ?? 'null'));
-  } catch {
-    return null;
-  }
+  return decodeChecked(text ?? '', REJOINING);
 }
 
 export interface SelfRepairParts {

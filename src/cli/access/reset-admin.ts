@@ -68,6 +68,7 @@ async function reset(directory: string, flags: ResetFlags, terminal: Terminal): 
   // need it.
   const { checkUserChange } = await import('../../security/accounts/accounts.ts');
   const { RESET_FILE } = await import('../../security/accounts/admin-reset.ts');
+  const { encodeChecked } = await import('../../lib/text/checked-json.ts');
   const { PasswordHasher } = await import('../../security/authentication/password-hasher.ts');
   try {
     checkUserChange({ name, password, roles: undefined }, flags.minPasswordLength);
@@ -75,7 +76,7 @@ async function reset(directory: string, flags: ResetFlags, terminal: Terminal): 
     throw new CommandFailure((cause as Error).message, EXIT.usage, { cause });
   }
   const hash = await new PasswordHasher().hash(password);
-  const request = JSON.stringify({ name, roles: [], password: hash, requestedAt: terminal.clock.nowMicros() });
+  const request = encodeChecked({ name, roles: [], password: hash, requestedAt: terminal.clock.nowMicros() });
   const file = `${directory}/${RESET_FILE}`;
   const next = `${directory}/${RESET_FILE}.new`;
   try {

@@ -5,7 +5,7 @@
  * Format: the checksum of the rest in 8 hexadecimal digits, a space, and the configuration as the
  * state has it. The copy may be older than the state; it is never used in place of a sound one.
  */
-import { checksum } from '../../record/checksum.ts';
+import { textChecksum } from '../../lib/text/checked-json.ts';
 import type { TextFile } from '../../storage/files/directory/text-file.ts';
 import type { Configuration } from './configuration.ts';
 import { decodeConfiguration, encodeConfiguration, memberIds } from './configuration.ts';
@@ -34,7 +34,7 @@ export class ConfigurationCopy {
     const text = await this.#file.read();
     if (text === null) return null;
     const content = text.slice(CHECKSUM_DIGITS + 1);
-    if (sign(content) !== text.slice(0, CHECKSUM_DIGITS)) return null;
+    if (textChecksum(content) !== text.slice(0, CHECKSUM_DIGITS)) return null;
     let configuration: Configuration;
     try {
       configuration = decodeConfiguration(new TextEncoder().encode(content));
@@ -73,7 +73,7 @@ export class ConfigurationCopy {
     this.#ahead = null;
     this.#writing = this.#writing.then(async () => {
       const content = new TextDecoder().decode(encodeConfiguration(configuration));
-      const text = `${sign(content)} ${content}`;
+      const text = `${textChecksum(content)} ${content}`;
       if ((await this.#file.read()) !== text) await this.#file.write(text);
       this.#keyStep = step;
     });
@@ -88,8 +88,4 @@ export class ConfigurationCopy {
 
 function stepOf({ secrets }: Configuration): number {
   return secrets.keyStep ?? 0;
-}
-
-function sign(content: string): string {
-  return checksum(new TextEncoder().encode(content)).toString(16).padStart(CHECKSUM_DIGITS, '0');
 }

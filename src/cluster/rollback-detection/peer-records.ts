@@ -4,19 +4,19 @@
  * records.
  *
  * Invariants: a start is durable before any member is told that it is remembered. Acknowledged
- * places are exact in memory, and a few seconds old on disk. Must not know how the records are
- * judged.
+ * places are exact in memory, and a few seconds old on disk. A damaged file tells nothing, because
+ * one record is enough to quarantine a member. Must not know how the records are judged.
  */
 import { z } from 'zod';
 import { FIRST_LEVEL } from '../../domain/feature-level.ts';
 import type { Message } from '../../raft/messages.ts';
 import { MessageType } from '../../raft/messages.ts';
+import { decodeChecked, encodeChecked } from '../../lib/text/checked-json.ts';
 import type { TextFile } from '../../storage/files/directory/text-file.ts';
 import { isOutOfSpace } from '../../storage/files/out-of-space.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { EntryId, MemberStart, PeerRecord } from './attestation.ts';
 import { isBehind } from './attestation.ts';
-import { errorMessage } from '../../lib/error-message.ts';
 
 /** More members than any cluster has, removed ones included. */
 const PEERS_MAX = 1000;
@@ -65,17 +65,14 @@ export class PeerRecords {
     const records = new PeerRecords(file);
     const text = await file.read();
     if (text === null) return records;
-    try {
-      for (const { id, acknowledged, featureLevel, ...start } of FILE.parse(JSON.parse(text)).peers) {
-        records.#starts.set(id, start);
-        records.#acknowledged.set(id, acknowledged);
-        records.#levels.set(id, featureLevel);
-      }
-      records.#written = text;
-    } catch (error) {
-      const reason = errorMessage(error);
-      logger.warn('the records of other members are damaged: starting with empty ones', { reason });
+    const saved = decodeChecked(text, FILE);
+    if (saved === null) logger.warn('the records of other members are damaged: starting with empty ones');
+    for (const { id, acknowledged, featureLevel, ...start } of saved?.peers ?? []) {
+      records.#starts.set(id, start);
+      records.#acknowledged.set(id, acknowledged);
+      records.#levels.set(id, featureLevel);
     }
+    records.#written = text;
     return records;
   }
 
@@ -148,7 +145,7 @@ export class PeerRecords {
       const peers = [...this.#starts.keys()]
         .sort((a, b) => a - b)
         .map((id) => ({ id, ...this.of(id), featureLevel: this.#levels.get(id) }));
-      const text = JSON.stringify({ version: 1, peers });
+      const text = encodeChecked({ version: 1, peers });
       if (text === this.#written) return;
       await this.#file.write(text);
       this.#written = text;

@@ -7,13 +7,14 @@
  * leader compares their times, because its member may have been stopped for long.
  */
 import { constants, lstat, open, rm } from 'node:fs/promises';
+import { z } from 'zod';
 import { isStoreError } from '../../domain/errors.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { delay } from '../../lib/clock.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
-import { parseObject } from '../../lib/text/raw-members.ts';
+import { decodeChecked } from '../../lib/text/checked-json.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { isBug } from '../../telemetry/keep-trying.ts';
 import type { AccessControl } from '../access-control.ts';
@@ -21,10 +22,11 @@ import { decodeChange } from '../access-events.ts';
 import type { StoredUser } from '../access-events.ts';
 
 /**
- * The request in a data directory: the JSON of a user, with the hash of the new password, and
- * `requestedAt` in microseconds since the epoch.
+ * The request in a data directory: the JSON of a user, with the hash of the new password,
+ * `requestedAt` in microseconds since the epoch, and a checksum.
  */
 export const RESET_FILE = 'reset-admin.json';
+const REQUEST = z.object({ name: z.unknown(), roles: z.unknown(), password: z.unknown(), requestedAt: z.number() });
 /** How often a server looks for a request. */
 export const LOOK_MILLIS = 1_000;
 const APPEND_MILLIS = 10_000;
@@ -118,9 +120,9 @@ async function readOwn(file: string): Promise<Uint8Array> {
 }
 
 function requestIn(data: Uint8Array): { readonly user: StoredUser; readonly requestedAt: number } {
-  const requestedAt = parseObject(new TextDecoder().decode(data))?.['requestedAt'];
+  const requestedAt = decodeChecked(new TextDecoder().decode(data), REQUEST)?.requestedAt;
   const change = decodeChange({ type: '$user', data });
-  if (change?.kind === 'user' && change.value.password !== null && typeof requestedAt === 'number')
+  if (change?.kind === 'user' && change.value.password !== null && requestedAt !== undefined)
     return { user: change.value, requestedAt };
   throw new Error('the file is damaged; run graveyar users reset-admin again');
 }

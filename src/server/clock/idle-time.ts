@@ -5,6 +5,7 @@
  * Invariants: only a time that events would get is noted, so restarts do not make a wrong clock
  * trusted. A note that is lost or unusable only brings back the wait of `event-clock.ts`.
  */
+import { crc32 } from 'node:zlib';
 import type { Settings } from '../../config/settings.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
@@ -37,8 +38,7 @@ export async function keepIdleTime(
   const note = node.clockNote ?? textFile(nodeFileSystem, dataDirectory, FILE);
   try {
     const text = await note.read();
-    if (text !== null && !/^\d{1,16}$/.test(text.trim())) throw new Error('it is no number of microseconds');
-    if (text !== null) eventClock.recall(Number(text));
+    if (text !== null) eventClock.recall(decodeTime(text));
   } catch (error) {
     logger.warn('cannot read the time at which the store last ran', { reason: errorMessage(error) });
   }
@@ -52,10 +52,27 @@ export async function keepIdleTime(
     const isReadOnly = node.writable !== undefined;
     if (last === null || isReadOnly) return;
     const now = eventClock.trusted(last);
-    if (now !== null && now - last > pauseMillis * 1000) await note.write(String(now));
+    if (now !== null && now - last > pauseMillis * 1000) await note.write(encodeTime(String(now)));
   });
   return () => {
     stopped.abort();
     return running;
   };
+}
+
+/**
+ * Earlier releases allow only white space beside the digits. So a second line has the 32 bits of
+ * the checksum, with a space for 0 and a tab for 1.
+ */
+function encodeTime(digits: string): string {
+  const bits = crc32(digits).toString(2).padStart(32, '0');
+  return `${digits}\n${bits.replaceAll('0', ' ').replaceAll('1', '\t')}`;
+}
+
+function decodeTime(text: string): number {
+  const digits = text.trim();
+  if (!/^\d{1,16}$/.test(digits)) throw new Error('it is no number of microseconds');
+  const hasChecksum = /\n./.test(text);
+  if (hasChecksum && text !== encodeTime(digits)) throw new Error('its checksum is wrong');
+  return Number(digits);
 }

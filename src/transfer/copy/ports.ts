@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { decodeChecked, encodeChecked } from '../../lib/text/checked-json.ts';
 import { corruption } from '../../record/corruption.ts';
 import type { EventState } from '../../storage/state/event-state.ts';
 import type { KeyValueReader } from '../../storage/key-value/key-value.ts';
@@ -68,7 +69,7 @@ const NOTE = z.object({ replica: z.string(), keepsIdentity: z.boolean(), verifie
 
 /** The note of an incomplete target, as JSON. */
 export function encodeNote({ replica, kept }: CopyPurpose, verified: number): string {
-  return JSON.stringify({ replica, keepsIdentity: kept !== null, verified });
+  return encodeChecked({ replica, keepsIdentity: kept !== null, verified });
 }
 
 /**
@@ -81,7 +82,8 @@ export function verifiedIn(text: string | null, { replica, kept }: CopyPurpose):
       'the target has a store already: a copy into it was completed, or a server has used it; copy into a new directory or keyspace',
     );
   }
-  const note = decodeNote(text);
+  const note = decodeChecked(text, NOTE);
+  if (note === null) throw corruption('note of the incomplete copy', 'it cannot be read');
   if (note.replica !== replica) {
     throw new CopyRefused(
       `the target is an incomplete copy of ${note.replica}, but the source is ${replica}: repeat the earlier command, or use a new directory or keyspace`,
@@ -92,14 +94,6 @@ export function verifiedIn(text: string | null, { replica, kept }: CopyPurpose):
     throw new CopyRefused(`this copy was begun ${how} --keep-identity, and must be continued ${how} it`);
   }
   return note.verified;
-}
-
-function decodeNote(text: string): z.output<typeof NOTE> {
-  try {
-    return NOTE.parse(JSON.parse(text));
-  } catch {
-    throw corruption('note of the incomplete copy', 'it cannot be read');
-  }
 }
 
 /** What a directory or keyspace holds. No server starts on an incomplete copy or restore. */

@@ -11,9 +11,9 @@ import { z } from 'zod';
 import { StoreError } from '../../domain/errors.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { assert, defined } from '../../lib/assert.ts';
-import { parseObject } from '../../lib/text/raw-members.ts';
 import type { MemberInfo } from '../../ports/cluster-admin.ts';
 import { EntryType } from '../../raft/messages.ts';
+import { decodeChecked, encodeChecked } from '../../lib/text/checked-json.ts';
 import { corruption } from '../../record/corruption.ts';
 import { newId } from '../../storage/files/directory/create-directory.ts';
 import { DataDirectory } from '../../storage/files/directory/data-directory.ts';
@@ -133,16 +133,19 @@ export function assertForkable(
   path: string,
   { damage, complete }: Pick<DirectorySummary, 'damage' | 'complete'>,
 ): void {
-  const advice = "fork a copy of another member's data directory";
-  const refuse = (problem: string): StoreError =>
-    new StoreError('STORAGE_CORRUPT', `${path} is ${problem}; ${advice}`, { path, advice });
   // A directory that was rolled back may be the newest one that is left, and its data is intact.
   const kind = damage === null ? null : decodeReason(damage).kind;
-  if (kind === 'damaged' || kind === 'diverged-state') throw refuse(`damaged: ${damage ?? ''}`);
+  if (kind === 'damaged' || kind === 'diverged-state') throw damaged(path, `damaged: ${damage ?? ''}`);
   if (!complete)
-    throw refuse(
+    throw damaged(
+      path,
       'incomplete: the copy was made while the member was receiving a snapshot (--drop-snapshot with --into keeps the events before it)',
     );
+}
+
+function damaged(path: string, problem: string): StoreError {
+  const advice = "fork a copy of another member's data directory";
+  return new StoreError('STORAGE_CORRUPT', `${path} is ${problem}; ${advice}`, { path, advice });
 }
 
 /**
@@ -232,11 +235,13 @@ async function rewrite(
  */
 async function originOf({ path, identity }: DataDirectory, state: EventState): Promise<z.output<typeof ORIGIN>> {
   const file = textFile(nodeFileSystem, path, ORIGIN_FILE);
-  const saved = ORIGIN.safeParse(parseObject((await file.read()) ?? '')).data;
+  const text = await file.read();
+  const saved = text === null ? undefined : decodeChecked(text, ORIGIN);
+  if (saved === null) throw damaged(path, `an interrupted fork, whose ${ORIGIN_FILE} is damaged`);
   if (saved?.memberId === identity.memberId) return saved;
   const parent = identityOf(state, defined(identity.clusterId, 'the cluster of a fork'));
   const origin = { memberId: identity.memberId, parent, position: state.appliedEnd };
-  await file.write(JSON.stringify(origin));
+  await file.write(encodeChecked(origin));
   return origin;
 }
 

@@ -1,6 +1,6 @@
 // Each command that moves a store is interrupted at each of its operations. What it leaves is
 // refused or whole, and running it again completes it.
-import { cpSync, existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openReplicatedStore } from '../../../src/cluster/open-replicated-store.ts';
 import { defined } from '../../../src/lib/assert.ts';
@@ -118,6 +118,33 @@ describe('a data directory', () => {
       return { run: () => graveyar(args), judge };
     });
     expect(operations).toBeGreaterThan(15);
+  });
+
+  it('is not forked at a damaged position', async () => {
+    reset('the source');
+    const [rename, origin] = [nodeFileSystem.rename.bind(nodeFileSystem), `${NEW}/fork.json`];
+    onTestFinished(() => void vi.restoreAllMocks());
+    vi.spyOn(nodeFileSystem, 'rename').mockImplementation(async (from, to) => {
+      await rename(from, to);
+      if (to === origin) throw new Error('interrupted');
+    });
+    await expect(graveyar(['cluster', 'fork', NEW])).rejects.toThrow('interrupted');
+    const text = readFileSync(origin, 'utf8');
+    writeFileSync(origin, text.replace('"position":2', '"position":0'));
+    await expect(graveyar(['cluster', 'fork', NEW])).rejects.toThrow('fork.json is damaged');
+    writeFileSync(origin, text);
+    await graveyar(['cluster', 'fork', NEW]);
+    expect(await started()).toEqual(WHOLE);
+  });
+
+  it('waits for its cluster after it was discarded, although the note of that is damaged', async () => {
+    reset('the source');
+    const data = await DataDirectory.open({ path: NEW });
+    await data.discard().finally(() => data.close());
+    writeFileSync(`${NEW}/creating`, 'sucbessor');
+    const next = await DataDirectory.open({ path: NEW });
+    await next.close();
+    expect(next.identity.clusterId).toBeNull();
   });
 
   it('never becomes a cluster of its own while its member discards it to rejoin', async () => {

@@ -1,5 +1,5 @@
 // A reset of the administrator waits for a leader, and only the leader carries it out.
-import { existsSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { notServing } from '../../../src/domain/errors.ts';
@@ -91,6 +91,16 @@ it.each([
   await as({ ...ANN, password: isReset ? ANN.password : 'password 2' })
     .readAll()
     .toArray();
+});
+
+it('a damaged request changes no user', async () => {
+  const { access, as } = await startSecured();
+  const path = await requested();
+  const file = join(path, RESET_FILE);
+  writeFileSync(file, readFileSync(file, 'utf8').replace(/(?<="name":")./, 'c'));
+  const before = await as().access.users();
+  expect(await outcomeIn(path, access, new ManualClock())).toContain('cannot reset');
+  expect(await as().access.users()).toEqual(before);
 });
 
 it('can be requested in a directory of another user, like /tmp in a pod', async () => {

@@ -19,7 +19,7 @@ export const LOCK_FILE = 'lock';
 const CREATING_FILE = 'creating';
 /**
  * Content of `creating` after a cluster member discarded the directory: the next member waits to be
- * added to a cluster.
+ * added to a cluster. Otherwise the file is empty, so damaged content means the same.
  */
 const SUCCESSOR = 'successor';
 /** Only a restore, a copy or a fork may create a directory that has this file. */
@@ -81,14 +81,13 @@ export async function createDirectory(
     const message = `${path} is an incomplete copy: ${advice}`;
     throw new StoreError('IDENTITY_CONFLICT', message, { path, advice });
   }
-  const interrupted = await textFile(fileSystem, path, CREATING_FILE).read();
   const identity = {
     ...newMember({ memberId: newId(), logId: newId(), clusterId: randomUUID() }),
     ...newIdentity,
-    ...(interrupted === SUCCESSOR ? { clusterId: null } : {}),
+    ...((await awaitsSuccessor(fileSystem, path)) ? { clusterId: null } : {}),
   };
   const paths = pathsOf(path, identity);
-  if (interrupted !== null) {
+  if (await fileSystem.exists(`${path}/${CREATING_FILE}`)) {
     // An interrupted creation belongs to an identity that was never written.
     await emptyDirectory(fileSystem, paths.logPath);
     await emptyDirectory(fileSystem, paths.statePath);
@@ -127,7 +126,7 @@ export async function removeLeftovers(fileSystem: FileSystem, path: string): Pro
 
 /** Returns whether a member has discarded the directory, and is about to join its cluster again. */
 export async function awaitsSuccessor(fileSystem: FileSystem, path: string): Promise<boolean> {
-  return (await textFile(fileSystem, path, CREATING_FILE).read()) === SUCCESSOR;
+  return ((await textFile(fileSystem, path, CREATING_FILE).read()) ?? '') !== '';
 }
 
 /** Returns whether the existing directory has no content that matters. */

@@ -7,7 +7,7 @@
 import { z } from 'zod';
 
 import { StoreError } from '../../../domain/errors.ts';
-import { checksum } from '../../../record/checksum.ts';
+import { encodeChecked, textChecksum } from '../../../lib/text/checked-json.ts';
 
 /** Format version of the whole data directory that this code writes. Newer versions are refused. */
 const DIRECTORY_FORMAT_VERSION = 3;
@@ -62,7 +62,7 @@ export function encodeIdentity(identity: Identity): string {
   const { memberId, clusterId, logId, generation, owner, forking, damage } = identity;
   const format = DIRECTORY_FORMAT_VERSION;
   const content = { format, memberId, clusterId, logId, generation, owner, forking, damage };
-  return `${JSON.stringify({ ...content, crc32: sign(content) }, null, 2)}\n`;
+  return `${encodeChecked(content, 2)}\n`;
 }
 
 /**
@@ -77,7 +77,7 @@ export function decodeIdentity(text: string, path: string): Identity {
     throw damaged(path, error);
   }
   const { crc32, ...rest } = content;
-  if (crc32 !== sign(rest)) throw damaged(path);
+  if (crc32 !== textChecksum(JSON.stringify(rest))) throw damaged(path);
   const format = rest['format'];
   if (typeof format === 'number' && format > DIRECTORY_FORMAT_VERSION) {
     throw new StoreError(
@@ -89,13 +89,6 @@ export function decodeIdentity(text: string, path: string): Identity {
   const parsed = IDENTITY.safeParse(rest);
   if (!parsed.success || typeof format !== 'number' || format < 1) throw damaged(path);
   return parsed.data;
-}
-
-/** CRC-32 of the content as JSON without spaces, with its keys in the order of the file. */
-function sign(content: Record<string, unknown>): string {
-  return checksum(new TextEncoder().encode(JSON.stringify(content)))
-    .toString(16)
-    .padStart(8, '0');
 }
 
 function damaged(path: string, cause?: unknown): StoreError<'STORAGE_CORRUPT'> {

@@ -40,6 +40,39 @@ async function remembered(who: string, other: string): Promise<void> {
   });
 }
 
+/** Flips a bit in each term of a stopped member's records, which makes the term higher. */
+function raiseTermsIn(name: string): void {
+  const { fileSystem } = cluster.disk(name);
+  const text = new TextDecoder().decode(fileSystem.bytes('/data/peers.json'));
+  const damaged = text.replaceAll(/(?<="term":)\d/g, (digit) => String(Number(digit) | (Number(digit) < 2 ? 8 : 4)));
+  expect(damaged).not.toBe(text);
+  fileSystem.replace('/data/peers.json', new TextEncoder().encode(damaged));
+}
+
+it('a member with damaged records quarantines nobody, and one sound witness is still enough', async () => {
+  cluster = await MemoryCluster.start(NAMES);
+  await appendAll([1]);
+  await cluster.crash('b');
+  const setBack = cluster.disk('b').image();
+  await cluster.open('b');
+  for (const name of ['a', 'c']) await remembered(name, 'b');
+  await cluster.crash('a');
+  raiseTermsIn('a');
+  await cluster.open('a');
+  for (const name of ['b', 'c']) await remembered(name, 'a');
+  expect(NAMES.map((name) => quarantineOf(cluster.member(name).node))).toEqual([null, null, null]);
+  await appendAll([2]);
+
+  await remembered('a', 'b');
+  for (const name of ['a', 'b']) await cluster.crash(name);
+  raiseTermsIn('a');
+  setBack(cluster.disk('b'));
+  const [a, b] = [await cluster.open('a'), await cluster.open('b')];
+  await eventually('b is quarantined', () => quarantineOf(b.node) === 'set-back');
+  await appendAll([3], ['b']);
+  expect([quarantineOf(a.node), quarantineOf(cluster.member('c').node)]).toEqual([null, null]);
+});
+
 describe('a member that was set back', () => {
   it('to a state before its last start causes no loss of acknowledged events', async () => {
     cluster = await MemoryCluster.start(NAMES);

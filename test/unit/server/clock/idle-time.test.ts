@@ -44,3 +44,13 @@ it.each([String(2 * NEWEST), 'damaged'])('the wrong note %s vouches for nothing,
   await note.write(text);
   expect([await run(note, 40), await run(note, 20), await run(note, 40)]).toEqual([0, 20, 40]);
 });
+
+it('a note with a changed digit vouches for nothing, unless an earlier release has written it', async () => {
+  const note = clockNoteIn(memoryTables(3).state);
+  await run(note, 0, 100);
+  const changed = (await note.read())?.replace(/^\d+/, String(NEWEST + 400 * DAY_MILLIS * 1000)) ?? '';
+  await note.write(changed);
+  expect(await run(note, 400)).toBe(0);
+  await note.write(changed.trim());
+  expect(await run(note, 400)).toBe(400);
+});

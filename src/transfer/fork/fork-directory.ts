@@ -26,6 +26,7 @@ import type { StateEntry } from '../../storage/state-entry.ts';
 import { EventState } from '../../storage/state/event-state.ts';
 import { decodeGroup } from '../../record/group.ts';
 import type { ItemGroup } from '../../record/group.ts';
+import { OverlayKeyValue } from '../../storage/key-value/overlay-key-value.ts';
 import { nodeFileSystem } from '../../storage/files/node-file-system.ts';
 import { inspectRaftLog } from '../../storage/log/raft-log/inspect.ts';
 import type { RaftLogStore } from '../../storage/log/raft-log/raft-log-store.ts';
@@ -156,7 +157,8 @@ export async function summariseDirectory(path: string): Promise<DirectorySummary
   try {
     const { statePath, logPath, identity } = directory;
     const { memberId, clusterId, owner, generation, damage } = identity;
-    const keyValue = await openState(statePath, { readOnly: true });
+    // Opening writes to a state that was never flushed, and to one of the first format.
+    const keyValue = new OverlayKeyValue(await openState(statePath, { readOnly: true }));
     try {
       const state = await EventState.open(keyValue, statePath);
       const applied = { index: state.appliedIndex };

@@ -13,6 +13,8 @@ import { systemClock } from '../../../src/lib/clock.ts';
 import type { ReplicatedNode } from '../../../src/ports/replicated-node.ts';
 import { DataDirectory } from '../../../src/storage/files/directory/data-directory.ts';
 import { silentLogger } from '../../../src/telemetry/logger.ts';
+import { reportDirectory } from '../../../src/transfer/fork/report-directory.ts';
+import { MemoryNetwork } from '../../support/cluster/memory-transport.ts';
 import { fillBlocks, hashesOf, leaveTwoLogs, logsIn, LOSSES, SMALL_FILES } from '../../support/disk/two-logs.ts';
 import { nth } from '../../support/nth.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
@@ -153,4 +155,14 @@ describe('a start that finds acknowledged events missing', () => {
     writeFileSync(segment, bytes);
     await expectRefusals(path, 'its tail is lost');
   });
+});
+
+it('a member that has lost its power before it joined can be inspected', async () => {
+  const path = `${root.path}/waiting`;
+  const transport = new MemoryNetwork().transport('a:1');
+  const node = await openReplicatedStore(path, { transport, beginning: { kind: 'wait' }, segmentBytes: 2 ** 20 });
+  const copy = copyOf(path);
+  await node.close();
+  LOSSES['is empty'](nth(logsIn(copy), 0));
+  expect(await reportDirectory(copy)).toEqual({ clusterId: null });
 });

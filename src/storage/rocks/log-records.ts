@@ -1,7 +1,7 @@
 /**
  * Reads the records of RocksDB's write-ahead logs and manifests, as its `db/log_reader.cc` does.
  * Knows the framing (blocks of 32 KiB; CRC, length and type before each fragment), but not the
- * content. Verifies no CRC, because RocksDB does that, and reads nothing beyond a wrong one.
+ * content.
  */
 import { open } from 'node:fs/promises';
 
@@ -13,38 +13,53 @@ const TYPE = { zero: 0, whole: 1, first: 2, middle: 3, last: 4 } as const;
 const CHUNK_BLOCKS = 32;
 /** Callers need only the numbers with which a record begins. */
 const HEAD_BYTES = 64;
+const CRC_TABLE = Uint32Array.from({ length: 256 }, (_, crc) => {
+  for (let bit = 0; bit < 8; bit += 1) crc = crc & 1 ? (crc >>> 1) ^ 0x82f63b78 : crc >>> 1;
+  return crc;
+});
 
 /**
- * Calls `visit` with at least the first 64 bytes of each complete record. The file may end in a
- * torn record, or in zeros. Resolves with null, or with the offset of the first header that RocksDB
- * must not read: it skips zeros without an error, and hangs on some types that we never write.
- * Errors of the file system are thrown unchanged.
+ * Calls `visit` with at least the first 64 bytes of each complete record. The file may end in a cut
+ * record, or in zeros. Resolves with null, or with the offset of the first invalid record. RocksDB
+ * must not read that one: it skips zeros without an error, and hangs on some types that it never
+ * writes for us. Errors of the file system are thrown unchanged.
  */
-export async function readRecords(path: string, visit: (head: Buffer) => void): Promise<number | null> {
-  /** The start of a record whose last fragment is still to come. */
-  const begun: Buffer[] = [];
-  let zerosAt: number | null = null;
+export async function readRecords(
+  path: string,
+  checksums: 'verified' | 'unverified',
+  visit: (head: Buffer) => void,
+): Promise<number | null> {
+  /** The first fragment may be short, but then the second one fills a block, or is the last. */
+  const heads: Buffer[] = [];
+  let recordAt = 0;
+  let hasZeros = false;
   for await (const [start, block] of blocksOf(path)) {
-    for (let at = 0; at + HEADER_BYTES <= block.length;) {
+    for (let at = 0, end; at + HEADER_BYTES <= block.length; at = end) {
       const type = block.readUInt8(at + TYPE_OFFSET);
-      const length = block.readUInt16LE(at + LENGTH_OFFSET);
-      if (type === TYPE.zero && length === 0) {
-        zerosAt ??= start + at;
+      end = at + HEADER_BYTES + block.readUInt16LE(at + LENGTH_OFFSET);
+      if (type === TYPE.zero && end === at + HEADER_BYTES) {
+        hasZeros = true;
         break;
       }
-      const expected: readonly number[] = begun.length === 0 ? [TYPE.whole, TYPE.first] : [TYPE.middle, TYPE.last];
-      if (zerosAt !== null || !expected.includes(type)) return zerosAt ?? start + at;
-      const end = at + HEADER_BYTES + length;
-      if (end > block.length) return block.length < BLOCK_BYTES ? null : start + at;
+      const expected: readonly number[] = heads.length === 0 ? [TYPE.whole, TYPE.first] : [TYPE.middle, TYPE.last];
+      if (hasZeros || !expected.includes(type)) return recordAt;
+      if (end > block.length) return block.length < BLOCK_BYTES ? null : recordAt;
+      if (checksums === 'verified' && crcOf(block.subarray(at + TYPE_OFFSET, end)) !== block.readUInt32LE(at))
+        return recordAt;
       const head = block.subarray(at + HEADER_BYTES, Math.min(end, at + HEADER_BYTES + HEAD_BYTES));
-      // The first fragment may be too short, but then the second one fills a block, or is the last.
-      if (type === TYPE.whole) visit(head);
-      else if (begun.length < 2) begun.push(Buffer.from(head));
-      if (type === TYPE.last) visit(Buffer.concat(begun.splice(0)));
-      at = end;
+      if (type !== TYPE.whole && heads.length < 2) heads.push(Buffer.from(head));
+      if (type !== TYPE.whole && type !== TYPE.last) continue;
+      visit(type === TYPE.whole ? head : Buffer.concat(heads.splice(0)));
+      recordAt = start + end;
     }
   }
   return null;
+}
+
+/** CRC-32C, which Node lacks, rotated and shifted as RocksDB stores it. */
+function crcOf(bytes: Uint8Array): number {
+  const crc = ~bytes.reduce((sum, byte) => (CRC_TABLE[(sum ^ byte) & 0xff] ?? 0) ^ (sum >>> 8), ~0);
+  return (((crc >>> 15) | (crc << 17)) + 0xa282ead8) >>> 0;
 }
 
 /** Yields each block with its offset. A block is valid until the next one is asked for. */

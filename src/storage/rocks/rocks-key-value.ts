@@ -16,16 +16,15 @@ import { assert } from '../../lib/assert.ts';
 import { systemClock } from '../../lib/clock.ts';
 import type { CancelTimer } from '../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
-import { nodeFileSystem } from '../files/node-file-system.ts';
 import type { KeyValue, KeyValueEntry, ScanOptions, WriteBatch } from '../key-value/key-value.ts';
 import type { KeyRange } from '../state/keys.ts';
 import { compactRange, openRocksDatabase } from './binding.ts';
 import type { RocksDatabase, RocksOptions } from './binding.ts';
 import { suitsDirectIo } from './direct-io.ts';
 import { deleteOldInfoLogs, keepInfoLogsTrimmed, trimInfoLogs } from './info-log.ts';
-import { inspectFiles } from './inspect-files.ts';
-import type { DatabaseFiles } from './inspect-files.ts';
 import { ReadThreads, readThreadsOf } from './read-threads.ts';
+import { recoverFiles } from './recover-files.ts';
+import type { RecoveryOptions } from './recover-files.ts';
 import { rocksError } from './rocks-error.ts';
 import { scanRange } from './rocks-scan.ts';
 import { sharedKeys } from './shared-keys.ts';
@@ -77,14 +76,12 @@ const GAUGES: ReadonlyMap<string, string> = new Map([
   ['rocksdb_write_stopped', 'rocksdb.is-write-stopped'],
 ]);
 
-export interface EngineOptions extends RocksOptions {
+export interface EngineOptions extends RocksOptions, RecoveryOptions {
   /**
    * The size that the page cache can be expected to have. It is set for a store that serves, whose
    * tables must not delay the log; see direct-io.ts.
    */
   readonly pageCacheBytes?: number;
-  /** Runs before write-ahead logs with a hole are deleted. If it rejects, no file is changed. */
-  readonly beforeDroppingLogs?: () => Promise<void>;
 }
 
 /** Limits of the resources that RocksDB may use in this process. */
@@ -141,14 +138,7 @@ export class RocksKeyValue implements KeyValue {
     wanted: EngineOptions = {},
     wrap: WrapBatch = (batch) => batch,
   ): Promise<RocksKeyValue> {
-    const { isNew, brokenLogs } = await look(path);
-    const isBroken = brokenLogs.length > 0;
-    if (isBroken && wanted.readOnly !== true) {
-      await wanted.beforeDroppingLogs?.();
-      // A power loss may keep any of these logs. The next start then judges them anew.
-      for (const log of brokenLogs) await nodeFileSystem.unlink(log);
-      await nodeFileSystem.syncDirectory(path);
-    }
+    const recovery = await prepare(path, wanted);
     const serves = wanted.pageCacheBytes !== undefined && wanted.readOnly !== true;
     const isDirect = serves && (await suitsDirectIo(join(path, 'LOG')));
     const options = { ...wanted, useDirectIOForFlushAndCompaction: isDirect };
@@ -156,8 +146,7 @@ export class RocksKeyValue implements KeyValue {
     // would leave one more log each time.
     if (options.readOnly !== true) await trimInfoLogs(path);
     try {
-      const bestEffortsRecovery = isBroken && options.readOnly === true;
-      const database = openRocksDatabase(path, { ...OPTIONS, ...options, createIfMissing: isNew, bestEffortsRecovery });
+      const database = openRocksDatabase(path, { ...OPTIONS, ...options, createIfMissing: false, ...recovery });
       await database.ready();
       return new RocksKeyValue(path, database, options, wrap);
     } catch (error) {
@@ -283,14 +272,14 @@ export class RocksKeyValue implements KeyValue {
   }
 }
 
-/** Creates the directory if need be, and inspects its files. */
-async function look(path: string): Promise<DatabaseFiles> {
+/** Creates the directory if need be, and recovers its files. */
+async function prepare(path: string, options: RecoveryOptions): Promise<RocksOptions> {
   try {
     // RocksDB itself hangs if it cannot create the directory.
     await mkdir(path).catch((error: unknown) => {
       if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
     });
-    return await inspectFiles(path);
+    return await recoverFiles(path, options);
   } catch (error) {
     if (error instanceof StoreError) throw error;
     const reason = (error as Error).message;

@@ -1,11 +1,13 @@
 /**
  * One member of the store under test: a real server process on a host, with its data directory. It
- * can be killed, paused and started again. Unexpected exits are recorded.
+ * can be killed, paused and started again. It records each exit and quarantine that no fault
+ * excuses.
  */
 import { cpSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { EXIT } from '../../src/exit/exit-code.ts';
 import { spawnServer } from '../support/processes/server-process.ts';
-import type { SpawnedServer } from '../support/processes/server-process.ts';
+import type { LogLine, SpawnedServer } from '../support/processes/server-process.ts';
 import { clientFlags } from './cluster-commands.ts';
 import { within } from '../support/within.ts';
 import { compiled } from './native/compile.ts';
@@ -14,6 +16,12 @@ import type { Host } from './network/network.ts';
 /** Log messages of both engines. */
 const LEADS = ['this member leads', 'this node leads'];
 const FOLLOWS = ['leadership changed', 'this node no longer leads'];
+const QUARANTINED = 'this member is quarantined';
+/** On a busy machine, the start of a process alone can take 20 s. */
+const STOP_MILLIS = 90_000;
+
+/** What a fault allows a member. `damage` allows a quarantine, and the exit code for damage. */
+export type Excuse = 'nothing' | 'quarantine' | 'damage';
 
 /** What a hung disk holds up: only syncs, as with a silent device, or all writes too. */
 const HANGS = ['syncs', 'writes'] as const;
@@ -48,6 +56,11 @@ export class Member {
    */
   heldBack = false;
   #server: SpawnedServer | null = null;
+  /** The log of the newest process, and how many of its lines were judged. */
+  #log: readonly LogLine[] = [];
+  #judged = 0;
+  readonly #unexpectedLines: string[] = [];
+  #excuse: Excuse = 'nothing';
   #exited: Promise<void> = Promise.resolve();
   #expectEnd = false;
   #paused = false;
@@ -86,6 +99,27 @@ export class Member {
     return LEADS.includes(line?.message ?? '') && typeof term === 'number' ? term : null;
   }
 
+  get isRunning(): boolean {
+    return this.#server !== null;
+  }
+
+  /** The last line of its log. */
+  get lastWords(): string {
+    return JSON.stringify(this.#log.at(-1) ?? null);
+  }
+
+  /** Says what the member may do from now on. */
+  excuse(excuse: Excuse): void {
+    this.#judgeLog();
+    this.#excuse = excuse;
+  }
+
+  /** Describes each exit, quarantine and stack trace so far that no fault excuses. */
+  violations(): string[] {
+    this.#judgeLog();
+    return [...this.unexpectedEnds, ...this.#unexpectedLines];
+  }
+
   /**
    * Starts the process, and does not wait until it serves. Does nothing when it runs or is held
    * back.
@@ -103,14 +137,17 @@ export class Member {
       wrapper: [...host.prefix, ...preload],
       logFile: join(directory, `${name}.log`),
     });
+    this.#judgeLog();
     this.#server = server;
+    this.#log = server.log;
+    this.#judged = 0;
     this.#expectEnd = false;
     this.#exited = server.exited.then(({ code, signal }) => {
       this.#server = null;
       this.#paused = false;
-      const isExcused = code === this.mayFailStartWith && !server.log.some(({ message }) => message === 'serving');
-      if (!this.#expectEnd && !this.mayEnd && !isExcused)
-        this.unexpectedEnds.push(`${name} ended by itself: ${String(code ?? signal)}`);
+      if (!this.#isExcused(code, signal)) {
+        this.unexpectedEnds.push(`${name} ended by itself with ${String(code ?? signal)}: ${this.lastWords}`);
+      }
     });
   }
 
@@ -166,6 +203,11 @@ export class Member {
     }
   }
 
+  /** Stops the process with SIGTERM. Rejects if it has to be killed. */
+  async stopCleanly(): Promise<void> {
+    if (!(await this.stop(STOP_MILLIS))) throw new Error(`${this.name} did not stop after SIGTERM`);
+  }
+
   /** Makes its disk hang until {@link releaseDisk}, also across restarts. */
   hangDisk(what: Hang): void {
     writeFileSync(`${this.options.dataDirectory}.${what}`, '');
@@ -185,5 +227,24 @@ export class Member {
   resume(): void {
     this.#paused = false;
     this.#server?.kill('SIGCONT');
+  }
+
+  #isExcused(code: number | null, signal: NodeJS.Signals | null): boolean {
+    if (this.#excuse === 'damage') {
+      // Damage may also make a stop crash or hang, so even an expected end is judged.
+      const isAsked = code === EXIT.ok || signal === 'SIGKILL' || signal === 'SIGTERM';
+      return code === EXIT.corrupt || (this.#expectEnd && isAsked);
+    }
+    const hasServed = this.#log.some(({ message }) => message === 'serving');
+    return this.#expectEnd || this.mayEnd || (code === this.mayFailStartWith && !hasServed);
+  }
+
+  #judgeLog(): void {
+    for (const line of this.#log.slice(this.#judged)) {
+      const isQuarantine = this.#excuse === 'nothing' && line.message.startsWith(QUARANTINED);
+      const isStackTrace = line.level === 'none' && /^\s+at /.test(line.message);
+      if (isQuarantine || isStackTrace) this.#unexpectedLines.push(`${this.name} logged ${JSON.stringify(line)}`);
+    }
+    this.#judged = this.#log.length;
   }
 }

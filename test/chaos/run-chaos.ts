@@ -13,14 +13,15 @@ import { parseArgs } from 'node:util';
 import { enterNetwork, networkWithin } from './network/enter.ts';
 import type { NetworkKind } from './network/enter.ts';
 import { FAULTS } from '../support/nemesis/faults.ts';
+import { canCutPower, ensureFileSystem } from '../support/power/file-systems.ts';
 import { LASTINGS } from './nemesis.ts';
 import type { Lasting } from './nemesis.ts';
 import { runChaos } from './run.ts';
 import type { RunReport } from './run.ts';
 
 const USAGE = `usage: npm run chaos -- [--minutes <number>] [--seed <number>] [--nodes 1|3|5] [--clients <count>]
-                        [--directory <path>] [--network namespaces|proxy|loopback] [--only <part of a fault's name>]
-                        [--peer-tls] [--archive] [--lasting none|some|all]`;
+                        [--directory <path>] [--network namespaces|proxy|loopback] [--peer-tls] [--archive]
+                        [--only <parts of faults' names>] [--mostly <parts of faults' names>] [--lasting none|some|all]`;
 /** Time besides the faults: start, last recovery, reading all logs, checking. */
 const EXTRA_MILLIS = 10 * 60_000;
 const NETWORKS = ['namespaces', 'proxy', 'loopback'] as const;
@@ -34,6 +35,7 @@ const { values } = parseArgs({
     directory: { type: 'string' },
     network: { type: 'string', default: 'namespaces' },
     only: { type: 'string', default: '' },
+    mostly: { type: 'string' },
     'peer-tls': { type: 'boolean', default: false },
     archive: { type: 'boolean', default: false },
     lasting: { type: 'string', default: 'some' },
@@ -54,6 +56,8 @@ if (!sane || kind === undefined || lasting === undefined) {
 const directory = values.directory ?? join(tmpdir(), `graveyar-chaos-${seed}-${process.pid}`);
 
 process.exitCode = values.within === undefined ? await outside(kind) : await inside(values.within, lasting);
+// After a failure, clients and faults may still wait for the members.
+if (process.exitCode !== 0) process.stdout.write('', () => process.exit());
 
 /** Creates the network, and runs the program in it. */
 function outside(kind: NetworkKind): Promise<number> {
@@ -63,8 +67,11 @@ function outside(kind: NetworkKind): Promise<number> {
   }
   mkdirSync(directory, { recursive: true });
   console.log(JSON.stringify({ seed, minutes, nodes, directory }));
+  // No package can be installed from within the run's network.
+  if (canCutPower()) ensureFileSystem('ext4');
   const command = [fileURLToPath(import.meta.url), '--minutes', values.minutes, '--seed', String(seed)];
   command.push('--nodes', values.nodes, '--clients', values.clients, '--directory', directory, '--only', values.only);
+  if (values.mostly !== undefined) command.push('--mostly', values.mostly);
   if (values['peer-tls']) command.push('--peer-tls');
   if (values.archive) command.push('--archive');
   command.push('--lasting', values.lasting);
@@ -87,6 +94,7 @@ async function inside(name: string, lasting: Lasting): Promise<number> {
       seed,
       clients,
       only: values.only,
+      mostly: values.mostly,
       peerTls: values['peer-tls'],
       archive: values.archive,
       lasting,
@@ -106,9 +114,10 @@ async function inside(name: string, lasting: Lasting): Promise<number> {
 }
 
 function printTable({ faults, pauses, violations }: RunReport): void {
-  console.log('\n| fault | times | longest until it served, ms |\n|---|---:|---:|');
-  for (const { name, times, longestRecoveryMillis } of faults) {
-    if (times > 0) console.log(`| ${FAULTS[name]} | ${times} | ${longestRecoveryMillis} |`);
+  console.log('\n| fault | times | longest until it served, ms | members |\n|---|---:|---:|---|');
+  for (const { name, times, longestRecoveryMillis, outcomes } of faults) {
+    const members = Object.entries(outcomes).map(([outcome, count]) => `${count} ${outcome}`);
+    if (times > 0) console.log(`| ${FAULTS[name]} | ${times} | ${longestRecoveryMillis} | ${members.join(', ')} |`);
   }
   console.log('\n| client | longest pause with a healthy majority, ms | from, s |\n|---|---:|---:|');
   for (const { client, millis, from } of pauses) {

@@ -6,9 +6,12 @@ import { setMaxListeners } from 'node:events';
 import { join } from 'node:path';
 import { eventually } from '../support/eventually.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
+import { canCutPower } from '../support/power/file-systems.ts';
 import { runGraveyar } from '../support/processes/server-process.ts';
 import { judgeArchive, loseTarget, untilArchived } from './archive.ts';
 import type { Fault } from './faults/fault.ts';
+import { powerFaults } from './faults/power-faults.ts';
+import { watchMembers } from './health.ts';
 import { judgeHistory } from './judge.ts';
 import { LONE_GROUP, LONE_STREAM, LoneClients } from './lone-clients.ts';
 import { nth } from '../support/nth.ts';
@@ -18,14 +21,16 @@ import { GraveyarClient } from '../../src/client/index.ts';
 import { ConsumerCrowd } from '../support/consumer-groups/consumer-crowd.ts';
 import type { CrowdCounts } from '../support/consumer-groups/consumer-crowd.ts';
 import { CROWD_SETTINGS } from '../support/consumer-groups/group-life.ts';
-import { runNemesis } from './nemesis.ts';
+import { isNamed, runNemesis } from './nemesis.ts';
 import type { FaultReport, Lasting } from './nemesis.ts';
 import type { Network } from './network/network.ts';
 import { canCompile } from './native/compile.ts';
 import { Pauses } from './pauses/pauses.ts';
 import type { Pause } from './pauses/pauses.ts';
 import { runSteadyClients } from './pauses/steady-clients.ts';
+import { PowerSupply } from './power-supply.ts';
 import { createProjections, judgeProjections, untilProjected } from './projections.ts';
+import { MemberRemovals } from './removals/member-removals.ts';
 import { Recorder } from '../support/client/recorder.ts';
 import { StoreUnderTest } from './store-under-test.ts';
 import { SdkSubscriber } from '../support/client/sdk-subscriber.ts';
@@ -42,8 +47,10 @@ export interface RunOptions {
   readonly millis: number;
   readonly seed: number;
   readonly clients: number;
-  /** Only faults whose name contains this; empty: all. */
+  /** See `NemesisOptions`. */
   readonly only: string;
+  /** See `NemesisOptions`. */
+  readonly mostly?: string | undefined;
   /** Whether members talk over mutual TLS. Default: false. */
   readonly peerTls?: boolean;
   /** Whether the members archive continuously. Default: false. */
@@ -57,8 +64,11 @@ export interface RunOptions {
   readonly lasting?: Lasting;
   /** The longest pause of a client between two operations. Default: 60. */
   readonly restMillisMax?: number;
-  /** May use only streams that the checker leaves out: see `isPlain`. */
-  readonly sideWork?: SideWork;
+  /**
+   * For a given `store`; a Raft cluster gets removals and erasures. It may use only streams that
+   * the checker leaves out: see `isPlain`.
+   */
+  readonly sideWork?: SideWork | undefined;
 }
 
 /** The result of a run. */
@@ -70,6 +80,8 @@ export interface RunReport {
   readonly events: number;
   /** What the consumers of the consumer group got. */
   readonly consumed: CrowdCounts;
+  /** How many events of a Raft cluster's further streams were erased, removed, and neither. */
+  readonly removals: MemberRemovals['counts'] | undefined;
   /** The longest time without an acknowledged append. */
   readonly longestPauseMillis: number;
   /** The longest pause of each client while a majority was healthy, longest first. */
@@ -108,26 +120,32 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
     ...(options.peerTls === true ? await peerTlsFlags(options) : []),
     ...(target === null ? [] : ['--archive-to', target]),
   ];
+  await using power = cutsPower(options) ? new PowerSupply(new SeededRandom(seed, 'power')) : null;
   const store =
     options.store ??
-    new StoreUnderTest({ directory, network, nodes, smallDiskBytes, flags, diskCanHang: canCompile() });
+    new StoreUnderTest({ directory, network, nodes, smallDiskBytes, power, flags, diskCanHang: canCompile() });
+  const removals = options.store === undefined ? new MemberRemovals(store.members) : null;
+  const sideWork: SideWork | undefined =
+    removals === null ? options.sideWork : (_, signal) => removals.run(seed, signal);
   const pauses = new Pauses();
   const recorder = new Recorder(join(directory, 'history.jsonl'));
   const connect = (): GraveyarClient => new GraveyarClient(store.addresses);
   const crowd = new ConsumerCrowd(GROUP, connect, new SeededRandom(seed, 'consumers'));
+  let hasPassed = false;
   try {
     await store.start(START_MILLIS);
     onEvent('serving');
     await createGroups(connect());
     await createProjections(store.addresses);
     if (target !== null) await untilArchived(store, 1);
-    const faults = await underLoad(options, store, recorder, random, crowd, pauses);
+    const faults = await underLoad({ ...options, sideWork }, store, recorder, random, crowd, pauses);
     pauses.addHistory(recorder.lines, options.clients);
     const logs = await readFinalLogs(store.members, directory);
     const [log = []] = logs.values();
     const violations = judgeHistory(recorder.lines, logs).map(({ kind, message }) => `${kind}: ${message}`);
     if (options.lasting !== 'none') violations.push(...pauses.violations());
     violations.push(...(await judgeProjections(store.addresses, log)));
+    if (removals !== null) violations.push(...(await removals.judgeReads()));
     const events = Map.groupBy(log, ({ stream }) => stream);
     const ends = Array.from(events, ([stream, { length }]) => ({ stream, events: length }));
     await crowd.finish(ends, RECOVERY_MILLIS);
@@ -136,10 +154,11 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
     const wasFull = faults.some(({ name, times }) => name === 'fullDisk' && times > 0);
     if (lost.length > 0 && !wasFull) violations.push(`archive: it has lost the moments ${JSON.stringify(lost)}`);
     for (const name of await store.stop()) violations.push(`${name} did not stop after SIGTERM`);
-    violations.push(...store.members.flatMap(({ unexpectedEnds }) => unexpectedEnds));
-    if (options.store === undefined) violations.push(...(await checkDirectories(store)));
+    violations.push(...store.members.flatMap((member) => member.violations()));
+    if (removals !== null) violations.push(...removals.judgeFiles(), ...(await checkDirectories(store)));
     if (target !== null) violations.push(...(await judgeArchive(target, log)));
     const { lines } = recorder;
+    hasPassed = violations.length === 0;
     return {
       faults,
       operations: lines.length,
@@ -148,17 +167,27 @@ export async function runChaos(options: RunOptions): Promise<RunReport> {
       unknown: lines.filter(({ ret }) => ret === undefined).length,
       events: log.length,
       consumed: crowd.counts,
+      removals: removals?.counts,
       longestPauseMillis: Math.round(recorder.longestPause / 1000),
       pauses: pauses.longest(),
       violations,
     };
   } finally {
     crowd.close();
+    // After a failure, a fault may still be under way, and must start no member.
+    for (const member of store.members) member.heldBack = true;
     await Promise.all(store.members.map((member) => member.kill()));
+    if (!hasPassed) store.keepDisks();
     store.unmount();
     await network.healAll();
     await recorder.close();
   }
+}
+
+/** Disks that can lose their power cost processor time, so a run has them only if it needs them. */
+function cutsPower({ store, only, lasting }: RunOptions): boolean {
+  const isWanted = lasting !== 'all' && powerFaults.some(({ name }) => isNamed(name, only));
+  return store === undefined && isWanted && canCutPower();
 }
 
 function targetOf({ archive = false, directory }: RunOptions): string | null {
@@ -211,12 +240,13 @@ async function underLoad(
     lone.run(nth(addresses, 0), ended.signal),
     switchIndex(addresses, new SeededRandom(options.seed, 'index'), ended.signal),
     options.sideWork?.(addresses, ended.signal),
+    watchMembers(store.members, ended.signal),
   ]);
   const consuming = consume(crowd, ended.signal);
   // It is awaited at the end. Until then, a rejection must not count as unhandled.
   consuming.catch(() => undefined);
   try {
-    // A client that fails ends the run at once.
+    // A client or member that fails ends the run at once.
     const target = targetOf(options);
     const more = target === null ? [] : [loseTarget(target)];
     const nemesis = untilInUse(recorder, crowd)

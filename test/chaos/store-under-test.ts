@@ -2,13 +2,15 @@
  * The members of a run as one store: starts them, finds the leader, and waits until the store
  * serves again. Faults may disturb any part of it; {@link StoreUnderTest.heal} undoes them all.
  */
-import { execFileSync } from 'node:child_process';
-import { mkdirSync, rmSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { GraveyarClient, StreamNotFoundError } from '../../src/client/index.ts';
+import { GiB, MiB } from '../../src/lib/sizes.ts';
 import { clusterFlags, leaderOf } from './cluster-commands.ts';
 import { Member } from './member.ts';
 import type { Network } from './network/network.ts';
+import type { PowerSupply } from './power-supply.ts';
 import { pause } from '../support/within.ts';
 
 export interface StoreOptions {
@@ -17,6 +19,8 @@ export interface StoreOptions {
   readonly nodes: number;
   /** Bytes of the small disk of the last member; 0: none. */
   readonly smallDiskBytes: number;
+  /** If given, every member gets a disk that can lose its power. */
+  readonly power?: PowerSupply | null;
   /** Whether disks can be made to hang, which needs a C compiler. Default: false. */
   readonly diskCanHang?: boolean;
   /** Flags of every member, besides those of the cluster. */
@@ -29,16 +33,24 @@ export interface StoreOptions {
 export const CLIENT_PORT = 4000;
 export const PEER_PORT = 4100;
 const STOP_MILLIS = 30_000;
+/** A member on a small disk pauses its indexes, so the other disks are larger by this much. */
+const ROOM_BYTES = GiB;
+
 /** Call {@link start} to start the members. */
 export class StoreUnderTest {
   readonly members: readonly Member[];
   readonly network: Network;
   /** The member whose disk can be filled, and its disk. */
   readonly smallDisk: { readonly member: Member; readonly path: string } | null;
+  /** Null: no member can lose its power. */
+  readonly power: PowerSupply | null;
+  readonly #smallDiskBytes: number;
 
   constructor(options: StoreOptions) {
     const { directory, network, nodes, smallDiskBytes, diskCanHang = false } = options;
     this.network = network;
+    this.power = options.power ?? null;
+    this.#smallDiskBytes = smallDiskBytes;
     const plans = network.hosts.slice(0, nodes).map((host, index) => ({
       name: `n${index + 1}`,
       host,
@@ -63,8 +75,16 @@ export class StoreUnderTest {
     return this.members.map(({ clientAddress }) => clientAddress);
   }
 
+  /** All members but this one. */
+  without(member: Member): Member[] {
+    return this.members.filter((other) => other !== member);
+  }
+
   /** Starts all members; resolves when an append was acknowledged. */
   async start(millis: number): Promise<void> {
+    for (const member of this.members) {
+      await this.power?.connect(member, this.#smallDiskBytes + (member === this.smallDisk?.member ? 0 : ROOM_BYTES));
+    }
     for (const member of this.members) member.start();
     await this.waitUntilServing(millis);
   }
@@ -102,13 +122,13 @@ export class StoreUnderTest {
     throw new Error(`the store did not serve within ${millis} ms: ${(last as Error).message}`);
   }
 
-  /** Resolves when every member has answered a linearizable read. Rejects after `millis`. */
-  async waitUntilAllServe(millis: number): Promise<void> {
+  /** Resolves when each of the members has answered a linearizable read. Rejects after `millis`. */
+  async waitUntilAllServe(millis: number, members = this.members): Promise<void> {
     const ask = async (address: string): Promise<void> => {
       using client = new GraveyarClient(address, { discover: false, deadlineMillis: millis });
       await client.readAll({ direction: 'backwards', limit: 1, deadlineMillis: millis }).toArray();
     };
-    await Promise.all(this.addresses.map(ask));
+    await Promise.all(members.map(({ clientAddress }) => ask(clientAddress)));
   }
 
   /** Returns the number of events in the store, followed by the number in each stream. */
@@ -134,13 +154,9 @@ export class StoreUnderTest {
     const { path } = this.smallDisk;
     const { bavail, bsize } = statfsSync(path);
     const filler = join(path, 'filler');
-    try {
-      writeFileSync(filler, Buffer.alloc(bavail * bsize));
-    } catch {
-      // The member may have used some of the space meanwhile: fill what is left.
-      truncateSync(filler);
-      fillUp(filler);
-    }
+    // Allocating is much faster than writing. It may fail if the member uses space meanwhile.
+    spawnSync('fallocate', ['--length', String(bavail * bsize - MiB), filler]);
+    fillUp(filler);
   }
 
   emptyDisk(): void {
@@ -153,15 +169,26 @@ export class StoreUnderTest {
     return this.members.filter((_, index) => stopped[index] === false).map(({ name }) => name);
   }
 
-  /** To be called when no member runs. */
+  /** Copies the disks that end with the run to `<name>.kept`. To be called when no member runs. */
+  keepDisks(): void {
+    for (const member of this.members) {
+      if (this.power === null && member !== this.smallDisk?.member) continue;
+      const { dataDirectory, directory, name } = member.options;
+      const filter = (path: string): boolean => !/\/(filler|reserve)$/.test(path);
+      cpSync(dataDirectory, join(directory, `${name}.kept`), { recursive: true, filter });
+    }
+  }
+
+  /** To be called when no member runs. The power supply removes its own disks. */
   unmount(): void {
-    if (this.smallDisk !== null) execFileSync('umount', ['-l', this.smallDisk.path]);
+    if (this.smallDisk !== null && this.power === null) execFileSync('umount', ['-l', this.smallDisk.path]);
   }
 
   #mountSmallDisk(bytes: number): { member: Member; path: string } | null {
     const member = this.members.at(-1);
     if (member === undefined) return null;
     const path = member.options.dataDirectory;
+    if (this.power !== null) return { member, path };
     try {
       execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${bytes}`, 'graveyar-chaos', path], { stdio: 'pipe' });
       return { member, path };

@@ -17,6 +17,10 @@ export interface FaultContext {
   readonly hold: (millis: number) => Promise<void>;
   /** Like {@link hold}. But if the fault is to last, it waits longer than a client may pause. */
   readonly last: (millis: number) => Promise<void>;
+  /** Adds a line to the log of the run. */
+  readonly log: (text: string) => void;
+  /** Counts what the fault did to a member, for the report. */
+  readonly count: (outcome: string) => void;
 }
 
 export interface Fault {

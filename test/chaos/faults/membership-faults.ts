@@ -2,18 +2,13 @@
  * Membership changes under load: leadership transfer, and the replacement of a member that lost its
  * disk, or whose disk was set back.
  */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { joinFlags } from '../cluster-commands.ts';
 import type { ClusterMember, ClusterState } from '../../../src/client/index.ts';
-import { runGraveyar } from '../../support/processes/server-process.ts';
 import type { Member } from '../member.ts';
 import type { StoreUnderTest } from '../store-under-test.ts';
 import { pause } from '../../support/within.ts';
 import type { Fault } from './fault.ts';
+import { CHANGE_MILLIS, cluster, removeAndAdd, replaceAtOnce } from './repairs.ts';
 
-/** Each attempt starts the command as a process, which can take 20 s on a busy machine. */
-const CHANGE_MILLIS = 120_000;
 const hasPeers = ({ members }: StoreUnderTest): boolean => members.length >= 3;
 
 export const membershipFaults: readonly Fault[] = [
@@ -32,29 +27,14 @@ export const membershipFaults: readonly Fault[] = [
     sparesMajority: true,
     possible: hasPeers,
     losesDisk: true,
-    run: async ({ store, target }) => {
-      const others = store.members.filter((member) => member !== target);
-      const lost = target.memberName;
-      await takeAway(target);
-      await change(others, ['remove', lost], lost);
-      await begin(target, others);
-      await change(others, ['promote', target.memberName]);
-    },
+    run: ({ store, target }) => removeAndAdd(target, store.without(target)),
   },
   {
     name: 'replaceWipedAtOnce',
     sparesMajority: true,
     possible: hasPeers,
     losesDisk: true,
-    run: async ({ store, target }) => {
-      const others = store.members.filter((member) => member !== target);
-      const lost = target.memberName;
-      await takeAway(target);
-      await begin(target, others);
-      await change(others, ['replace', lost, target.memberName], lost);
-      // Has no effect: the member is a voter already.
-      await change(others, ['promote', target.memberName]);
-    },
+    run: ({ store, target }) => replaceAtOnce(target, store.without(target)),
   },
   {
     name: 'setBack',
@@ -70,12 +50,12 @@ export const membershipFaults: readonly Fault[] = [
       await hold(4_000);
       await target.kill();
       setBack();
+      await store.power?.sync(target);
+      target.excuse('quarantine');
       target.start();
       await untilJudged(target);
-      await untilHealed(
-        store.members.filter((member) => member !== target),
-        target.memberName,
-      );
+      await untilHealed(store.without(target), target.memberName);
+      target.excuse('nothing');
     },
   },
 ];
@@ -109,62 +89,4 @@ async function untilHealed(others: readonly Member[], name: string): Promise<voi
     if (performance.now() > deadline) throw new Error(`${name} was set back, and is still not healthy: ${text}`);
     await pause(300);
   }
-}
-
-/**
- * Kills a member and keeps it down: another fault must not start it again on the disk that it is
- * about to lose.
- */
-async function takeAway(member: Member): Promise<void> {
-  member.heldBack = true;
-  await member.kill();
-}
-
-/** Starts a member on an empty disk, under a new name. */
-async function begin(member: Member, others: readonly Member[]): Promise<void> {
-  const tokenFile = join(member.options.directory, `${member.options.name}.token`);
-  writeFileSync(tokenFile, await invitation(others));
-  member.loseDisk((name, { host, peerPort }) => joinFlags(name, host, peerPort, others, tokenFile));
-  member.heldBack = false;
-  member.start();
-}
-
-/**
- * Repeats a command until it succeeds: the store may have no leader for longer than a command
- * waits, or the learner may be partitioned. If the answer to a successful attempt was lost, `gone`
- * is no longer a member.
- */
-async function change(members: readonly Member[], args: readonly string[], gone: string | null = null): Promise<void> {
-  const deadline = performance.now() + CHANGE_MILLIS;
-  const addresses = members.map(({ clientAddress }) => clientAddress);
-  for (;;) {
-    const { done, text } = await cluster(addresses, args);
-    if (done || (gone !== null && text.includes(`there is no member ${gone};`))) return;
-    if (performance.now() > deadline) throw new Error(`graveyar cluster ${args.join(' ')}: ${text}`);
-    await pause(300);
-  }
-}
-
-/** Returns the token of an invitation for one new member. */
-async function invitation(members: readonly Member[]): Promise<string> {
-  const deadline = performance.now() + CHANGE_MILLIS;
-  const addresses = members.map(({ clientAddress }) => clientAddress);
-  for (;;) {
-    const { done, text } = await cluster(addresses, ['invite']);
-    if (done) return text;
-    if (performance.now() > deadline) throw new Error(`graveyar cluster invite: ${text}`);
-    await pause(300);
-  }
-}
-
-/** Runs a command. Returns its output, or the error. */
-async function cluster(
-  addresses: readonly string[],
-  args: readonly string[],
-): Promise<{ readonly done: boolean; readonly text: string }> {
-  // Wait only briefly: another fault may have hit the leader or the learner.
-  const wait = args[0] === 'promote' || args[0] === 'replace' ? ['--wait', '15s'] : [];
-  const command = ['cluster', ...args, ...wait, '--address', addresses.join(','), '--timeout', '10s'];
-  const { code, stdout, stderr } = await runGraveyar(command, { timeoutMillis: 45_000 });
-  return code === 0 ? { done: true, text: stdout.trim() } : { done: false, text: `${stdout} ${stderr}`.trim() };
 }

@@ -57,8 +57,7 @@ export const processFaults: readonly Fault[] = [
     name: 'crashMajority',
     possible: ({ members }) => members.length >= 3,
     run: async ({ store, target, hold }) => {
-      const others = store.members.filter((member) => member !== target);
-      const majority = [target, ...others].slice(0, Math.floor(store.members.length / 2) + 1);
+      const majority = [target, ...store.without(target)].slice(0, Math.floor(store.members.length / 2) + 1);
       await Promise.all(majority.map((member) => member.kill()));
       await hold(3_000);
       for (const member of majority) member.start();
@@ -92,7 +91,7 @@ export const processFaults: readonly Fault[] = [
     sparesMajority: true,
     possible: always,
     run: async ({ target }) => {
-      if (!(await target.stop(RESTART_MILLIS))) throw new Error(`${target.name} did not stop after SIGTERM`);
+      await target.stopCleanly();
       target.start();
     },
   },
@@ -102,7 +101,7 @@ export const processFaults: readonly Fault[] = [
     possible: ({ members }) => members.length >= 3,
     run: async ({ store }) => {
       for (const member of store.members) {
-        if (!(await member.stop(RESTART_MILLIS))) throw new Error(`${member.name} did not stop after SIGTERM`);
+        await member.stopCleanly();
         member.start();
         await store.waitUntilServing(RESTART_MILLIS);
       }

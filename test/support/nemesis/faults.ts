@@ -44,6 +44,11 @@ export const FAULTS = {
   replaceWiped: 'lost disk: removed, rejoined as a learner, promoted',
   replaceWipedAtOnce: 'lost disk: rejoined as a learner, replaced the lost member in one step',
   loseTarget: 'the target of the archive is away, and kill -9 of the leader meanwhile',
+  damageBits: 'damage to a minority: flipped bits in a file',
+  damageLength: 'damage to a minority: a truncated file',
+  damageRevert: 'damage to a minority: a part of a file reverts to older content',
+  powerAll: 'power loss of all members together',
+  powerPaused: 'power loss of one member while another is paused',
 
   // Servers over a CQL database.
   crashLeader: 'kill -9 of the leader',

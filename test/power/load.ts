@@ -17,6 +17,7 @@ import type { Caller } from './writes.ts';
 
 const STREAMS = ['plain-0', 'plain-1', 'plain-2', 'plain-3', `${FED}0`, `${FED}1`];
 const DELETIONS = ['delete', 'tombstone', 'truncate'] as const;
+const CALM_MILLIS_MAX = 1000;
 
 /** The load of one store. It is started for each round. */
 export class Load implements AsyncDisposable {
@@ -28,6 +29,7 @@ export class Load implements AsyncDisposable {
   readonly #tasks: Promise<void>[] = [];
   #stopping = new AbortController();
   #client: GraveyarClient | undefined;
+  #isCalm = false;
   #failure: Error | undefined;
 
   constructor(isBusy: boolean, random: SeededRandom, counts: Counts) {
@@ -39,13 +41,17 @@ export class Load implements AsyncDisposable {
 
   start(members: readonly Member[]): void {
     this.#stopping = new AbortController();
+    this.#isCalm = false;
     const { signal } = this.#stopping;
     const client = connect(members, 120_000);
     this.#client = client;
     const repeat = (step: (caller: Caller) => Promise<unknown>): void => {
       const caller = { client, signal, random: this.#random.fork('caller') };
       const loop = async (): Promise<void> => {
-        while (!signal.aborted) await this.#bearOutage(step(caller));
+        while (!signal.aborted) {
+          await this.#bearOutage(step(caller));
+          if (this.#isCalm) await pause(caller.random.between(0, CALM_MILLIS_MAX), signal);
+        }
       };
       this.#tasks.push(loop());
     };
@@ -83,6 +89,15 @@ export class Load implements AsyncDisposable {
       if (this.#failure !== undefined) throw this.#failure;
       return this.#counts[count] >= goal;
     });
+  }
+
+  /**
+   * Waits until an erasure is reported as done. The clients slow down for the rest of the round,
+   * because erasures give way to appends, and take minutes on a machine that has no time to spare.
+   */
+  async nextErasure(): Promise<void> {
+    this.#isCalm = true;
+    await this.progress('erasuresDone', 1);
   }
 
   /** Ends all calls. Throws the first error of a client that no outage explains. */

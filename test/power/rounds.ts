@@ -39,7 +39,7 @@ export async function loseAll(scene: Scene, round: number): Promise<void> {
   await load.progress('acknowledged', random.between(100, 1200));
   // Every other busy round loses the power right after an erasure was reported as done.
   const isAfterErasure = isBusy && round % 2 === 1;
-  if (isAfterErasure) await load.progress('erasuresDone', 1);
+  if (isAfterErasure) await load.nextErasure();
   await store.mains.cutPower(store.disks, isAfterErasure ? undefined : drawMoment(store.disks, random));
   await recover(scene);
   await restart(scene, round);

@@ -1,3 +1,4 @@
+// A small file with a checksum reads as it was written, or not at all.
 import { expect, it } from 'vitest';
 import { z } from 'zod';
 import { decodeRejoining, encodeRejoining } from '../../../../src/cluster/self-repair.ts';

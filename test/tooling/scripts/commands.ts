@@ -93,7 +93,14 @@ export function longParts(seed: number): Readonly<Record<string, Part>> {
         { ...tests('test/simulation/operator/plan-properties'), env: { PLAN_RUNS: '2000' } },
       ],
     },
-    chaos: { needs: [], tasks: [script('chaos', '--minutes=5', `--seed=${seed}`, '--archive')] },
+    chaos: {
+      needs: [],
+      tasks: [
+        script('chaos', '--minutes=5', `--seed=${seed}`, '--archive'),
+        script('chaos', '--minutes=5', `--seed=${seed}`, '--mostly=damage,power', '--archive'),
+        script('chaos', '--minutes=5', `--seed=${seed}`, '--mostly=damage,power', '--nodes=5'),
+      ],
+    },
     'chaos-cql': {
       needs: FOR_CASSANDRA,
       tasks: [

@@ -28,6 +28,7 @@ export const CORE: readonly string[] = [
   'crash/crash',
   'crash/reclaim',
   'faults/scenarios',
+  'integration/storage/broken-logs',
   'integration/storage/damaged-segment-log',
   'integration/storage/segment-log-crash',
   'power/power',
@@ -193,6 +194,7 @@ export const SUITES: readonly Suite[] = [
     tests: ['integration/storage/', 'contract/store/', 'unit/storage/', 'cli/full-disk'],
   },
   { paths: ['src/storage/', 'src/record/', 'src/transfer/'], tests: ['releases/stored-data'] },
+  { paths: ['src/storage/rocks/', 'src/cluster/recover-'], tests: ['releases/power-loss'] },
   {
     paths: ['src/storage/indexes/', 'src/pipeline/search/', 'src/domain/query/'],
     tests: ['integration/indexes/', 'contract/search/', 'cli/query', 'releases/indexes', 'releases/searches'],
@@ -210,6 +212,7 @@ export const SUITES: readonly Suite[] = [
       'fuzz/member',
       'releases/older-leader',
       'releases/rolled-back',
+      'releases/small-files',
     ],
   },
   { paths: ['src/cluster/peer/', 'src/domain/feature-level.ts', 'proto/graveyar/raft/'], tests: ['releases/upgrade'] },

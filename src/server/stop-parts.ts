@@ -44,7 +44,8 @@ const ENDPOINT_LAG_MILLIS = 2_000;
 /**
  * First ends the jobs, then transfers leadership, so that new calls go to the next leader. Then it
  * ends the calls, the work they started, and the store. Metrics stay available until the end.
- * Rejects with the first failure, unless `onFailure` is given: then it goes on with the next part.
+ * A part that fails does not keep the others running, because the process may start them again.
+ * Rejects with the first failure at the end, unless `onFailure` is given.
  */
 export async function stopParts(
   parts: StartedParts,
@@ -75,14 +76,16 @@ export async function stopParts(
     () => http?.stop(),
     () => tls?.close(),
   ];
+  const failures: unknown[] = [];
   for (const step of steps) {
     try {
       await step();
     } catch (error) {
-      if (onFailure === undefined) throw error;
-      onFailure(error);
+      if (onFailure === undefined) failures.push(error);
+      else onFailure(error);
     }
   }
+  if (failures.length > 0) throw failures[0];
 }
 
 /**

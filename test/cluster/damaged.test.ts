@@ -2,8 +2,10 @@
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { nth } from '../support/nth.ts';
 import { startCluster } from '../support/processes/cluster-processes.ts';
 import type { ClusterProcesses } from '../support/processes/cluster-processes.ts';
+import { freePorts } from '../support/processes/free-ports.ts';
 import { runGraveyar } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import type { TemporaryDirectory } from '../support/temporary-directory.ts';
@@ -115,3 +117,29 @@ describe('a member whose state cannot be opened', { timeout: 300_000 }, () => {
     expect(metrics).toContain('graveyar_repairs_total{step="completed"} 1');
   });
 });
+
+it('a member whose compaction meets damage frees its ports for the restart, and can be stopped', async () => {
+  const ports = await freePorts(3);
+  const flags = (name: string): string[] => ['--metrics-port', String(ports[Number(name.at(-1)) - 1])];
+  cluster = await startCluster(directory.path, 3, { flags });
+  const [client, node] = [cluster.client(), nth(cluster.nodes, 0)];
+  for (const person of ['person-1', 'person-2']) await client.append(person, [{ type: 'named', data: 'Ann' }]);
+  for (let n = 0; n < 20; n += 1) await client.append('scans', [{ type: 'scanned', data: Buffer.alloc(20_000, 65) }]);
+  // Each erasure ends with a compaction. The second one needs all of the table, which no read does.
+  await client.untilErased(await client.eraseStream('person-2', { reason: 'request 1' }));
+  const state = join(node.dataDirectory, 'state');
+  for (const name of (await readdir(state)).filter((one) => one.endsWith('.sst'))) {
+    const bytes = await readFile(join(state, name));
+    if (bytes.length > 400_000) await writeFile(join(state, name), bytes.fill(66, 200_000, 200_001), { flag: 'r+' });
+  }
+  await client.eraseStream('person-1', { reason: 'request 2' });
+
+  const hasFailed = async (): Promise<boolean> => {
+    // After a failed compaction, the next write fails too.
+    await client.append('scans', [{ type: 'scanned' }]);
+    return node.process?.log.some(({ message }) => message === 'stopped') ?? false;
+  };
+  await expect.poll(hasFailed, { timeout: 60_000 }).toBe(true);
+  await cluster.leader((members) => members.some(({ quarantine }) => quarantine === 'unreadable'));
+  await node.stop();
+}, 300_000);

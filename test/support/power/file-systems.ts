@@ -10,8 +10,10 @@ export const FILE_SYSTEMS = {
     debianPackage: 'e2fsprogs',
     format: ['-q', '-m0', '-b4096', '-E', 'nodiscard,lazy_itable_init=1,lazy_journal_init=1'],
     mount: 'noinit_itable,errors=remount-ro',
+    sectorBytes: [512, 4096],
   },
-  xfs: { debianPackage: 'xfsprogs', format: ['-q', '-K'], mount: 'defaults' },
+  // XFS may fail to mount after one of its own directory blocks was torn.
+  xfs: { debianPackage: 'xfsprogs', format: ['-q', '-K'], mount: 'defaults', sectorBytes: [4096] },
 } as const;
 
 export type FileSystem = keyof typeof FILE_SYSTEMS;

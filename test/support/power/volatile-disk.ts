@@ -96,6 +96,7 @@ export async function mountVolatileDisk(options: DiskOptions, outlet: Outlet): P
   await mount();
 
   const mounted = undo.move();
+  const draw = (choices: readonly number[]): number => nth(choices, random.below(choices.length));
   const drain = async (): Promise<void> => {
     if (outlet.isOn()) throw new Error(`the disk at ${path} has not lost its power`);
     await disk.ask('drain');
@@ -108,7 +109,7 @@ export async function mountVolatileDisk(options: DiskOptions, outlet: Outlet): P
       await writer.ask(`${offset} ${length} ${name}`);
     },
     drain,
-    async powerOn({ sectorBytes = random.chance(0.5) ? 512 : 4096, share = nth(random.shuffled(SHARES), 0) } = {}) {
+    async powerOn({ sectorBytes = draw(FILE_SYSTEMS[fileSystem].sectorBytes), share = draw(SHARES) } = {}) {
       await drain();
       await dropPageCache(path, device);
       outlet.turnOn();

@@ -19,6 +19,7 @@ import { errorMessage } from '../lib/error-message.ts';
 import { PendingWork } from '../lib/flow/pending-work.ts';
 import type { AppliedListener } from '../ports/store-reads.ts';
 import type { EventState } from '../storage/state/event-state.ts';
+import { isDamage } from '../record/corruption.ts';
 import type { EncodedGroup } from '../record/group.ts';
 import type { RaftLogStore } from '../storage/log/raft-log/raft-log-store.ts';
 import type { Reclaimer } from '../storage/reclaim/reclaimer.ts';
@@ -317,6 +318,8 @@ export class ReplicatedStore extends StateReads implements Store {
       error instanceof StoreError
         ? (error as StoreError)
         : new StoreError('STORAGE_IO', `the store failed: ${cause}`, details, { cause: error });
+    // A damaged member answers until it has restarted in quarantine, so it sends its callers away.
+    if (isDamage(error) && !this.#driver.isOnlyVoter) this.#failure = notServing(`the store failed: ${cause}`);
     this.#driver.applier.fail(this.#failure);
     this.#closed.abort(this.#failure);
     this.#rejectFailed(error);

@@ -1,9 +1,12 @@
 // Members whose state or log cannot be opened: they stay up in quarantine, and the others go on.
 import { afterEach, describe, expect, it } from 'vitest';
 import { isStoreError, StoreError } from '../../../../src/domain/errors.ts';
+import { corruption } from '../../../../src/record/corruption.ts';
 import { MemoryCluster } from '../../../support/cluster/memory-cluster.ts';
 import type { MemoryDisk } from '../../../support/disk/memory-disk.ts';
 import { eventually } from '../../../support/eventually.ts';
+import { append } from '../../../support/events.ts';
+import { codeOf } from '../../../support/store/group-writer.ts';
 
 let cluster: MemoryCluster;
 
@@ -112,4 +115,19 @@ describe('a single node with damaged data', () => {
     expect(String(error)).toMatch(/no other member is known that has it: .* run "graveyar check \/data".* backup/);
     expect(disk.fileSystem.operations).toBe(before);
   });
+});
+
+it.each([
+  [NAMES, 'NOT_SERVING'],
+  [['a'], 'STORAGE_CORRUPT'],
+])('after a write has met damage, one of %j answers its callers with %s', async (names, code) => {
+  cluster = await MemoryCluster.start(names);
+  const { node, disk, pipeline } = await cluster.leader();
+  const signal = new AbortController().signal;
+  const waiting = codeOf(node.store.waitForApplied(1000, signal));
+  disk.beforeWrite = () => Promise.reject(corruption('a table', 'a bit is flipped'));
+  await pipeline.append(append('s', [1]), signal).catch(() => undefined);
+  expect(await codeOf(node.store.failed)).toBe('STORAGE_CORRUPT');
+  const later = [node.store.awaitLinearizable(signal), node.store.grant(signal)].map(codeOf);
+  expect(await Promise.all([waiting, ...later])).toEqual([code, code, code]);
 });

@@ -3,7 +3,7 @@
  *
  * Invariant: the engine drops broken write-ahead logs only if the Raft log has all entries after
  * the last flush. Other writes, such as those of reclaiming or of an unfinished snapshot, are done
- * again. A refusal changes neither the state nor the log.
+ * again. If the Raft log lacks such entries, the write-ahead logs stay as they are.
  */
 import { StoreError } from '../domain/errors.ts';
 import { silentLogger } from '../telemetry/logger.ts';

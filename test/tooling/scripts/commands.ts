@@ -62,7 +62,7 @@ export function systemTasks(paths: readonly string[]): Task[] {
 
 const DRAWS_CASES = /\bfc\.(assert|check|sample)\(|^import .*\b(TEST_SEED|seedsFor)\b/m;
 /** Other parts of the long tier run far more of these. */
-const HAS_OWN_PART = /^test\/(faults|chaos|power|soak|cql|simulation\/(seeds|cql-log))\b|\.long\.test\.ts$/;
+const HAS_OWN_PART = /^test\/(faults|chaos|power|soak|together|cql|simulation\/(seeds|cql-log))\b|\.long\.test\.ts$/;
 const RANDOM_ROUNDS = Number(process.env['RANDOM_ROUNDS'] ?? 12);
 /** A test takes consecutive seeds for its runs, and none takes this many. */
 const SEEDS_PER_ROUND = 100_003;
@@ -114,6 +114,13 @@ export function longParts(seed: number): Readonly<Record<string, Part>> {
       tasks: ['ext4', 'xfs'].map((name) =>
         script('test:power', `--file-system=${name}`, '--power-losses=200', `--seed=${seed}`),
       ),
+    },
+    together: {
+      needs: [],
+      tasks: [
+        script('test:together', '--minutes=60', `--seed=${seed}`, '--all-pairs'),
+        script('test:together', '--minutes=20', `--seed=${seed + 10_000}`, '--members=3', '--all-pairs'),
+      ],
     },
     soak: { needs: [], tasks: [script('soak', '--minutes=60', `--seed=${seed}`)] },
     cql: CQL_PART,

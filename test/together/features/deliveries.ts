@@ -1,0 +1,113 @@
+/**
+ * The routes on which the store sends events to the user `staff`: a subscription, a consumer group
+ * and a webhook. Each must deliver all events that the user may read, and no others.
+ */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { json } from 'node:stream/consumers';
+import type { RecordedEvent } from '../../../src/client/index.ts';
+import type { Feature, Operation } from '../feature.ts';
+import { WRITABLE } from '../world.ts';
+import type { World } from '../world.ts';
+import type { Access } from './access.ts';
+
+type Route = 'subscription' | 'consumer group' | 'webhook';
+
+const filter = { kind: 'query', query: { items: [{ types: ['noted'] }] } } as const;
+
+export async function deliveries(world: World, { users: { staff }, closedAt, everClosed }: Access): Promise<Feature> {
+  /** The ids that each open route has delivered. */
+  const delivered = new Map<Route, Set<string>>();
+  let stop = new AbortController();
+
+  function receive(
+    route: Route,
+    { streamId, position, id }: Pick<RecordedEvent, 'streamId' | 'position' | 'id'>,
+  ): void {
+    delivered.get(route)?.add(id);
+    if (position < (closedAt.get(streamId) ?? Infinity)) return;
+    world.violate('forbidden is unseen', route, `staff gets the event of ${streamId} at position ${position}`);
+  }
+
+  function inBackground(route: Route, work: Promise<unknown>): void {
+    const { signal } = stop;
+    work.catch((error: unknown) => {
+      if (!signal.aborted) world.violate('everything ends', route, String(error));
+    });
+  }
+
+  const receiver = createServer((request, response) => {
+    const push = json(request).then((body) => {
+      const { subject, position, eventid } = body as { subject: string; position: string; eventid: string };
+      receive('webhook', { streamId: subject, position: Number(position), id: eventid });
+      response.writeHead(204).end();
+    });
+    // A server that is killed leaves its request incomplete.
+    push.catch(() => response.destroy());
+  });
+  await once(receiver.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://localhost:${(receiver.address() as AddressInfo).port}/`;
+
+  const open: Record<Route, () => Promise<void>> = {
+    subscription() {
+      const follow = async (): Promise<void> => {
+        for await (const event of staff.subscribe({ filter }, { signal: stop.signal })) receive('subscription', event);
+      };
+      inBackground('subscription', follow());
+      return Promise.resolve();
+    },
+    async 'consumer group'() {
+      await staff.groups.ensure('workers', { filter });
+      const worker = staff.consume('workers', (event) => receive('consumer group', event), { signal: stop.signal });
+      inBackground('consumer group', worker.finished);
+    },
+    webhook: () => staff.groups.ensure('hook', { filter, webhook: { url, secret: `whsec_${'abcd'.repeat(8)}` } }),
+  };
+
+  const opening = (route: Route): Operation => ({
+    weight: 1.5,
+    async run() {
+      if (delivered.has(route)) return null;
+      delivered.set(route, new Set());
+      await open[route]();
+      return '';
+    },
+  });
+
+  return {
+    operations: {
+      subscribe: opening('subscription'),
+      'consume from a group': opening('consumer group'),
+      'add a webhook': opening('webhook'),
+    },
+
+    interrupt() {
+      stop.abort();
+      stop = new AbortController();
+    },
+
+    async restored() {
+      world.allows('a restored webhook waits', delivered.has('webhook'));
+      for (const route of delivered.keys()) await open[route]();
+    },
+
+    async check() {
+      const streams = WRITABLE.filter((id) => !world.allows('hidden events are skipped for good', everClosed.has(id)));
+      const events = (await Promise.all(streams.map((stream) => world.events(stream)))).flat();
+      for (const [route, ids] of delivered) {
+        const missing = (): string[] =>
+          events.flatMap(({ id, erased, streamId, revision }) =>
+            erased || ids.has(id) ? [] : `${streamId}@${revision}`,
+          );
+        await world.expectToCatchUp(route, () => Promise.resolve([{ missing: missing() }, { missing: [] }]));
+      }
+    },
+
+    async close() {
+      stop.abort();
+      receiver.closeAllConnections();
+      await once(receiver.close(), 'close');
+    },
+  };
+}

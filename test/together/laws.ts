@@ -1,0 +1,53 @@
+/**
+ * The five laws, and the exceptions that the manual makes from them. A check may let something pass
+ * only by naming one of these rules, and a test finds each rule's words in the manual.
+ */
+
+export type Law =
+  | 'forgotten is gone'
+  | 'forbidden is unseen'
+  | 'continued equals fresh'
+  | 'twice equals once'
+  | 'everything ends';
+
+/** A broken law. */
+export interface Violation {
+  readonly law: Law;
+  /** Where it is broken, such as `snapshot`. Shrinking keeps the law and the place. */
+  readonly place: string;
+  readonly detail: string;
+  /** The number of the step at which it has shown. */
+  readonly step: number;
+}
+
+export function kindOf({ law, place }: Violation): string {
+  return `${law}: ${place}`;
+}
+
+/** For each rule, its page below `docs`, and its words there. */
+export const RULES = {
+  'a tag does not find removed events': [
+    'applications/deleting.md',
+    'A tag or value does not find a stream whose matching events are all removed',
+  ],
+  'other exports are wiped by hand': ['applications/deleting.md', 'Wipe other exports'],
+  'a reset cannot find removed output': [
+    'applications/server-projections.md',
+    'Erase the output that was already deleted or has expired',
+  ],
+  'a projection keeps what removed events gave it': [
+    'applications/server-projections.md',
+    'the partition stays as it is',
+  ],
+  'a restored projection may need a reset': [
+    'applications/server-projections.md',
+    'a projection may be blocked until you reset it',
+  ],
+  'a read model is rebuilt after a restore': ['applications/read-models.md', 'reject with a `StoreChangedError`'],
+  'a restored webhook waits': ['applications/consumer-groups/webhooks.md', 'A restored or forked store does not push'],
+  'hidden events are skipped for good': ['operating/security.md', 'It skips all other events for good'],
+  'a deleted stream forgets its ids': ['operating/copying.md', 'has forgotten its ids'],
+  'an export does not resume in another history': ['operating/copying.md', 'export'],
+} as const;
+
+export type Rule = keyof typeof RULES;

@@ -7,6 +7,7 @@ import type { MetadataChange, StreamAppend } from '../append.ts';
 import type { DecisionView } from '../decision-view.ts';
 import type { StoreError } from '../errors.ts';
 import type { ProposedEvent } from '../event.ts';
+import { readDocument } from './metadata-document.ts';
 import { changeRetention, encodeRetention, streamExists, tombstone } from './retention.ts';
 import type { Retention } from './retention.ts';
 import { readMetadataRules, subjectOf, withDeletion, withOnlyAcl } from './stream-metadata.ts';
@@ -85,5 +86,7 @@ export function resolveChange(
         return unreachable(change, 'metadata change');
     }
   };
-  return { ...event, data, metadata: encodeRetention(resolve()) };
+  const [before, after] = [view.document(subject), data].map((one) => JSON.stringify(one && readDocument(one).acl));
+  const aclChange = before === after ? {} : { aclChangedAt: createdAt };
+  return { ...event, data, metadata: encodeRetention({ ...resolve(), ...aclChange }) };
 }

@@ -27,6 +27,8 @@ export interface Retention {
    * When the stream was deleted last, in microseconds. Releases before 0.3.0 do not record that.
    */
   readonly deletedAt?: number | undefined;
+  /** When the stream's ACL was last set, changed or removed. Releases before 0.8.0 omit that. */
+  readonly aclChangedAt?: number | undefined;
   /** Events created before this time are removed. Microseconds since the epoch. */
   readonly removedBefore: number;
   /** Only the newest `maxCount` events are kept, from now on. */
@@ -103,6 +105,7 @@ export function changeRetention(
     forgottenBelow: rules.deletes ? next : previous.forgottenBelow,
     skippedBelow: previous.skippedBelow,
     deletedAt: rules.deletes ? createdAt : previous.deletedAt,
+    aclChangedAt: previous.aclChangedAt,
     removedBefore: before.createdAt,
     maxCount: rules.maxCount,
     maxAge:
@@ -142,6 +145,7 @@ export function decodeRetention(bytes: Uint8Array): Retention {
     forgottenBelow: count(forgottenBelow) ?? 0,
     skippedBelow: count(skippedBelow) ?? undefined,
     deletedAt: count(deletedAt) ?? undefined,
+    aclChangedAt: count(fields['aclChangedAt']) ?? undefined,
     removedBefore: count(removedBefore) ?? 0,
     maxCount: count(maxCount),
     maxAge: count(maxAge),

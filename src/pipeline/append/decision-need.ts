@@ -5,7 +5,7 @@
 import type { DecisionNeed, StreamCheck } from '../../domain/append.ts';
 import { countsMetadata } from '../../domain/expected-version.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
-import { metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
+import { isSystemStream, metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
 import { IMPORT_STREAM } from '../system/await-import.ts';
 import type { PendingAppend } from './pending-append.ts';
@@ -40,7 +40,8 @@ export function needOf(group: readonly PendingAppend[], awaitsImport = false): D
       }
       const subject = subjectOfPart(part);
       needHead(subject);
-      if (part.change === 'delete' || part.change === 'tombstone') documents.push(subject);
+      // New metadata is compared with the old ACL, which the store's own streams do not have.
+      if (part.change === 'set' ? !isSystemStream(subject) : part.change !== undefined) documents.push(subject);
     }
     append.checks?.forEach(needVersion);
   }

@@ -1,8 +1,9 @@
 // The default ACL: how set-up code for KurrentDB sets it, and what it allows through both APIs.
 import { randomUUID } from 'node:crypto';
 import { status as Code } from '@grpc/grpc-js';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { GraveyarClient } from '../../../src/client/index.ts';
+import { notServing } from '../../../src/domain/errors.ts';
 import { LEVEL_0_5, levelOf } from '../../../src/domain/feature-level.ts';
 import { limits } from '../../../src/domain/limits.ts';
 import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
@@ -221,6 +222,45 @@ describe("an ACL from KurrentDB's API", () => {
     await write('$$orders-1', { $acl: { $r: 'bob' } });
     expect(await shown(SNAPSHOTS, 'bob')).toBe(Code.PERMISSION_DENIED);
     expect(await shown(SNAPSHOTS, 'ann')).toHaveLength(1);
+  });
+
+  it.each<[string, (on: Scene) => Promise<unknown>]>([
+    ['that API', ({ write }) => write('$$orders-1', {})],
+    ['the name of the default', ({ write }) => write('$$orders-1', { $acl: '$userStreamAcl' })],
+    ['our own API', ({ admin }) => admin.setStreamMetadata('orders-1', { maxCount: 9 })],
+  ])('leaves the snapshots when it is removed through %s', async (_, remove) => {
+    const on = await scene();
+    await on.admin.append(SNAPSHOTS, [snapshotOf(1)]);
+    await on.write('$$orders-1', { $acl: { $r: 'bob' } });
+    expect(await on.shown(SNAPSHOTS, 'bob')).toHaveLength(1);
+    await remove(on);
+    expect(await on.shown(SNAPSHOTS, 'bob')).toBe(Code.PERMISSION_DENIED);
+  });
+
+  it('leaves the snapshots when a failed removal is repeated under another id', async () => {
+    const { admin, pipeline, write, shown } = await scene();
+    await admin.append(SNAPSHOTS, [snapshotOf(1)]);
+    await write('$$orders-1', { $acl: { $r: 'bob' } });
+    const listing = vi.spyOn(pipeline, 'listStreams').mockRejectedValueOnce(notServing('the leader has changed'));
+    expect(await write('$$orders-1', {})).toMatchObject({ code: Code.UNAVAILABLE });
+    listing.mockRestore();
+    await write('$$orders-1', {});
+    expect(await shown(SNAPSHOTS, 'bob')).toBe(Code.PERMISSION_DENIED);
+  });
+
+  it.each([
+    ['never had one', [], {}],
+    ['has lost its own', [{ $acl: { $r: 'bob' } }, {}], {}],
+    ['keeps its own', [{ $acl: { $r: 'bob' } }], { $acl: { $r: 'bob' } }],
+  ])('stays on the snapshots of a stream that %s, if it was set there', async (_, earlier, same) => {
+    const { admin, write } = await scene();
+    await admin.append(SNAPSHOTS, [snapshotOf(1)]);
+    for (const document of earlier) await write('$$orders-1', document);
+    const now = Date.now();
+    await eventually('a later time', () => Date.now() > now + 1);
+    await write(`$$${SNAPSHOTS}`, { $acl: { $r: 'ann' } });
+    await write('$$orders-1', { ...same, $maxCount: 9 });
+    expect((await admin.streamMetadata(SNAPSHOTS)).metadata).toEqual({ acl: { read: ['ann'] } });
   });
 });
 

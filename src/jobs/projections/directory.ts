@@ -27,6 +27,7 @@ import type { PlacedErasure, Reach } from './erasing/erasure-reach.ts';
 import { coversResultsOf, isOutputOf, validateTarget } from './output.ts';
 import type { NamedScript } from './output.ts';
 import { OwnerRights } from './owner-rights.ts';
+import { passDeletions } from './passed-deletions.ts';
 import { writeFenced } from './progress.ts';
 import { creationParts, firstCheckpoint, namesEverUsed, readProjections } from './records.ts';
 import type { Checkpoint, Definition, StoredProjection } from './records.ts';
@@ -129,7 +130,7 @@ export class Directory implements JobInstance {
         runner.feed?.script.definition ?? (readsHistory ? await this.#declared(runner.definition) : undefined);
       const version = revised.version + (isDeepStrictEqual(revised, runner.definition) ? 0 : 1);
       return this.#withScript(revised, (script) =>
-        runner.change(() => {
+        runner.change(async () => {
           const { needsResetAfterErasure, handledEvents } = runner.checkpoint;
           const { source, partitioning, sharedPartition } = script.definition;
           const isAlike =
@@ -141,8 +142,10 @@ export class Directory implements JobInstance {
             readsHistory && old !== undefined
               ? changeOfSource(runner.definition, runner.checkpoint, [old.source, source], change.emitFrom)
               : [];
+          const scripts = [old, script.definition] as const;
           const checkpoint = {
             ...backlog,
+            ...(await passDeletions(this.parts.store, runner.checkpoint, scripts, backlog?.backlog !== undefined)),
             warnings,
             needsResetAfterErasure: needsResetAfterErasure || (handledEvents > 0 && !isAlike),
             ...change,

@@ -27,6 +27,8 @@ import type { Script, ScriptInput } from './sandbox/script.ts';
 export interface Deletion {
   readonly input: ScriptInput;
   readonly below: number;
+  /** Whether the event that says so is newer than the deletion. */
+  readonly isRepeated: boolean;
 }
 
 /** The next events, or the next deletion. Nothing else waits below the position `end`. */
@@ -198,5 +200,6 @@ export class Feed {
 function deletionAt(event: RecordedEvent, streamId: string, retention: Retention): Deletion {
   const { forgottenBelow: below, deletedAt: createdAt = event.createdAt } = retention;
   const place = { streamId, revision: below - 1, createdAt };
-  return { input: { ...event, ...place, type: METADATA_EVENT_TYPE, tags: [], isDeletion: true }, below };
+  const input = { ...event, ...place, type: METADATA_EVENT_TYPE, tags: [], isDeletion: true };
+  return { input, below, isRepeated: createdAt < event.createdAt };
 }

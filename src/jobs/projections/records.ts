@@ -93,6 +93,8 @@ export interface Checkpoint {
   readonly skippedEvents: readonly number[];
   /** The deletion that was skipped last. Its position may change, but its revision cannot. */
   readonly skippedDeletion: Pick<ServerProjectionFault, 'streamId' | 'revision'> | null;
+  /** Earlier scripts have passed the deletions up to this time; see `passed-deletions.ts`. */
+  readonly passedDeletions: { readonly until: number; readonly emptyAt: number } | null;
   /** The erasures below this revision of `$erasures` are followed. */
   readonly erasuresEnd: number;
   readonly exposure: Exposure;
@@ -170,6 +172,7 @@ export function firstCheckpoint(
     skipped: null,
     skippedEvents: [],
     skippedDeletion: null,
+    passedDeletions: null,
     deferredFrom: null,
     erasedAt: 0,
     upstream: [],
@@ -272,7 +275,8 @@ function checkpointOf({ isReplaying = false, isMixed = false, unsure, ...stored 
   return {
     ...defaults,
     ...stored,
-    // A reset by release 0.4.0 keeps the backlog, and one by 0.5.0 keeps the exposure.
+    // A reset by an earlier release keeps the members that it does not know.
+    passedDeletions: stored.passedDeletions?.emptyAt === stored.emptyAt ? stored.passedDeletions : null,
     backlog: stored.backlog?.emptyAt === stored.emptyAt && !stored.isLost ? stored.backlog : null,
     exposure: stored.exposure?.emptyAt === stored.emptyAt && !stored.isLost ? stored.exposure : defaults.exposure,
     isStarted: stored.isStarted || isReplaying,

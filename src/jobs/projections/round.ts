@@ -22,6 +22,7 @@ import { ancestorsOf, causeOf, outputEvent, partitionResultStream, resultStream,
 import { RESULT_TAG, validateChain, validateTarget, withCorrelation } from './output.ts';
 import type { Cause } from './output.ts';
 import type { OwnerRights } from './owner-rights.ts';
+import { isPassed } from './passed-deletions.ts';
 import { FEW_EVENTS } from './read-ahead.ts';
 import type { ReadAhead } from './read-ahead.ts';
 import type { Checkpoint, Definition } from './records.ts';
@@ -270,8 +271,9 @@ export class Round implements Reading {
     return false;
   }
 
-  async #delete({ input, below }: Deletion): Promise<boolean> {
+  async #delete(deletion: Deletion): Promise<boolean> {
     const { feed, rights, checkpoint } = this.#parts;
+    const { input, below } = deletion;
     const { streamId } = input;
     const { keepsDeleted, handlesDeleted, kurrentRules } = feed.script.definition;
     if (keepsDeleted && !handlesDeleted) return true;
@@ -279,7 +281,7 @@ export class Round implements Reading {
     const before = this.#stateOf(streamId);
     // KurrentDB begins a partition for `$deleted`. A partition that was removed must not come back.
     const begins = kurrentRules && before === NEVER_STORED && !streamId.startsWith(SYSTEM_PREFIX);
-    if ((before.state === null && !begins) || before.from >= below) return true;
+    if ((before.state === null && !begins) || isPassed(deletion, before, checkpoint)) return true;
     const { skippedDeletion } = checkpoint;
     const isSkipped = skippedDeletion?.streamId === streamId && skippedDeletion.revision === input.revision;
     if (handlesDeleted && !isSkipped && (await rights.visible([input])).length > 0) {

@@ -204,11 +204,11 @@ export class Runner {
   }
 
   /** Stores what `decide` returns, between two steps. A faulted projection then tries again. */
-  change(decide: () => Change | null): Promise<void> {
+  change(decide: () => Change | null | Promise<Change>): Promise<void> {
     return this.#mutex.run(async () => {
       const { name } = this.definition;
       if (this.status === 'deleting') throw projectionError('PROJECTION_NOT_FOUND', name, 'is being deleted');
-      const change = decide();
+      const change = await decide();
       if (change === null) return;
       this.#resumedAt = this.liveFrom;
       const { checkpoint, redefined } = change;

@@ -1,10 +1,11 @@
-// What creating and updating a projection costs the others, and when KurrentDB's API answers.
+// What creations and updates cost, when they answer, and which deletions a new script gets.
 import { status as Code } from '@grpc/grpc-js';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { Sandbox } from '../../../src/jobs/projections/sandbox/sandbox.ts';
 import { ScriptThread } from '../../../src/jobs/projections/sandbox/thread.ts';
 import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
 import { systemClock } from '../../../src/lib/clock.ts';
+import { eventually } from '../../support/eventually.ts';
 import { startService } from '../../support/grpc/grpc-service.ts';
 import { headers, streamsClient } from '../../support/kurrent/raw-streams.ts';
 import { callMethod, encodeFields } from '../../support/kurrent/sample-calls.ts';
@@ -107,4 +108,80 @@ it('creates a deleted projection anew, also while its runner still pauses', asyn
   await job.delete('p', 'output', call);
   await job.create(creation, call);
   expect(await job.list(call)).toMatchObject([{ name: 'p' }]);
+});
+
+const CLOSES = '$deleted(s) { s.all = []; emit("closed", "T", {}) }, $any';
+const PLAIN = collecting('fromCategory("s").foreachStream()');
+const CLOSING = PLAIN.replace('$any', CLOSES);
+const OTHER_SOURCE = CLOSING.replace('"s"', '"other"');
+const BY_ID = collecting('fromCategory("s").partitionBy((e) => e.streamId)');
+const THEIRS = { kurrentRules: true };
+const OURS = { kurrentRules: false };
+
+it.each([
+  ['adds $deleted', { script: PLAIN, ...THEIRS }, { script: CLOSING }],
+  ["leaves KurrentDB's rules", { script: PLAIN, ...THEIRS }, OURS],
+  ['begins to use foreachStream', { script: BY_ID, ...OURS }, { script: CLOSING }],
+  ["begins to use foreachStream under KurrentDB's rules", { script: BY_ID, ...THEIRS }, { script: CLOSING }],
+  ['brings a source back', { script: OTHER_SOURCE, ...OURS }, { script: CLOSING }],
+])('handles only later deletions after an update that %s', async (_, first, update) => {
+  await using scene = await Scene.open();
+  const leader = await scene.lead();
+  const streams = ['s-1', 's-2'];
+  for (const streamId of streams) await add(leader.client, streamId, 1);
+  const script = first.script === OTHER_SOURCE ? CLOSING : first.script;
+  await leader.client.serverProjections.create('p', script, { emit: true, kurrentRules: first.kurrentRules });
+  await collected(leader.client, 'p');
+  await leader.client.serverProjections.update('p', first);
+  for (const streamId of streams) await leader.client.deleteStream(streamId);
+  await add(leader.client, 's-1', 2);
+  await collected(leader.client, 'p');
+  await leader.client.serverProjections.update('p', update);
+  await leader.job.close();
+
+  const { client } = await scene.lead();
+  for (const streamId of streams) {
+    await add(client, streamId, 3);
+    const before = await collected(client, 'p', streamId);
+    expect(before).toContain(1);
+    await client.setStreamMetadata(streamId, { maxCount: 9 });
+    expect(await collected(client, 'p', streamId)).toEqual(before);
+  }
+  expect(await texts(client, 'closed')).toEqual([]);
+
+  const now = Date.now();
+  await eventually('a later time', () => Date.now() > now);
+  await client.serverProjections.stop('p');
+  await client.deleteStream('s-1');
+  await client.setStreamMetadata('s-1', { maxCount: 8 });
+  await client.serverProjections.start('p');
+  expect((await collected(client, 'p', 's-1')) ?? []).toEqual([]);
+});
+
+it("begins no partition for an old deletion after a change to KurrentDB's rules, until a reset", async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await add(client, 's-1', 1);
+  await client.deleteStream('s-1');
+  await client.serverProjections.create('p', CLOSING, { emit: true });
+  await collected(client, 'p');
+  await client.serverProjections.update('p', THEIRS);
+  await client.setStreamMetadata('s-1', { maxCount: 9 });
+  await add(client, 's-1', 2, 3);
+  expect([await collected(client, 'p', 's-1'), await texts(client, 'closed')]).toEqual([[2, 3], []]);
+  await client.serverProjections.reset('p');
+  expect([await collected(client, 'p', 's-1'), await texts(client, 'closed')]).toEqual([[2, 3], ['{}']]);
+});
+
+it('gives a new $deleted the deletions that a stopped projection has not reached', async () => {
+  await using scene = await Scene.open();
+  const { client } = await scene.lead();
+  await add(client, 's-1', 1);
+  await client.serverProjections.create('p', PLAIN, { emit: true, ...THEIRS });
+  await collected(client, 'p');
+  await client.serverProjections.stop('p');
+  await client.deleteStream('s-1');
+  await client.serverProjections.update('p', { script: CLOSING });
+  await client.serverProjections.start('p');
+  expect([await collected(client, 'p', 's-1'), await texts(client, 'closed')]).toEqual([[], ['{}']]);
 });

@@ -32,7 +32,7 @@ import { writeFenced } from './progress.ts';
 import { creationParts, firstCheckpoint, namesEverUsed, readProjections } from './records.ts';
 import type { Checkpoint, Definition, StoredProjection } from './records.ts';
 import { Runner, SPARE_SCRIPTS } from './runner.ts';
-import type { RunnerParts } from './runner.ts';
+import type { RunnerParts } from './runner-parts.ts';
 import type { Script, ScriptDefinition } from './sandbox/script.ts';
 import { KURRENT_SCRIPTS, SYSTEM_NAMES, SYSTEM_SCRIPTS } from './sandbox/system-scripts.ts';
 import { changeOfSource } from './source-history.ts';

@@ -16,7 +16,7 @@ import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { unlessAborted, withAnySignal } from '../../lib/flow/deadline.ts';
 import { MiB } from '../../lib/sizes.ts';
-import type { EventPipeline } from '../../pipeline/event-pipeline.ts';
+import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
 import type { Store } from '../../ports/store.ts';
 import type { AccessControl, ProjectionGuard } from '../../security/access-control.ts';
 import { NO_OWNER } from '../../security/owner.ts';
@@ -47,7 +47,7 @@ import type { DescriptionParts } from './status/status.ts';
 import { Turns } from './turns.ts';
 
 export interface ProjectionsOptions extends Pick<SandboxOptions, 'memoryFor'> {
-  readonly pipeline: Pick<EventPipeline, 'append'>;
+  readonly pipeline: CallerPipeline;
   readonly store: Store;
   readonly leadership: Leadership;
   readonly access: Pick<AccessControl, 'actingFor'> & DescriptionParts['access'];

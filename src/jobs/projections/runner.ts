@@ -5,65 +5,39 @@
  * stopped, faulted or behind. A fault is kept only in memory, and the next leader meets it again.
  */
 import { isStoreError } from '../../domain/errors.ts';
-import type { StoreError } from '../../domain/errors.ts';
 import { LEVEL_0_4, LEVEL_0_5 } from '../../domain/feature-level.ts';
 import { projectionError } from '../../domain/server-projection.ts';
 import type { ServerProjectionImport, ServerProjectionStatus } from '../../domain/server-projection.ts';
 import { defined } from '../../lib/assert.ts';
 import { delay } from '../../lib/clock.ts';
-import type { Clock } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { allEnded } from '../../lib/flow/all-ended.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { ConditionWaiters } from '../../lib/flow/condition-waiters.ts';
-import type { AccessControl } from '../../security/access-control.ts';
 import { countFailures, FailureLog } from '../../telemetry/keep-trying.ts';
-import type { Logger } from '../../telemetry/logger.ts';
 import { clear, hasManyStates } from './erasing/clearing.ts';
 import type { Removals } from './erasing/clearing.ts';
 import { followErasures, rebuildErased } from './erasing/erasure-follower.ts';
 import type { FollowerParts } from './erasing/erasure-follower.ts';
 import { checkExposure } from './erasing/exposure.ts';
-import type { Sweeps } from './erasing/sweeps.ts';
+import { eraseOutputSnapshots } from './erasing/output-snapshots.ts';
 import { Feed } from './feed.ts';
-import type { FeedParts } from './feed.ts';
 import { appendResults, checkImportable, importProgress, stateParts } from './imported-states.ts';
 import { findMissed } from './missed-events.ts';
 import { markedId } from './output.ts';
 import { OwnerRights } from './owner-rights.ts';
 import { Progress } from './progress.ts';
-import type { WriteParts } from './progress.ts';
 import { ReadAhead } from './read-ahead.ts';
 import { completeEnd, creationParts, definitionPart, firstCheckpoint, movedTo, withUpstream } from './records.ts';
 import type { Checkpoint, Definition, StoredProjection } from './records.ts';
 import { LOGS_MAX, Round } from './round.ts';
 import type { Fault } from './round.ts';
-import type { Sandbox } from './sandbox/sandbox.ts';
+import type { RunnerParts } from './runner-parts.ts';
 import type { Script } from './sandbox/script.ts';
 import { ErasedState, States } from './states.ts';
-import type { StateCache } from './states.ts';
 import type { Transaction } from './transaction.ts';
 import { roundTimer } from './turns.ts';
-import type { Turn, Turns } from './turns.ts';
-
-/** What the runners of one instance share. */
-export interface RunnerParts extends WriteParts, FeedParts {
-  readonly clock: Clock;
-  readonly logger: Logger;
-  readonly access: Pick<AccessControl, 'actingFor'>;
-  readonly sandbox: Sandbox;
-  readonly cache: StateCache;
-  readonly sweeps: Sweeps;
-  readonly turns: Turns;
-  /** Returns why the disks have no room for new events, or null. */
-  readonly refuseEvents: () => StoreError | null;
-  /** Returns why a reset or deletion must wait for its earlier erasures, or null. */
-  readonly refuseClearing: () => StoreError | null;
-  /** Returns whether every member would follow an erasure into a truncated stream of states. */
-  readonly mayTruncate: () => boolean;
-  /** Returns the next revision of `$erasures`. */
-  readonly erasuresEnd: () => number;
-}
+import type { Turn } from './turns.ts';
 
 /** A change by a user. The runner takes over the script. */
 export interface Change {
@@ -108,6 +82,8 @@ export class Runner {
   readonly #mutex = new ConcurrencyLimit(1);
   readonly #failureLog: FailureLog;
   #removals: Removals | null = null;
+  /** Its own erasures below this revision of `$erasures` have reached the snapshots. */
+  #snapshotsEnd = 0;
   #tombstoned: string | null = null;
   #failures = 0;
   #hasFailedAtErasures = false;
@@ -411,7 +387,15 @@ export class Runner {
   #followerParts(feed: Feed): FollowerParts {
     const { definition, states, relevantErasuresEnd } = this;
     const { store } = this.#parts;
-    return { definition, feed, states, relevantErasuresEnd, progress: this.#progress, store, isLate: this.#timer() };
+    const calls = { eraseSnapshots: () => this.#eraseSnapshots(), isLate: this.#timer() };
+    return { definition, feed, states, relevantErasuresEnd, progress: this.#progress, store, ...calls };
+  }
+
+  async #eraseSnapshots(): Promise<number> {
+    const from = Math.max(this.#snapshotsEnd, this.checkpoint.erasuresEnd);
+    const end = this.#parts.erasuresEnd();
+    await eraseOutputSnapshots(this.#parts, this.definition.name, from, end);
+    return (this.#snapshotsEnd = end);
   }
 
   async #clear({ extent, deletes }: NonNullable<Checkpoint['clearing']>): Promise<void> {
@@ -420,6 +404,7 @@ export class Runner {
     if (this.#removals === null && (await hasManyStates(store, this.definition))) await this.#leaveStates(deletes);
     const refusal = this.#parts.refuseClearing();
     if (refusal !== null) throw refusal;
+    await this.#progress.advance({ erasuresEnd: await this.#eraseSnapshots() });
     const removals = this.#removals ?? clear(store, this.definition, extent);
     // After a failure, the removals begin again, because their last transaction may not be stored.
     this.#removals = null;

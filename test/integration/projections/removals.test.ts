@@ -1,10 +1,11 @@
 // Partitions of `foreachStream` when a deletion or erasure meets changes of metadata or rights.
 import { expect, it, vi } from 'vitest';
 import type { GraveyarClient } from '../../../src/client/index.ts';
-import { diskFull } from '../../../src/domain/errors.ts';
+import { diskFull, notServing } from '../../../src/domain/errors.ts';
 import { erasurePart } from '../../../src/jobs/projections/erasing/clearing.ts';
 import { eventually } from '../../support/eventually.ts';
 import { Scene } from '../../support/projections/scene.ts';
+import type { Leader } from '../../support/projections/scene.ts';
 import { add, collected, collecting, inStatus, texts } from '../../support/projections/scripts.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
 
@@ -260,3 +261,63 @@ it.each(['erasure', 'reset'])(
     expect(await scene.holds('{"all":["second"]}')).toBe(false);
   },
 );
+
+/** Returns a function that loads the data of a stream's events through a handler with snapshots. */
+function loader(client: GraveyarClient, streamId: string): () => Promise<string> {
+  const decider = {
+    initialState: () => '',
+    evolve: (all: string, { data }: { data?: unknown }) => all + JSON.stringify(data),
+    evolveErased: (all: string) => all,
+    decide: () => [],
+  };
+  return () =>
+    client
+      .typed()
+      .commandHandler(decider, { snapshots: { name: 'h', version: 1, every: 1 } })
+      .load(streamId);
+}
+
+const EMITTING = collecting('fromCategory("s")', 'emit("out-s-1", "T", e.data)');
+const TO_OUT = `${collecting(EACH)}.outputTo("list", "out-{0}")`;
+
+it.each<[string, string, (client: GraveyarClient, signal: AbortSignal) => Promise<unknown>]>([
+  ['a rebuild', TO_OUT, () => Promise.resolve()],
+  ['a reset', EMITTING, (client, signal) => client.serverProjections.reset('p', { signal })],
+  ['a deletion', EMITTING, (client, signal) => client.serverProjections.delete('p', { eraseOutput: true, signal })],
+])('erases the snapshots of its output in %s, whichever write ends a leader', async (_, script, follow) => {
+  for (let writes = 0, hasEnded = true; hasEnded; writes++) {
+    await using scene = await Scene.open();
+    const first = await scene.lead();
+    const { client } = first;
+    await add(client, 'out-s-1', 'first');
+    await add(client, 's-1', 'Ann Smith', 'Ben');
+    await client.serverProjections.create('p', script, { emit: true });
+    await collected(client, 'p');
+    await add(client, 'out-s-1', 'last');
+    const load = loader(client, 'out-s-1');
+    expect(await load()).toContain('Ann Smith');
+
+    let left = writes;
+    first.intercept = async (go) => {
+      if (left-- > 0) return go();
+      throw notServing('the leader has ended');
+    };
+    const position = await client.eraseEvents('s-1', [0], REASON);
+    const isDone = async ({ job }: Leader): Promise<boolean> => {
+      const { pending, holding } = await job.reachOf(position, new AbortController().signal);
+      return pending.length + holding.length === 0;
+    };
+    const call = new AbortController();
+    const following = follow(client, call.signal).catch((error: unknown) => expect(error).toBe(call.signal.reason));
+    await eventually('the end of the work or of the leader', async () => left < 0 || (await isDone(first)));
+    hasEnded = left < 0;
+    call.abort();
+    await first.job.close();
+    await following;
+    const next = await scene.lead();
+    if (writes === 0) await follow(next.client, new AbortController().signal);
+    await eventually('the erasure', () => isDone(next));
+    expect(await scene.holds('Ann Smith'), `after ${writes} writes`).toBe(false);
+    expect(await loader(next.client, 'out-s-1')()).toContain('last');
+  }
+});

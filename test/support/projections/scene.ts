@@ -41,8 +41,9 @@ export class Scene extends AsyncDisposableStack {
     const { store, pipeline } = this;
     const hooks: Pick<Leader, 'intercept'> = { intercept: (go) => go() };
     const append: EventPipeline['append'] = (one, signal) => hooks.intercept(() => pipeline.append(one, signal), one);
+    const intercepted = Object.create(pipeline, { append: { value: append } }) as EventPipeline;
     const leadership = new InterruptedLeadership();
-    const job = new Projections({ ...UNSECURED, store, leadership, pipeline: { append }, ...options });
+    const job = new Projections({ ...UNSECURED, store, leadership, pipeline: intercepted, ...options });
     const service = await startService({ pipeline, projections: job });
     this.defer(service.stop);
     this.defer(() => job.close());

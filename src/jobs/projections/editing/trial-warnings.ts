@@ -5,7 +5,8 @@ import { changesInit, INIT_CHANGED } from '../../../domain/projection-init.ts';
 import { LINK_TYPE } from '../../../domain/query/derived-stream.ts';
 import { Feed } from '../feed.ts';
 import type { Round, RoundParts } from '../round.ts';
-import type { Runner, RunnerParts } from '../runner.ts';
+import type { RunnerParts } from '../runner-parts.ts';
+import type { Runner } from '../runner.ts';
 import { Selection } from '../sandbox/selection.ts';
 
 /** The search for any event of the source takes at most about this long. */

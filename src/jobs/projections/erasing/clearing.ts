@@ -54,11 +54,16 @@ export function originOf({ metadata }: RecordedEvent): Origin | null {
   return typeof members?.['projection'] === 'string' ? (members as unknown as Origin) : null;
 }
 
+/** Returns the reason that a projection gives for its erasures. */
+export function reasonOf(name: string): string {
+  return `outdated data of server projection "${name}"`;
+}
+
 /** Returns the part that erases events of a stream. Without ranges, it erases all of them. */
 export function erasurePart(origin: Origin, streamId: string, ranges: ErasureRequest['ranges']): StreamAppend {
   const metadata = Buffer.from(JSON.stringify({ requestedBy: '', ...origin }));
   const events = [{ ...jsonEvent(ERASURE_EVENT_TYPE, {}), metadata }];
-  const erasure = { streamId, ranges, reason: `outdated data of server projection "${origin.projection}"` };
+  const erasure = { streamId, ranges, reason: reasonOf(origin.projection) };
   return { streamId: ERASURES_STREAM, events, expectedVersion: ANY, erasure };
 }
 

@@ -25,6 +25,8 @@ export interface FollowerParts {
   readonly store: StoreReads;
   /** The erasures from this revision on are known not to concern the projection. */
   readonly relevantErasuresEnd: number;
+  /** Erases the snapshots of the output that the projection has erased so far. */
+  readonly eraseSnapshots: () => Promise<unknown>;
   /** Says when to leave the remaining erasures to the next step. */
   readonly isLate: () => boolean;
 }
@@ -92,7 +94,7 @@ export async function rebuildErased(
 
 /** Further erasures find nothing to do until the rebuild, so they all share it. */
 async function erasePartition(
-  { definition, feed, states, progress, store }: FollowerParts,
+  { definition, feed, states, progress, store, eraseSnapshots }: FollowerParts,
   partition: string,
   via: readonly string[],
   revision: number,
@@ -103,6 +105,7 @@ async function erasePartition(
   for await (const parts of eraseResults(store, definition, feed.script.definition, partition, origin)) {
     await progress.commit({}, parts);
   }
+  await eraseSnapshots();
   const deferredFrom = progress.current.deferredFrom ?? revision;
   const change = { erasuresEnd: revision + 1, deferredFrom, erasedAt: store.appliedEnd };
   await progress.commit(change, [erasurePart({ ...origin, partition }, streamId, null)], () =>

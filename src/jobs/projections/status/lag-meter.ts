@@ -7,7 +7,8 @@
 import type { ProjectionGauges } from '../../../domain/server-projection.ts';
 import { waitAtMost } from '../../../lib/flow/deadline.ts';
 import { FailureLog } from '../../../telemetry/keep-trying.ts';
-import type { Runner, RunnerParts } from '../runner.ts';
+import type { RunnerParts } from '../runner-parts.ts';
+import type { Runner } from '../runner.ts';
 import { statusInMemory, lagOf } from './status.ts';
 
 type MeterParts = Pick<RunnerParts, 'store' | 'clock' | 'logger'>;

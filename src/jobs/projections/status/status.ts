@@ -8,7 +8,8 @@ import { etagOf } from '../editing/etag.ts';
 import type { Feed } from '../feed.ts';
 import { missedWarnings } from '../missed-events.ts';
 import { completeEnd } from '../records.ts';
-import type { Runner, RunnerParts } from '../runner.ts';
+import type { RunnerParts } from '../runner-parts.ts';
+import type { Runner } from '../runner.ts';
 import { faultText } from '../sandbox/script.ts';
 import { scriptWarnings } from './script-warnings.ts';
 

@@ -1,6 +1,7 @@
 /**
  * Cluster administration: the members, their state, and membership changes. Any member can answer.
  */
+import type { RemovedOutput } from '../domain/removal/erasure-advice.ts';
 import type { ClientList } from '../domain/connected-client.ts';
 import type { ErasureWork } from '../domain/removal/erasure-work.ts';
 import {
@@ -38,6 +39,8 @@ export interface ErasureProgress {
   readonly pendingProjections?: readonly string[];
   /** The deleted server projections whose output may hold derived data, if there are any. */
   readonly deletedProjections?: readonly string[];
+  /** Removed events that may be a projection's output, until you erase them, if there are any. */
+  readonly removedOutput?: readonly RemovedOutput[];
   /** All members, sorted by name. */
   readonly members: readonly {
     readonly id: number;
@@ -248,6 +251,7 @@ function erasureOf(answer: GetErasureResponse): ErasureProgress {
     sweepingProjections,
     pendingProjections,
     deletedProjections,
+    removedOutput,
     ...always
   } = answer;
   const rest = {
@@ -257,6 +261,7 @@ function erasureOf(answer: GetErasureResponse): ErasureProgress {
     ...(sweepingProjections.length === 0 ? {} : { sweepingProjections }),
     ...(pendingProjections.length === 0 ? {} : { pendingProjections }),
     ...(deletedProjections.length === 0 ? {} : { deletedProjections }),
+    ...(removedOutput.length === 0 ? {} : { removedOutput }),
   };
   if (archive === undefined) return rest;
   return { ...rest, archive: { ...archive, error: textOrNull(archive.error), caveat: textOrNull(archive.caveat) } };

@@ -1,7 +1,7 @@
 /**
  * Erasing events: the requests, and waiting until all members have carried out an erasure.
  */
-import { APPENDED_MEANWHILE, projectionLabel } from '../domain/removal/erasure-advice.ts';
+import { APPENDED_MEANWHILE, describeRemovedOutput, projectionLabel } from '../domain/removal/erasure-advice.ts';
 import { selectsNothing } from '../domain/removal/erasure-sum.ts';
 import type { ErasurePage } from '../domain/removal/erasure-sum.ts';
 import { HIDDEN_NAME } from '../domain/removal/erasure.ts';
@@ -116,6 +116,7 @@ function leftBy({
   projectionsToReset = [],
   sweepingProjections = [],
   deletedProjections = [],
+  removedOutput = [],
   archive,
   caveat,
 }: ErasureProgress): string[] {
@@ -128,6 +129,7 @@ function leftBy({
     ...deletedProjections.map(
       (name) => `the output of ${projectionLabel(name, 'deleted server projection')} may hold derived data`,
     ),
+    ...removedOutput.map(describeRemovedOutput),
     ...(archive?.caveat == null ? [] : [`the archive ${archive.target} may keep the content: ${archive.caveat}`]),
     ...(caveat === undefined ? [] : [caveat]),
   ];

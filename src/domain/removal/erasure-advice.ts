@@ -4,11 +4,19 @@
 import { counted } from '../../lib/text/quantities.ts';
 import { HIDDEN_NAME } from './erasure.ts';
 
+/** Removed events that a server projection may have written: the revisions from 0 to the last. */
+export interface RemovedOutput {
+  readonly projection: string;
+  readonly streamId: string;
+  readonly lastRevision: number;
+}
+
 /** The server projections that the status of an erasure names. */
 export interface NamedProjections {
   readonly projectionsToReset?: readonly string[] | undefined;
   readonly sweepingProjections?: readonly string[] | undefined;
   readonly deletedProjections?: readonly string[] | undefined;
+  readonly removedOutput?: readonly RemovedOutput[] | undefined;
 }
 
 /** Data that a server projection may have derived from erased events. */
@@ -55,7 +63,7 @@ export function describeMatches(events: number, streams: number): string {
 
 /** Lists what the erasure at `position` does not reach, in the order in which to take the steps. */
 export function derivedData(named: NamedProjections, position: number): DerivedData[] {
-  const { projectionsToReset = [], sweepingProjections = [], deletedProjections = [] } = named;
+  const { projectionsToReset = [], sweepingProjections = [], deletedProjections = [], removedOutput = [] } = named;
   const holds = (name: string, kind?: string): string => `${projectionLabel(name, kind)} may hold derived data`;
   const ifVisible = (name: string, data: DerivedData): DerivedData =>
     name === HIDDEN_NAME
@@ -73,5 +81,13 @@ export function derivedData(named: NamedProjections, position: number): DerivedD
         step: { tag: `$projection:${name}` },
       }),
     ),
+    ...removedOutput.map((one) => ifVisible(one.projection, { text: describeRemovedOutput(one) })),
   ];
+}
+
+/** Says where a projection may have output that it cannot erase, and what to erase. */
+export function describeRemovedOutput({ projection, streamId, lastRevision }: RemovedOutput): string {
+  const text = `the removed output of ${projectionLabel(projection)} may hold derived data`;
+  if (projection === HIDDEN_NAME) return text;
+  return `${text} until you erase the revisions 0..${lastRevision} of stream "${streamId}"`;
 }

@@ -9,7 +9,7 @@ import type { Projections } from '../../jobs/projections/projections.ts';
 import type { ArchiveErasure, Backups } from '../../ports/backups.ts';
 import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
 import { GetErasureRequest, GetErasureResponse } from '../../wire/gen/graveyar/v1/cluster.ts';
-import type { ErasingArchive } from '../../wire/gen/graveyar/v1/cluster.ts';
+import type { ErasingArchive, RemovedOutput } from '../../wire/gen/graveyar/v1/cluster.ts';
 import { decodeRequest } from '../../wire/request-reader.ts';
 import type { UnaryMethod } from '../calls/unary-call.ts';
 
@@ -42,10 +42,18 @@ export function getErasure(
         sweepingProjections: shown(sweeping).filter((name) => !needingReset.includes(name)),
         pendingProjections: shown(pending),
         deletedProjections: shown(abandoned),
+        removedOutput: shownOutput(reach?.removedOutput, shownName),
       };
     },
     encode: (response) => GetErasureResponse.encode(response).finish(),
   };
+}
+
+/** The id of a result stream may contain a partition's key, so it is hidden with the projection. */
+function shownOutput(all: readonly RemovedOutput[] | undefined, shownName: (name: string) => string): RemovedOutput[] {
+  const visible = all?.filter(({ projection }) => shownName(projection) !== HIDDEN_NAME) ?? [];
+  const hidden = { projection: HIDDEN_NAME, streamId: '', lastRevision: 0 };
+  return visible.length < (all?.length ?? 0) ? [...visible, hidden] : visible;
 }
 
 /** The error and the caveat may quote the target, so they are hidden with it. */

@@ -10,6 +10,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { LEVEL_0_3, LEVEL_0_4, LEVEL_0_5 } from '../../domain/feature-level.ts';
 import { limits } from '../../domain/limits.ts';
 import type { ServerProjectionTrial } from '../../domain/projection-trial.ts';
+import type { RemovedOutput } from '../../domain/removal/erasure-advice.ts';
 import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { isSystemStream, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
 import { projectionError, validateProjectionName } from '../../domain/server-projection.ts';
@@ -24,6 +25,7 @@ import type { TrialRange } from './editing/trial.ts';
 import { oldestOutput } from './erasing/clearing.ts';
 import { reachOf } from './erasing/erasure-reach.ts';
 import type { PlacedErasure, Reach } from './erasing/erasure-reach.ts';
+import { OpenNotes } from './erasing/unknown-authors.ts';
 import { coversResultsOf, isOutputOf, validateTarget } from './output.ts';
 import type { NamedScript } from './output.ts';
 import { OwnerRights } from './owner-rights.ts';
@@ -42,6 +44,8 @@ import { erasuresAmong } from './store-events.ts';
 export interface ErasureReach extends Reach {
   /** The deleted projections that have left output. No erasure reaches it. */
   readonly abandoned: readonly string[];
+  /** The removed events that may be output, and that only a user can decide to erase. */
+  readonly removedOutput: readonly RemovedOutput[];
   /** The erasures that the projections have added lie at or below this position. */
   readonly position: number;
 }
@@ -54,11 +58,13 @@ export class Directory implements JobInstance {
   /** Creations and updates take turns, because each is checked against all other projections. */
   readonly #defining = new ConcurrencyLimit(1);
   readonly #reaches = new Map<number, ErasureReach>();
+  readonly #notes: OpenNotes;
   #erasuresEnd = 0;
   #listeners: (() => void)[] = [];
 
   private constructor(parts: Omit<RunnerParts, 'erasuresEnd'>) {
     this.parts = { ...parts, erasuresEnd: () => this.#erasuresEnd };
+    this.#notes = new OpenNotes(parts.store);
     setMaxListeners(0, parts.signal);
   }
 
@@ -183,9 +189,14 @@ export class Directory implements JobInstance {
     // The erased states of a deleted projection may still be on the disks.
     const wasEverUsed = isInUse || (await namesEverUsed(store).next()).done !== true;
     const erasure = wasEverUsed ? await this.#erasureAt(position) : null;
-    if (erasure === null) return { holding: [], sweeping: [], pending: [], abandoned, position };
+    if (erasure === null) return { holding: [], sweeping: [], pending: [], abandoned, removedOutput: [], position };
     const subjects = [...this.runners, ...sweeps.running.map((sweep) => ({ ...sweep, isStuck: false }))];
-    const found = { ...reachOf(erasure, subjects, abandoned), abandoned };
+    // The notes are read last, because a projection stores them while it is still named.
+    const found = {
+      ...reachOf(erasure, subjects, abandoned),
+      abandoned,
+      removedOutput: await this.#notes.list(signal),
+    };
     // The position must stand still, or a wait would never end while others go on erasing.
     const known = this.#reaches.get(position);
     if (known !== undefined && isDeepStrictEqual(known, { ...found, position: known.position })) return known;

@@ -80,9 +80,18 @@ export function causeOf(event: RecordedEvent): Cause {
  * Returns whether the projection wrote the event. The tag alone would also match the output of an
  * earlier projection with this name, and the events of an application that copies tags.
  */
-export function isOutputOf({ id, name }: Definition, event: RecordedEvent): boolean {
-  const hasId = event.id.endsWith(id.slice(-MARK_DIGITS)) && event.id === withChecksum(event.id, event.streamId);
-  return hasId && event.tags.includes(authorTag(name));
+export function isOutputOf(definition: Definition, event: RecordedEvent): boolean {
+  return hasOutputId(definition, event.id, event.streamId) && event.tags.includes(authorTag(definition.name));
+}
+
+/** Returns whether the projection has made this id for an event of this stream. */
+export function hasOutputId({ id }: Definition, eventId: string, streamId: string): boolean {
+  return eventId.endsWith(id.slice(-MARK_DIGITS)) && eventId === withChecksum(eventId, streamId);
+}
+
+/** Returns a new id for which {@link hasOutputId} holds. */
+export function outputId({ id }: Definition, streamId: string): string {
+  return withChecksum(markedId(id), streamId);
 }
 
 /** Returns a new UUID that ends with the digits by which a projection recognizes its output. */
@@ -92,20 +101,20 @@ export function markedId(projectionId: string): string {
 
 /** Returns the event to store. */
 export function outputEvent(
-  { id, name }: Definition,
+  definition: Definition,
   { streamId, type, data, metadata }: Emitted,
   cause: Cause,
   tags: readonly string[],
 ): ProposedEvent {
   return {
-    id: withChecksum(markedId(id), streamId),
+    id: outputId(definition, streamId),
     type,
     data: Buffer.from(data),
     contentType: TEXT_TYPES.includes(type) || data === '' ? '' : 'application/json',
     metadata: Buffer.from(
       withMember(withMember(metadata, '$correlationId', cause.correlationId), '$causedBy', cause.id),
     ),
-    tags: [authorTag(name), ...new Set(cause.ancestors.map((ancestor) => VIA_TAG + ancestor)), ...tags],
+    tags: [authorTag(definition.name), ...new Set(cause.ancestors.map((ancestor) => VIA_TAG + ancestor)), ...tags],
   };
 }
 
@@ -134,10 +143,15 @@ export function resultStream(name: string, script: ScriptDefinition): string {
   return script.resultStream ?? `${RESULTS_PREFIX}${name}-result`;
 }
 
+/** Returns the texts between which a partition's key stands in the id of its result stream. */
+export function aroundPartition(name: string, script: ScriptDefinition): string[] {
+  return (script.partitionResultStream ?? `${RESULTS_PREFIX}${name}-{0}-result`).split('{0}');
+}
+
 /** Returns the stream with the results of a partition. A key that does not fit becomes a hash. */
 export function partitionResultStream({ id, name }: Definition, script: ScriptDefinition, partition: string): string {
   if (partition === '') return resultStream(name, script);
-  const around = (script.partitionResultStream ?? `${RESULTS_PREFIX}${name}-{0}-result`).split('{0}');
+  const around = aroundPartition(name, script);
   const streamId = around.join(partition);
   const fits = Buffer.byteLength(streamId) <= limits.streamIdBytes && !/[\p{Cc}\p{Cs}]/u.test(partition);
   return fits ? streamId : around.join(partitionHash(id, partition));

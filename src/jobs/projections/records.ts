@@ -6,7 +6,6 @@
  */
 import type { ExpectedVersion, StreamAppend } from '../../domain/append.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
-import { limits } from '../../domain/limits.ts';
 import { METADATA_EVENT_TYPE, metadataStreamOf } from '../../domain/removal/stream-metadata.ts';
 import { CHECKPOINT_TYPE, DEFINITIONS } from '../../domain/server-projection.ts';
 import type { ServerProjectionFault } from '../../domain/server-projection.ts';
@@ -14,7 +13,7 @@ import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Owner } from '../../security/owner.ts';
 import { jsonEvent, keepNewest } from '../job-events.ts';
 import type { ScriptDefinition } from './sandbox/script.ts';
-import { newestEvent } from './store-events.ts';
+import { newestEvent, streamIdsWith } from './store-events.ts';
 
 export interface Definition {
   readonly name: string;
@@ -292,14 +291,10 @@ export function namesEverUsed(store: StoreReads): AsyncGenerator<string> {
 
 /** Yields what follows the prefix in the id of each stream that has it. */
 async function* namesAfter(store: StoreReads, prefix: string): AsyncGenerator<string> {
-  for (let after: string | null = null; ;) {
-    const ids: string[] = (await store.listStreams(prefix, after, limits.pageSize)).map(({ streamId }) => streamId);
-    yield* ids.map((streamId) => streamId.slice(prefix.length));
-    if (ids.length < limits.pageSize) return;
-    after = ids.at(-1) ?? null;
-  }
+  for await (const streamId of streamIdsWith(store, prefix)) yield streamId.slice(prefix.length);
 }
 
-function jsonOf({ data }: RecordedEvent): unknown {
+/** Decodes the data of an event that the job has written. */
+export function jsonOf({ data }: RecordedEvent): unknown {
   return JSON.parse(new TextDecoder().decode(data));
 }

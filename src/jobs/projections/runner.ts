@@ -401,11 +401,14 @@ export class Runner {
   async #clear({ extent, deletes }: NonNullable<Checkpoint['clearing']>): Promise<void> {
     const { store, cache, erasuresEnd } = this.#parts;
     this.logs = [];
+    // A reset must work without the script. The first step after it reports a failed load.
+    if (this.#removals === null && extent === 'output') await this.#loadFeed().catch(() => null);
     if (this.#removals === null && (await hasManyStates(store, this.definition))) await this.#leaveStates(deletes);
     const refusal = this.#parts.refuseClearing();
     if (refusal !== null) throw refusal;
     await this.#progress.advance({ erasuresEnd: await this.#eraseSnapshots() });
-    const removals = this.#removals ?? clear(store, this.definition, extent);
+    const author = { ...this.definition, emptyAt: this.checkpoint.emptyAt };
+    const removals = this.#removals ?? clear(store, author, extent, this.feed?.script.definition ?? null);
     // After a failure, the removals begin again, because their last transaction may not be stored.
     this.#removals = null;
     const next = await removals.next();
@@ -432,12 +435,8 @@ export class Runner {
   /** Hands the states to a sweep, and takes a new id, under which there are no states. */
   async #leaveStates(deletes: boolean): Promise<void> {
     const { sweeps, store, cache } = this.#parts;
-    if (!deletes) {
-      // A reset must work without the script. The first step after it reports a failed load.
-      const feed = await this.#loadFeed().catch(() => null);
-      // The id is part of the names of some result streams, on which subscribers rely.
-      if (feed?.script.definition.outputsResults !== false) return;
-    }
+    // The id is part of the names of some result streams, on which subscribers rely.
+    if (!deletes && this.feed?.script.definition.outputsResults !== false) return;
     const sweep = sweeps.plan(this.definition, this.checkpoint);
     if (sweep === null) return;
     const definition = { ...this.definition, id: markedId(this.definition.id) };

@@ -4,6 +4,7 @@
  */
 import { isStoreError } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
+import { limits } from '../../domain/limits.ts';
 import { decodeErasure, ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { Erasure } from '../../domain/removal/erasure.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
@@ -47,6 +48,16 @@ export async function eventFrom(store: StoreReads, streamId: string, from: numbe
   }
   for await (const [first] of streamChunks(store, streamId, from)) if (first !== undefined) return first;
   return null;
+}
+
+/** Yields the id of each stream that has the prefix. */
+export async function* streamIdsWith(store: StoreReads, prefix: string): AsyncGenerator<string> {
+  for (let after: string | null = null; ;) {
+    const ids: string[] = (await store.listStreams(prefix, after, limits.pageSize)).map(({ streamId }) => streamId);
+    yield* ids;
+    if (ids.length < limits.pageSize) return;
+    after = ids.at(-1) ?? null;
+  }
 }
 
 /** Returns whether the stream can never have events again. */

@@ -67,7 +67,7 @@ export const PROJECTION_FAULTS: readonly PlantedFault[] = [
   {
     name: 'projection-reset-erases-foreign-events',
     mistake: "a reset erases an application's event that has copied a tag",
-    find: 'return hasId && event.tags',
+    find: 'return hasOutputId(definition, event.id, event.streamId) && event.tags',
     replace: 'return event.tags',
     caughtBy: FORGET,
   },

@@ -166,3 +166,94 @@ it.each([
   await scene.pipeline.append({ streams: [checkpointPart('p', older, ANY)], condition: null }, signal);
   expect(await named(await scene.lead(), last)).toEqual(['p']);
 });
+
+const EACH = collecting('fromCategory("south").foreachStream()');
+const CARDS = `${EACH}.outputTo("cards", "card-{0}")`;
+const CARD = 'card-south-1';
+
+/** Follows the advice to reset, and returns the streams that the status names then. */
+async function namedStreams(leader: Leader, position: number) {
+  if ((await named(leader, position)).length > 0) await reset(leader.client);
+  expect(await named(leader, position)).toEqual([]);
+  return (await leader.job.reachOf(position, signal)).removedOutput;
+}
+
+it.each([
+  ['results', CARDS],
+  ['results with keys', CARDS.replace('foreachStream()', 'partitionBy((e) => e.streamId)')],
+  ['results without partitions', `${SOUTH}.outputTo("${CARD}")`],
+  ['emitted events', collecting('fromStream("south-1")', `emit("${CARD}", "T", e.data)`)],
+])("erases its expired %s, but nobody else's events", async (_, script) => {
+  const { scene, leader, client } = await tenants(script);
+  await add(client, CARD, 'not its own');
+  await client.setStreamMetadata(CARD, { maxCount: 1 });
+  await add(client, 'south-1', 'Di', 'Ed');
+  await collected(client, 'p');
+  expect(await namedStreams(leader, await client.eraseStream('south-1', WHY))).toEqual([]);
+  const kept = await Promise.all(['Ann', 'Di', 'not its own'].map((text) => scene.holds(text)));
+  expect(kept).toEqual([false, false, true]);
+  expect(await namedStreams(leader, await client.eraseEvents('south-1', 'all', WHY))).toEqual([]);
+});
+
+it.each([
+  ['foreachStream', CARDS, CARD],
+  ['keys', CARDS.replace('foreachStream()', 'partitionBy((e) => e.streamId)'), CARD],
+  ['no partitions', `${SOUTH}.outputState()`, '$projections-p-result'],
+])('erases a result stream that has no readable event left, with %s', async (_, script, streamId) => {
+  const { scene, leader, client } = await tenants(script);
+  await client.setStreamMetadata(streamId, { truncateBefore: 99 });
+  expect(await namedStreams(leader, await client.eraseStream('south-1', WHY))).toEqual([]);
+  expect(await scene.holds('Ann')).toBe(false);
+});
+
+it.each<[string, (client: GraveyarClient) => Promise<unknown>]>([
+  ['is deleted', (client) => client.deleteStream(CARD)],
+  ['is tombstoned', (client) => client.deleteStream(CARD, { tombstone: true })],
+  ['forgets ids', (client) => client.setStreamMetadata(CARD, { truncateBefore: 2, forgetRemovedIds: true })],
+])('names a result stream that %s, until its removed events are erased', async (_, remove) => {
+  const { scene, leader, client } = await tenants(CARDS);
+  await remove(client);
+  const position = await client.eraseStream('south-1', WHY);
+  const left = [{ projection: 'p', streamId: CARD, lastRevision: 1 }];
+  expect(await namedStreams(leader, position)).toEqual(left);
+  await reset(client);
+  await client.serverProjections.delete('p', { eraseOutput: true });
+  await leader.job.close();
+  const next = await scene.lead();
+  await next.client.eraseEvents(CARD, [0], WHY);
+  expect(await namedStreams(next, position)).toEqual(left);
+  await next.client.eraseEvents(CARD, [1], WHY);
+  expect([await namedStreams(next, position), await scene.holds('Ann')]).toEqual([[], false]);
+});
+
+it('does not name a deleted result stream that was erased before', async () => {
+  const { leader, client } = await tenants(CARDS);
+  await client.eraseStream(CARD, WHY);
+  expect(await namedStreams(leader, await client.eraseStream('south-1', WHY))).toEqual([]);
+});
+
+it.each([
+  [10_000, []],
+  [10_001, [{ projection: 'p', streamId: CARD, lastRevision: 0 }]],
+])('looks at the ids of a limited number of removed events: %i', async (count, streams) => {
+  const { leader, client } = await tenants(CARDS);
+  for (let left = count - 2; left > 0; left -= 1000) {
+    await add(client, CARD, ...Array.from({ length: Math.min(left, 1000) }, () => 0));
+  }
+  await client.setStreamMetadata(CARD, { truncateBefore: count });
+  expect(await namedStreams(leader, await client.eraseStream('south-1', WHY))).toEqual(streams);
+});
+
+it('names 100 streams at a time', async () => {
+  const { leader, client } = await tenants(CARDS);
+  const streams = Array.from({ length: 101 }, (_, i) => `south-${100 + i}`);
+  await Promise.all(streams.map((streamId) => add(client, streamId, 'Di')));
+  await collected(client, 'p');
+  await Promise.all(streams.map((streamId) => client.deleteStream(`card-${streamId}`)));
+  await reset(client);
+  const position = await client.eraseStream('north-1', WHY);
+  const first = await namedStreams(leader, position);
+  expect(first).toHaveLength(100);
+  await Promise.all(first.map(({ streamId }) => client.eraseEvents(streamId, [0], WHY)));
+  expect(await namedStreams(leader, position)).toMatchObject([{ streamId: 'card-south-200' }]);
+});

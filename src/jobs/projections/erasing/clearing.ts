@@ -9,25 +9,37 @@ import type { RecordedEvent } from '../../../domain/event.ts';
 import { limits } from '../../../domain/limits.ts';
 import { ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../domain/removal/erasure.ts';
 import type { ErasureRequest } from '../../../domain/removal/erasure.ts';
-import { METADATA_EVENT_TYPE, metadataStreamOf, withTruncation } from '../../../domain/removal/stream-metadata.ts';
+import {
+  isSystemStream,
+  METADATA_EVENT_TYPE,
+  metadataStreamOf,
+  subjectOf,
+  withTruncation,
+} from '../../../domain/removal/stream-metadata.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import type { StoreReads } from '../../../ports/store-reads.ts';
 import { eventsOf } from '../../../record/stored-append.ts';
 import { jsonEvent } from '../../job-events.ts';
 import {
   ancestorsOf,
+  aroundPartition,
   authorTag,
   isOutputOf,
+  outputId,
   partitionResultStream,
   RESULT_TAG,
   RESULTS_PREFIX,
+  resultStream,
   resultTag,
 } from '../output.ts';
 import { ANY, deletionPart } from '../records.ts';
 import type { Definition, Extent } from '../records.ts';
 import type { ScriptDefinition } from '../sandbox/script.ts';
 import { STATE_TYPE, statesPrefix } from '../states.ts';
-import { eventFrom, streamChunks } from '../store-events.ts';
+import { eventFrom, streamChunks, streamIdsWith } from '../store-events.ts';
+import { findRemoved } from './removed-output.ts';
+import type { Author } from './removed-output.ts';
+import { notePart } from './unknown-authors.ts';
 
 /** Yields transactions. The caller must have committed each before it asks for the next. */
 export type Removals = AsyncGenerator<StreamAppend[], void, undefined>;
@@ -101,16 +113,14 @@ export async function* sweepStates(store: StoreReads, definition: Definition, fr
     while (ids.length > 0);
   }
   // After a salvage, a stream may have no state that a read finds.
-  yield* clear(store, definition, 'states');
+  yield* clearStates(store, definition);
 }
 
 function stateRemovals({ name, statesOf: projection = name }: Definition, ids: readonly string[]): StreamAppend[] {
   return ids.flatMap((streamId) => [deletionPart(streamId, ANY), erasurePart({ projection }, streamId, null)]);
 }
 
-/** Removes the streams of states, and the output within the extent. */
-export async function* clear(store: StoreReads, definition: Definition, extent: Extent): Removals {
-  const origin = { projection: definition.name };
+async function* clearStates(store: StoreReads, definition: Definition): Removals {
   const prefix = statesPrefix(definition.id);
   for (let after: string | null = null; ;) {
     const ids: string[] = (await store.listStreams(prefix, after, STREAMS_AT_ONCE)).map(({ streamId }) => streamId);
@@ -118,26 +128,66 @@ export async function* clear(store: StoreReads, definition: Definition, extent: 
     yield stateRemovals(definition, ids);
     after = ids.at(-1) ?? null;
   }
+}
+
+/** Removes the states, and the output within the extent. `script` is null if it does not load. */
+export async function* clear(
+  store: StoreReads,
+  author: Author,
+  extent: Extent,
+  script: ScriptDefinition | null,
+): Removals {
+  const origin = { projection: author.name };
+  yield* clearStates(store, author);
   if (extent === 'states') return;
-  yield* eraseOutput(store, definition, origin, authorTag(definition.name), extent === 'emitted');
+  yield* eraseOutput(store, author, origin, authorTag(author.name), extent === 'emitted');
+  if (extent !== 'output' || script?.outputsResults !== true) return;
+  // No tag leads to a result stream whose events are all removed, but such a stream has metadata.
+  yield await removedParts(store, author, origin, resultStream(author.name, script));
+  if (script.partitioning === 'none') return;
+  const around = aroundPartition(author.name, script);
+  const budget = { events: EVENTS_AT_ONCE };
+  for await (const id of streamIdsWith(store, metadataStreamOf(around[0] ?? ''))) {
+    const streamId = subjectOf(id) ?? id;
+    const fits = !isSystemStream(streamId) && streamId.endsWith(around.at(-1) ?? '');
+    // The pattern may also match the default result streams of another projection.
+    const parts = fits ? await removedParts(store, author, origin, streamId, false, budget) : [];
+    budget.events -= EVENTS_AT_ONCE / limits.pageSize;
+    if (parts.length === 0 && budget.events > 0) continue;
+    budget.events = EVENTS_AT_ONCE;
+    yield parts;
+  }
 }
 
 /** Removes the results of a partition of `foreachStream`. */
 export async function* eraseResults(
   store: StoreReads,
-  definition: Definition,
+  author: Author,
   script: ScriptDefinition,
   partition: string,
   origin: Origin,
 ): Removals {
-  const streamId = partitionResultStream(definition, script, partition);
-  if (script.outputsResults && streamId.startsWith(RESULTS_PREFIX)) {
-    // No tag finds the results that are deleted or have expired, but disks and backups have them.
-    const { heads } = await store.loadForDecision({ streams: new Map([[streamId, []]]) });
-    const end = (await eventFrom(store, streamId, 0))?.revision ?? (heads.get(streamId)?.lastRevision ?? -1) + 1;
-    if (end > 0) yield [erasurePart(origin, streamId, [[0, end - 1]])];
-  }
-  yield* eraseOutput(store, definition, origin, resultTag(definition, partition));
+  yield* eraseOutput(store, author, origin, resultTag(author, partition));
+  if (!script.outputsResults) return;
+  const parts = await removedParts(store, author, origin, partitionResultStream(author, script, partition));
+  if (parts.length > 0) yield parts;
+}
+
+/** Erases the output among a stream's removed events, and notes those of an unknown author. */
+async function removedParts(
+  store: StoreReads,
+  author: Author,
+  origin: Origin,
+  streamId: string,
+  isOwnStream = streamId.startsWith(`${RESULTS_PREFIX}${author.name}-`),
+  budget = { events: 0 },
+): Promise<StreamAppend[]> {
+  const { own, unknownBelow, examined } = await findRemoved(store, author, streamId, isOwnStream);
+  budget.events -= examined;
+  const parts = own.length === 0 ? [] : [erasurePart(origin, streamId, own)];
+  if (unknownBelow === 0) return parts;
+  const erasuresEnd = ((await store.stream(ERASURES_STREAM))?.lastRevision ?? -1) + 1;
+  return [...parts, notePart({ projection: author.name, streamId, lastRevision: unknownBelow - 1, erasuresEnd })];
 }
 
 /** Returns the oldest readable output of all projections that have had this name. */
@@ -153,13 +203,13 @@ export async function oldestOutput(store: StoreReads, name: string): Promise<Rec
 /** Removes the projection's output that has this tag. */
 async function* eraseOutput(
   store: StoreReads,
-  definition: Definition,
+  author: Author,
   origin: Origin,
   tag: string,
   keepsResults = false,
 ): Removals {
   const isDue = (event: RecordedEvent): boolean =>
-    isOutputOf(definition, event) &&
+    isOutputOf(author, event) &&
     event.tags.includes(tag) &&
     !(keepsResults && event.tags.some((one) => one.startsWith(RESULT_TAG)));
   for (let from = 0; ;) {
@@ -171,7 +221,9 @@ async function* eraseOutput(
     for (const { streamId, revision } of firsts) {
       if (budget.events <= 0) break;
       const ranges = await dueRanges(streamChunks(store, streamId, revision), isDue, budget);
-      parts.push(...(await removalOf(store, origin, streamId, ranges)));
+      parts.push(...(await removalOf(store, author, origin, streamId, ranges)));
+      // This comes last, so that it finds the events that have expired meanwhile.
+      parts.push(...(await removedParts(store, author, origin, streamId, undefined, budget)));
     }
     yield parts;
   }
@@ -216,20 +268,26 @@ async function dueRanges(
 /**
  * Erases the ranges. If the stream begins with the first range, its events also leave the stream.
  */
-async function removalOf(store: StoreReads, origin: Origin, streamId: string, ranges: Ranges): Promise<StreamAppend[]> {
-  const [first, ...others] = ranges;
+async function removalOf(
+  store: StoreReads,
+  author: Author,
+  origin: Origin,
+  streamId: string,
+  ranges: Ranges,
+): Promise<StreamAppend[]> {
+  const [first] = ranges;
   if (first === undefined) return [];
   const [from, to] = first;
-  if ((await eventFrom(store, streamId, 0))?.revision !== from) return [erasurePart(origin, streamId, ranges)];
-  // Results that a maximum count has hidden cannot be found, but may still be on a disk.
-  const erasure = erasurePart(origin, streamId, streamId.startsWith(RESULTS_PREFIX) ? [[0, to], ...others] : ranges);
+  const erasure = erasurePart(origin, streamId, ranges);
+  if ((await eventFrom(store, streamId, 0))?.revision !== from) return [erasure];
+  const change = { ...jsonEvent(METADATA_EVENT_TYPE, {}), id: outputId(author, streamId) };
   if ((await store.stream(streamId))?.lastRevision === to) {
-    return [deletionPart(streamId, { kind: 'revision', revision: to }), erasure];
+    return [{ ...deletionPart(streamId, { kind: 'revision', revision: to }), events: [change] }, erasure];
   }
   const document = await store.metadata(streamId);
   const truncation: StreamAppend = {
     streamId: metadataStreamOf(streamId),
-    events: [{ ...jsonEvent(METADATA_EVENT_TYPE, {}), data: withTruncation(document?.data ?? null, String(to + 1)) }],
+    events: [{ ...change, data: withTruncation(document?.data ?? null, String(to + 1)) }],
     expectedVersion: document === null ? { kind: 'no-stream' } : { kind: 'revision', revision: document.revision },
     change: 'set',
   };

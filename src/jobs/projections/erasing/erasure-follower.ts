@@ -102,7 +102,8 @@ async function erasePartition(
   const streamId = states.streamOf(partition);
   if (['absent', 'erased'].includes(await states.conditionOf(streamId))) return;
   const origin = { projection: definition.name, via };
-  for await (const parts of eraseResults(store, definition, feed.script.definition, partition, origin)) {
+  const author = { ...definition, emptyAt: progress.current.emptyAt };
+  for await (const parts of eraseResults(store, author, feed.script.definition, partition, origin)) {
     await progress.commit({}, parts);
   }
   await eraseSnapshots();

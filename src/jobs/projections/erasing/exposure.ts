@@ -12,6 +12,7 @@ import { erasuresIn, nullIfTombstoned, streamChunks } from '../store-events.ts';
 import { originOf } from './clearing.ts';
 import { PASSED_MIN } from './erasure-follower.ts';
 import type { FollowerParts } from './erasure-follower.ts';
+import { LOOK_BACK } from './unknown-authors.ts';
 
 /** An erasure, by its revision in `$erasures`, with the events that are not ruled out yet. */
 interface Suspect {
@@ -24,8 +25,6 @@ interface Suspect {
 const RANGES_AT_ONCE = 10_000;
 /** Beyond this many events of one erasure, the rest count as handled, and are not read. */
 const EXAMINED_MAX = 10_000;
-/** A repeat is recognized within this many erasures, because no index has them by their streams. */
-const LOOK_BACK = 100_000;
 
 /** Checks the next of the erasures that the projection has followed. No round may run meanwhile. */
 export async function checkExposure(parts: FollowerParts): Promise<void> {

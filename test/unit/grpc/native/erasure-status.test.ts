@@ -16,6 +16,10 @@ function statusOf(reach: object, archive: object | null = null) {
 
 it.each([
   [{}, { done: true, projectionsToReset: [], pendingProjections: [], deletedProjections: [] }],
+  [
+    { removedOutput: ['a', 'b'].map((projection) => ({ projection, streamId: 'card-ann', lastRevision: 7 })) },
+    { removedOutput: [{ projection: '*hidden*', streamId: '', lastRevision: 0 }] },
+  ],
   [{ pending: ['a', 'b'] }, { done: false, pendingProjections: HIDDEN }],
   [
     { holding: ['a', 'b'], sweeping: ['b'] },

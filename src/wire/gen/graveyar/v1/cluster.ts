@@ -564,6 +564,21 @@ export interface GetErasureResponse {
    * their old states, and names them until it has finished.
    */
   sweepingProjections: string[];
+  /**
+   * The streams whose removed events may be the output of a server projection, or somebody else's.
+   * Each is named until those events are erased. There are at most 100 at a time.
+   */
+  removedOutput: RemovedOutput[];
+}
+
+/** Removed events that a server projection may have written, and that backups may still have. */
+export interface RemovedOutput {
+  /** The projection's name. If it is "*hidden*", the other fields are not set. */
+  projection: string;
+  /** The stream of the events. */
+  streamId: string;
+  /** The events have the revisions from 0 to this one. */
+  lastRevision: number;
 }
 
 /** The progress of an erasure in the continuous archive. */
@@ -3102,6 +3117,7 @@ function createBaseGetErasureResponse(): GetErasureResponse {
     pendingProjections: [],
     deletedProjections: [],
     sweepingProjections: [],
+    removedOutput: [],
   };
 }
 
@@ -3130,6 +3146,9 @@ export const GetErasureResponse: MessageFns<GetErasureResponse> = {
     }
     for (const v of message.sweepingProjections) {
       writer.uint32(66).string(v!);
+    }
+    for (const v of message.removedOutput) {
+      RemovedOutput.encode(v!, writer.uint32(74).fork()).join();
     }
     return writer;
   },
@@ -3209,6 +3228,82 @@ export const GetErasureResponse: MessageFns<GetErasureResponse> = {
             }
 
             message.sweepingProjections.push(reader.string());
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.removedOutput.push(RemovedOutput.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseRemovedOutput(): RemovedOutput {
+  return { projection: "", streamId: "", lastRevision: 0 };
+}
+
+export const RemovedOutput: MessageFns<RemovedOutput> = {
+  encode(message: RemovedOutput, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.projection !== "") {
+      writer.uint32(10).string(message.projection);
+    }
+    if (message.streamId !== "") {
+      writer.uint32(18).string(message.streamId);
+    }
+    if (message.lastRevision !== 0) {
+      writer.uint32(24).uint64(message.lastRevision);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RemovedOutput {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRemovedOutput();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.projection = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.streamId = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.lastRevision = longToNumber(reader.uint64());
             continue;
           }
         }

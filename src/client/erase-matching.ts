@@ -46,6 +46,8 @@ export interface ErasedMatches {
   readonly events: number;
   /** The selected streams, as far as the caller may read them. */
   readonly streamIds: readonly string[];
+  /** Whether further streams are selected, which the caller may not read. */
+  readonly hasHiddenStreams?: boolean;
   /** For a tag or a value: how much of these streams is selected. */
   readonly share?: StreamShare | undefined;
   /** The events that stay although they seem to have the value. Undefined: it was not checked. */
@@ -87,13 +89,13 @@ export async function erasePages(
         if (!request.dryRun) removals.recordAll();
       });
     const { position = null, appendedMeanwhile, progress, nextPageToken } = page;
-    const { events, near } = sum.add(page);
+    const { events, near, hasHiddenStreams } = sum.add(page);
     const fraction = progress && 1 - progress.remaining / Math.max(1, progress.examined + progress.remaining);
     options.onProgress?.({ events, fraction: fraction ?? null, advice: progress?.advice });
     if (nextPageToken === '') {
       const share = sum.share.selected > 0 ? sum.share : undefined;
       const warnings = [...doubts, ...sum.warnings];
-      return { events, streamIds: sum.streamIds, share, near, position, appendedMeanwhile, warnings };
+      return { events, streamIds: sum.streamIds, hasHiddenStreams, share, near, position, appendedMeanwhile, warnings };
     }
     request.pageToken = nextPageToken;
   }

@@ -128,6 +128,19 @@ export const FORGET_TASKS: Tasks = {
     expect([await erasedIn(admin, 'inn-1'), await erasedIn(admin, 'hostel-1')]).toEqual([[true], [false]]);
   },
 
+  'offers to erase deleted streams that the user may not read': async (admin) => {
+    const { client } = admin.site;
+    await client.append('lodge-1', [{ type: 'booked' }]);
+    await client.deleteStream('lodge-1');
+    const visitor = await admin.tenant('lodge', [{ actions: ['erase'], streams: 'lodge-*' }]);
+    await visitor.fill({ 'Stream begins with': 'lodge-', Reason: 'contract ended' });
+    await visitor.press('Dry run');
+    await visitor.sees('0 events in streams that you may not read');
+    await confirm(visitor, 0);
+    await visitor.sees('The selected content is gone');
+    expect(await visitor.page.content()).not.toContain('lodge-1');
+  },
+
   'does not report a stopped or overtaken erasure of several pages as complete': async (admin) => {
     const { client } = admin.site;
     const streams = Array.from({ length: 520 }, (_, at) => `motel-${at}`);

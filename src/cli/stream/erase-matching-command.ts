@@ -67,14 +67,14 @@ async function erase(client: GraveyarClient, selector: EraseSelector, flags: Fla
   if (flags.dryRun === true) {
     const found = await run(client, selector, flags, terminal);
     for (const streamId of found.streamIds) await write(terminal.stdout, `${printable(streamId)}\n`);
-    return write(terminal.stdout, `dry run: would erase ${describe(found)}\n`);
+    return write(terminal.stdout, `dry run: would erase ${describeMatches(found)}\n`);
   }
   if (flags.yes !== true) {
     const found = await run(client, selector, { ...flags, dryRun: true }, terminal);
-    await confirm(`Erase for good the content of ${describe(found)}?`, flags, terminal);
+    await confirm(`Erase for good the content of ${describeMatches(found)}?`, flags, terminal);
   }
   const erased = await run(client, selector, flags, terminal);
-  await write(terminal.stdout, `erased: ${describe(erased)}\n`);
+  await write(terminal.stdout, `erased: ${describeMatches(erased)}\n`);
   // A wait would end with words of success.
   if (erased.appendedMeanwhile) throw new CommandFailure(APPENDED_MEANWHILE);
   if (erased.position !== null) await followErasure(client, erased.position, flags, terminal, !selectsNothing(erased));
@@ -106,8 +106,4 @@ async function run(
     stderr.write(`warning: ${printable(warning)}${warning === NOT_SCANNED ? offer : ''}\n`);
   }
   return result;
-}
-
-function describe({ events, streamIds }: ErasedMatches): string {
-  return describeMatches(events, streamIds.length);
 }

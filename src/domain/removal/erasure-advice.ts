@@ -26,6 +26,13 @@ export interface DerivedData {
   readonly step?: { readonly reset: string } | { readonly tag: string };
 }
 
+/** What a caller learns of the events and streams that an erasure selects. */
+export interface Selected {
+  readonly events: number;
+  readonly streamIds: readonly string[];
+  readonly hasHiddenStreams?: boolean | undefined;
+}
+
 export const NO_MATCH =
   'no event matches (case matters, and there are no wildcards), so a wait covers only earlier erasures';
 
@@ -55,10 +62,12 @@ export function projectionLabel(name: string, kind = 'server projection'): strin
 export const OTHER_STREAMS =
   'if these events were ever brought back with "backup extract", erase their copies too: they are in newer revisions, or in the stream that "extract --as" named';
 
-/** Says what a selection with this many events and streams erases. */
-export function describeMatches(events: number, streams: number): string {
-  const places = streams === 0 ? '' : ` in ${counted(streams, 'stream')}, and any events that were removed there`;
-  return counted(events, 'event') + places;
+/** Says what a selection erases. */
+export function describeMatches({ events, streamIds, hasHiddenStreams }: Selected): string {
+  const places = streamIds.length === 0 ? [] : [counted(streamIds.length, 'stream')];
+  if (hasHiddenStreams) places.push('streams that you may not read');
+  const where = places.length === 0 ? '' : ` in ${places.join(' and in ')}, and any events that were removed there`;
+  return counted(events, 'event') + where;
 }
 
 /** Lists what the erasure at `position` does not reach, in the order in which to take the steps. */

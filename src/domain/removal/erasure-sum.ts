@@ -8,6 +8,7 @@ import { counted } from '../../lib/text/quantities.ts';
 import { addFindings, findingWarnings } from '../query/search-findings.ts';
 import type { SearchFindings } from '../query/search-findings.ts';
 import { APPENDED_MEANWHILE, NO_MATCH, NOT_SCANNED } from './erasure-advice.ts';
+import type { Selected } from './erasure-advice.ts';
 
 /** The events that an erasure leaves although they seem to have its tag or value. */
 export interface NearMatches {
@@ -26,9 +27,7 @@ export interface StreamShare {
 }
 
 /** What is added up of one answer. */
-export interface ErasurePage {
-  readonly events: number;
-  readonly streamIds: readonly string[];
+export interface ErasurePage extends Selected {
   readonly warnings: readonly string[];
   readonly appendedMeanwhile: boolean;
   /** Only a tag or a value has progress. */
@@ -46,12 +45,13 @@ export function addNear(one: NearMatches | undefined, other: NearMatches | undef
 }
 
 /** Returns whether the request has erased nothing, so that its position is that of others. */
-export function selectsNothing({ events, streamIds }: Pick<ErasurePage, 'events' | 'streamIds'>): boolean {
-  return events === 0 && streamIds.length === 0;
+export function selectsNothing({ events, streamIds, hasHiddenStreams }: Selected): boolean {
+  return events === 0 && streamIds.length === 0 && !hasHiddenStreams;
 }
 
 export class ErasureSum {
   events = 0;
+  hasHiddenStreams = false;
   near: NearMatches | undefined = NONE_NEAR;
   /** It covers the streams in {@link streamIds}. */
   readonly share = { selected: 0, events: 0, isUpperBound: false };
@@ -71,6 +71,7 @@ export class ErasureSum {
 
   add(page: ErasurePage): this {
     this.events += page.events;
+    this.hasHiddenStreams ||= page.hasHiddenStreams === true;
     this.near = addNear(this.near, page.near);
     this.#findings = addFindings(this.#findings, page.progress?.findings);
     if (page.appendedMeanwhile) this.#warnings.add(APPENDED_MEANWHILE);

@@ -45,9 +45,8 @@ export function eraseMatchingMethod(system: CallerPipeline, clock: Clock): Unary
       const lateAt = clock.monotonicMillis() + PAGE_MILLIS;
       const finder = { system, signal, isLate: () => clock.monotonicMillis() >= lateAt };
       const page = await eraseMatching(request, pageToken === '' ? null : readToken(pageToken, key), finder);
-      const streamIds = new Set(page.targets.map(({ streamId }) => streamId));
-      for (const hidden of (await visibility?.hidden(() => streamIds)) ?? []) streamIds.delete(hidden);
-      return answerOf(request, page, key, [...streamIds]);
+      const hidden = await visibility?.hidden(() => page.targets.map(({ streamId }) => streamId));
+      return answerOf(request, page, key, hidden);
     },
     encode: (response) => EraseMatchingResponse.encode(response).finish(),
   };
@@ -87,14 +86,17 @@ function answerOf(
   request: Request,
   { targets, next, position, appendedMeanwhile = false, advice, findings, near }: Found & Resumption,
   key: string,
-  streamIds: string[],
+  hidden: ReadonlySet<string> | undefined,
 ): EraseMatchingResponse {
   const { condition, dryRun } = request;
   const isDone = next.phase === 'done';
+  const selectedIds = [...new Set(targets.map(({ streamId }) => streamId))];
+  const streamIds = selectedIds.filter((streamId) => !hidden?.has(streamId));
   const examined = isDone ? next.end : Math.min(next.from, next.end);
   const answer = {
     events: targets.reduce((sum, { events }) => sum + events, 0),
     streamIds,
+    hasHiddenStreams: streamIds.length < selectedIds.length,
     nextPageToken: isDone ? '' : Buffer.from(JSON.stringify({ ...next, position, key })).toString('base64url'),
     [dryRun ? 'earlierPosition' : 'position']: position ?? undefined,
     shares: condition === null ? [] : sharesOf(targets, streamIds),
@@ -103,7 +105,8 @@ function answerOf(
     progress: condition === null ? undefined : { examined, remaining: next.end - examined, advice, findings },
     warnings: [
       ...searchWarnings(request),
-      ...keptTextWarnings(request, streamIds),
+      // This reveals nothing: all ids contain the prefix, and who may search may read all ids.
+      ...keptTextWarnings(request, selectedIds),
       ...(dryRun ? [GENERAL_LIMITS.conditions] : []),
     ],
   };

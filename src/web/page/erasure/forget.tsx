@@ -184,7 +184,7 @@ function Confirmation({
   ];
   const facts: Parameters<typeof Facts>[0]['of'] = [
     ['Selection', <Text of={text} />],
-    ['Found', <strong>{(length === STREAMS_MAX ? 'At least ' : '') + describeMatches(found.events, length)}</strong>],
+    ['Found', <strong>{(length === STREAMS_MAX ? 'At least ' : '') + describeMatches(found)}</strong>],
   ];
   if (length > 0) facts.push(['Streams', <StreamIds of={found.streamIds} />]);
   return (

@@ -83,5 +83,6 @@ async function sumPages(
     show(page, sum.add(page).events);
     signal.throwIfAborted();
   } while (page.nextPageToken !== '');
-  return { ...page, events: sum.events, streamIds: sum.streamIds, warnings: sum.warnings };
+  const { events, streamIds, hasHiddenStreams, warnings } = sum;
+  return { ...page, events, streamIds, hasHiddenStreams, warnings };
 }

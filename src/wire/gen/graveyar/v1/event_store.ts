@@ -1290,7 +1290,14 @@ export interface EraseMatchingResponse {
     | NearMatches
     | undefined;
   /** On the last page of a dry run: the position that stands for the earlier erasures, if any. */
-  earlierPosition?: number | undefined;
+  earlierPosition?:
+    | number
+    | undefined;
+  /**
+   * Whether this page also selects streams that the caller may not read. A selection is empty only
+   * if no page has events, stream_ids or this flag. A leader older than 0.8.0 does not set it.
+   */
+  hasHiddenStreams?: boolean | undefined;
 }
 
 /** How much of a stream a page selects. */
@@ -6750,6 +6757,7 @@ function createBaseEraseMatchingResponse(): EraseMatchingResponse {
     shares: [],
     near: undefined,
     earlierPosition: undefined,
+    hasHiddenStreams: undefined,
   };
 }
 
@@ -6784,6 +6792,9 @@ export const EraseMatchingResponse: MessageFns<EraseMatchingResponse> = {
     }
     if (message.earlierPosition !== undefined) {
       writer.uint32(80).uint64(message.earlierPosition);
+    }
+    if (message.hasHiddenStreams !== undefined) {
+      writer.uint32(88).bool(message.hasHiddenStreams);
     }
     return writer;
   },
@@ -6879,6 +6890,14 @@ export const EraseMatchingResponse: MessageFns<EraseMatchingResponse> = {
             }
 
             message.earlierPosition = longToNumber(reader.uint64());
+            continue;
+          }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.hasHiddenStreams = reader.bool();
             continue;
           }
         }

@@ -223,6 +223,17 @@ export function notServing(reason: string): StoreError<'NOT_SERVING'> {
   return new StoreError('NOT_SERVING', reason, { reason });
 }
 
+/**
+ * Converts the failure of one step of `work`, whose other steps may have written. Callers silently
+ * repeat a call that has done nothing, so a temporary failure becomes OUTCOME_UNKNOWN.
+ */
+export function afterWrites(work: string, cause: unknown): unknown {
+  if (!isStoreError(cause)) return cause;
+  const reason = `${work} may be partly done, so repeat it; one of its steps failed: ${cause.message}`;
+  if (cause.retryable) return new StoreError('OUTCOME_UNKNOWN', reason, { reason }, { cause });
+  return new StoreError(cause.code, reason, cause.details, { cause });
+}
+
 /** The server does not know who is calling. The reason never contains a secret. */
 export function unauthenticated(reason: string): StoreError<'UNAUTHENTICATED'> {
   return new StoreError('UNAUTHENTICATED', reason, { reason });

@@ -1,6 +1,10 @@
 // What an erasure says of itself: to a user who may not read, and after an interruption.
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
+import { diskFull, notLeader, notServing, StoreError } from '../../src/domain/errors.ts';
 import { NO_MATCH } from '../../src/domain/removal/erasure-advice.ts';
+import type { EventPipeline } from '../../src/pipeline/event-pipeline.ts';
+import { elect, sdk, server } from '../support/grpc/elected-servers.ts';
+import { serviceOfTest } from '../support/grpc/service-of-test.ts';
 import { runInProcess } from '../support/processes/in-process.ts';
 import { startSecured } from '../support/security/secured-service.ts';
 import { basic } from '../support/web/api-client.ts';
@@ -63,4 +67,65 @@ describe('a selection of streams that the user may not read', () => {
     );
     expect(await run('erase --stream-prefix acme-open --dry-run')).toContain('1 event in 1 stream, and');
   });
+});
+
+/** Lets one of the next appends fail. With `isStored`, it takes effect nevertheless. */
+function failAppend(pipeline: EventPipeline, number: number, error: StoreError, isStored = false): void {
+  const append = pipeline.append.bind(pipeline);
+  let count = 0;
+  pipeline.append = async (...call) => {
+    if ((count += 1) !== number) return append(...call);
+    if (isStored) await append(...call);
+    throw error;
+  };
+}
+
+/** Starts a leader and a follower with a match in each of three streams. */
+async function withMatches() {
+  const { pipeline, client } = await serviceOfTest();
+  for (const streamId of ['a', 'b', 'c']) await client().append(streamId, [ANN, { type: 't' }]);
+  const [leader, follower] = [await server(pipeline), await server(pipeline)];
+  elect(leader, follower);
+  return { pipeline, leader, follower };
+}
+
+const DEPOSED = notLeader({ leaderId: null, endpoint: null });
+const LOST = new StoreError('OUTCOME_UNKNOWN', 'the leader has changed', { reason: 'a new leader' });
+
+describe.each(['leader', 'follower'] as const)('an erasure at the %s that is interrupted', (role) => {
+  it.each([DEPOSED, notServing('stopping'), new StoreError('OVERLOADED', 'full', { queue: 'q', limit: 1 }), LOST])(
+    'by $code says that its report may be too short',
+    async (error) => {
+      const members = await withMatches();
+      failAppend(members.pipeline, 2, error);
+      const erased = await sdk({}, members[role]).eraseMatching({ tag: 'ann' }, WHY);
+      expect(erased.warnings[0]).toContain('may have erased more');
+      expect(erased).toMatchObject({ events: 1 });
+    },
+  );
+
+  it('before its first erasure has a complete report', async () => {
+    const members = await withMatches();
+    vi.spyOn(members.pipeline, 'readAll').mockImplementationOnce(() => {
+      throw DEPOSED;
+    });
+    const erased = await sdk({}, members[role]).eraseMatching({ tag: 'ann' }, WHY);
+    expect(erased.warnings.join()).not.toContain('may have erased more');
+    expect(erased).toMatchObject({ events: 3 });
+  });
+
+  it('answers over HTTP that its outcome is unknown', async () => {
+    const members = await withMatches();
+    const { api } = await webOfTest(members[role]);
+    failAppend(members.pipeline, 2, DEPOSED);
+    expect(await api.failure('POST /erasures', { tag: 'ann', ...WHY })).toContain('OUTCOME_UNKNOWN');
+  });
+});
+
+it('keeps the code of a lasting failure, and says that a part may be erased', async () => {
+  const { pipeline, leader } = await withMatches();
+  failAppend(pipeline, 2, diskFull({ member: 'a', path: '/data', freeBytes: 0, neededBytes: 1 }));
+  const erasure = sdk({}, leader).eraseMatching({ tag: 'ann' }, WHY);
+  await expect(erasure).rejects.toMatchObject({ code: 'DISK_FULL' });
+  await expect(erasure).rejects.toThrow('may be partly done');
 });

@@ -19,7 +19,7 @@ import type { Clock } from '../../lib/clock.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
 import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
 import { eraseMatching } from '../../pipeline/erase/erase-matching.ts';
-import type { MatchingErasure, Resumption } from '../../pipeline/erase/erase-matching.ts';
+import type { MatchingErasure, MatchingPage, Resumption } from '../../pipeline/erase/erase-matching.ts';
 import type { Found, Selection } from '../../pipeline/erase/find-targets.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
 import { EraseMatchingRequest, EraseMatchingResponse } from '../../wire/gen/graveyar/v1/event_store.ts';
@@ -44,9 +44,8 @@ export function eraseMatchingMethod(system: CallerPipeline, clock: Clock): Unary
       const key = uuidOfName(JSON.stringify([system.identity?.lineage, prefix, condition, dryRun]));
       const lateAt = clock.monotonicMillis() + PAGE_MILLIS;
       const finder = { system, signal, isLate: () => clock.monotonicMillis() >= lateAt };
-      const page = await eraseMatching(request, pageToken === '' ? null : readToken(pageToken, key), finder);
-      const hidden = await visibility?.hidden(() => page.targets.map(({ streamId }) => streamId));
-      return answerOf(request, page, key, hidden);
+      const earlier = pageToken === '' ? null : readToken(pageToken, key);
+      return answerOf(request, await eraseMatching(request, earlier, finder, visibility), key);
     },
     encode: (response) => EraseMatchingResponse.encode(response).finish(),
   };
@@ -84,9 +83,8 @@ function toSelection({ selector, within }: EraseMatchingRequest): Selection {
 
 function answerOf(
   request: Request,
-  { targets, next, position, appendedMeanwhile = false, advice, findings, near }: Found & Resumption,
+  { targets, next, position, appendedMeanwhile = false, advice, findings, near, hidden }: MatchingPage,
   key: string,
-  hidden: ReadonlySet<string> | undefined,
 ): EraseMatchingResponse {
   const { condition, dryRun } = request;
   const isDone = next.phase === 'done';

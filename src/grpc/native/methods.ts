@@ -224,7 +224,8 @@ function eventStore(
       endless: true,
     }),
     ...metadataMethods(pipeline, pipelineOf, atLeader),
-    eraseMatching: atLeader('eraseMatching', eraseMatchingMethod(pipeline, clock)),
+    // A repetition would not report what the first attempt has erased, so the client makes it.
+    eraseMatching: atLeader('eraseMatching', { ...eraseMatchingMethod(pipeline, clock), repeatable: false }),
     listStreams: unary({
       read: readListStreamsRequest,
       run: (request, signal, call) => pipelineOf(call).listStreams(request, signal),

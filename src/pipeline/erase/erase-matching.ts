@@ -7,10 +7,11 @@
  *   is erased before the match or with it, and a repeat after a crash misses nothing.
  */
 import { randomUUID } from 'node:crypto';
-import { isStoreError } from '../../domain/errors.ts';
+import { afterWrites, isStoreError } from '../../domain/errors.ts';
 import { addNear, NONE_NEAR } from '../../domain/removal/erasure-sum.ts';
 import { ERASURES_STREAM, erasureEvent } from '../../domain/removal/erasure.ts';
 import { mapConcurrently } from '../../lib/flow/for-each-concurrently.ts';
+import type { Visibility } from '../event-pipeline.ts';
 import { lastEvent } from '../read/stream-reads.ts';
 import { eraseSnapshots, eraseSnapshotsIn } from '../system/erase-snapshots.ts';
 import { namedLikeSnapshots } from '../system/find-snapshots.ts';
@@ -33,15 +34,37 @@ export interface Resumption {
 /** A page ends with the batch that reaches this many erasures, which bounds its answer. */
 const PAGE_ERASURES = 500;
 
-/** `earlier` is null for the first page. Rejects like a read or an append, maybe after erasing. */
+/** One page. The caller may not read the `hidden` streams among its targets. */
+export type MatchingPage = Found & Resumption & { readonly hidden: ReadonlySet<string> | undefined };
+
+/**
+ * `earlier` is null for the first page. Rejects like a read or an append. Once it has begun to
+ * erase, the error says so, because a repetition does not find and report those events again.
+ */
 export async function eraseMatching(
   request: MatchingErasure,
   earlier: Resumption | null,
   context: ErasureContext,
+  visibility: Visibility | undefined,
+): Promise<MatchingPage> {
+  const targets: Target[] = [];
+  try {
+    const page = await erasePage(request, earlier, context, targets);
+    return { ...page, hidden: await visibility?.hidden(() => targets.map(({ streamId }) => streamId)) };
+  } catch (error) {
+    throw request.dryRun || targets.length === 0 ? error : afterWrites('the erasure', error);
+  }
+}
+
+/** Adds each target to `targets` before it erases that target. */
+async function erasePage(
+  request: MatchingErasure,
+  earlier: Resumption | null,
+  context: ErasureContext,
+  targets: Target[],
 ): Promise<Found & Resumption> {
   let { next, position } = earlier ?? { next: await firstCursor(request, context), position: null };
   const { end } = next;
-  const targets: Target[] = [];
   let found: Found;
   let near: Found['near'] = NONE_NEAR;
   do {

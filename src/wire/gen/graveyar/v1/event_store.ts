@@ -7252,8 +7252,9 @@ export const EventStoreService = {
   /**
    * Erases the events of a person or a tenant, as EraseEvents does. A call works for about a second,
    * so repeat it with its next_page_token until that is empty. After a failure, repeat the page or
-   * begin again. Needs the action "erase" on all streams that could match, and for a tag or a value
-   * also "backup". Servers before 0.5.0 answer UNIMPLEMENTED.
+   * begin again. No answer reports what a page has erased before it failed with OUTCOME_UNKNOWN.
+   * Needs the action "erase" on all streams that could match, and for a tag or a value also
+   * "backup". Servers before 0.5.0 answer UNIMPLEMENTED.
    */
   eraseMatching: {
     path: "/graveyar.v1.EventStore/EraseMatching" as const,
@@ -7332,8 +7333,9 @@ export interface EventStoreServer extends UntypedServiceImplementation {
   /**
    * Erases the events of a person or a tenant, as EraseEvents does. A call works for about a second,
    * so repeat it with its next_page_token until that is empty. After a failure, repeat the page or
-   * begin again. Needs the action "erase" on all streams that could match, and for a tag or a value
-   * also "backup". Servers before 0.5.0 answer UNIMPLEMENTED.
+   * begin again. No answer reports what a page has erased before it failed with OUTCOME_UNKNOWN.
+   * Needs the action "erase" on all streams that could match, and for a tag or a value also
+   * "backup". Servers before 0.5.0 answer UNIMPLEMENTED.
    */
   eraseMatching: handleUnaryCall<EraseMatchingRequest, EraseMatchingResponse>;
 }
@@ -7566,8 +7568,9 @@ export interface EventStoreClient extends Client {
   /**
    * Erases the events of a person or a tenant, as EraseEvents does. A call works for about a second,
    * so repeat it with its next_page_token until that is empty. After a failure, repeat the page or
-   * begin again. Needs the action "erase" on all streams that could match, and for a tag or a value
-   * also "backup". Servers before 0.5.0 answer UNIMPLEMENTED.
+   * begin again. No answer reports what a page has erased before it failed with OUTCOME_UNKNOWN.
+   * Needs the action "erase" on all streams that could match, and for a tag or a value also
+   * "backup". Servers before 0.5.0 answer UNIMPLEMENTED.
    */
   eraseMatching(
     request: EraseMatchingRequest,

@@ -48,6 +48,8 @@ export interface ErasedMatches {
   readonly streamIds: readonly string[];
   /** Whether further streams are selected, which the caller may not read. */
   readonly hasHiddenStreams?: boolean;
+  /** Whether an interrupted attempt may have erased events and streams that this result lacks. */
+  readonly mayHaveErasedMore?: boolean;
   /** For a tag or a value: how much of these streams is selected. */
   readonly share?: StreamShare | undefined;
   /** The events that stay although they seem to have the value. Undefined: it was not checked. */
@@ -67,7 +69,6 @@ export interface ErasedMatches {
 
 const SELECTORS = ['tag', 'streamPrefix', 'data', 'metadata'] as const;
 const OPTIONS = ['reason', 'requestedBy', 'dryRun', 'scan', 'wait', 'onProgress', 'signal', 'deadlineMillis'];
-const LOST_ANSWER = 'an answer was lost, so this call may have erased more matching events and streams than it reports';
 
 /** Erases all pages, but does not wait for the disks. `left` gives each page its deadline. */
 export async function erasePages(
@@ -77,25 +78,33 @@ export async function erasePages(
 ): Promise<ErasedMatches> {
   const request = requestOf(selector, options);
   const sum = new ErasureSum();
-  const doubts = new Set<string>();
-  const onDoubt = (): void => void doubts.add(LOST_ANSWER);
   const purpose = request.dryRun ? 'read' : 'append';
   for (;;) {
     const page = await caller
-      .call(EventStoreService.eraseMatching, request, { ...options, ...left(), onDoubt }, purpose)
+      .call(EventStoreService.eraseMatching, request, { ...options, ...left(), onDoubt: sum.onDoubt }, purpose)
       .catch(explainOldServer)
       .finally(() => {
         // An attempt that failed may have erased in streams that no answer names.
         if (!request.dryRun) removals.recordAll();
       });
     const { position = null, appendedMeanwhile, progress, nextPageToken } = page;
-    const { events, near, hasHiddenStreams } = sum.add(page);
+    const { events, near } = sum.add(page);
     const fraction = progress && 1 - progress.remaining / Math.max(1, progress.examined + progress.remaining);
     options.onProgress?.({ events, fraction: fraction ?? null, advice: progress?.advice });
     if (nextPageToken === '') {
       const share = sum.share.selected > 0 ? sum.share : undefined;
-      const warnings = [...doubts, ...sum.warnings];
-      return { events, streamIds: sum.streamIds, hasHiddenStreams, share, near, position, appendedMeanwhile, warnings };
+      const { streamIds, hasHiddenStreams, mayHaveErasedMore, warnings } = sum;
+      return {
+        events,
+        streamIds,
+        hasHiddenStreams,
+        mayHaveErasedMore,
+        share,
+        near,
+        position,
+        appendedMeanwhile,
+        warnings,
+      };
     }
     request.pageToken = nextPageToken;
   }

@@ -100,7 +100,7 @@ describe.each(['leader', 'follower'] as const)('an erasure at the %s that is int
       failAppend(members.pipeline, 2, error);
       const erased = await sdk({}, members[role]).eraseMatching({ tag: 'ann' }, WHY);
       expect(erased.warnings[0]).toContain('may have erased more');
-      expect(erased).toMatchObject({ events: 1 });
+      expect(erased).toMatchObject({ events: 1, mayHaveErasedMore: true });
     },
   );
 
@@ -111,7 +111,7 @@ describe.each(['leader', 'follower'] as const)('an erasure at the %s that is int
     });
     const erased = await sdk({}, members[role]).eraseMatching({ tag: 'ann' }, WHY);
     expect(erased.warnings.join()).not.toContain('may have erased more');
-    expect(erased).toMatchObject({ events: 3 });
+    expect(erased).toMatchObject({ events: 3, mayHaveErasedMore: false });
   });
 
   it('answers over HTTP that its outcome is unknown', async () => {
@@ -128,4 +128,13 @@ it('keeps the code of a lasting failure, and says that a part may be erased', as
   const erasure = sdk({}, leader).eraseMatching({ tag: 'ann' }, WHY);
   await expect(erasure).rejects.toMatchObject({ code: 'DISK_FULL' });
   await expect(erasure).rejects.toThrow('may be partly done');
+});
+
+it('does not say that nothing matches after a lost answer', async () => {
+  const { pipeline, client, address } = await serviceOfTest();
+  await client().append('a', [ANN]);
+  failAppend(pipeline, 1, LOST, true);
+  const { stdout, stderr } = await runInProcess(`erase --tag ann --reason r --yes --address ${address}`.split(' '));
+  expect(stderr).not.toMatch(/no event matches|earlier erasures/);
+  expect([stdout, stderr]).toEqual(['erased: at least 0 events\n', expect.stringContaining('may have erased more')]);
 });

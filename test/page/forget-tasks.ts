@@ -1,6 +1,7 @@
 /**
  * Forgetting a person or a tenant in the page.
  */
+import type { Route } from 'playwright-core';
 import { expect } from 'vitest';
 import type { Tasks } from './event-tasks.ts';
 import type { Visitor } from './visitor.ts';
@@ -139,6 +140,20 @@ export const FORGET_TASKS: Tasks = {
     await confirm(visitor, 0);
     await visitor.sees('The selected content is gone');
     expect(await visitor.page.content()).not.toContain('lodge-1');
+  },
+
+  'says that its report may be too short after a lost answer': async (admin) => {
+    await admin.site.client.append('camp-1', [{ type: 'booked', tags: ['guest:ten'] }]);
+    const visitor = await admin.tenant('camp', [{ actions: ['erase', 'backup'], streams: 'camp-*' }]);
+    await visitor.open('forget');
+    await visitor.fill({ Tag: 'guest:ten', Reason: 'request 17' });
+    await visitor.press('Dry run');
+    await visitor.page.getByRole('dialog').waitFor();
+    const lose = (route: Route): Promise<void> => route.fetch().then(() => route.fulfill({ status: 503 }));
+    await visitor.page.route('**/api/v1/erasures', lose, { times: 1 });
+    await confirm(visitor, 1);
+    await visitor.sees('may have erased more');
+    await visitor.sees('The selected content is gone');
   },
 
   'does not report a stopped or overtaken erasure of several pages as complete': async (admin) => {

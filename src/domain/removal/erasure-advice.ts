@@ -31,10 +31,15 @@ export interface Selected {
   readonly events: number;
   readonly streamIds: readonly string[];
   readonly hasHiddenStreams?: boolean | undefined;
+  /** Whether an attempt without an answer may have erased further events. */
+  readonly mayHaveErasedMore?: boolean | undefined;
 }
 
 export const NO_MATCH =
   'no event matches (case matters, and there are no wildcards), so a wait covers only earlier erasures';
+
+export const LOST_ANSWER =
+  'an attempt was interrupted, so this erasure may have erased more matching events than it reports, also in further streams whose other events stay';
 
 export const APPENDED_MEANWHILE = 'matching events were appended meanwhile: stop their writer, and erase again';
 export const NOT_SCANNED =
@@ -63,11 +68,11 @@ export const OTHER_STREAMS =
   'if these events were ever brought back with "backup extract", erase their copies too: they are in newer revisions, or in the stream that "extract --as" named';
 
 /** Says what a selection erases. */
-export function describeMatches({ events, streamIds, hasHiddenStreams }: Selected): string {
+export function describeMatches({ events, streamIds, hasHiddenStreams, mayHaveErasedMore }: Selected): string {
   const places = streamIds.length === 0 ? [] : [counted(streamIds.length, 'stream')];
   if (hasHiddenStreams) places.push('streams that you may not read');
   const where = places.length === 0 ? '' : ` in ${places.join(' and in ')}, and any events that were removed there`;
-  return counted(events, 'event') + where;
+  return (mayHaveErasedMore ? 'at least ' : '') + counted(events, 'event') + where;
 }
 
 /** Lists what the erasure at `position` does not reach, in the order in which to take the steps. */

@@ -7,7 +7,7 @@
 import { counted } from '../../lib/text/quantities.ts';
 import { addFindings, findingWarnings } from '../query/search-findings.ts';
 import type { SearchFindings } from '../query/search-findings.ts';
-import { APPENDED_MEANWHILE, NO_MATCH, NOT_SCANNED } from './erasure-advice.ts';
+import { APPENDED_MEANWHILE, LOST_ANSWER, NO_MATCH, NOT_SCANNED } from './erasure-advice.ts';
 import type { Selected } from './erasure-advice.ts';
 
 /** The events that an erasure leaves although they seem to have its tag or value. */
@@ -45,13 +45,14 @@ export function addNear(one: NearMatches | undefined, other: NearMatches | undef
 }
 
 /** Returns whether the request has erased nothing, so that its position is that of others. */
-export function selectsNothing({ events, streamIds, hasHiddenStreams }: Selected): boolean {
-  return events === 0 && streamIds.length === 0 && !hasHiddenStreams;
+export function selectsNothing({ events, streamIds, hasHiddenStreams, mayHaveErasedMore }: Selected): boolean {
+  return events === 0 && streamIds.length === 0 && !hasHiddenStreams && !mayHaveErasedMore;
 }
 
 export class ErasureSum {
   events = 0;
   hasHiddenStreams = false;
+  mayHaveErasedMore = false;
   near: NearMatches | undefined = NONE_NEAR;
   /** It covers the streams in {@link streamIds}. */
   readonly share = { selected: 0, events: 0, isUpperBound: false };
@@ -65,6 +66,11 @@ export class ErasureSum {
     this.#streamsMax = streamsMax;
   }
 
+  /** Call this before a page is repeated whose earlier attempt may have erased. */
+  readonly onDoubt = (): void => {
+    this.mayHaveErasedMore = true;
+  };
+
   get streamIds(): string[] {
     return [...this.#streamIds];
   }
@@ -76,7 +82,8 @@ export class ErasureSum {
     this.#findings = addFindings(this.#findings, page.progress?.findings);
     if (page.appendedMeanwhile) this.#warnings.add(APPENDED_MEANWHILE);
     if (page.progress !== undefined && page.near === undefined) this.#warnings.add(NOT_SCANNED);
-    for (const warning of page.warnings) this.#warnings.add(warning);
+    // The server sees only one attempt, so the sum decides by itself whether nothing matches.
+    for (const warning of page.warnings) if (warning !== NO_MATCH) this.#warnings.add(warning);
     for (const [at, streamId] of page.streamIds.entries()) this.#addStream(streamId, page.shares?.[at]);
     return this;
   }
@@ -89,6 +96,7 @@ export class ErasureSum {
     const leaves = (count: number, how: string): string[] =>
       count === 0 ? [] : [`this erasure leaves ${counted(count, 'event')} with the value ${how}`];
     const all = [
+      ...(this.mayHaveErasedMore ? [LOST_ANSWER] : []),
       ...(selectsNothing(this) ? [NO_MATCH] : []),
       ...leaves(
         otherSpelling,

@@ -75,9 +75,15 @@ export function get<T>(path: string, query: QueryParameters, signal?: AbortSigna
 /**
  * Sends a request that changes something. Names go into the query, because a path cannot hold "."
  * and "..". A change that is safe to repeat outlasts an election, so a change of a stream must have
- * a {@link randomId}.
+ * a {@link randomId}. `onDoubt` is called before a repetition if the attempt may have taken effect.
  */
-export async function send<T>(method: string, path: string, query: QueryParameters, body?: object): Promise<T> {
+export async function send<T>(
+  method: string,
+  path: string,
+  query: QueryParameters,
+  body?: object,
+  onDoubt?: () => void,
+): Promise<T> {
   const isRepeatable = method !== 'POST' || path.startsWith('streams/') || path === 'erasures';
   for (let attempt = 1; ; attempt++) {
     try {
@@ -85,6 +91,7 @@ export async function send<T>(method: string, path: string, query: QueryParamete
     } catch (error) {
       const isElection = error instanceof HttpApiError && error.status === 503;
       if (!isElection || !isRepeatable || attempt === ATTEMPTS_MAX) throw error;
+      if (error.code !== 'NOT_LEADER' && error.code !== 'NOT_SERVING') onDoubt?.();
       await sleep(RETRY_MILLIS, new AbortController().signal);
     }
   }

@@ -8,7 +8,13 @@
  */
 import type { ComponentChildren, VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { APPENDED_MEANWHILE, describeMatches, NO_MATCH, NOT_SCANNED } from '../../../domain/removal/erasure-advice.ts';
+import {
+  APPENDED_MEANWHILE,
+  describeMatches,
+  LOST_ANSWER,
+  NO_MATCH,
+  NOT_SCANNED,
+} from '../../../domain/removal/erasure-advice.ts';
 import { selectsNothing } from '../../../domain/removal/erasure-sum.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { randomId } from '../core/api.ts';
@@ -171,9 +177,9 @@ function Confirmation({
     const erased = await run(request, addPage);
     if (erased.appendedMeanwhile) throw new Error(`Erased ${counted(own.events, 'event')}, but ${APPENDED_MEANWHILE}.`);
     // After an interruption, only the dry run has seen all streams.
-    const warnings = (erased.events < found.events ? found : erased).warnings.filter(
-      (one) => one !== APPENDED_MEANWHILE,
-    );
+    const ofDryRun = [...(erased.mayHaveErasedMore ? [LOST_ANSWER] : []), ...found.warnings];
+    const all = erased.events < found.events ? ofDryRun : erased.warnings;
+    const warnings = all.filter((one) => one !== APPENDED_MEANWHILE);
     const isOwn = own.events > 0 || !selectsNothing(erased);
     saveRequest({ ...own, warnings, outcome: { position: erased.position, isOwn } });
     go(link('forget', { request: own.id }));

@@ -72,17 +72,18 @@ export function useErasure(dryRun: boolean): Runner {
 }
 
 async function sumPages(
-  request: object,
+  request: { readonly dryRun: boolean },
   signal: AbortSignal,
   show: (page: Matches, events: number) => void,
 ): Promise<Matches> {
   const sum = new ErasureSum(STREAMS_MAX);
+  const onDoubt = request.dryRun ? undefined : sum.onDoubt;
   let page: Matches | undefined;
   do {
-    page = await send<Matches>('POST', 'erasures', {}, { ...request, pageToken: page?.nextPageToken });
+    page = await send<Matches>('POST', 'erasures', {}, { ...request, pageToken: page?.nextPageToken }, onDoubt);
     show(page, sum.add(page).events);
     signal.throwIfAborted();
   } while (page.nextPageToken !== '');
-  const { events, streamIds, hasHiddenStreams, warnings } = sum;
-  return { ...page, events, streamIds, hasHiddenStreams, warnings };
+  const { events, streamIds, hasHiddenStreams, mayHaveErasedMore, warnings } = sum;
+  return { ...page, events, streamIds, hasHiddenStreams, mayHaveErasedMore, warnings };
 }

@@ -1,8 +1,9 @@
 /**
  * Erasing by selection: checks the selector, and asks for page after page.
  */
-import { ErasureSum } from '../domain/removal/erasure-sum.ts';
+import { ErasureSum, selectsNothing } from '../domain/removal/erasure-sum.ts';
 import type { NearMatches, StreamShare } from '../domain/removal/erasure-sum.ts';
+import { counted } from '../lib/text/quantities.ts';
 import { EventStoreService } from '../wire/gen/graveyar/v1/event_store.ts';
 import type { EraseMatchingRequest } from '../wire/gen/graveyar/v1/event_store.ts';
 import { checkBoolean, checkKeys, checkText, invalid } from './arguments.ts';
@@ -82,7 +83,7 @@ export async function erasePages(
   for (;;) {
     const page = await caller
       .call(EventStoreService.eraseMatching, request, { ...options, ...left(), onDoubt: sum.onDoubt }, purpose)
-      .catch(explainOldServer)
+      .catch((error: unknown) => explain(error, request.dryRun || selectsNothing(sum) ? null : sum.events))
       .finally(() => {
         // An attempt that failed may have erased in streams that no answer names.
         if (!request.dryRun) removals.recordAll();
@@ -139,9 +140,12 @@ function selectorMessage(selector: EraseSelector): EraseMatchingRequest['selecto
     : { $case: 'streamPrefix', streamPrefix: checkText(selector.streamPrefix, 'selector.streamPrefix') };
 }
 
-function explainOldServer(error: unknown): never {
-  if (error instanceof GraveyarError && error.code === 'UNIMPLEMENTED') {
-    error.message = `erasing by selection needs 0.5.0 or later: ${error.message}`;
+/** A page's error may say that nothing was done, although earlier pages have `erased` events. */
+function explain(error: unknown, erased: number | null): never {
+  if (!(error instanceof GraveyarError)) throw error;
+  if (error.code === 'UNIMPLEMENTED') error.message = `erasing by selection needs 0.5.0 or later: ${error.message}`;
+  if (erased !== null) {
+    error.message = `the erasure is incomplete after ${counted(erased, 'event')}, so repeat it; its next step failed: ${error.message}`;
   }
   throw error;
 }

@@ -1,6 +1,6 @@
 // What an erasure says of itself: to a user who may not read, and after an interruption.
 import { describe, expect, it, vi } from 'vitest';
-import { diskFull, notLeader, notServing, StoreError } from '../../src/domain/errors.ts';
+import { diskFull, notLeader, notServing, permissionDenied, StoreError } from '../../src/domain/errors.ts';
 import { NO_MATCH } from '../../src/domain/removal/erasure-advice.ts';
 import type { EventPipeline } from '../../src/pipeline/event-pipeline.ts';
 import { elect, sdk, server } from '../support/grpc/elected-servers.ts';
@@ -138,3 +138,20 @@ it('does not say that nothing matches after a lost answer', async () => {
   expect(stderr).not.toMatch(/no event matches|earlier erasures/);
   expect([stdout, stderr]).toEqual(['erased: at least 0 events\n', expect.stringContaining('may have erased more')]);
 });
+
+it.each([true, false])(
+  'says what earlier pages have erased if a later one is refused (dry run: %s)',
+  async (dryRun) => {
+    const { pipeline, client: connect } = await serviceOfTest();
+    const client = connect();
+    await Promise.all(Array.from({ length: 520 }, (_, n) => client.append(`a-${n}`, [ANN])));
+    const onProgress = (): void => {
+      pipeline.readAll = () => {
+        throw permissionDenied('officer', 'erase', 'all streams');
+      };
+    };
+    const erasure = client.eraseMatching({ tag: 'ann' }, { ...WHY, dryRun, onProgress });
+    await expect(erasure).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+    await expect(erasure).rejects.toThrow(dryRun ? /^user "officer"/ : /^the erasure is incomplete after \d+ events/);
+  },
+);

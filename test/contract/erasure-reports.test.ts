@@ -67,6 +67,13 @@ describe('a selection of streams that the user may not read', () => {
     );
     expect(await run('erase --stream-prefix acme-open --dry-run')).toContain('1 event in 1 stream, and');
   });
+
+  it('can be erased by name, and is not called deleted', async () => {
+    const { admin, run } = await withOfficer();
+    await admin.append('acme-live', [ANN]);
+    expect(await run('stream erase acme-live --reason r')).toMatch(/all events of stream "acme-live"\?/);
+    expect(await run('stream erase acme-live --reason r --yes')).toContain('erased: acme-live');
+  });
 });
 
 /** Lets one of the next appends fail. With `isStored`, it takes effect nevertheless. */

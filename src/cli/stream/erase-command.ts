@@ -7,7 +7,7 @@ import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import { untilErased } from '../../client/erasure.ts';
 import type { ErasureProgress, GraveyarClient } from '../../client/index.ts';
-import { StreamTombstonedError } from '../../client/index.ts';
+import { PermissionDeniedError, StreamTombstonedError } from '../../client/index.ts';
 import { derivedData, OTHER_STREAMS, projectionLabel } from '../../domain/removal/erasure-advice.ts';
 import { describeWork } from '../../domain/removal/erasure-work.ts';
 import { mergeRanges } from '../../domain/removal/erasure.ts';
@@ -205,6 +205,8 @@ async function describeAll(client: GraveyarClient, name: string, terminal: Termi
     const events = await keptEvents(client, name, terminal);
     if (events !== null) return `all events of stream "${name}" up to revision ${events.lastRevision}`;
   } catch (error) {
+    // An erasure needs no right to read.
+    if (error instanceof PermissionDeniedError) return `all events of stream "${name}"`;
     if (!(error instanceof StreamTombstonedError)) throw error;
   }
   return `all events of stream "${name}" (already deleted)`;

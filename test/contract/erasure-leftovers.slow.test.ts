@@ -97,7 +97,7 @@ it('waits for earlier erasures if nothing matches, and does not call them its ow
   await client.append('a-1', [raw('{"id":"1001"}'), raw('{"id":"1002.0"}')]);
   const erase = (id: string) =>
     runInProcess(['erase', '--data', id, '--reason', 'r', '--yes', '--wait', '--address', address]);
-  expect((await erase('id=1001')).stdout).toContain('the content is gone');
+  expect((await erase('id=1001')).stdout).toContain('\nthe selected content is gone');
   const { stdout, stderr } = await erase('id=1002');
   expect(stdout).toMatch(/^erased: 0 events\nthis command has erased nothing; what earlier erasures/);
   expect(stderr).toContain('leaves 1 event with the value in another case or spelling');

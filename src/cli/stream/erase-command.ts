@@ -28,7 +28,12 @@ export const REASON_HELP =
   'reason for the erasure; the store keeps it forever, so do not include the data that you erase';
 export const WAIT_HELP = 'wait until the content is gone from the disks of all members, and from the archive';
 
-const EARLIER_DONE = 'this command has erased nothing; what earlier erasures have selected has been removed';
+/** What a finished wait may claim. A selection can leave other content of the same person. */
+const CLAIMS = {
+  whole: 'the content is gone',
+  limited: 'the selected content is gone',
+  earlier: 'this command has erased nothing; what earlier erasures have selected has been removed',
+};
 
 interface EraseFlags extends ServerFlags {
   readonly revisions?: readonly RevisionRange[];
@@ -96,17 +101,17 @@ async function erase(name: string, flags: EraseFlags, terminal: Terminal): Promi
 
 /**
  * Waits for the disks if the flag asks for that, and otherwise prints the command that does.
- * `isOwn` is false if the position stands for earlier erasures.
+ * The `scope` is `earlier` if the position stands for earlier erasures.
  */
 export async function followErasure(
   client: GraveyarClient,
   position: number,
   flags: Pick<EraseFlags, 'wait'>,
   terminal: Terminal,
-  isOwn = true,
+  scope: keyof typeof CLAIMS = 'whole',
 ): Promise<void> {
-  if (flags.wait === true) return wait(client, position, terminal, isOwn ? undefined : EARLIER_DONE);
-  const subject = isOwn ? 'the disks follow' : 'to wait for earlier erasures';
+  if (flags.wait === true) return wait(client, position, terminal, CLAIMS[scope]);
+  const subject = scope === 'earlier' ? 'to wait for earlier erasures' : 'the disks follow';
   terminal.stderr.write(`${subject}: graveyar stream erasure ${position} --wait\n`);
 }
 
@@ -127,12 +132,7 @@ async function show(
 }
 
 /** Shows the progress until all members are done. */
-async function wait(
-  client: GraveyarClient,
-  position: number,
-  terminal: Terminal,
-  claim = 'the content is gone',
-): Promise<void> {
+async function wait(client: GraveyarClient, position: number, terminal: Terminal, claim = CLAIMS.whole): Promise<void> {
   let line = 'asking the members';
   let last = '';
   const status = new StatusLine({ clock: terminal.clock, stream: terminal.stderr }, () => line);

@@ -77,7 +77,8 @@ async function erase(client: GraveyarClient, selector: EraseSelector, flags: Fla
   await write(terminal.stdout, `erased: ${describeMatches(erased)}\n`);
   // A wait would end with words of success.
   if (erased.appendedMeanwhile) throw new CommandFailure(APPENDED_MEANWHILE);
-  if (erased.position !== null) await followErasure(client, erased.position, flags, terminal, !selectsNothing(erased));
+  const scope = selectsNothing(erased) ? 'earlier' : 'limited';
+  if (erased.position !== null) await followErasure(client, erased.position, flags, terminal, scope);
 }
 
 async function run(

@@ -5,7 +5,7 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { DEFAULT_PORT } from '../client/connection/addresses.ts';
 import { overrideOptions } from '../client/connection/connection-string.ts';
 import { GraveyarClient } from '../client/index.ts';
-import type { ClientOptions } from '../client/index.ts';
+import type { ClientOptions } from '../client/client-options.ts';
 import { parseDuration } from '../config/duration.ts';
 import { KEY_WARNINGS } from '../domain/query/key-warnings.ts';
 import { addCredentialFlags, readCredentials } from './client-credentials.ts';
@@ -63,16 +63,17 @@ export function serverFlagNames(): readonly string[] {
   return addServerFlags(new Command()).options.map((option) => `--${option.name()}`);
 }
 
-/** Runs `work` with a client that it closes afterwards. Flags override `options`. */
+/** Runs `work` with a client and its options, and then closes it. Flags override `options`. */
 export async function withClient<T>(
   flags: ServerFlags,
   terminal: Terminal,
-  work: (client: GraveyarClient) => Promise<T>,
+  work: (client: GraveyarClient, options: ClientOptions) => Promise<T>,
   options: ClientOptions = {},
 ): Promise<T> {
-  const client = openClient(flags, terminal, options);
+  const [addresses, merged] = connectionOf(flags, terminal, options);
+  const client = new GraveyarClient(addresses, merged);
   try {
-    return await work(client);
+    return await work(client, merged);
   } finally {
     client.close();
   }
@@ -80,6 +81,14 @@ export async function withClient<T>(
 
 /** Creates a client, which the caller must close. Flags override `options`. */
 export function openClient(flags: ServerFlags, terminal: Terminal, options: ClientOptions = {}): GraveyarClient {
+  return new GraveyarClient(...connectionOf(flags, terminal, options));
+}
+
+function connectionOf(
+  flags: ServerFlags,
+  terminal: Terminal,
+  options: ClientOptions,
+): [string | readonly string[], ClientOptions] {
   const { addresses, options: given, isTlsOff = false } = destinationOf(flags, terminal);
   // A connection string or directory overrides the variables, which may be for another store.
   const hasOwnTls = isTlsOff || Object.keys(given.tls ?? {}).some((key) => key.endsWith('File'));
@@ -103,7 +112,7 @@ export function openClient(flags: ServerFlags, terminal: Terminal, options: Clie
     // An import must store events as they are.
     traces: false,
   };
-  return new GraveyarClient(flags.onlyAt ?? addresses, overrideOptions(given, overrides));
+  return [flags.onlyAt ?? addresses, overrideOptions(given, overrides)];
 }
 
 /** Returns the server addresses. Throws a CommandFailure that names the flag or the variable. */

@@ -1,7 +1,9 @@
-// What an erasure says of itself: to a user who may not read, and after an interruption.
+// What an erasure reports: to a user who may not read, after an interruption, and as its requester.
+import { userInfo } from 'node:os';
 import { describe, expect, it, vi } from 'vitest';
 import { diskFull, notLeader, notServing, permissionDenied, StoreError } from '../../src/domain/errors.ts';
 import { NO_MATCH } from '../../src/domain/removal/erasure-advice.ts';
+import { parseObject } from '../../src/lib/text/raw-members.ts';
 import type { EventPipeline } from '../../src/pipeline/event-pipeline.ts';
 import { elect, sdk, server } from '../support/grpc/elected-servers.ts';
 import { serviceOfTest } from '../support/grpc/service-of-test.ts';
@@ -27,11 +29,10 @@ async function withOfficer() {
   await admin.append('acme-secret', [ANN]);
   await admin.deleteStream('acme-secret');
   const run = async (command: string, environment: Record<string, string> = AS_OFFICER): Promise<string> => {
-    const { stdout, stderr } = await runInProcess(
-      [...command.split(' '), '--address', service.address],
-      [],
-      environment,
-    );
+    const { stdout, stderr } = await runInProcess(command.split(' '), [], {
+      GRAVEYAR_ADDRESS: service.address,
+      ...environment,
+    });
     return stdout + stderr;
   };
   return { service, admin, run };
@@ -162,3 +163,27 @@ it.each([true, false])(
     await expect(erasure).rejects.toThrow(dryRun ? /^user "officer"/ : /^the erasure is incomplete after \d+ events/);
   },
 );
+
+it.each(['erase --stream-prefix acme-', 'stream erase acme-secret'])('records who has run "%s"', async (command) => {
+  const { service, admin, run } = await withOfficer();
+  const requesterAfter = async (environment: Record<string, string>): Promise<unknown> => {
+    expect(await run(`${command} --reason r --yes`, environment)).toContain('erased: ');
+    const [last] = await admin.readStream('$erasures', { direction: 'backwards', limit: 1 }).toArray();
+    return parseObject(Buffer.from(last?.metadata ?? []).toString())?.['requestedBy'];
+  };
+  const { secret } = await admin.access.createToken(OFFICER.username);
+  const url = `graveyar://officer:${encodeURIComponent(OFFICER.password)}@${service.address}`;
+  expect(await requesterAfter(AS_OFFICER)).toBe('officer');
+  expect(await requesterAfter({ GRAVEYAR_ADDRESS: url })).toBe('officer');
+  expect(await requesterAfter({ GRAVEYAR_TOKEN: secret })).toBe(`${userInfo().username} (operating system account)`);
+});
+
+it('records the account of the operating system if nobody signs in', async () => {
+  const { client, address } = await serviceOfTest();
+  await client().append('a', [ANN]);
+  await runInProcess(`erase --tag ann --reason r --yes --address ${address}`.split(' '));
+  const [erasure] = await client().readStream('$erasures').toArray();
+  expect(parseObject(Buffer.from(erasure?.metadata ?? []).toString())).toMatchObject({
+    requestedBy: userInfo().username,
+  });
+});

@@ -6,6 +6,7 @@ import { userInfo } from 'node:os';
 import type { Command } from 'commander';
 import { InvalidArgumentError } from 'commander';
 import { untilErased } from '../../client/erasure.ts';
+import type { ClientOptions } from '../../client/client-options.ts';
 import type { ErasureProgress, GraveyarClient } from '../../client/index.ts';
 import { PermissionDeniedError, StreamTombstonedError } from '../../client/index.ts';
 import { derivedData, OTHER_STREAMS, projectionLabel } from '../../domain/removal/erasure-advice.ts';
@@ -84,12 +85,12 @@ function revisionsArgument(text: string, previous: readonly RevisionRange[] = []
 
 async function erase(name: string, flags: EraseFlags, terminal: Terminal): Promise<void> {
   const { revisions = 'all', reason } = flags;
-  await withClient(flags, terminal, async (client) => {
+  await withClient(flags, terminal, async (client, connection) => {
     const what =
       revisions === 'all' ? await describeAll(client, name, terminal) : `${describe(revisions)} of stream "${name}"`;
     const deletion = flags.delete === true ? ', and delete the stream' : '';
     await confirm(`Erase for good the content of ${what}${deletion}?`, flags, terminal);
-    const options = { reason, requestedBy: userName(), erasureId: flags.id, signal: terminal.interrupted };
+    const options = { reason, requestedBy: requesterOf(connection), erasureId: flags.id, signal: terminal.interrupted };
     const position =
       flags.delete === true
         ? await client.eraseStream(name, options)
@@ -218,10 +219,15 @@ function describe(revisions: readonly RevisionRange[]): string {
   return `${counted(count, 'event')} (${count === 1 ? 'revision' : 'revisions'} ${list})`;
 }
 
-/** Who runs this command; empty when the system does not know. */
-export function userName(): string {
+/**
+ * Who runs this command; empty when the system does not know. Only the server knows the user of a
+ * token or a certificate, so a label then sets the account apart from the users of the store.
+ */
+export function requesterOf({ credentials, tls = {} }: ClientOptions): string {
+  if (typeof credentials === 'object' && 'username' in credentials) return credentials.username;
+  const signsIn = credentials !== undefined || 'cert' in tls || 'certFile' in tls;
   try {
-    return userInfo().username;
+    return userInfo().username + (signsIn ? ' (operating system account)' : '');
   } catch {
     return '';
   }

@@ -16,7 +16,7 @@ import type { ServerFlags } from '../server-address.ts';
 import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { confirm } from './confirm.ts';
-import { followErasure, REASON_HELP, userName, WAIT_HELP } from './erase-command.ts';
+import { followErasure, REASON_HELP, requesterOf, WAIT_HELP } from './erase-command.ts';
 
 type SelectorFlags = Partial<Record<'tag' | 'streamPrefix' | 'data' | 'metadata', readonly string[]>>;
 
@@ -28,6 +28,8 @@ interface Flags extends ServerFlags, SelectorFlags {
   readonly yes?: boolean;
   readonly wait?: boolean;
 }
+
+type Request = Flags & { readonly requestedBy: string };
 
 /** Adds the command. */
 export function addEraseCommand(program: Command, terminal: Terminal): void {
@@ -46,7 +48,9 @@ export function addEraseCommand(program: Command, terminal: Terminal): void {
       const selector = selectorOf(flags);
       if ((flags.reason ?? flags.dryRun) === undefined)
         throw new CommandFailure('give --reason or --dry-run', EXIT.usage);
-      return withClient(flags, terminal, (client) => erase(client, selector, flags, terminal));
+      return withClient(flags, terminal, (client, connection) =>
+        erase(client, selector, { ...flags, requestedBy: requesterOf(connection) }, terminal),
+      );
     });
 }
 
@@ -63,7 +67,12 @@ function selectorOf({ tag = [], streamPrefix = [], data = [], metadata = [], wit
   throw new CommandFailure(rule, EXIT.usage);
 }
 
-async function erase(client: GraveyarClient, selector: EraseSelector, flags: Flags, terminal: Terminal): Promise<void> {
+async function erase(
+  client: GraveyarClient,
+  selector: EraseSelector,
+  flags: Request,
+  terminal: Terminal,
+): Promise<void> {
   if (flags.dryRun === true) {
     const found = await run(client, selector, flags, terminal);
     for (const streamId of found.streamIds) await write(terminal.stdout, `${printable(streamId)}\n`);
@@ -84,7 +93,7 @@ async function erase(client: GraveyarClient, selector: EraseSelector, flags: Fla
 async function run(
   client: GraveyarClient,
   selector: EraseSelector,
-  { reason, dryRun = false, scan = false }: Flags,
+  { reason, requestedBy, dryRun = false, scan = false }: Request,
   { clock, stderr, interrupted: signal }: Terminal,
 ): Promise<ErasedMatches> {
   let remark = '';
@@ -92,7 +101,7 @@ async function run(
   const result = await client
     .eraseMatching(selector, {
       reason,
-      requestedBy: userName(),
+      requestedBy,
       dryRun,
       scan,
       signal,

@@ -93,6 +93,8 @@ export async function searchOf(
   const selection = await selectionInStore(flags, terminal);
   const warning = selection.filter?.kind === 'search' ? searchWarning(selection.filter) : undefined;
   if (warning !== undefined) warningsTo(terminal)(warning);
+  warnOfEmptyValue('--data', flags.data, '--where', terminal);
+  warnOfEmptyValue('--metadata', flags.metadata, '--where-metadata', terminal);
   const isLocal = stream !== undefined && selection.filter !== null;
   // This loads parts of the server, which other reads do not need.
   const passes = isLocal ? (await import('./local-filter.ts')).localFilter(selection.filter) : null;
@@ -108,6 +110,12 @@ export async function searchOf(
       }
     },
   };
+}
+
+/** An unset shell variable leaves `key=`. Conditions refuse it, but these flags must accept it. */
+function warnOfEmptyValue(flag: string, texts: readonly string[] | undefined, where: string, terminal: Terminal): void {
+  if (texts?.some((text) => matchOf(flag, text).value === '') !== true) return;
+  warningsTo(terminal)(`${flag} has no value, so it finds only empty text; if you mean that, write ${where} 'key=""'`);
 }
 
 async function selectionInStore(flags: SearchFlags, terminal: Terminal): Promise<SearchSelection> {

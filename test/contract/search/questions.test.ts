@@ -113,6 +113,21 @@ it('says that it scans, and why it may have found nothing', async () => {
   expect(warnings).toEqual([expect.stringContaining('JSONPath')]);
 });
 
+it.each(['data', 'metadata'])('searches --%s without a value for empty text, and says so', async (part) => {
+  const { client, run } = await scene();
+  for (const owner of ['', 'a=']) await client.append('owned', [{ type: 't', [part]: { owner } }]);
+  const where = part === 'data' ? '--where' : '--where-metadata';
+  const empty = await run('read', '--count', `--${part}`, 'owner=');
+  expect([empty.code, empty.stdout, empty.stderr]).toEqual([0, '1\n', expect.stringContaining(`${where} 'key=""'`)]);
+  for (const flags of [
+    [where, 'owner=""'],
+    [`--${part}`, 'owner=a='],
+  ]) {
+    const { stdout, stderr } = await run('read', '--count', ...flags);
+    expect([stdout, stderr.includes('empty text')]).toEqual(['1\n', false]);
+  }
+});
+
 it('lists each type once, and counts all events, beyond the types that a search remembers', async () => {
   const { client, api } = await scene();
   const events = Array.from({ length: 2001 }, (_, n) => ({ type: `t${n}`, data: ' '.repeat(600) }));

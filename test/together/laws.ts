@@ -31,9 +31,9 @@ export const RULES = {
     'A tag or value does not find a stream whose matching events are all removed',
   ],
   'other exports are wiped by hand': ['applications/deleting.md', 'Wipe other exports'],
-  'a reset cannot find removed output': [
+  'a reset cannot find a removed stream': [
     'applications/server-projections.md',
-    'Erase the output that was already deleted or has expired',
+    'If all events that the projection has emitted to a stream are deleted or have expired, erase them',
   ],
   'a projection keeps what removed events gave it': [
     'applications/server-projections.md',
@@ -47,7 +47,10 @@ export const RULES = {
   'a restored webhook waits': ['applications/consumer-groups/webhooks.md', 'A restored or forked store does not push'],
   'hidden events are skipped for good': ['operating/security.md', 'It skips all other events for good'],
   'a deleted stream forgets its ids': ['operating/copying.md', 'has forgotten its ids'],
-  'an export does not resume in another history': ['operating/copying.md', 'export'],
+  'an export does not resume in another history': [
+    'operating/copying.md',
+    'If a restore has lost exported events, `--resume` fails',
+  ],
 } as const;
 
 export type Rule = keyof typeof RULES;

@@ -15,7 +15,6 @@ interface Kind {
   readonly script: (more: string) => string;
   readonly sources: readonly string[];
   readonly hasPartitions?: true;
-  readonly outputs: readonly string[];
 }
 
 const LIST = `$init: () => ({ seen: [] }),
@@ -26,22 +25,19 @@ const KINDS: Readonly<Record<string, Kind>> = {
     script: (more) => `fromCategory('acct').foreachStream().when({ ${LIST}, ${more} }).outputState()`,
     sources: SOURCES,
     hasPartitions: true,
-    outputs: SOURCES.map((stream) => `$projections-lists-${stream}-result`),
   },
   cards: {
     script: (more) => `fromCategory('acct').foreachStream().when({ ${LIST}, ${more} }).outputTo('cards', 'card-{0}')`,
     sources: SOURCES,
     hasPartitions: true,
-    outputs: SOURCES.map((stream) => `card-${stream}`),
   },
-  total: { script: () => `fromCategory('acct').when({ ${LIST} })`, sources: SOURCES, outputs: [] },
+  total: { script: () => `fromCategory('acct').when({ ${LIST} })`, sources: SOURCES },
   lines: {
     script: () => `fromCategory('acct').when({
       noted(state, event) { emit('${EMITTED}', 'noted', event.data); linkTo('index-1', event) } })`,
     sources: SOURCES,
-    outputs: [EMITTED],
   },
-  chain: { script: () => `fromStream('${EMITTED}').when({ ${LIST} })`, sources: [EMITTED], outputs: [] },
+  chain: { script: () => `fromStream('${EMITTED}').when({ ${LIST} })`, sources: [EMITTED] },
 };
 
 const drawHandlers = (random: SeededRandom): string =>
@@ -92,22 +88,24 @@ export function projections(world: World): Feature {
     return status;
   }
 
-  async function eraseRemovedOutput(stream: string): Promise<void> {
-    if (!world.allows('a reset cannot find removed output', world.thinned.has(stream))) return;
-    const [first] = await world.events(stream);
-    if (first?.revision === 0) return;
+  async function eraseRemovedLines(): Promise<void> {
+    const events = await world.events(EMITTED);
+    const isFound = !world.thinned.has(EMITTED) || events.some(({ tags }) => tags.includes('$projection:lines'));
+    const [first] = events;
+    if (!world.allows('a reset cannot find a removed stream', !isFound && first?.revision !== 0)) return;
     const revisions = first === undefined ? 'all' : ([[0, first.revision - 1]] as const);
-    await unless(['STREAM_NOT_FOUND'], admin.eraseEvents(stream, revisions, REASON));
+    await unless(['STREAM_NOT_FOUND'], admin.eraseEvents(EMITTED, revisions, REASON));
   }
 
   async function followAdvice(): Promise<void> {
     for (let round = 0; round < 2 * Object.keys(KINDS).length; round++) {
-      const { projectionsToReset = [] } = (await erasureStatus()) ?? {};
-      if (projectionsToReset.length === 0) return;
+      const { projectionsToReset = [], removedOutput = [] } = (await erasureStatus()) ?? {};
+      if (projectionsToReset.length + removedOutput.length === 0) return;
+      if (projectionsToReset.includes('lines')) await eraseRemovedLines();
       for (const name of projectionsToReset) await client.reset(name);
       await catchUp();
-      for (const stream of projectionsToReset.flatMap((name) => KINDS[name]?.outputs ?? [])) {
-        await eraseRemovedOutput(stream);
+      for (const { streamId, lastRevision } of removedOutput) {
+        await admin.eraseEvents(streamId, [[0, lastRevision]], REASON);
       }
     }
     throw new Error(`the advice does not end: ${JSON.stringify(await erasureStatus())}`);

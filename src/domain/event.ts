@@ -29,6 +29,8 @@ export interface ProposedEvent {
   readonly tags: readonly string[];
   /** Only imports set this, for all events of a part or for none. An erasure keeps it. */
   readonly sourcePosition?: SourcePosition | undefined;
+  /** Only imports set this, for all events of a part. The event has no content, and is erased. */
+  readonly arrivesErased?: boolean;
   /** The length of all values except the id, if the event knows it without decoding them. */
   readonly valueBytes?: number;
 }

@@ -66,7 +66,11 @@ export function levelOf({ streams, level }: Append): number {
   if (level !== undefined) return level;
   if (streams.some((part) => isMoveStream(part.streamId) || asksToForget(part))) return LEVEL_0_5;
   if (streams.some(({ streamId }) => streamId.startsWith(SYSTEM_PREFIX) && !isSystemStream(streamId))) return 3;
-  return streams.some(({ change, erasure }) => change !== undefined || erasure !== undefined) ? 2 : FIRST_LEVEL;
+  return streams.some(removesOrErases) ? 2 : FIRST_LEVEL;
+}
+
+function removesOrErases({ change, erasure, events }: StreamAppend): boolean {
+  return change !== undefined || erasure !== undefined || events[0]?.arrivesErased === true;
 }
 
 function asksToForget({ change, events }: StreamAppend): boolean {

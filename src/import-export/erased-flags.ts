@@ -1,13 +1,14 @@
 /**
- * Marks imported events as erased, as they were in the exported store. They arrive without content;
- * only an erasure gives them the flag. It runs last, because an erasure is an event with the
- * current time.
+ * Erases the imported events that should have arrived erased. Servers and imports before 0.8.0
+ * store them as ordinary events without content. It runs last, because an erasure is an event with
+ * the current time.
  */
 import { PermissionDeniedError } from '../client/index.ts';
 import type { GraveyarClient } from '../client/index.ts';
 import { hasContent } from '../domain/event.ts';
 import { limits } from '../domain/limits.ts';
 import { stopIfInterrupted } from '../exit/failure.ts';
+import type { StreamNotes } from './stream-notes.ts';
 
 export type Range = [from: number, to: number];
 
@@ -24,22 +25,21 @@ export class ErasedFlags {
     extend(ranges, revision);
   }
 
-  /** Idempotent. Resolves with the number of streams in which this user may not erase. */
-  async apply(client: GraveyarClient, interrupted: AbortSignal): Promise<number> {
-    let denied = 0;
+  /** Idempotent. Names the streams whose events have lacked the flag, or may still lack it. */
+  async apply(client: GraveyarClient, notes: StreamNotes, interrupted: AbortSignal): Promise<void> {
     for (const [stream, ranges] of this.#ranges) {
       stopIfInterrupted(interrupted);
       try {
         const missing = await unmarked(client, stream, ranges);
+        if (missing.length > 0) notes.add('erasedLate', stream);
         while (missing.length > 0) {
           await client.eraseEvents(stream, missing.splice(0, limits.erasureRanges), { reason: REASON });
         }
       } catch (error) {
         if (!(error instanceof PermissionDeniedError)) throw error;
-        denied += 1;
+        notes.add('unflagged', stream);
       }
     }
-    return denied;
   }
 }
 

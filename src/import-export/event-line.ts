@@ -9,7 +9,7 @@
  * `dataBase64` any bytes. `metadata`, `metadataText` and `metadataBase64` work the same way. The
  * store assigns `revision`, `position` and `createdAt`; `import` ignores them, except for
  * `createdAt` with `--keep-times`. `erased` marks an event whose content was erased; it is imported
- * without content, and flagged as erased again. `linkTarget` names the event to which a link leads,
+ * as an erased event. `linkTarget` names the event to which a link leads,
  * or is null if that event is gone.
  */
 import type { ProposedEvent, RecordedEvent } from '../domain/event.ts';

@@ -18,6 +18,7 @@ import type { EmptyStream } from './empty-streams.ts';
 import { ErasedFlags } from './erased-flags.ts';
 import { describeChanges, EventTimes, NeedsNewStore, tooOld, withOriginalTime } from './event-times.ts';
 import type { TimeChanges } from './event-times.ts';
+import { StreamNotes } from './stream-notes.ts';
 import { FirstReleaseIds } from './first-release-ids.ts';
 import { ForgottenIds } from './forgotten-ids.ts';
 import { SAVED_RESULTS } from './input/columns.ts';
@@ -75,8 +76,6 @@ const TIMES_IGNORED =
 const EMPTY_IGNORED = 'the empty streams in the file are ignored; see --keep-revisions';
 const FORGOTTEN =
   'its stream has forgotten the ids of removed events, so the import could repeat them; if the events are new, run `graveyar stream set --no-forget-removed-ids` on the stream first';
-const UNFLAGGED =
-  'erased events have no content here, but lack the flag "erased": this user may not read or erase them';
 
 /**
  * Imports all lines. Rejects when a line or an append fails. The message names the line and says
@@ -101,7 +100,7 @@ class Import {
   readonly #erased = new ErasedFlags();
   readonly #forgotten: ForgottenIds;
   readonly #firstRelease: FirstReleaseIds;
-  readonly #notes = new Set<string>();
+  readonly #notes = new StreamNotes();
   readonly #done = { events: 0, duplicates: 0 };
   readonly #refusals = new Refusals();
   /** By stream: its last metadata. Earlier limits must not remove the events of later lines. */
@@ -142,8 +141,7 @@ class Import {
       if (keepTimes) this.#newest = await newestTime(this.#client);
       await this.#read(source).catch((error: unknown) => this.#stopAt(error));
       await this.#setMetadata();
-      const denied = await this.#erased.apply(this.#client, interrupted);
-      if (denied > 0) this.#notes.add(`${UNFLAGGED}; streams concerned: ${denied}`);
+      await this.#erased.apply(this.#client, this.#notes, interrupted);
     } catch (error) {
       throw dryRun ? error : this.#explained(error);
     }
@@ -151,7 +149,7 @@ class Import {
       ...this.#done,
       ...this.#refusals.summary,
       ...this.#times.changes,
-      notes: [...this.#notes, ...parser.notes, ...this.#links.notes],
+      notes: [...this.#notes.all, ...parser.notes, ...this.#links.notes],
     };
   }
 
@@ -176,7 +174,7 @@ class Import {
         // Metadata gets the current time, so with kept times it must wait for the last event.
         if (!keepTimes) await this.#setMetadata();
       }
-      if (batch.note !== undefined) this.#notes.add(batch.note);
+      if (batch.note !== undefined) this.#notes.say(batch.note);
       this.#bytesRead = batch.bytesRead;
       onProgress(this.#done.events, batch.bytesRead);
       stopIfInterrupted(interrupted);
@@ -203,7 +201,7 @@ class Import {
     const { number } = parser;
     const { stream } = parsed;
     if ('nextRevision' in parsed) {
-      if (this.#revisions === null) this.#notes.add(EMPTY_IGNORED);
+      if (this.#revisions === null) this.#notes.say(EMPTY_IGNORED);
       else this.#empty.push({ number, line: parsed });
       return null;
     }
@@ -223,7 +221,7 @@ class Import {
       const time = parser.timeOf(parsed);
       if (originalTimes) event = withOriginalTime(event, time);
       if (keepTimes) createdAt = this.#times.next(time, parser.place(number));
-    } else if (parsed.createdAt !== undefined) this.#notes.add(TIMES_IGNORED);
+    } else if (parsed.createdAt !== undefined) this.#notes.say(TIMES_IGNORED);
     const { revision, linkTarget } = parsed;
     const needsText = parsed.isDerived && this.#firstRelease.mayExist;
     const firstRevision = this.#revisions === null ? undefined : revision;

@@ -7,6 +7,7 @@
  */
 import { InvalidArgumentError, PermissionDeniedError, StreamNotFoundError } from '../client/index.ts';
 import type { AppendResult, AppendSession, GraveyarClient } from '../client/index.ts';
+import { hasContent } from '../domain/event.ts';
 import type { ProposedEvent } from '../domain/event.ts';
 import { limits } from '../domain/limits.ts';
 import { EXIT } from '../exit/exit-code.ts';
@@ -52,13 +53,14 @@ export interface WriterHooks<T> {
   refused(item: T, cause: unknown): Error | null;
 }
 
-/** Consecutive events of one stream and time. */
+/** Consecutive events of one stream and time, of which all or none are erased. */
 interface Part {
   readonly streamId: string;
   readonly events: ProposedEvent[];
   readonly createdAt: number | undefined;
   readonly firstRevision: number | undefined;
   readonly expectedVersion: number | 'any';
+  readonly erased: boolean;
 }
 
 /** The store has given out a position for the second time. */
@@ -216,8 +218,11 @@ function partsOf(items: readonly ImportedEvent[]): Part[] {
   for (const { stream, event, createdAt, firstRevision, expectedVersion = 'any' as const } of items) {
     const last = parts.at(-1);
     const next = last?.firstRevision === undefined ? undefined : last.firstRevision + last.events.length;
-    if (last?.streamId === stream && last.createdAt === createdAt && firstRevision === next) last.events.push(event);
-    else parts.push({ streamId: stream, events: [event], createdAt, firstRevision, expectedVersion });
+    // No import destroys, so a line that has content keeps it.
+    const erased = 'erased' in event && event.erased === true && !hasContent(event);
+    const isAlike = last?.streamId === stream && last.createdAt === createdAt && last.erased === erased;
+    if (isAlike && firstRevision === next) last.events.push(event);
+    else parts.push({ streamId: stream, events: [event], createdAt, firstRevision, expectedVersion, erased });
   }
   return parts;
 }

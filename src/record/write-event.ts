@@ -20,6 +20,7 @@ import {
   CONTENT_TYPE,
   CREATED_AT,
   DATA,
+  ERASED,
   ID,
   METADATA,
   POSITION,
@@ -51,6 +52,7 @@ export function eventLength(event: ProposedEvent, place: EventPlace): number {
   length += textLength(event.id) + textLength(event.type) + textLength(event.contentType);
   for (const tag of event.tags) length += fieldLength(utf8Length(tag));
   if (event.sourcePosition !== undefined) length += fieldLength(sourceLength(event.sourcePosition));
+  if (event.arrivesErased === true) return length + numberLength(1);
   return length + bytesLength(event.data) + bytesLength(event.metadata);
 }
 
@@ -63,11 +65,12 @@ export function writeEvent(target: Buffer, at: number, event: ProposedEvent, pla
   offset = writeText(target, offset, CONTENT_TYPE, event.contentType);
   offset = writePlace(target, offset, place);
   if (event.sourcePosition !== undefined) offset = writeSource(target, offset, event.sourcePosition);
+  if (event.arrivesErased === true) return writeNumber(target, offset, ERASED, 1);
   offset = writeBytes(target, offset, DATA, event.data);
   return writeBytes(target, offset, METADATA, event.metadata);
 }
 
-/** Returns the message in a new buffer. Like {@link writeEvent}, it omits the field `erased`. */
+/** Returns the message in a new buffer. It omits the field `erased`. */
 export function encodeRecordedEvent(event: RecordedEvent): Buffer {
   const { streamId, revision, position, createdAt } = event;
   const place = { streamId, streamIdLength: Buffer.byteLength(streamId), revision, position, createdAt };

@@ -26,7 +26,7 @@ import type { Terminal } from '../terminal.ts';
 import { warnIfUnused } from '../unused-flags.ts';
 import { checkBackupRight } from '../../import-export/backup-right.ts';
 import { emptyStreams } from '../../import-export/empty-streams.ts';
-import { ExportNotes } from '../../import-export/export-notes.ts';
+import { StreamNotes } from '../../import-export/stream-notes.ts';
 import { isLateLine, lastPosition, lateMetadata } from '../../import-export/late-metadata.ts';
 import { findTargets } from '../../import-export/links/find-targets.ts';
 import { formatMetadataLine } from '../../import-export/metadata-line.ts';
@@ -114,7 +114,7 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
   if (keepRevisions && filter !== null)
     throw new CommandFailure('--keep-revisions cannot be used with a filter', EXIT.usage);
   const progress = new CommandProgress({ clock: terminal.clock, stream: terminal.stderr, unit: 'events' });
-  const notes = new ExportNotes();
+  const notes = new StreamNotes();
   notes.say(
     'an export has no users, roles, tokens, indexes, consumer groups and audit records; `graveyar copy` keeps them',
   );
@@ -148,7 +148,8 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
       return writeTo(file, output, terminal, () => copy(client, options));
     });
     const seconds = progress.seconds.toFixed(1);
-    terminal.stderr.write(`exported ${counted(count, 'event')} in ${seconds} s\n${notes.text()}`);
+    terminal.stderr.write(`exported ${counted(count, 'event')} in ${seconds} s\n`);
+    for (const note of notes.all) terminal.stderr.write(`note: ${note}\n`);
     printWarnings(count === 0, isContinued);
   } finally {
     progress.finish();
@@ -187,7 +188,7 @@ interface CopyOptions {
   readonly matches: FilterSelection['matches'];
   readonly progress: CommandProgress;
   readonly limits: ReadLimits;
-  readonly notes: ExportNotes;
+  readonly notes: StreamNotes;
   readonly keepRevisions: boolean;
   readonly onWarning: (warning: string) => void;
 }

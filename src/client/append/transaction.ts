@@ -32,6 +32,8 @@ export interface TransactionPart {
    * leaves the stream empty before this revision. Servers before 0.5.0 refuse the call.
    */
   readonly firstRevision?: number | undefined;
+  /** Only with `sequence`: stores the events as erased. Servers before 0.8.0 ignore this. */
+  readonly erased?: boolean | undefined;
 }
 
 /** Options of `GraveyarClient.transaction`. */
@@ -72,8 +74,9 @@ export function transactionMessage(
   return {
     appends: checkList(parts, 'parts', (part, field) => {
       checkOptions(part, field);
-      const { streamId, events, expectedVersion, createdAt } = part as TransactionPart;
-      const message = appendMessage(streamId, events, expectedVersion, `${field}.`);
+      const { streamId, events, expectedVersion, createdAt, erased } = part as TransactionPart;
+      const plain = appendMessage(streamId, events, expectedVersion, `${field}.`);
+      const message = sequence === true && erased === true ? { ...plain, erased } : plain;
       if (sequence !== true || createdAt === undefined) return message;
       return { ...message, createdAt: checkOptionalWhole(createdAt, `${field}.createdAt`) };
     }),

@@ -131,6 +131,9 @@ function validatePart(part: StreamAppend, place: PartContext, checked: CheckedEv
   const validateId = place.isSequence === true && isMoveStream(part.streamId) ? validateStreamId : validateUserStreamId;
   validateId(part.streamId, () => `${prefix}stream_id`);
   validateExpectedVersion(part.expectedVersion, () => `${prefix}expected_version.revision`);
+  if (part.events[0]?.arrivesErased === true && place.isSequence !== true) {
+    throw invalidArgument(`${prefix}erased`, 'is set', 'only in a sequence');
+  }
   const count = part.events.length;
   validateCount(count, 1, limits.eventsPerAppend, 'events', () => `${prefix}events`);
   place.events += count;

@@ -14,7 +14,7 @@ import { parseEventLine } from '../event-line.ts';
 import type { LinkedEvent } from '../event-line.ts';
 import { parseEventTime } from '../../lib/text/parse-time.ts';
 import { hasBackupRight, mayRead } from '../backup-right.ts';
-import type { ExportNotes } from '../export-notes.ts';
+import type { StreamNotes } from '../stream-notes.ts';
 import { readLines } from '../input/line-source.ts';
 import type { ExportSource } from '../parquet/export-source.ts';
 import { storeSource } from '../parquet/store-source.ts';
@@ -30,7 +30,7 @@ export interface Correction {
   readonly digest: string;
   readonly keepDeleted: boolean;
   readonly limits: ReadLimits;
-  readonly notes: ExportNotes;
+  readonly notes: StreamNotes;
   readonly warn: (text: string) => void;
 }
 

@@ -81,6 +81,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "AppendEventRequest.createdAt": "For imports: when the events were created, in microseconds since the epoch. The store takes this time unless it is before that of the newest event, or in the future: then it takes the nearest possible one. Not set: now. In a transaction, it needs `sequence`.",
   "AppendEventRequest.missedEvents": "Asks that a conflict bring the events that the caller has missed: see WrongExpectedVersion. A deleted stream then no longer matches its last revision. Not possible in a transaction.",
   "AppendEventRequest.store": "The store that expected_version was read from. Another store answers STORE_CHANGED, unless it was restored or forked from that store and has kept the revision. If this is not set, any store is accepted. Servers before 0.3.0 ignore it.",
+  "AppendEventRequest.erased": "For imports, and only in a sequence: stores the events as erased events, without content. Servers before 0.8.0 ignore this field.",
   "AppendEventResponse.firstRevision": "Revision of the append's first event.",
   "AppendEventResponse.lastRevision": "Revision of the append's last event. Pass it as expected_version of the next append.",
   "AppendEventResponse.firstPosition": "Position of the append's first event.",

@@ -121,6 +121,15 @@ describe('a rebuild', () => {
     expect((await client.streamMetadata('s')).metadata).toEqual({ acl: { read: ['ann'] } });
   });
 
+  it('never shows the copy of an erased event as an ordinary one', async () => {
+    const { client, file, rebuild } = await truncated();
+    await client.eraseEvents('s', [0], ASKED);
+    let seen: unknown[] = [];
+    const look = async () => (seen = await Array.fromAsync(client.readStream('s'), ({ erased }) => erased));
+    expect(await meddling(2, look, () => rebuild(file))).toMatchObject({ code: 0 });
+    expect(seen).toEqual([true, false]);
+  });
+
   it('keeps the readable copies whose originals an erasure by tag has covered', async () => {
     const { client, file, rebuild, undo, lettersOf } = await truncated();
     await rebuild(file);

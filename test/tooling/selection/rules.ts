@@ -101,6 +101,7 @@ export const SUITES: readonly Suite[] = [
     tests: [
       'cli/import-export/',
       'cluster/applications/postgres-import',
+      'releases/import-export',
       'releases/import-ids',
       'releases/kept-revisions',
     ],

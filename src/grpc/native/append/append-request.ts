@@ -7,6 +7,7 @@
  * message that exceeds its parent.
  */
 import type { Append, AppendCondition, ExpectedVersion, StreamAppend } from '../../../domain/append.ts';
+import { withoutContent } from '../../../domain/event.ts';
 import type { ProposedEvent, SourcePosition } from '../../../domain/event.ts';
 import { LEVEL_0_5 } from '../../../domain/feature-level.ts';
 import { limits } from '../../../domain/limits.ts';
@@ -77,6 +78,7 @@ export function readStreamAppend(
   let expectedVersion: ExpectedVersion = any;
   let createdAt: number | undefined;
   let missedEvents = false;
+  let isErased = false;
   let store: StoreIdentity | undefined;
   const events: ProposedEvent[] = [];
   while (reader.pos < end) {
@@ -87,6 +89,7 @@ export function readStreamAppend(
       expectedVersion = readExpectedVersion(reader, reader.nestedEnd(end), prefix);
     else if (tag === REQUEST.createdAt) createdAt = reader.safeInteger();
     else if (tag === REQUEST.missedEvents) missedEvents = reader.bool();
+    else if (tag === REQUEST.erased) isErased = reader.bool();
     else if (tag === REQUEST.store)
       store = toStoreIdentity(StoreMessage.decode(reader, reader.uint32()), `${prefix}store`);
     else skip(reader, tag);
@@ -94,7 +97,7 @@ export function readStreamAppend(
   reader.expectEnd(end);
   const append = {
     streamId,
-    events,
+    events: isErased ? events.map((event) => ({ ...withoutContent(event), arrivesErased: true })) : events,
     expectedVersion,
     ...(createdAt === undefined ? {} : { createdAt }),
     ...(store === undefined ? {} : { store }),

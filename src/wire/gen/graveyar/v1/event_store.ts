@@ -175,7 +175,14 @@ export interface AppendEventRequest {
    * was restored or forked from that store and has kept the revision. If this is not set, any store
    * is accepted. Servers before 0.3.0 ignore it.
    */
-  store?: StoreIdentity | undefined;
+  store?:
+    | StoreIdentity
+    | undefined;
+  /**
+   * For imports, and only in a sequence: stores the events as erased events, without content.
+   * Servers before 0.8.0 ignore this field.
+   */
+  erased?: boolean | undefined;
 }
 
 /** The place of the appended events. */
@@ -1853,6 +1860,7 @@ function createBaseAppendEventRequest(): AppendEventRequest {
     createdAt: undefined,
     missedEvents: undefined,
     store: undefined,
+    erased: undefined,
   };
 }
 
@@ -1875,6 +1883,9 @@ export const AppendEventRequest: MessageFns<AppendEventRequest> = {
     }
     if (message.store !== undefined) {
       StoreIdentity.encode(message.store, writer.uint32(50).fork()).join();
+    }
+    if (message.erased !== undefined) {
+      writer.uint32(56).bool(message.erased);
     }
     return writer;
   },
@@ -1938,6 +1949,14 @@ export const AppendEventRequest: MessageFns<AppendEventRequest> = {
             }
 
             message.store = StoreIdentity.decode(reader, reader.uint32());
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.erased = reader.bool();
             continue;
           }
         }

@@ -1,5 +1,5 @@
 /**
- * Says what an export cannot carry: what an import of its file would do differently.
+ * Says what an export or an import cannot carry over, and names the streams that this concerns.
  */
 import type { RecordedEvent } from '../domain/event.ts';
 import { decodeRetention } from '../domain/removal/retention.ts';
@@ -16,10 +16,13 @@ const NOTES = {
   changed: 'streams changed during the export, and the file may lack the change; export again, or use --resume',
   hidden: 'the file misses the erasures and deletions of streams that this user may no longer read',
   reserved: 'streams of release 5c81a1b have names that are now reserved; rename them in the file before an import',
+  erasedLate: 'a release before 0.8.0 has stored erased events as ordinary ones; rebuild what has read them',
+  unflagged:
+    'on a server before 0.8.0, erased events lack the flag "erased", because this user may not read or erase them',
 } as const;
 
-/** The notes of one export. */
-export class ExportNotes {
+/** The notes of one export or import. */
+export class StreamNotes {
   readonly #streams = new Map<keyof typeof NOTES, { count: number; readonly named: string[] }>();
   readonly #others = new Set<string>();
 
@@ -45,12 +48,11 @@ export class ExportNotes {
     this.#others.add(text);
   }
 
-  /** One line for each note. */
-  text(): string {
+  get all(): readonly string[] {
     const counted = [...this.#streams].map(([note, { count, named }]) => {
       const more = count > NAMED_MAX ? ` and ${count - NAMED_MAX} more` : '';
       return `${NOTES[note]}; this may concern ${named.join(', ')}${more}`;
     });
-    return [...counted, ...this.#others].map((line) => `note: ${line}\n`).join('');
+    return [...counted, ...this.#others];
   }
 }

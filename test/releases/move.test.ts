@@ -81,6 +81,15 @@ it.each(['began', 'finished'])('repeats an import that 0.4.0 %s, after the upgra
   expect(await contentOf(target.client())).toEqual([...COPIED, ...later]);
 });
 
+it('names the streams whose ACLs come after their events', async () => {
+  const { source, run } = await scene();
+  source.append('salaries');
+  source.setMetadata('salaries', '{"$acl":{"$r":"payroll"}}');
+  for (const flags of [['--dry-run'], ['--events-only'], []]) {
+    expect((await run(...flags)).stdout).toContain('stream "salaries" gets its ACL last');
+  }
+});
+
 it('copies into a cluster that still has an older member', async () => {
   await using cluster = await Scene.open();
   vi.spyOn(cluster.store, 'refusalAtLevel').mockImplementation((level) =>

@@ -7,6 +7,7 @@
  */
 import type { GraveyarClient } from '../../client/index.ts';
 import { isStoreError } from '../../domain/errors.ts';
+import { readDocument } from '../../domain/removal/metadata-document.ts';
 import { validateStreamAppend } from '../../domain/validate/validate-append.ts';
 import { CommandFailure, stopIfInterrupted } from '../../exit/failure.ts';
 import type { SourceStore } from '../source/source-store.ts';
@@ -22,6 +23,7 @@ import { ComparedCopy, EXCLUDE, placeOf } from './compared-copy.ts';
 import { SourceLinks } from './source-links.ts';
 import { SourceProjections } from './source-projections.ts';
 import { applyEntry, isRenumbered, StreamLedger } from './stream-ledger.ts';
+import type { LedgerEntry } from './stream-ledger.ts';
 
 /** The part of the progress bar for copying. The rest is for verifying. */
 const COPYING = 0.9;
@@ -95,8 +97,18 @@ export async function plainCopy(
     leftOut: [...ledger.leftOut],
     projections: eventsOnly || dryRun ? [] : await projections.createIn(client),
   };
-  const findings = [...findingsOf(result)];
+  const findings = [...findingsOf(result), ...entries.filter(hasReaders).map(lateAcl)];
   return { ...result, findings, unlistedFindings: 0, sampled: 0, isComplete: true, isPlainCopy: true };
+}
+
+function hasReaders({ count, document }: LedgerEntry): boolean {
+  return count > 0 && document !== null && (readDocument(document.data).acl?.read ?? null) !== null;
+}
+
+/** An earlier ACL would break the comparison with what 0.4.0 wrote. */
+function lateAcl({ streamId }: LedgerEntry): Finding {
+  const message = `stream "${streamId}" gets its ACL last, so other users can read its events until then`;
+  return { kind: 'acl', message, needsPerson: true };
 }
 
 function* findingsOf(

@@ -78,6 +78,8 @@ export interface MetadataOptions extends CallOptions {
 export interface SetMetadataOptions extends ChangeOptions {
   /** A UUID that makes a repeated call set the metadata once. Default: a new one for each call. */
   readonly id?: string;
+  /** For imports: takes the time of the newest event. Servers before 0.8.0 refuse the call. */
+  readonly backdated?: boolean;
 }
 
 /** A page of streams. */
@@ -89,6 +91,8 @@ export interface StreamPage {
 
 /** Names a method that only imports use. */
 export const FIND_FORGETTING = Symbol('findForgetting');
+/** Names another such method. */
+export const BACKDATES = Symbol('backdates');
 
 /** A client remembers this many kinds of warnings, because keys may come from its users. */
 const WARNING_KINDS_MAX = 100;
@@ -311,6 +315,11 @@ export class GraveyarClient {
       streamId: checkText(streamId, 'streamId'),
     });
     return metadataStateOf(await this.#caller.call(EventStoreService.getStreamMetadata, request, options));
+  }
+
+  /** Whether metadata with `backdated` leaves room for older events. It needs release 0.7.0. */
+  async [BACKDATES](): Promise<boolean> {
+    return (await this.#caller.call(EventStoreService.findForgetting, { streamIds: [] }, {})).backdates === true;
   }
 
   /** Returns those of up to 1,000 streams that have `forgetRemovedIds`. It needs release 0.7.0. */

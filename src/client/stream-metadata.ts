@@ -80,11 +80,17 @@ export function metadataStateOf({ metadata, revision, deleted }: GetStreamMetada
 export function setMetadataRequest(
   streamId: string,
   metadata: StreamMetadata,
-  { expectedVersion = 'any', id = randomUUID(), store }: ChangeOptions & { readonly id?: string },
+  {
+    expectedVersion = 'any',
+    id = randomUUID(),
+    store,
+    backdated,
+  }: ChangeOptions & { readonly id?: string; readonly backdated?: boolean },
 ): SetStreamMetadataRequest {
+  const message = metadataMessage(metadata);
   return {
     streamId: checkText(streamId, 'streamId'),
-    metadata: metadataMessage(metadata),
+    ...(backdated === true ? { metadata: undefined, backdatedMetadata: message } : { metadata: message }),
     expectedVersion: expectedMessage(expectedVersion),
     id: checkText(id, 'id'),
     store: checkStore(store),

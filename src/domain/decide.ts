@@ -11,7 +11,13 @@ import type { Append, AppendCondition, DecidedAppend, StreamAppend } from './app
 import { beyondEnd } from './beyond-end.ts';
 import { checkErasure, resolveErasure } from './removal/decide-erasure.ts';
 import { checkFirstRevision, decideJump } from './removal/decide-jump.ts';
-import { checkWriteBack, isRedundantChange, resolveChange, subjectOfPart } from './removal/decide-metadata.ts';
+import {
+  checkBackdated,
+  checkWriteBack,
+  isRedundantChange,
+  resolveChange,
+  subjectOfPart,
+} from './removal/decide-metadata.ts';
 import type { DecisionPlace, DecisionView, StreamView } from './decision-view.ts';
 import { StoreError, streamTombstoned } from './errors.ts';
 import type { ProposedEvent } from './event.ts';
@@ -91,7 +97,7 @@ export function decide(append: Append, view: DecisionView, place: DecisionPlace)
   const retry = decideRetry(append, streams, view);
   if (retry !== null) return retry;
   for (const [index, part] of append.streams.entries()) {
-    const error = checkPart(part, streams[index], view) ?? checkFirstRevision(part, view);
+    const error = checkPart(part, streams[index], view) ?? checkFirstRevision(part, view) ?? checkBackdated(part, view);
     if (error !== null) return { kind: 'rejected', error };
   }
   const failed = append.checks === undefined ? null : decideChecks(append.checks, view);

@@ -13,6 +13,8 @@ import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure, describeFailure, stopIfInterrupted } from '../exit/failure.ts';
 import type { Clock } from '../lib/clock.ts';
 import { counted } from '../lib/text/quantities.ts';
+import { EarlyAcls } from './early-acls.ts';
+import type { Reread } from './early-acls.ts';
 import { EventLineError } from './event-line.ts';
 import type { EmptyStream } from './empty-streams.ts';
 import { ErasedFlags } from './erased-flags.ts';
@@ -35,6 +37,8 @@ import { failureAt, Refusals } from './refusals.ts';
 
 export interface ImportOptions {
   readonly parser: LineParser;
+  /** Null if the input can be read only once. */
+  readonly reread: Reread | null;
   readonly keepTimes: boolean;
   readonly keepRevisions: boolean;
   readonly originalTimes: boolean;
@@ -98,6 +102,7 @@ class Import {
   readonly #revisions: KeptRevisions | null;
   readonly #empty: { readonly number: number; readonly line: EmptyStream }[] = [];
   readonly #erased = new ErasedFlags();
+  readonly #acls: EarlyAcls;
   readonly #forgotten: ForgottenIds;
   readonly #firstRelease: FirstReleaseIds;
   readonly #notes = new StreamNotes();
@@ -115,6 +120,7 @@ class Import {
 
   constructor(client: GraveyarClient, options: ImportOptions) {
     this.#client = client;
+    this.#acls = new EarlyAcls(client, options, this.#notes);
     this.#forgotten = new ForgottenIds(client);
     this.#firstRelease = new FirstReleaseIds(client);
     this.#options = options;
@@ -135,15 +141,18 @@ class Import {
   }
 
   async run(source: AsyncIterable<LineBatch>): Promise<ImportResult> {
-    const { keepTimes, dryRun, parser, interrupted } = this.#options;
+    const { keepTimes, dryRun, parser, reread, interrupted } = this.#options;
     try {
       await this.#revisions?.checkServer();
       if (keepTimes) this.#newest = await newestTime(this.#client);
+      if (reread !== null) await this.#acls.scan(reread);
       await this.#read(source).catch((error: unknown) => this.#stopAt(error));
       await this.#setMetadata();
       await this.#erased.apply(this.#client, this.#notes, interrupted);
     } catch (error) {
       throw dryRun ? error : this.#explained(error);
+    } finally {
+      this.#acls.close();
     }
     return {
       ...this.#done,
@@ -163,6 +172,7 @@ class Import {
           if (parsed === null) continue;
           if (this.#revisions !== null && !('nextRevision' in parsed)) await this.#revisions.take(parsed);
           line = this.#take(parsed, batch.lines[at] ?? '');
+          if ('metadata' in parsed) await this.#acls.take(parsed);
         } catch (error) {
           if (!(error instanceof EventLineError)) throw error;
           this.#refuse(parser.number, error);
@@ -245,9 +255,13 @@ class Import {
   async #select(batch: readonly Line[]): Promise<readonly Line[]> {
     const { keepTimes, dryRun, interrupted } = this.#options;
     stopIfInterrupted(interrupted);
+    this.#acls.begin(batch);
     const lines = keepTimes ? batch : await this.#firstRelease.withoutImported(batch, () => this.#count(true));
     if (keepTimes) await this.#checkTimes(lines);
     else if (this.#revisions === null) await this.#checkForgotten(lines);
+    const denied = await this.#acls.set(lines.map(({ stream }) => stream));
+    for (const [stream, cause] of denied)
+      this.#refuse(lines.find((line) => line.stream === stream)?.number ?? 0, cause);
     if (!dryRun) return lines;
     for (const [at, { exists, refusal }] of (await probeEach(this.#client, lines)).entries()) {
       if (refusal === undefined) this.#count(exists);
@@ -280,6 +294,7 @@ class Import {
     await this.#writer.drain();
     for (const { number, line } of [...this.#empty.splice(0), ...this.#metadata.values()]) {
       stopIfInterrupted(this.#options.interrupted);
+      if ('metadata' in line && this.#acls.isReplaced(line.stream)) continue;
       const applying =
         'metadata' in line
           ? applyMetadata(this.#client, line, this.#options.dryRun)

@@ -88,6 +88,7 @@ export function createPipeline(store: Store, options: PipelineOptions = {}): Com
       await followedMove().stream.settled();
       return (forks ??= found);
     },
+    awaitsImport: () => appends.awaitsImport(),
     appends,
     reads,
     subscriptions,

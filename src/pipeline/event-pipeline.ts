@@ -188,7 +188,7 @@ export interface StreamPage {
 }
 
 /** The pipeline, as a caller uses it. */
-export type CallerPipeline = Omit<EventPipeline, 'stop' | 'forks' | 'move'>;
+export type CallerPipeline = Omit<EventPipeline, 'stop' | 'forks' | 'awaitsImport' | 'move'>;
 
 export interface EventPipeline {
   /** Cluster id and lineage of the store. Null while this process belongs to no cluster. */
@@ -203,6 +203,9 @@ export interface EventPipeline {
 
   /** The move into this store, if there is one. It is known once {@link forks} has resolved. */
   readonly move: { readonly state: MoveState | null };
+
+  /** Whether the store still awaits an import, as far as this member has applied. */
+  awaitsImport(): Promise<boolean>;
 
   /**
    * Decides and commits one atomic append, which is durable when the promise resolves. Returns one

@@ -56,3 +56,21 @@ it('replicates an event that arrives erased to members of 0.7.0', async () => {
   const checked = await runGraveyar(['check', old.dataDirectory], { main: old.main });
   expect(checked).toMatchObject({ code: 0 });
 });
+
+it('sets an ACL first on a server of 0.7.0, or names its stream if the times are kept', async () => {
+  const linesOf = (stream: string): string =>
+    [{ streamMetadata: { acl: { read: [] } } }, { type: 't', createdAt: '2020-01-01T00:00:00Z' }]
+      .map((line) => JSON.stringify({ stream, ...line }))
+      .join('\n');
+  await whileServing(RELEASE, { dataDirectory: await newDirectory() }, async (server) => {
+    for (const flags of [['--dry-run'], []]) {
+      const { code, stderr } = await importInto(server, linesOf('old'), '--keep-times', ...flags);
+      expect([code, stderr]).toEqual([0, expect.stringMatching(/before .* ACL.*"old"/)]);
+    }
+    expect((await importInto(server, linesOf('new'))).stderr).not.toContain('ACL');
+    expect(await clientOf(server).streamMetadata('new')).toMatchObject({
+      revision: 1,
+      metadata: { acl: { read: [] } },
+    });
+  });
+});

@@ -13,6 +13,7 @@ import { withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { chunksOf } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
+import type { Reread } from '../../import-export/early-acls.ts';
 import { importEvents } from '../../import-export/import-events.ts';
 import type { ImportResult } from '../../import-export/import-events.ts';
 import { Columns } from '../../import-export/input/columns.ts';
@@ -38,6 +39,7 @@ interface OpenInput {
   readonly client: GraveyarClient;
   readonly batches: AsyncIterable<LineBatch>;
   readonly parser: LineParser;
+  readonly reread: Reread | null;
   readonly progress: CommandProgress;
   /** The size of the input, or null if it is unknown. */
   readonly bytes: number | null;
@@ -51,11 +53,11 @@ export function runFileImport(
 ): Promise<ImportResult & { readonly seconds: number }> {
   const { keepTimes = false, keepRevisions = false, originalTimes = false, dryRun = false } = flags;
   const { clock, interrupted } = terminal;
-  return withInput(file, flags, terminal, ({ client, batches, parser, progress, bytes }) => {
+  return withInput(file, flags, terminal, ({ client, batches, parser, reread, progress, bytes }) => {
     const onProgress = (events: number, read: number): void =>
       progress.update(events, bytes === null ? null : read / bytes);
     const options = { parser, keepTimes, keepRevisions, originalTimes, dryRun, clock, onProgress, interrupted };
-    return importEvents(batches, client, options);
+    return importEvents(batches, client, { ...options, reread });
   });
 }
 
@@ -75,8 +77,10 @@ export async function withInput<T extends { readonly events: number }>(
     const result = await withClient(flags, terminal, async (client) => {
       const { batches, isGzip, isPlain } = await openInput(chunksOf(source, interrupted), input);
       // A file has the same ids whether it is packed or not.
-      const parser = new LineParser(flags.name ?? basename(file, isGzip ? '.gz' : ''), input, zone);
-      return work({ client, batches, parser, progress, bytes: isPlain ? bytes : null });
+      const name = flags.name ?? basename(file, isGzip ? '.gz' : '');
+      const parser = new LineParser(name, input, zone);
+      const reread: Reread | null = bytes === null ? null : () => readAgain(file, name, flags, terminal);
+      return work({ client, batches, parser, reread, progress, bytes: isPlain ? bytes : null });
     });
     progress.update(result.events, 1);
     return { ...result, seconds: progress.seconds };
@@ -87,6 +91,18 @@ export async function withInput<T extends { readonly events: number }>(
   }
 }
 
+async function* readAgain(file: string, name: string, flags: FileImportFlags, terminal: Terminal): ReturnType<Reread> {
+  const input: InputOptions = { ...flags, columns: new Columns(flags) };
+  const parser = new LineParser(name, input, null);
+  const { source } = open(file, terminal);
+  try {
+    const { batches } = await openInput(chunksOf(source, terminal.interrupted), input);
+    for await (const batch of batches) yield { batch, parser };
+  } finally {
+    source.destroy();
+  }
+}
+
 /** Opens the input. `bytes` is its size, or null when that is unknown. */
 function open(file: string, terminal: Terminal): { source: Readable; bytes: number | null } {
   if (file === '-') return { source: terminal.stdin, bytes: null };
@@ -94,7 +110,8 @@ function open(file: string, terminal: Terminal): { source: Readable; bytes: numb
     const stats = statSync(file);
     if (stats.isDirectory()) throw new Error(`${file} is a directory`);
     return {
-      source: createReadStream(file, { highWaterMark: CHUNK_BYTES }),
+      // Both readers of a file may share one offset, as with /dev/stdin on macOS.
+      source: createReadStream(file, { highWaterMark: CHUNK_BYTES, start: stats.isFile() ? 0 : undefined }),
       bytes: stats.isFile() ? stats.size : null,
     };
   } catch (error) {

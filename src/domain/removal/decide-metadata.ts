@@ -61,6 +61,13 @@ export function checkWriteBack(part: StreamAppend, view: DecisionView): StoreErr
   );
 }
 
+/** Refuses metadata with an old time, which would bring back the events that have expired since. */
+export function checkBackdated(part: StreamAppend, view: DecisionView): StoreError | null {
+  if (part.change === undefined || part.createdAt === undefined) return null;
+  if (view.retention(subjectOfPart(part)).maxAge === null) return null;
+  return invalidArgument('backdated_metadata', 'is set', 'only for a stream without a maximum age');
+}
+
 /**
  * The event as it is stored. Its metadata contains the retention that applies from `createdAt` on
  * (microseconds).

@@ -55,13 +55,16 @@ export function encodeGetMetadata(found: StreamDocument | null): Uint8Array {
 /** The append of a SetStreamMetadataRequest message. Throws INVALID_ARGUMENT. */
 export function readSetMetadata(message: Uint8Array): Append {
   const request = decodeRequest(SetStreamMetadataRequest, message);
-  const { streamId, metadata, expectedVersion, id } = request;
+  const { streamId, backdatedMetadata, metadata = backdatedMetadata, expectedVersion, id } = request;
   validateUserStreamId(streamId, () => 'stream_id');
   if (metadata === undefined) throw invalidArgument('metadata', 'must be set');
   const acl = metadata.acl === undefined ? null : givenLists((list) => metadata.acl?.[list]?.names);
   const document = writeDocument({ ...metadata, acl });
   const part = changePart(streamId, id, 'id', toVersion(expectedVersion, 'expected_version'), document);
-  return { streams: [{ ...part, change: 'set', store: toStoreIdentity(request.store, 'store') }], condition: null };
+  const store = toStoreIdentity(request.store, 'store');
+  // The leader raises the earliest time to that of the newest event.
+  const time = metadata === backdatedMetadata ? { createdAt: 1 } : {};
+  return { streams: [{ ...part, ...time, change: 'set', store }], condition: null };
 }
 
 /** The SetStreamMetadataResponse message. */

@@ -163,12 +163,16 @@ function metadataMethods(
       encode: encodeGetMetadata,
     }),
     findForgetting: here('findForgetting', {
-      run: ({ streamIds }, signal, call) =>
-        findForgetting(streamIds, { caller: pipelineOf(call), system: pipeline }, signal),
+      run: async ({ streamIds }, signal, call) => ({
+        ...(await findForgetting(streamIds, { caller: pipelineOf(call), system: pipeline }, signal)),
+        backdates: call.admitted === null || (await pipeline.awaitsImport()),
+      }),
     }),
     setStreamMetadata: atLeader('setStreamMetadata', {
       read: readSetMetadata,
-      run: making(setMetadata),
+      // A change of the snapshots would get the current time. The import's last step makes it.
+      run: (append, signal, call) =>
+        (append.streams[0]?.createdAt === undefined ? making(setMetadata) : run)(append, signal, call),
       encode: encodeSetMetadata,
       target,
     }),

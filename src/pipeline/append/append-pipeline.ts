@@ -116,15 +116,18 @@ export class AppendPipeline {
     });
   }
 
+  /** See `EventPipeline.awaitsImport`. */
+  async awaitsImport(): Promise<boolean> {
+    if (!this.#options.awaitsImport) return false;
+    return !(await this.#store.loadForDecision(needOf([], true))).heads.has(IMPORT_STREAM);
+  }
+
   /**
    * Resolves with the time that new events get now, once no earlier event is in flight. `last` is
    * the time of the newest applied event.
    */
   async settle(last: number): Promise<number> {
-    if (this.#options.awaitsImport) {
-      const { heads } = await this.#store.loadForDecision(needOf([], true));
-      if (!heads.has(IMPORT_STREAM)) return last;
-    }
+    if (this.#options.awaitsImport && (await this.awaitsImport())) return last;
     const now = this.#eventClock.next(last);
     await this.#groups.settled;
     return now;

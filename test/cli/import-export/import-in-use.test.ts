@@ -1,13 +1,19 @@
 // What the readers of a store see while an import runs.
-import { expect, it, vi } from 'vitest';
+import { writeFileSync } from 'node:fs';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import type { GraveyarClient } from '../../../src/client/index.ts';
 import { appendMessage } from '../../../src/client/new-event.ts';
 import { readAppendEvent } from '../../../src/grpc/native/append/append-request.ts';
+import { MiB } from '../../../src/lib/sizes.ts';
+import { formatEventTime } from '../../../src/lib/text/event-time.ts';
 import { AppendEventRequest } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
+import { eventId } from '../../support/events.ts';
 import { importInto } from '../../support/client/import-into.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const PASSWORD = 'password 1';
 const OLD = { createdAt: '2020-01-01T00:00:00Z' };
@@ -68,3 +74,132 @@ it('stores no content in an erased part, which only a sequence may have', async 
     { erased: true, data: nothing, metadata: nothing, tags: [], contentType: '' },
   ]);
 });
+
+describe('an ACL', () => {
+  const NAMED = /before .* ACL.*"s"/;
+  const METADATA = { maxCount: 1200, acl: { read: ['payroll'], write: [] } };
+  const ACL = { id: eventId(1), streamMetadata: METADATA };
+  const EVENTS = Array.from({ length: 1500 }, (_, data) => ({ type: 't', data, ...OLD }));
+
+  /** Ann imports, and the ACL shuts her out. `seen` gets what Bob can read after each batch. */
+  async function scene(options = { awaitsImport: true }) {
+    const target = await startSecured({}, {}, options);
+    const { path, remove } = await temporaryDirectory();
+    onTestFinished(remove);
+    const admin = target.as();
+    await admin.access.setRole('importer', [{ actions: ['read', 'append', 'metadata'], streams: '*' }]);
+    await admin.access.setUser('ann', { password: PASSWORD, roles: ['importer'] });
+    await admin.access.setUser('bob', { password: PASSWORD, roles: ['reader'] });
+    const bob = target.as({ username: 'bob', password: PASSWORD });
+    const seen: number[] = [];
+    afterEachBatch(target, async () => seen.push((await bob.readAll().toArray()).length));
+    const run = (source: 'file' | 'pipe', lines: readonly object[], ...flags: string[]) => {
+      writeFileSync(`${path}/file`, textOf(lines));
+      const args = ['import', source === 'file' ? `${path}/file` : '-', '--address', target.address, ...flags];
+      return runInProcess([...args, '--username', 'ann'], [Buffer.from(textOf(lines))], {
+        GRAVEYAR_PASSWORD: PASSWORD,
+      });
+    };
+    const changes = async (): Promise<number | null> => (await admin.streamMetadata('s')).revision;
+    return { admin, seen, run, changes, audit: target.audit };
+  }
+
+  describe.each([[[]], [['--keep-times']]])('with %j', (flags) => {
+    it.each([
+      ['first', 'file', [ACL, ...EVENTS]],
+      ['first', 'pipe', [ACL, ...EVENTS]],
+      ['last', 'file', [...EVENTS, ACL]],
+      ['last, without an id,', 'file', [...EVENTS, { streamMetadata: METADATA }]],
+      ['after another', 'file', [{ streamMetadata: { acl: { read: ['bob'] } } }, ...EVENTS, ACL]],
+    ] as const)('that comes %s in a %s hides all events', async (_, source, lines) => {
+      const { admin, seen, run, changes } = await scene();
+      expect((await run(source, lines, ...flags, '--dry-run')).stderr).not.toContain('ACL');
+      expect(await changes()).toBeNull();
+      const { code, stderr } = await run(source, lines, ...flags);
+      expect([code, stderr]).toEqual([0, expect.not.stringContaining('ACL')]);
+      expect(seen).toEqual([0, 0]);
+      expect((await admin.streamMetadata('s')).metadata).toEqual(METADATA);
+      expect(await admin.readStream('s').toArray()).toHaveLength(1200);
+
+      await admin.setStreamMetadata('s', { acl: { read: [] } });
+      const before = await changes();
+      expect(await run(source, lines, ...flags)).toMatchObject({ code: 0 });
+      expect(await changes()).toBe(before);
+    });
+  });
+
+  it('is not lifted by earlier metadata at the end of a window', async () => {
+    const { seen, run } = await scene();
+    const large = { type: 't', dataText: 'x'.repeat(13 * MiB) };
+    const lines = [{ streamMetadata: {} }, ...Array.from({ length: 6 }, () => large), ACL];
+    expect(await run('file', lines)).toMatchObject({ code: 0 });
+    expect(seen).toEqual([0, 0, 0, 0, 0, 0]);
+  });
+
+  it('that comes late in a pipe is named', async () => {
+    const { run } = await scene();
+    for (const flags of [['--dry-run'], []]) {
+      const { code, stderr } = await run('pipe', [...EVENTS, ACL], ...flags);
+      expect([code, stderr]).toEqual([0, expect.stringMatching(NAMED)]);
+    }
+  });
+
+  it('joins the present metadata until the events are stored', async () => {
+    const { admin, seen, run } = await scene();
+    const present = { maxAgeSeconds: 1000, acl: { delete: [] }, custom: { colour: 'red' } };
+    await admin.setStreamMetadata('s', present);
+    expect(await run('file', [...EVENTS, {}, ACL])).toMatchObject({ code: 1 });
+    expect(seen).toEqual([0, 0]);
+    const acl = { delete: [], read: ['payroll'] };
+    expect((await admin.streamMetadata('s')).metadata).toEqual({ ...present, acl });
+    expect(await run('file', [...EVENTS, ACL])).toMatchObject({ code: 0 });
+    expect((await admin.streamMetadata('s')).metadata).toEqual(METADATA);
+  });
+
+  it('that the user may not set stops the import before the events', async () => {
+    const { admin, seen, run } = await scene();
+    await admin.setStreamMetadata('s', { acl: { metadataWrite: [] } });
+    expect((await run('file', [...EVENTS, ACL], '--dry-run')).stdout).toMatch(/line 1: .*"metadata"/);
+    expect(await run('file', [...EVENTS, ACL])).toMatchObject({ code: 12 });
+    expect(seen).toEqual([]);
+  });
+
+  it('is named if its audit entry would prevent --keep-times', async () => {
+    const { admin, run, audit } = await scene({ awaitsImport: false });
+    const lines = [ACL, { type: 't', createdAt: await timeAfter(admin) }];
+    const entries = audit.length;
+    expect((await run('file', lines, '--keep-times', '--dry-run')).stderr).toMatch(NAMED);
+    expect(audit).toHaveLength(entries);
+    const { code, stderr } = await run('file', lines, '--keep-times');
+    expect([code, stderr]).toEqual([0, expect.stringMatching(NAMED)]);
+  });
+
+  it('leaves the snapshots of its stream to the last step, so that the times are kept', async () => {
+    const { run } = await scene();
+    const snapshot = { stream: 'snapshot:h:s', type: '$snapshot-forgotten', ...OLD };
+    expect(await run('file', [snapshot], '--keep-times')).toMatchObject({ code: 0 });
+    expect(await run('file', [ACL, ...EVENTS], '--keep-times')).toMatchObject({ code: 0 });
+  });
+
+  it.each([
+    [{ maxCount: 5 }, false],
+    [{ maxAgeSeconds: 1000 }, true],
+  ])('with --keep-times and the present metadata %j is named: %s', async (present, isNamed) => {
+    const target = await serviceOfTest();
+    const client = target.client();
+    await client.setStreamMetadata('s', present);
+    const refusal = await client.setStreamMetadata('s', present, { backdated: true }).catch((error: unknown) => error);
+    expect(refusal).toEqual(isNamed ? expect.objectContaining({ field: 'backdated_metadata' }) : 1);
+    const input = textOf([ACL, { type: 't', createdAt: await timeAfter(client) }]);
+    for (const flags of [['--dry-run'], []]) {
+      const { code, stderr } = await importInto(target, input, '--keep-times', ...flags);
+      expect([code, NAMED.test(stderr)], stderr).toEqual([0, isNamed]);
+    }
+  });
+});
+
+/** Returns a time that an imported event can keep. */
+async function timeAfter(client: GraveyarClient): Promise<string> {
+  const [newest] = await client.readAll({ direction: 'backwards', limit: 1, includeSystem: true }).toArray();
+  return formatEventTime((newest?.createdAt ?? 0) + 1);
+}

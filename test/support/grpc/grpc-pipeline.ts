@@ -40,6 +40,7 @@ import type {
 export function pipelineOver(client: GraveyarClient, stopServer: () => Promise<void>): EventPipeline {
   return {
     identity: null,
+    awaitsImport: () => Promise.resolve(false),
     forks: () => Promise.resolve([]),
     move: { state: null },
     append: (append, signal) => translated(runAppend(client, append, signal), signal),

@@ -15,6 +15,7 @@ function notExpected(): never {
 export function scriptedPipeline(given: Partial<EventPipeline>): EventPipeline {
   return {
     identity: null,
+    awaitsImport: () => Promise.resolve(false),
     forks: () => Promise.resolve([]),
     move: { state: null },
     append: notExpected,

@@ -1092,6 +1092,11 @@ export interface FindForgettingRequest {
 export interface FindForgettingResponse {
   /** A stream whose metadata the caller may not read is left out. */
   streamIds: string[];
+  /**
+   * Whether backdated_metadata leaves the time of the newest event as it is. Its audit entry does
+   * so only while the store awaits an import.
+   */
+  backdates?: boolean | undefined;
 }
 
 /** Replaces the metadata of a stream, which need not exist yet. */
@@ -1112,7 +1117,15 @@ export interface SetStreamMetadataRequest {
   /** UUID that makes the call safe to repeat. Empty: the server generates one. */
   id: string;
   /** See AppendEventRequest. It also covers the revisions below truncate_before. */
-  store?: StoreIdentity | undefined;
+  store?:
+    | StoreIdentity
+    | undefined;
+  /**
+   * For imports that keep times: like `metadata`, but the change gets the time of the newest event.
+   * It replaces `metadata`, so servers before 0.8.0 refuse the request. A stream that has a maximum
+   * age refuses it too.
+   */
+  backdatedMetadata?: StreamMetadata | undefined;
 }
 
 /** The new metadata is durable and in effect. */
@@ -5869,13 +5882,16 @@ export const FindForgettingRequest: MessageFns<FindForgettingRequest> = {
 };
 
 function createBaseFindForgettingResponse(): FindForgettingResponse {
-  return { streamIds: [] };
+  return { streamIds: [], backdates: undefined };
 }
 
 export const FindForgettingResponse: MessageFns<FindForgettingResponse> = {
   encode(message: FindForgettingResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.streamIds) {
       writer.uint32(10).string(v!);
+    }
+    if (message.backdates !== undefined) {
+      writer.uint32(16).bool(message.backdates);
     }
     return writer;
   },
@@ -5901,6 +5917,14 @@ export const FindForgettingResponse: MessageFns<FindForgettingResponse> = {
             message.streamIds.push(reader.string());
             continue;
           }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.backdates = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5915,7 +5939,14 @@ export const FindForgettingResponse: MessageFns<FindForgettingResponse> = {
 };
 
 function createBaseSetStreamMetadataRequest(): SetStreamMetadataRequest {
-  return { streamId: "", metadata: undefined, expectedVersion: undefined, id: "", store: undefined };
+  return {
+    streamId: "",
+    metadata: undefined,
+    expectedVersion: undefined,
+    id: "",
+    store: undefined,
+    backdatedMetadata: undefined,
+  };
 }
 
 export const SetStreamMetadataRequest: MessageFns<SetStreamMetadataRequest> = {
@@ -5934,6 +5965,9 @@ export const SetStreamMetadataRequest: MessageFns<SetStreamMetadataRequest> = {
     }
     if (message.store !== undefined) {
       StoreIdentity.encode(message.store, writer.uint32(42).fork()).join();
+    }
+    if (message.backdatedMetadata !== undefined) {
+      StreamMetadata.encode(message.backdatedMetadata, writer.uint32(50).fork()).join();
     }
     return writer;
   },
@@ -5989,6 +6023,14 @@ export const SetStreamMetadataRequest: MessageFns<SetStreamMetadataRequest> = {
             }
 
             message.store = StoreIdentity.decode(reader, reader.uint32());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.backdatedMetadata = StreamMetadata.decode(reader, reader.uint32());
             continue;
           }
         }

@@ -1,4 +1,5 @@
 // Imports and exports between this release and 0.7.0.
+import { readFileSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../src/client/index.ts';
 import { importInto } from '../support/client/import-into.ts';
@@ -8,6 +9,7 @@ import { startCluster } from '../support/processes/cluster-processes.ts';
 import { MAIN, runGraveyar } from '../support/processes/server-process.ts';
 import { checkOutRelease } from '../support/releases/checkout.ts';
 import { whileServing } from '../support/releases/run-release.ts';
+import { forkedService } from '../support/store/forked-service.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const RELEASE = 'f37e2640';
@@ -73,4 +75,20 @@ it('sets an ACL first on a server of 0.7.0, or names its stream if the times are
       metadata: { acl: { read: [] } },
     });
   });
+});
+
+it('resumes an export of 0.7.0, which can resume it again, unless a restore has lost its events', async () => {
+  const [source, file] = [await forkedService(), `${await newDirectory()}/events`];
+  const resume = async (main: string, { address }: { readonly address: string } = source): Promise<number | null> =>
+    (await runGraveyar(['export', file, '--resume', '--address', address], { main })).code;
+  const old = checkOutRelease(RELEASE).main;
+  const append = () => source.client().append('s', [{ type: 't' }]);
+  for (let i = 0; i < 3; i++) await append();
+  expect(await resume(old)).toBe(0);
+  expect(await resume(MAIN, await forkedService(source, 1))).toBe(9);
+  for (const main of [MAIN, old]) {
+    await append();
+    expect(await resume(main)).toBe(0);
+  }
+  expect(readFileSync(file, 'utf8')).toBe((await runGraveyar(['export', '-', '--address', source.address])).stdout);
 });

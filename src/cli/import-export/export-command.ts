@@ -11,6 +11,7 @@ import type { Command } from 'commander';
 import type { GraveyarClient, ReadFilter, ReadLimits, SearchProgress } from '../../client/index.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
+import { parseEventTime } from '../../lib/text/parse-time.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import { parseObject } from '../../lib/text/raw-members.ts';
 import type { FilterSelection } from '../events/combine-filters.ts';
@@ -31,6 +32,8 @@ import { isLateLine, lastPosition, lateMetadata } from '../../import-export/late
 import { findTargets } from '../../import-export/links/find-targets.ts';
 import { formatMetadataLine } from '../../import-export/metadata-line.ts';
 import type { ParquetFlags } from './export-parquet.ts';
+import { checkHistory, currentStore } from '../../import-export/resume/check-history.ts';
+import type { ExportedLine } from '../../import-export/resume/check-history.ts';
 import { correctExport } from '../../import-export/resume/correct-export.ts';
 import { lastCompleteLine } from '../../import-export/resume/last-line.ts';
 import type { LastLine } from '../../import-export/resume/last-line.ts';
@@ -133,10 +136,18 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
       const { keepDeleted = false } = flags;
       const digest = digestOf(flags);
       const warn = warningsTo(terminal);
-      const correction = { client, file, hasFilter: filter !== null, digest, keepDeleted, limits, notes, warn };
+      const store = file === '-' ? undefined : ((await currentStore(client, limits)) ?? undefined);
+      const correction = { client, file, hasFilter: filter !== null, digest, store, keepDeleted, limits, notes, warn };
       const resumption: Resumption = {
-        begin: () => saveSelection(file, { digest, keepsDeleted: false, seesObjects: true }, warn),
-        check: (end) => assertSameStore(client, end, filter, limits),
+        begin: (from) => saveSelection(file, { digest, keepsDeleted: false, seesObjects: true, store, from }, warn),
+        check: async (end) => {
+          const saved = await savedSelection(file);
+          await checkHistory(client, end, saved?.store, limits);
+          if (saved?.store === undefined || store === undefined || saved.store.lineage === store.lineage) return null;
+          if (keepDeleted || saved.keepsDeleted || saved.digest !== digest) return null;
+          notes.say('the export has started over, because a restore may have brought back deleted events');
+          return saved.from ?? flags.from ?? 0;
+        },
         correct: async (from) => {
           isContinued = true;
           if ((await savedSelection(file))?.seesObjects !== true) warnOfOldMeaning(file, flags, terminal);
@@ -246,36 +257,12 @@ function lineOf(event: RecordedEvent, target: LinkedEvent | null | undefined): s
   return line === null ? '' : `${line}\n`;
 }
 
-/** Where an interrupted export ended. */
-interface ExportedLine {
-  readonly position: number;
-  readonly id: string;
-}
-
-/**
- * Throws when the store has another event at the place of the last exported one. One that was
- * removed since the export proves nothing.
- */
-async function assertSameStore(
-  client: GraveyarClient,
-  { position, id }: ExportedLine,
-  filter: ReadFilter | null,
-  limits: ReadLimits,
-): Promise<void> {
-  const selection = { from: position, limit: 1, includeSystem: filter === null };
-  for await (const event of client.readAll({ ...selection, ...limits })) {
-    if (event.position !== position || event.id === id) continue;
-    const reason = `its last event, at position ${position}, is not in this store`;
-    throw new CommandFailure(`--resume: the file was exported from another store: ${reason}`, EXIT.conflict);
-  }
-}
-
 /** What `--resume` asks of the store. */
 interface Resumption {
   /** Prepares a new file for a later `--resume`. */
-  readonly begin: () => Promise<void>;
-  /** Gets the last line of the file that is continued, before the file is changed. */
-  readonly check: (end: ExportedLine) => Promise<void>;
+  readonly begin: (from: number) => Promise<void>;
+  /** Gets the file's last line before any change. Returns a position if the export starts over. */
+  readonly check: (end: ExportedLine) => Promise<number | null>;
   /** Applies the changes from this position on to the complete lines of the file. */
   readonly correct: (from: number) => Promise<void>;
 }
@@ -295,13 +282,15 @@ async function openOutput(
     throw new CommandFailure(`cannot write the file: ${(error as Error).message}`, EXIT.usage, { cause: error });
   };
   const end = flags.resume === true ? await lastCompleteLine(file, isLateLine).catch(unwritable) : null;
-  if (end === null) {
+  const create = async (start: number | null): ReturnType<typeof openOutput> => {
     const handle = await open(file, flags.resume === true ? 'w' : 'wx').catch(unwritable);
-    await begin();
-    return { output: handle.createWriteStream(), from };
-  }
+    await begin(start ?? 0);
+    return { output: handle.createWriteStream(), from: start };
+  };
+  if (end === null) return create(from);
   const exported = lastExported(end);
-  await check(exported);
+  const start = await check(exported);
+  if (start !== null) return create(start);
   if (from !== null && from > exported.position + 1) {
     warningsTo(terminal)(`--from has no effect: --resume continues the file at position ${exported.position + 1}`);
   }
@@ -324,9 +313,9 @@ function lastExported({ line, torn }: LastLine): ExportedLine {
 /** Returns null for a line that export did not write. */
 function exportedLine(line: string): ExportedLine | null {
   // Not parsed as by import, which refuses the lines of inherited events.
-  const { id, position, revision } = parseObject(line) ?? {};
+  const { id, position, revision, createdAt } = parseObject(line) ?? {};
   const isPlaced = Number.isSafeInteger(position) && Number.isSafeInteger(revision);
   return line.startsWith(LINE_START) && isPlaced && typeof id === 'string'
-    ? { position: position as number, id }
+    ? { position: position as number, id, createdAt: parseEventTime(String(createdAt)) }
     : null;
 }

@@ -7,6 +7,7 @@ import { open, realpath, rename, rm, stat } from 'node:fs/promises';
 import type { GraveyarClient, ReadLimits } from '../../client/index.ts';
 import { targetOf } from '../../domain/query/relink.ts';
 import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
+import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { counted } from '../../lib/text/quantities.ts';
@@ -28,6 +29,7 @@ export interface Correction {
   readonly hasFilter: boolean;
   /** The digest of the filters. */
   readonly digest: string;
+  readonly store: StoreIdentity | undefined;
   readonly keepDeleted: boolean;
   readonly limits: ReadLimits;
   readonly notes: StreamNotes;
@@ -83,14 +85,17 @@ export async function correctExport(correction: Correction, from: number): Promi
   else notes.say(`removed ${events} from the file`);
 }
 
-/** Warns of other filters. Resolves with whether the file keeps deleted events. */
-async function checkSelection({ client, file, hasFilter, digest, limits, notes, warn }: Correction): Promise<boolean> {
+/** Warns of other filters, and records the store. Resolves with whether the file keeps deleted events. */
+async function checkSelection(correction: Correction): Promise<boolean> {
+  const { client, file, hasFilter, digest, store, limits, notes, warn } = correction;
   let saved = await savedSelection(file);
   if (saved === null) {
     notes.say('the earlier filters of the file are not recorded, so the export assumes that they were the same');
-    saved = { digest, keepsDeleted: hasFilter || !(await hasBackupRight(client, limits)) };
+    saved = { digest, store, keepsDeleted: hasFilter || !(await hasBackupRight(client, limits)) };
     await saveSelection(file, saved, warn);
   }
+  if (store !== undefined && store.lineage !== saved.store?.lineage)
+    await saveSelection(file, { ...saved, store }, warn);
   if (saved.digest !== digest) {
     warn(`${file} was begun with other filters, and the new ones apply only after its last line; ${ANEW}`);
   }

@@ -8,6 +8,7 @@ import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
 import { startSecured } from '../../support/security/secured-service.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
+import { forkedService } from '../../support/store/forked-service.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 async function graveyar({ address }: GrpcService, ...args: string[]): Promise<string> {
@@ -122,4 +123,56 @@ it.each([
   const { resume } = await exporter('admin');
   await resume(...first.split(' '));
   expect((await resume(...second.split(' '))).includes('other filters')).toBe(differ);
+});
+
+const EVENT = { type: 't' };
+
+async function newFile(): Promise<string> {
+  const { path, remove } = await temporaryDirectory();
+  onTestFinished(remove);
+  return join(path, 'file');
+}
+
+it('starts over after a restore that has kept the exported events, and has undone a deletion', async () => {
+  const [source, file] = [await forkedService(), await newFile()];
+  for (const stream of ['early', 'deleted', 'kept']) await source.client().append(stream, [EVENT]);
+  await source.client().deleteStream('deleted');
+  await graveyar(source, 'export', file, '--from', '1');
+  const restored = await forkedService(source, 3);
+  await restored.client().append('new', [EVENT]);
+  const fresh = await graveyar(restored, 'export', `${file}.fresh`, '--from', '1');
+  expect(fresh).toContain('exported 3 events');
+  expect(await graveyar(restored, 'export', file, '--resume')).toContain('exported 3 events');
+  expect(await graveyar(restored, 'export', file, '--resume')).toContain('exported 0 events');
+  expect(readFileSync(file, 'utf8')).toBe(readFileSync(`${file}.fresh`, 'utf8'));
+  expect(await runInProcess(['export', file, '--resume', '--address', source.address])).toMatchObject({ code: 9 });
+});
+
+it.each([
+  ['has', 0],
+  ['has', 5],
+  ['has lost', 0],
+  ['has lost', 5],
+])('refuses a restore that has lost the last line, if the file %s its identity: %i new events', async (has, count) => {
+  const [source, file] = [await forkedService(), await newFile()];
+  for (let i = 0; i < 3; i++) await source.client().append('s', [EVENT]);
+  await graveyar(source, 'export', file, '--stream', 's');
+  if (has !== 'has') rmSync(file.replace(/file$/, '.file.export'));
+  const before = readFileSync(file, 'utf8');
+  const restored = await forkedService(source, 1);
+  // No readable event has the position of the last line.
+  await restored.client().append('gone', [EVENT]);
+  await restored.client().deleteStream('gone');
+  for (let i = 0; i < count; i++) await restored.client().append('s', [EVENT]);
+  const { code, stderr } = await runInProcess([
+    'export',
+    file,
+    '--resume',
+    '--stream',
+    's',
+    '--address',
+    restored.address,
+  ]);
+  expect([code, stderr]).toEqual([9, expect.stringContaining('restore')]);
+  expect(readFileSync(file, 'utf8')).toBe(before);
 });

@@ -57,7 +57,7 @@ const NO_SYSTEM_EVENTS =
 const HELP = `
 Writes one JSON object per line, in the format of \`graveyar import\` and in the order of positions. --resume continues an
 interrupted export after the last complete line of the file; it rejects a file that is not an export of this store. It first
-corrects the lines that were deleted, erased or replaced since, and warns if the filter has changed. Without a filter, the
+corrects the lines of what was removed, erased or replaced since, and warns if the filter has changed. Without a filter, the
 retention, access control, custom metadata and tombstones of streams are exported too. That needs the action backup on all
 streams. With a filter or --partial, the file has only what the user may read.
 
@@ -66,7 +66,7 @@ Users, roles, tokens, consumer groups and audit records are never exported; \`gr
 standard error say what applies to this export.
 
 --format parquet writes a folder of compressed files for SQL engines such as DuckDB, which cannot be imported. Run the same
-command again to add the new events, and to rewrite the files whose events were erased or deleted since.
+command again to add the new events, and to rewrite the files whose events were erased or removed since.
 
 Examples:
   graveyar export events.ndjson
@@ -90,7 +90,10 @@ export function addExportCommand(program: Command, terminal: Terminal): void {
     .option('--key-file <path>', 'file with the key of an encrypted archive')
     .option('--from <position>', 'first position to export', countArgument)
     .option('--resume', 'continue after the last complete line of the file')
-    .option('--keep-deleted', 'with --resume and JSON: keep the lines of deleted events; erasures still apply')
+    .option(
+      '--keep-deleted',
+      'with --resume and JSON: keep the lines of deleted and expired events; erasures still apply',
+    )
     .addOption(
       new Option('--keep-revisions', 'also write the revisions of empty and deleted streams, for import').conflicts(
         'partial',

@@ -4,6 +4,7 @@
 import type { RecordedEvent } from '../../domain/event.ts';
 import type { NoticeData } from '../../domain/removal/removal-notice.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
+import type { ExportedStreams } from '../expired-events.ts';
 import type { ExportBatches } from './parquet-file.ts';
 
 export interface ExportSource {
@@ -20,6 +21,8 @@ export interface ExportSource {
   newestBelow(position: number): Promise<{ position: number; createdAt: number } | null>;
   /** Yields the deletions, truncations and erasures from a position on. */
   removals(from: number): AsyncIterable<NoticeData>;
+  /** Returns what has expired among the exported events. An archive cannot tell that. */
+  expired?(exported: ExportedStreams): Promise<readonly NoticeData[]>;
   /** Yields the selected events with from <= position < to. All removals below `end` apply. */
   events(from: number, to: number): ExportBatches;
 }

@@ -10,6 +10,7 @@ import { isSameStore } from '../../domain/store-identity.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { hasBackupRight, mayRead } from '../backup-right.ts';
+import { expiredEvents } from '../expired-events.ts';
 import { detached } from './export-source.ts';
 import type { ExportSource } from './export-source.ts';
 
@@ -67,6 +68,7 @@ export async function storeSource(
       // The read may have moved to an older member, which leaves out notices without an error.
       await confirm(client, limits);
     },
+    expired: (exported) => expiredEvents(client, exported, options),
     async *events(from, to) {
       if (from >= to) return;
       for await (const batch of client.readAll({ ...options, from, ...(filter && { filter, onWarning }) }).batches()) {

@@ -56,6 +56,8 @@ async function applyRemovals({ folder, source, selects, progress, interrupted, r
   for await (const { kind, streamId, ranges } of source.removals(folder.manifest.removalsEnd)) {
     (kind === 'erased' ? erased : deleted).add(streamId, ranges);
   }
+  for (const { streamId, ranges } of (await source.expired?.(() => streamsOf(folder))) ?? [])
+    deleted.add(streamId, ranges);
   if (erased.additions + deleted.additions === 0) return;
   const corrected = (event: RecordedEvent): RecordedEvent[] => {
     if (deleted.of(event.streamId)?.(event.revision) === true) return [];
@@ -80,6 +82,12 @@ async function applyRemovals({ folder, source, selects, progress, interrupted, r
     if (counts.erased + counts.deleted === 0) continue;
     await folder.write(from, correctedRows(path));
     report(`rewrote ${path}: ${counted(counts.erased, 'event')} erased, ${counts.deleted} deleted`);
+  }
+}
+
+async function* streamsOf(folder: ExportFolder): AsyncGenerator<readonly string[]> {
+  for (const { from } of folder.manifest.files) {
+    for await (const rows of readRows(folder.pathOf(from), ['stream'])) yield rows.map(({ stream }) => stream);
   }
 }
 

@@ -6,14 +6,15 @@ import { createReadStream } from 'node:fs';
 import { open, realpath, rename, rm, stat } from 'node:fs/promises';
 import type { GraveyarClient, ReadLimits } from '../../client/index.ts';
 import { targetOf } from '../../domain/query/relink.ts';
+import type { LinkTarget } from '../../domain/query/relink.ts';
 import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { counted } from '../../lib/text/quantities.ts';
-import { parseEventLine } from '../event-line.ts';
 import type { LinkedEvent } from '../event-line.ts';
 import { parseEventTime } from '../../lib/text/parse-time.ts';
+import { expiredEvents } from '../expired-events.ts';
 import { hasBackupRight, mayRead } from '../backup-right.ts';
 import type { StreamNotes } from '../stream-notes.ts';
 import { readLines } from '../input/line-source.ts';
@@ -41,6 +42,8 @@ interface Exported {
   readonly stream: string;
   readonly revision: number;
   readonly createdAt: string;
+  readonly type: string;
+  readonly dataText?: string;
   readonly linkTarget?: LinkedEvent | null;
   readonly [other: string]: unknown;
 }
@@ -53,6 +56,7 @@ export async function correctExport(correction: Correction, from: number): Promi
   const keepsDeleted = (await checkSelection(correction)) || keepDeleted;
   const changes = await changesSince(client, from, limits);
   const isReadable = await addNotices(correction, changes);
+  for (const expired of await expiredEvents(client, () => streamsOf(correction), limits)) addRemoval(changes, expired);
   const corrected = (line: string, exported = JSON.parse(line) as Exported): string | null => {
     const { stream, revision, position, createdAt, id, type, streamMetadata } = exported;
     const change = changes.get(stream);
@@ -121,13 +125,26 @@ async function addNotices(
   }
 }
 
-/** The index of a link's target counts from the first event that its stream still has. */
-function withCurrentTarget(line: string, { linkTarget }: Exported, changes: Changes): string {
-  if (linkTarget?.index === undefined) return line;
-  const target = targetOf(parseEventLine(line, () => '').event);
+/** Yields the streams of the lines, and those to which their links lead. */
+async function* streamsOf(correction: Correction): AsyncGenerator<readonly string[]> {
+  for await (const { lines } of batchesOf(correction)) {
+    yield lines
+      .map((line) => JSON.parse(line) as Exported)
+      .flatMap((one) => [one.stream, linkOf(one)?.streamId ?? one.stream]);
+  }
+}
+
+function linkOf({ type, dataText = '', linkTarget }: Exported): LinkTarget | null {
+  return linkTarget == null ? null : targetOf({ type, data: Buffer.from(dataText) });
+}
+
+/** A link's target may be gone. Its index counts from the first event that its stream still has. */
+function withCurrentTarget(line: string, exported: Exported, changes: Changes): string {
+  const { linkTarget } = exported;
+  const target = linkOf(exported);
   if (target === null) return line;
   const index = target.revision - (changes.get(target.streamId)?.removedBelow ?? 0);
-  if (index >= linkTarget.index) return line;
+  if (index >= (linkTarget?.index ?? 0)) return line;
   const member = (value: unknown): string => `"linkTarget":${JSON.stringify(value)}`;
   // Writing the parsed line again would change large numbers in its metadata.
   return line.replace(member(linkTarget), member(index < 0 ? null : { ...linkTarget, index }));

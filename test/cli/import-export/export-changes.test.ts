@@ -1,7 +1,8 @@
 // An export of a store that changes meanwhile, or before the export is resumed.
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
@@ -74,7 +75,7 @@ async function exporter(role: string) {
     await admin.deleteStream('tombstoned', { tombstone: true });
     await admin.eraseEvents('erased', 'all', { reason: 'asked' });
   };
-  return { admin, path, resume, removeAll, secrets: () => readFileSync(file, 'utf8').match(/(?<=secret-)\w+/g) };
+  return { admin, path, file, resume, removeAll, secrets: () => readFileSync(file, 'utf8').match(/(?<=secret-)\w+/g) };
 }
 
 it.each([
@@ -175,4 +176,35 @@ it.each([
   ]);
   expect([code, stderr]).toEqual([9, expect.stringContaining('restore')]);
   expect(readFileSync(file, 'utf8')).toBe(before);
+});
+
+it.each([
+  ['admin', []],
+  ['nightly', ['--stream-prefix', 'x-']],
+  ['reader', ['--partial']],
+  ['reader', ['--stream', 'x-links']],
+])('drops expired events when a user with the role %s resumes with %j', async (role, flags) => {
+  const { admin, file, resume } = await exporter(role);
+  const limits = { count: { maxCount: 2 }, age: { maxAgeSeconds: 100 }, lifted: { maxAgeSeconds: 100 } };
+  for (const [name, limit] of Object.entries({ ...limits, young: { maxAgeSeconds: 1000 }, full: { maxCount: 2 } })) {
+    await admin.setStreamMetadata(`x-${name}`, limit);
+    await admin.append(`x-${name}`, [EVENT, EVENT]);
+    await admin.append('x-links', [{ type: '$>', data: `0@x-${name}` }]);
+  }
+  await resume(...flags);
+  const now = systemClock.nowMicros.bind(systemClock);
+  const later = vi.spyOn(systemClock, 'nowMicros').mockImplementation(() => now() + 200e6);
+  onTestFinished(() => later.mockRestore());
+  await admin.append('x-count', [EVENT]);
+  await admin.setStreamMetadata('x-lifted', {});
+  const lines = (): number => readFileSync(file, 'utf8').split('\n').length;
+  const before = lines();
+  await resume(...flags, '--keep-deleted');
+  expect(lines()).toBeGreaterThanOrEqual(before);
+  await resume(...flags);
+  const resumed = readFileSync(file, 'utf8');
+  rmSync(file);
+  await resume(...flags);
+  expect(resumed).toBe(readFileSync(file, 'utf8'));
+  expect(resumed.match(/"linkTarget":null/g)).toHaveLength(3);
 });

@@ -78,13 +78,16 @@ it.each(['--tag', '--text'])('keeps no trace of the erased events that %s has se
     expect(await fs.readFile(`${folder}/${name}`, 'latin1')).not.toContain('secret');
 });
 
-it('keeps the row of an expired event, and still erases it', async () => {
+it('drops the row of an expired event, also if it is erased', async () => {
   const { client, live, folder } = await scene();
   await exported(folder, live);
   await client.setStreamMetadata('a', { maxCount: 1 });
   await client.eraseEvents('a', 'all', WHY);
   expect(await exported(folder, live)).toContain('2 events erased');
-  expect(await rowsIn(folder)).toHaveLength(6);
+  expect(await rowsIn(folder)).toEqual(await rowsOf(client));
+  await client.append('a', [EVENT]);
+  expect(await exported(folder, live)).toContain('1 deleted');
+  expect(await rowsIn(folder)).toEqual(await rowsOf(client));
 });
 
 it('continues only the same selection', async () => {
@@ -150,6 +153,7 @@ it('applies erasures for a user with few rights, and fails when the user could m
   await admin.eraseEvents('own-1', [1], WHY);
   duringExport('rename', () => admin.setStreamMetadata('own-3', {}));
   await run(['--partial']);
+  await admin.setStreamMetadata('own-3', { maxCount: 1 });
   expect(await run(['--partial'])).toContain('1 event erased');
   expect(await rowsIn(folder)).toEqual(await rowsOf(as(ann)));
 });

@@ -154,7 +154,8 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
         correct: async (from) => {
           isContinued = true;
           if ((await savedSelection(file))?.seesObjects !== true) warnOfOldMeaning(file, flags, terminal);
-          await correctExport(correction, from);
+          const passes = filter === null ? () => true : (await import('../events/local-filter.ts')).localFilter(filter);
+          await correctExport({ ...correction, selects: (event) => passes(event) && matches?.(event) !== false }, from);
         },
       };
       const { output, from } = await openOutput(file, flags, terminal, resumption);

@@ -5,6 +5,7 @@
 import { createReadStream } from 'node:fs';
 import { open, realpath, rename, rm, stat } from 'node:fs/promises';
 import type { GraveyarClient, ReadLimits } from '../../client/index.ts';
+import type { RecordedEvent } from '../../domain/event.ts';
 import { targetOf } from '../../domain/query/relink.ts';
 import type { LinkTarget } from '../../domain/query/relink.ts';
 import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
@@ -23,6 +24,7 @@ import { storeSource } from '../parquet/store-source.ts';
 import { addRemoval, changesSince } from './later-changes.ts';
 import type { Changes } from './later-changes.ts';
 import { savedSelection, saveSelection } from './selection.ts';
+import type { SavedSelection } from './selection.ts';
 
 export interface Correction {
   readonly client: GraveyarClient;
@@ -30,6 +32,7 @@ export interface Correction {
   readonly hasFilter: boolean;
   /** The digest of the filters. */
   readonly digest: string;
+  readonly selects: (event: RecordedEvent) => boolean;
   readonly store: StoreIdentity | undefined;
   readonly keepDeleted: boolean;
   readonly limits: ReadLimits;
@@ -41,6 +44,8 @@ export interface Correction {
 interface Exported {
   readonly stream: string;
   readonly revision: number;
+  readonly position: number;
+  readonly id: string;
   readonly createdAt: string;
   readonly type: string;
   readonly dataText?: string;
@@ -52,8 +57,9 @@ const ANEW = 'export into a new file';
 
 /** Corrects a file of complete lines that ends before the position `from`. */
 export async function correctExport(correction: Correction, from: number): Promise<void> {
-  const { client, file, hasFilter, keepDeleted, limits, notes, warn } = correction;
-  const keepsDeleted = (await checkSelection(correction)) || keepDeleted;
+  const { client, file, hasFilter, digest, selects, keepDeleted, limits, notes, warn } = correction;
+  const saved = await checkSelection(correction);
+  const keepsDeleted = saved.keepsDeleted || keepDeleted;
   const changes = await changesSince(client, from, limits);
   const isReadable = await addNotices(correction, changes);
   for (const expired of await expiredEvents(client, () => streamsOf(correction), limits)) addRemoval(changes, expired);
@@ -66,6 +72,8 @@ export async function correctExport(correction: Correction, from: number): Promi
     if (streamMetadata !== undefined) return change.hasMetadata && !hasFilter ? null : line;
     if (!keepsDeleted && isDeleted(exported, changes)) return null;
     if (!change.erased.some(([first, last]) => first <= revision && revision <= last)) return kept;
+    // If a tag or a text has selected the event, its mere presence would reveal that content.
+    if (saved.digest === digest && !selects(erasedEventOf(exported))) return null;
     return JSON.stringify({ stream, revision, position, createdAt, id, type, contentType: '', erased: true });
   };
   if (changes.size === 0 && isReadable === null) return;
@@ -89,8 +97,8 @@ export async function correctExport(correction: Correction, from: number): Promi
   else notes.say(`removed ${events} from the file`);
 }
 
-/** Warns of other filters, and records the store. Resolves with whether the file keeps deleted events. */
-async function checkSelection(correction: Correction): Promise<boolean> {
+/** Warns of other filters, and records the store. */
+async function checkSelection(correction: Correction): Promise<SavedSelection> {
   const { client, file, hasFilter, digest, store, limits, notes, warn } = correction;
   let saved = await savedSelection(file);
   if (saved === null) {
@@ -103,7 +111,7 @@ async function checkSelection(correction: Correction): Promise<boolean> {
   if (saved.digest !== digest) {
     warn(`${file} was begun with other filters, and the new ones apply only after its last line; ${ANEW}`);
   }
-  return saved.keepsDeleted;
+  return saved;
 }
 
 /** Adds the removals that the system events have not shown. Resolves with a test of the rights. */
@@ -148,6 +156,11 @@ function withCurrentTarget(line: string, exported: Exported, changes: Changes): 
   const member = (value: unknown): string => `"linkTarget":${JSON.stringify(value)}`;
   // Writing the parsed line again would change large numbers in its metadata.
   return line.replace(member(linkTarget), member(index < 0 ? null : { ...linkTarget, index }));
+}
+
+function erasedEventOf({ stream: streamId, revision, position, createdAt, id, type }: Exported): RecordedEvent {
+  const content = { data: Buffer.alloc(0), metadata: Buffer.alloc(0), contentType: '', tags: [], erased: true };
+  return { streamId, revision, position, createdAt: parseEventTime(createdAt) ?? 0, id, type, ...content };
 }
 
 function isDeleted({ stream, revision, createdAt, streamMetadata }: Exported, changes: Changes): boolean {

@@ -208,3 +208,15 @@ it.each([
   expect(resumed).toBe(readFileSync(file, 'utf8'));
   expect(resumed.match(/"linkTarget":null/g)).toHaveLength(3);
 });
+
+it.each([
+  ['--tag', 'ann'],
+  ['--text', 'secret'],
+])('drops an erased event that only its content had selected: %s', async (...flags) => {
+  const { admin, file, resume } = await exporter('admin');
+  await admin.append('s', [{ type: 't', data: 'secret', tags: ['ann'] }]);
+  await resume(...flags);
+  await admin.eraseEvents('s', 'all', { reason: 'asked' });
+  await resume(...flags);
+  expect(readFileSync(file, 'utf8')).not.toContain('"stream":"s"');
+});

@@ -4,6 +4,7 @@
  */
 import { ALARM_FAULTS } from './planted/alarm-faults.ts';
 import { ARCHIVE_FAULTS } from './planted/archive-faults.ts';
+import { CONDITION_FAULTS } from './planted/condition-faults.ts';
 import { CORE_FAULTS } from './planted/core-faults.ts';
 import { CLIENT_FAULTS } from './planted/client-faults.ts';
 import { CQL_FAULTS } from './planted/cql-faults.ts';
@@ -22,6 +23,7 @@ import { STORAGE_FAULTS } from './planted/storage-faults.ts';
 
 export const FAULTS: readonly PlantedFault[] = [
   ...CORE_FAULTS,
+  ...CONDITION_FAULTS,
   ...MEMBERSHIP_FAULTS,
   ...STORAGE_FAULTS,
   ...NODE_FAULTS,

@@ -89,7 +89,7 @@ export function decideGroup(
       refusalOfCopy(jump, copies);
     if (refusal !== null) return refusal;
     for (const part of jump === null ? parts : [jump, ...parts]) {
-      inFlight.add(part);
+      view.add(part);
       accepted.push(part);
     }
     if (asked === undefined && !isBackdated) awaitsImport = false;

@@ -4,11 +4,12 @@
  * An append that was applied during the load is in both, and both agree. In-flight state takes
  * precedence, because it is never older.
  */
-import type { DecisionFacts, StreamHead } from '../../domain/append.ts';
+import type { DecidedAppend, DecisionFacts, StreamHead } from '../../domain/append.ts';
 import type { DecisionView, StreamView } from '../../domain/decision-view.ts';
 import type { EventId } from '../../domain/event.ts';
 import { decodeRetention, KEEP_ALL } from '../../domain/removal/retention.ts';
 import type { Retention } from '../../domain/removal/retention.ts';
+import { subjectOf } from '../../domain/removal/stream-metadata.ts';
 import type { ConditionProgress } from './conditions/condition-progress.ts';
 import type { InFlightState } from './in-flight-state.ts';
 import type { InFlightStream } from './in-flight-stream.ts';
@@ -62,19 +63,32 @@ export class DecisionOverlay implements DecisionView {
     if (condition === null) return null;
     const { recent, nextPosition } = this.#inFlight;
     condition.searchEnd = recent.begin(nextPosition, condition.query);
-    if (condition.match !== null) {
-      if (condition.removals === this.#removals && !this.#inFlight.removesEvents) return condition.match;
-      // The event may have been removed since it was found.
-      condition.match = null;
-      return 'unknown';
-    }
+    const match = condition.provenMatch(this.#inFlight, nextPosition) ?? this.#recentMatch(condition);
+    if (match !== 'unknown') return match;
+    condition.match = null;
+    condition.postponed = { state: this.#inFlight, position: nextPosition };
+    condition.searchEnd = Math.max(condition.searchEnd, this.#inFlight.prolongedEnd);
+    return match;
+  }
+
+  /** Adds an accepted append to the in-flight state. */
+  add(decided: DecidedAppend): void {
+    const subject = subjectOf(decided.streamId);
+    const maxAge = subject === null ? null : this.retention(subject).maxAge;
+    this.#inFlight.add(decided);
+    if (subject !== null && maxAge !== null && (this.retention(subject).maxAge ?? Infinity) > maxAge)
+      this.#inFlight.prolongedEnd = this.#inFlight.nextPosition;
+  }
+
+  #recentMatch(condition: ConditionProgress): number | null | 'unknown' {
     if (condition.checkedEnd < condition.searchEnd) return 'unknown';
     const given = condition.searched ? this.#tests : Math.min(this.#tests, TESTS_AT_FIRST);
     const tests = { left: given };
-    const match = recent.match(condition.query, condition.checkedEnd, tests, condition.hidden);
+    const match = this.#inFlight.recent.match(condition.query, condition.checkedEnd, tests, condition.hidden);
     this.#tests -= given - tests.left;
     if (match === 'too-many') return 'unknown';
-    const isCertain = this.#removals === 0 && condition.hidden === null && !condition.query.hasFields;
+    const keepsAll = this.#removals === 0 && !this.#inFlight.removesEvents;
+    const isCertain = keepsAll && condition.hidden === null && !condition.query.hasFields;
     if (match === null || isCertain) return match;
     // Only the store knows whether retention has removed the event, whether an ACL hides it, and
     // whether it really has a field.

@@ -27,6 +27,11 @@ interface InFlightGroup {
 export class InFlightState {
   /** What append conditions need to know of the newest events, including applied ones. */
   readonly recent = new RecentEvents();
+  /**
+   * The end of the newest change that raises a maximum age. Until the store has applied it, a
+   * search could take an event for expired that the change keeps.
+   */
+  prolongedEnd = 0;
   readonly #streams = new ChurningMap<string, InFlightStream>();
   readonly #groups: InFlightGroup[] = [];
   #appends: DecidedAppend[] = [];
@@ -84,12 +89,7 @@ export class InFlightState {
       return `the next append begins at ${this.#nextPosition}, not at ${decided.firstPosition}`;
     });
     this.#appends.push(decided);
-    if (mayRemove(decided.streamId)) {
-      this.#removals += 1;
-      // It may remove events, or their tags. Conditions on earlier events must search the store
-      // once it is applied.
-      this.recent.clear();
-    }
+    if (mayRemove(decided.streamId)) this.#removals += 1;
     this.recent.add(decided);
     const stream = this.#streams.get(decided.streamId);
     if (stream === undefined) this.#streams.set(decided.streamId, new InFlightStream(decided));

@@ -143,53 +143,57 @@ export class ConditionChecks {
     mayStream: boolean,
   ): Promise<boolean> {
     if (pending.answered) return true;
-    const { searchEnd } = condition;
-    if (this.#store.appliedEnd < searchEnd) await this.#store.waitForApplied(searchEnd, over);
-    // Events that were applied in the meantime are searched too, unless they are few.
-    do {
+    let { searchEnd } = condition;
+    for (;;) {
+      if (this.#store.appliedEnd < searchEnd) await this.#store.waitForApplied(searchEnd, over);
       const end = this.#store.appliedEnd;
-      if (condition.checkedEnd < end) {
-        condition.removals = this.#store.removals;
-        const candidates = await this.#candidates(condition, mayStream);
-        if (candidates === null) return false;
-        if (!(await this.#searchUpTo(end, candidates, pending, condition))) return true;
-      }
-      condition.checkedEnd = Math.max(condition.checkedEnd, end);
+      const candidates = condition.checkedEnd < end ? await this.#candidates(condition, mayStream) : [];
+      if (candidates === null) return false;
+      const position = await this.#searchUpTo(end, candidates, pending, condition);
+      if (position === 'answered') return true;
+      condition.checkedEnd = position ?? Math.max(condition.checkedEnd, end);
       condition.searched = true;
-    } while (this.#store.appliedEnd - condition.checkedEnd > CLOSE);
-    return true;
+      if (position === null) {
+        // Events that were applied in the meantime are searched too, unless they are few.
+        if (this.#store.appliedEnd - condition.checkedEnd <= CLOSE) return true;
+      } else if (end < condition.postponed.position) {
+        // An append that was in flight may have removed the match, so look at it once more.
+        searchEnd = condition.postponed.position;
+      } else {
+        condition.match = { position, seenAt: end };
+        return true;
+      }
+    }
   }
 
   /**
-   * Resolves to true when no event below `end` matches. Resolves to false also when the append was
-   * answered in the meantime.
+   * Resolves to the position of the first match, or to null if no event below `end` matches. It
+   * ends early when the append is answered.
    */
   async #searchUpTo(
     end: number,
     candidates: Chunks,
     pending: PendingAppend,
     condition: ConditionProgress,
-  ): Promise<boolean> {
+  ): Promise<number | null | 'answered'> {
     const { query, checkedEnd } = condition;
     const step = query.hasFields ? 1 : TESTS_AT_ONCE;
     for await (const chunk of candidates) {
       for (const append of chunk) {
-        if (append.firstPosition >= end) return true;
+        if (append.firstPosition >= end) return null;
         if (query.query === EVERY_EVENT && append.isSystem) continue;
         for (let at = Math.max(0, checkedEnd - append.firstPosition); at < append.count; at += step) {
           const match = firstMatch(query, append, at, Math.min(at + step, append.count));
-          if (match !== null && (condition.hidden === null || !(await condition.ignores(append.streamId)))) {
-            condition.match = match;
-            return false;
-          }
+          if (match !== null && (condition.hidden === null || !(await condition.ignores(append.streamId))))
+            return match;
           if (!this.#slices.over) continue;
           await this.#slices.next();
-          if (pending.answered) return false;
+          if (pending.answered) return 'answered';
         }
       }
-      if (pending.answered) return false;
+      if (pending.answered) return 'answered';
     }
-    return true;
+    return null;
   }
 
   /** The unchecked appends that may match, or null if they need a streamed read that may not be. */

@@ -1,12 +1,32 @@
 /**
  * How far the condition of one append has been checked. {@link ConditionChecks} advances it outside
  * the order of appends; the decision finishes it.
+ *
+ * Invariant: `checkedEnd` never goes back, because removals and erasures cannot add a match.
  */
 import type { AppendCondition } from '../../../domain/append.ts';
 import { CompiledQuery } from '../../../domain/query/compiled-query.ts';
 
 /** The most hidden streams that one condition remembers. */
 const HIDDEN_MAX = 64;
+
+/** A matching event that a search has found. */
+interface Match {
+  readonly position: number;
+  /**
+   * The event was still there when the store had applied this much, which includes all
+   * that preceded the postponed decision.
+   */
+  readonly seenAt: number;
+}
+
+/** A decision that only lacked the result of the condition. */
+interface Postponement {
+  /** Identifies the in-flight state. The decisions of another one may never have become true. */
+  readonly state: object | null;
+  /** The position that the append would have got. */
+  readonly position: number;
+}
 
 export class ConditionProgress {
   readonly query: CompiledQuery;
@@ -15,10 +35,10 @@ export class ConditionProgress {
   readonly #hides: AppendCondition['hides'];
   /** No event between the condition's position and this one (exclusive) matches. */
   checkedEnd: number;
-  /** The position of a matching event; null while none is known. */
-  match: number | null = null;
-  /** `Store.removals` when `match` was found. */
-  removals = 0;
+  /** What the last search has found; null if it found nothing. */
+  match: Match | null = null;
+  /** The decision that asked for the last search. */
+  postponed: Postponement = { state: null, position: 0 };
   /** The store must be searched up to this position before the append can be decided. */
   searchEnd = 0;
   /** Whether the store was searched. Then only few events are left to check. */
@@ -31,6 +51,19 @@ export class ConditionProgress {
     this.hidden = hides === undefined ? null : new Set();
     this.query = new CompiledQuery(query);
     this.checkedEnd = afterPosition === null ? 0 : afterPosition + 1;
+  }
+
+  /**
+   * The position of the match, if it fails an append that `state` would put at `nextPosition`.
+   *
+   * An event that was there before and after the postponed decision was there at that decision too.
+   * The failure was the right answer at that moment of the call, whatever has been removed since.
+   */
+  provenMatch(state: object, nextPosition: number): number | null {
+    const { match, postponed } = this;
+    if (match === null) return null;
+    const wasThere = postponed.state === state && match.position < postponed.position;
+    return wasThere || match.seenAt === nextPosition ? match.position : null;
   }
 
   /**

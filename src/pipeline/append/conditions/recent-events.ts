@@ -1,7 +1,8 @@
 /**
  * Types, tags and watched fields of the newest events, in memory. The part of an append condition
  * that must be checked in the order of appends is checked here, without a read of the store. The
- * content of events is not kept, so only the store can confirm a match by a field.
+ * content of events is not kept, and removed events stay here. So only the store can confirm a
+ * match by a field, or any match in a store with removals.
  *
  * Invariants: holds every event from `start` up to the newest decided one, applied or not.
  * Recording begins with the first condition and ends after a whole generation without one, so that
@@ -105,7 +106,7 @@ class Generation {
 
 export class RecentEvents {
   readonly #bounds: GenerationBounds;
-  #fields = new WatchedFields();
+  readonly #fields = new WatchedFields();
   #young: Generation | null = null;
   #old: Generation | null = null;
   /** Whether a condition was checked since the younger generation began. */
@@ -134,13 +135,6 @@ export class RecentEvents {
   /** To be called between two groups of appends. */
   nextGroup(): void {
     this.#fields.nextGroup();
-  }
-
-  /** Discards everything, because events may have been removed. */
-  clear(): void {
-    this.#young = null;
-    this.#old = null;
-    if (!this.#fields.isEmpty) this.#fields = new WatchedFields();
   }
 
   /** Adds the events of the newest decided append. */

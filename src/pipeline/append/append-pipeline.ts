@@ -10,7 +10,7 @@
 import type { Append, AppendResult } from '../../domain/append.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
 import { onAbort } from '../../lib/flow/abort.ts';
-import { unlessAborted } from '../../lib/flow/deadline.ts';
+import { unlessAborted, waitAtMost } from '../../lib/flow/deadline.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Store } from '../../ports/store.ts';
 import { QueryGaps } from '../query-gaps.ts';
@@ -21,6 +21,7 @@ import type { Wanted } from './append-lanes.ts';
 import type { AppendOptions } from './append-options.ts';
 import { IMPORT_STREAM } from '../system/await-import.ts';
 import { ConditionChecks } from './conditions/condition-checks.ts';
+import { HOLD_MILLIS } from './conditions/condition-progress.ts';
 import { decideGroup } from './decide-group.ts';
 import { needOf } from './decision-need.ts';
 import { takeGroup } from './group-appends.ts';
@@ -45,6 +46,8 @@ export class AppendPipeline {
   readonly #eventClock: EventClock;
   readonly #groups: GroupsInFlight;
   readonly #room: RoomForRemovals;
+  /** The appends of the last group whose conditions are overdue, with their searches. */
+  readonly #overdue = new Map<PendingAppend, Promise<void>>();
   readonly #finished: Promise<void>;
   /**
    * Aborted when a group in flight has failed, the epoch has ended, or the store has failed for
@@ -146,7 +149,10 @@ export class AppendPipeline {
 
   async #run(): Promise<void> {
     // A variable of this loop would keep the last group in memory while the loop waits.
-    while (await this.#ready()) await this.#processGroup();
+    while (await this.#ready()) {
+      await this.#processGroup();
+      if (this.#overdue.size > 0) await this.#awaitOverdue();
+    }
   }
 
   /**
@@ -204,7 +210,7 @@ export class AppendPipeline {
       }
       const time = this.#eventClock.forGroup(inFlight, facts);
       const decided = decideGroup(group, inFlight, facts, time, this.#store);
-      this.#postpone(decided.postponed);
+      this.#postpone(decided.postponed, inFlight.nextPosition);
       if (decided.decisions.length === 0) return;
       const bytes = this.#groups.launch(decided, this.#epoch);
       if (bytes === 0) return;
@@ -225,12 +231,34 @@ export class AppendPipeline {
     }
   }
 
-  /** Starts searches for the conditions of the appends, outside the order of appends. */
-  #postpone(appends: readonly PendingAppend[]): void {
+  /**
+   * Starts searches for the conditions of the appends, outside the order of appends. Their group
+   * ends at `end`.
+   */
+  #postpone(appends: readonly PendingAppend[], end: number): void {
     for (const pending of appends) {
       const { condition } = pending;
-      if (condition !== null) void this.#conditions.search(pending, condition, this.#over.signal);
+      if (condition === null) continue;
+      const { isOverdue } = condition;
+      if (isOverdue) condition.searchEnd = end;
+      const search = this.#conditions.search(pending, condition, this.#over.signal);
+      if (isOverdue) this.#overdue.set(pending, search);
     }
+  }
+
+  /**
+   * Lets overdue conditions search all that is decided, and puts their appends first. No event is
+   * then left to check.
+   */
+  async #awaitOverdue(): Promise<void> {
+    await this.#groups.settled;
+    await waitAtMost(this.#options.clock, HOLD_MILLIS, Promise.all(this.#overdue.values()));
+    for (const pending of [...this.#overdue.keys()].reverse()) {
+      if (pending.queue === null) continue;
+      pending.queue.remove(pending);
+      this.#admission.rejoin(pending);
+    }
+    this.#overdue.clear();
   }
 
   /** Queues an append again after its search. Only the newest events are left to check. */

@@ -82,7 +82,7 @@ export class DecisionOverlay implements DecisionView {
 
   #recentMatch(condition: ConditionProgress): number | null | 'unknown' {
     if (condition.checkedEnd < condition.searchEnd) return 'unknown';
-    const given = condition.searched ? this.#tests : Math.min(this.#tests, TESTS_AT_FIRST);
+    const given = condition.searches > 0 ? this.#tests : Math.min(this.#tests, TESTS_AT_FIRST);
     const tests = { left: given };
     const match = this.#inFlight.recent.match(condition.query, condition.checkedEnd, tests, condition.hidden);
     this.#tests -= given - tests.left;

@@ -23,6 +23,7 @@ import type { StoreReads } from '../../../ports/store-reads.ts';
 import { matchesQuery } from '../../../record/stored-append.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import { queryAdvice } from '../../search/index-advice.ts';
+import { SEARCHES_MAX } from './condition-progress.ts';
 import type { ConditionProgress } from './condition-progress.ts';
 import type { PendingAppend } from '../pending-append.ts';
 
@@ -119,6 +120,8 @@ export class ConditionChecks {
       pending.fail(expired(this.#limits.waitMillisMax, condition.advice));
     });
     try {
+      condition.searches += 1;
+      if (condition.searches > SEARCHES_MAX) throw overtaken();
       await this.#room.hold(pending, async () => {
         const { query, hasFields } = condition.query;
         if (await this.#searches.run(() => this.#search(pending, condition, over, !hasFields))) return;
@@ -152,7 +155,6 @@ export class ConditionChecks {
       const position = await this.#searchUpTo(end, candidates, pending, condition);
       if (position === 'answered') return true;
       condition.checkedEnd = position ?? Math.max(condition.checkedEnd, end);
-      condition.searched = true;
       if (position === null) {
         // Events that were applied in the meantime are searched too, unless they are few.
         if (this.#store.appliedEnd - condition.checkedEnd <= CLOSE) return true;
@@ -219,6 +221,11 @@ function expired(waitMillisMax: number, advice: string | undefined): StoreError<
   const reason = `the append's condition could not be evaluated within ${describeDuration(waitMillisMax)}`;
   const rest = advice === undefined ? ': use a rarer tag or type, or a later position' : `. ${advice}`;
   return new StoreError('DEADLINE_EXCEEDED', `${reason}; nothing was done${rest}`, { reason });
+}
+
+function overtaken(): StoreError<'OVERLOADED'> {
+  const message = `new events may have matched the append's condition after each of ${SEARCHES_MAX} searches; nothing was done: try again later, or use a narrower query`;
+  return new StoreError('OVERLOADED', message, { queue: 'searches for one condition', limit: SEARCHES_MAX });
 }
 
 function overloaded(unit: string, limit: number, advice: string | undefined): StoreError<'OVERLOADED'> {

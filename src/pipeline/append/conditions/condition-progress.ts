@@ -9,6 +9,15 @@ import { CompiledQuery } from '../../../domain/query/compiled-query.ts';
 
 /** The most hidden streams that one condition remembers. */
 const HIDDEN_MAX = 64;
+/**
+ * A condition is overdue from this search on. It needs so many only if events keep arriving that
+ * seem to match, but turn out to be hidden, removed or different.
+ */
+const OVERDUE_SEARCHES = 4;
+/** The next group waits at most this long for the search of an overdue condition. */
+export const HOLD_MILLIS = 100;
+/** An append whose condition needs more searches fails with OVERLOADED. */
+export const SEARCHES_MAX = 16;
 
 /** A matching event that a search has found. */
 interface Match {
@@ -41,8 +50,8 @@ export class ConditionProgress {
   postponed: Postponement = { state: null, position: 0 };
   /** The store must be searched up to this position before the append can be decided. */
   searchEnd = 0;
-  /** Whether the store was searched. Then only few events are left to check. */
-  searched = false;
+  /** How many searches have begun. After the first, only few events are left to check. */
+  searches = 0;
   /** Says for people which index would spare the condition its scan. */
   advice: string | undefined;
 
@@ -51,6 +60,11 @@ export class ConditionProgress {
     this.hidden = hides === undefined ? null : new Set();
     this.query = new CompiledQuery(query);
     this.checkedEnd = afterPosition === null ? 0 : afterPosition + 1;
+  }
+
+  /** Whether other appends should wait for the next search, so that it is the last one. */
+  get isOverdue(): boolean {
+    return this.searches + 1 >= OVERDUE_SEARCHES;
   }
 
   /**

@@ -3,12 +3,14 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Append, AppendCondition, ExpectedVersion } from '../../../../../src/domain/append.ts';
 import { streamExists } from '../../../../../src/domain/removal/retention.ts';
+import { HOLD_MILLIS, SEARCHES_MAX } from '../../../../../src/pipeline/append/conditions/condition-progress.ts';
 import type { StoredAppend } from '../../../../../src/record/stored-append.ts';
-import { ANY, NO_STREAM, proposed, transaction } from '../../../../support/events.ts';
+import { ANY, append, NO_STREAM, proposed, transaction } from '../../../../support/events.ts';
 import { changeOf, intactIn, RemovingBench, retentionIn } from '../../../../support/pipeline/removing-bench.ts';
 import type { Change } from '../../../../support/pipeline/removing-bench.ts';
 import type { Asked } from '../../../../support/pipeline/stepped-pipeline.ts';
 import { runs } from '../../../../support/runs.ts';
+import { settle } from '../../../../support/store/controlled-store.ts';
 
 const FAILED = 'APPEND_CONDITION_FAILED';
 const BY_TAG: AppendCondition = { query: { items: [{ types: [], tags: ['ann'] }] }, afterPosition: null };
@@ -71,6 +73,13 @@ describe.each([
     expect(await disturbed(bench, condition, (round) => [changeOf('taken', { round })])).toBe(FAILED);
   });
 
+  it.each(['delete', 'erase'] as const)('holds although each group has a match, and its %s', async (change) => {
+    const bench = new RemovingBench();
+    await bench.write(named('bob', 'old'));
+    const flicker = (round: number) => [named('ann', `brief-${round}`), changeOf(`brief-${round}`, change)];
+    expect(await disturbed(bench, condition, flicker)).toBe('accepted');
+  });
+
   it('ignores a match that an acknowledged append has pushed out of its stream', async () => {
     const bench = new RemovingBench();
     await bench.write(changeOf('short', { $maxCount: 1 }), named('ann', 'short'));
@@ -129,6 +138,37 @@ describe.each([
     await bench.load();
     await finish(bench, [asked]);
     expect(asked.answer).toMatchObject([{ firstPosition: 2 }]);
+  });
+});
+
+describe('a condition that meets a hidden match in each group', () => {
+  const hidden = (round: number) => [named('ann', `hidden-${round}`)];
+
+  it('holds', async () => {
+    const bench = new RemovingBench();
+    await bench.write(...hidden(-1));
+    expect(await disturbed(bench, WITH_ACL, hidden)).toBe('accepted');
+  });
+
+  it('delays other appends only briefly if its searches are slow, and gives up after the last', async () => {
+    const bench = new RemovingBench();
+    await bench.write(...hidden(-1));
+    const asked = bench.ask(named('ann', 'mine', WITH_ACL));
+    const delayed: number[] = [];
+    for (let search = 1; search <= SEARCHES_MAX; search++) {
+      await bench.write();
+      bench.ask(append('plain', [ids++]));
+      bench.clock.advance(HOLD_MILLIS - 1);
+      await settle();
+      if (bench.store.loads.length === 0) delayed.push(search);
+      bench.clock.advance(1);
+      await bench.write(...hidden(search));
+      await bench.write();
+      expect([asked.answer, bench.searches.length]).toEqual([undefined, search]);
+      await bench.search();
+    }
+    await bench.write();
+    expect([asked.answer, delayed[0], delayed.at(-1)]).toEqual(['OVERLOADED', 4, SEARCHES_MAX]);
   });
 });
 

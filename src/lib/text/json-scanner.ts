@@ -11,6 +11,8 @@ const OPEN_LIST = 0x5b;
 const OPEN_OBJECT = 0x7b;
 /** The distance from an opening bracket to its closing one. */
 const TO_CLOSING = 2;
+/** All scans share this stack of open brackets, because a text may have millions of values. */
+const FIRST_STACK = new Uint8Array(32);
 const ESCAPE = /["\\/bfnrt]|u[\da-fA-F]{4}/y;
 const WORD = /(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)(?![\w.+-])/y;
 const PLAIN_RUN = String.raw`[^"\\\0-\x1f]*`;
@@ -49,7 +51,7 @@ export function skipSpace(text: string, at: number): number {
  * -1 minus the index of the error.
  */
 export function valueEnd(text: string, start: number): number {
-  let open = new Uint8Array(32);
+  let open = FIRST_STACK;
   let depth = 0;
   for (let at = start; ;) {
     const first = text.charCodeAt(at);
@@ -67,7 +69,7 @@ export function valueEnd(text: string, start: number): number {
         continue;
       }
     } else {
-      at = first === QUOTE ? stringEnd(text, at) : matchEnd(WORD, text, at);
+      at = first === QUOTE ? stringEnd(text, at) : wordEnd(text, at);
       if (at < 0) return at;
     }
     while (depth > 0) {
@@ -105,6 +107,19 @@ function stringEnd(text: string, start: number): number {
     if (matchEnd(ESCAPE, text, at) < 0) return -1 - at;
   }
   return -1 - text.length;
+}
+
+/** A pattern is slow for the shortest items of a list, of which a text can have the most. */
+function wordEnd(text: string, start: number): number {
+  const first = text.charCodeAt(start);
+  let at = start;
+  while (isDigit(text.charCodeAt(at))) at++;
+  const isWhole = at > start && text.charCodeAt(at) === COMMA && (first !== 0x30 || at === start + 1);
+  return isWhole ? at : matchEnd(WORD, text, start);
+}
+
+function isDigit(code: number): boolean {
+  return code >= 0x30 && code <= 0x39;
 }
 
 function matchEnd(sticky: RegExp, text: string, start: number): number {

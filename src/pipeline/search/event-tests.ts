@@ -5,7 +5,7 @@
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { Filter } from '../../domain/query/filter.ts';
 import { comparedKind, isComparison, valueTest } from '../../domain/query/field-condition.ts';
-import { hasFieldValue, PARSED_BYTES_MAX, parseFields } from '../../domain/query/field-value.ts';
+import { FieldValues } from '../../domain/query/field-value.ts';
 import type { ShapeTest, WantedValue } from '../../domain/query/field-value.ts';
 import { JsonPaths } from '../../domain/query/json-paths.ts';
 import type { ScalarVisitor } from '../../domain/query/json-paths.ts';
@@ -252,6 +252,8 @@ function hasValue(
   const { source, keys } = watched;
   const tag = source === 'data' ? DATA : METADATA;
   const paths = new JsonPaths(keys);
+  const values = new FieldValues(keys);
+  const passes = (text: string): number => Number(typeof value === 'string' ? text === value : value(text));
   const isWanted = scalarTest(value);
   const visit: ScalarVisitor = (bytes, start, end, path) => {
     watched.isSeen = true;
@@ -266,9 +268,8 @@ function hasValue(
     const field = fieldOf(tag, wire, start, end);
     // Only a likely match is parsed.
     if (field === null || !paths.some(wire, field.start, field.end, visit, visitShape)) return false;
-    if (field.end - field.start > PARSED_BYTES_MAX) return true;
     onParse?.();
-    return hasFieldValue(parseFields(wire.subarray(field.start, field.end)), keys, value, shapeTest);
+    return values.passed(wire.subarray(field.start, field.end), passes, shapeTest) !== 0;
   };
 }
 

@@ -76,7 +76,9 @@ it('matches where a search does, in reads, counts and conditions', async () => {
   const documents = [
     ...['{"a":{"b":7}}', '{"a.b":"7"}', '{"a":[{"b":1},{"b":[7]}]}', '\uFEFF{"a":{"b":"\\u0037"}}', '{"c":7}'],
     ...['{"a":{"b":7.0}}', '{"a":{"b":[[7]]}}', '{"a":{"b":7}', '{"a":{"b":7,"b":8}}', '[{"c":7}]', '{"b":7}', '7', ''],
-    ...[MiB, MiB + 1].map((length) => '{"c":7'.padEnd(length)),
+    ...['{"c":7', '[{"c":7}]', '{"c":7,"c":8}', '{"c":[[7]]}', '{"c":8,"c":7}'].flatMap((text) =>
+      [MiB, MiB + 1].map((length) => text.padEnd(length)),
+    ),
   ];
   const data = { key: ['a.b', 'c'], value: 7 };
   const query = { items: [{ data }] };
@@ -88,7 +90,7 @@ it('matches where a search does, in reads, counts and conditions', async () => {
     if (outcome === FAILED) failed.push(lastPosition);
   }
   const searched = await client.readAll({ filter: { kind: 'search', data } }).toArray();
-  expect(searched.map(({ revision }) => revision)).toEqual([0, 1, 2, 3, 4, 14]);
+  expect(searched.map(({ revision }) => revision)).toEqual([0, 1, 2, 3, 4, 21, 22]);
   const positions = searched.map(({ position }) => position);
   expect(failed).toEqual(positions);
   for (const filter of filtersOf(query)) {

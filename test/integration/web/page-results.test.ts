@@ -2,7 +2,7 @@
 import { writeFile } from 'node:fs/promises';
 import fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
-import { hasFieldValue, parseFields } from '../../../src/domain/query/field-value.ts';
+import { FieldValues } from '../../../src/domain/query/field-value.ts';
 import { parseCondition } from '../../../src/domain/query/parse-condition.ts';
 import type { StoredEvent } from '../../../src/web/page/core/shapes.ts';
 import { columnName, conditionFor, fieldsOf, fieldText } from '../../../src/web/page/search/fields.ts';
@@ -45,7 +45,7 @@ it.each([
   ['{"a":{"b":1}', null],
 ])('finds a.b in %j as a search does', (data, value) => {
   expect(fieldText(eventWith(data), { part: 'data', key: 'a.b' })).toBe(value);
-  expect(hasFieldValue(parseFields(Buffer.from(data)), ['a.b'], anything, anything)).toBe(value !== null);
+  expect(new FieldValues(['a.b']).passed(Buffer.from(data), () => 1, anything)).toBe(Number(value !== null));
 });
 
 it('has one column for each field of the URL', () => {

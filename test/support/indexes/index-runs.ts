@@ -5,7 +5,7 @@
  */
 import { deepStrictEqual } from 'node:assert/strict';
 import { isStoreError } from '../../../src/domain/errors.ts';
-import { hasFieldValue, parseFields } from '../../../src/domain/query/field-value.ts';
+import { hasFieldValue, parseFields } from '../parsed-fields.ts';
 import { BUILT_IN_INDEXES } from '../../../src/domain/query/index-definition.ts';
 import type { Query } from '../../../src/domain/query/query.ts';
 import type { SearchCondition } from '../../../src/domain/query/search.ts';

@@ -1,7 +1,7 @@
 // What the conditions on text and metadata match.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { hasFieldValue, parseFields } from '../../../../src/domain/query/field-value.ts';
+import { FieldValues } from '../../../../src/domain/query/field-value.ts';
 import { TextFinder } from '../../../../src/domain/query/text-finder.ts';
 import { limits } from '../../../../src/domain/limits.ts';
 import { runs } from '../../../support/runs.ts';
@@ -59,6 +59,10 @@ it('finds a text however JSON escapes it, and wherever it pauses', () => {
   fc.assert(property, { numRuns: runs(2000) });
 });
 
+function has(document: string, keys: readonly string[], value: string): boolean {
+  return new FieldValues(keys).passed(Buffer.from(document), (text) => Number(text === value)) === 1;
+}
+
 it.each([
   ['{"id":9007199254740993}', 'id', '9007199254740993', true],
   ['{"id":9007199254740993}', 'id', '9007199254740992', false],
@@ -77,12 +81,12 @@ it.each([
   ['{id:a}', 'id', 'a', false],
   ['["a"]', '0', 'a', false],
 ])('tests %j for %s = %j: %s', (metadata, key, value, expected) => {
-  expect(hasFieldValue(parseFields(Buffer.from(metadata)), ['other', key], value)).toBe(expected);
+  expect(has(metadata, ['other', key], value)).toBe(expected);
 });
 
 it('reads the deepest metadata, and that with the most escapes', () => {
   const half = limits.metadataBytes / 2 - 10;
   for (const other of ['['.repeat(half) + ']'.repeat(half), `"${'\\n'.repeat(half)}"`]) {
-    expect(hasFieldValue(parseFields(Buffer.from(`{"a":${other},"b":1}`)), ['a', 'b'], '1')).toBe(true);
+    expect(has(`{"a":${other},"b":1}`, ['a', 'b'], '1')).toBe(true);
   }
 });

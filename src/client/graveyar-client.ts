@@ -40,8 +40,9 @@ import type { NewEvent } from './new-event.ts';
 import { checkStore, consistencyMessage, allRead, streamRead } from './read/read-requests.ts';
 import type { Consistency, ReadAllOptions, ReadStreamOptions } from './read/read-requests.ts';
 import type { RecordedEvent } from './read/recorded-event.ts';
+import { QueryWarnings } from './read/query-warnings.ts';
 import { checkQuery } from './read/request-fields.ts';
-import { explainOldServer, queryWarning, searchWarning, suggestIndex } from './read/search.ts';
+import { explainOldServer, suggestIndex } from './read/search.ts';
 import { countEvents, listEventTypes } from './read/summaries.ts';
 import type { SummaryOptions } from './read/summaries.ts';
 import { metadataStateOf, deleteStreamRequest, setMetadataRequest } from './stream-metadata.ts';
@@ -118,6 +119,7 @@ export class GraveyarClient {
   readonly #removals = new ClientRemovals();
   readonly #warn: (message: string) => void;
   readonly #searchWarnings = new Set<string>();
+  readonly #queries = new QueryWarnings((warning) => this.#warnOnce(warning));
   #refusalsQuietUntil = -Infinity;
 
   /**
@@ -148,7 +150,7 @@ export class GraveyarClient {
     });
     this.#warn = warn;
     this.cluster = new ClusterClient(this.#caller);
-    this.groups = new GroupsClient(this.#caller, warn);
+    this.groups = new GroupsClient(this.#caller, warn, this.#queries);
     this.indexes = new IndexesClient(this.#caller);
     this.serverProjections = new ServerProjectionsClient(this.#caller);
     this.access = new AccessClient(this.#caller);
@@ -163,7 +165,15 @@ export class GraveyarClient {
   ): TypedClient<E> {
     const { clock, deadlineMillis, traces } = this.#caller.settings;
     return new TypedClient(
-      { client: this, clock, deadlineMillis, traces, warn: this.#warn, removals: this.#removals },
+      {
+        client: this,
+        clock,
+        deadlineMillis,
+        traces,
+        warn: this.#warn,
+        removals: this.#removals,
+        queries: this.#queries,
+      },
       new EventCodec<E>(options),
     );
   }
@@ -206,8 +216,7 @@ export class GraveyarClient {
     const span = this.#caller.settings.traces.startAppend('transaction');
     const request = (): Uint8Array => {
       const message = transactionMessage(parts, options);
-      const warning = queryWarning(options.condition?.query);
-      if (warning !== undefined) this.#warnOnce(warning);
+      this.#queries.ofQuery(options.condition?.query);
       span?.stamp(message.appends, parts);
       return AppendTransactionRequest.encode(withImports(message, parts)).finish();
     };
@@ -237,19 +246,19 @@ export class GraveyarClient {
 
   /** Reads the whole store, with an optional filter. */
   readAll(options: ReadAllOptions = {}): EventStream {
-    this.#warnOfKeys(options);
+    this.#queries.ofFilter(options);
     return new EventStream(this.#caller, allRead(options, this.#warnOnce), options);
   }
 
   /** Counts the events that {@link readAll} would return, without fetching them. */
   countEvents(options: SummaryOptions = {}): Promise<number> {
-    this.#warnOfKeys(options);
+    this.#queries.ofFilter(options);
     return countEvents(this.#caller, options, this.#warnOnce);
   }
 
   /** Yields the newest event of each type that the caller may read, newest first. It scans. */
   listEventTypes(options: SummaryOptions = {}): AsyncGenerator<RecordedEvent> {
-    this.#warnOfKeys(options);
+    this.#queries.ofFilter(options);
     return listEventTypes(this.#caller, options, this.#warnOnce);
   }
 
@@ -258,7 +267,7 @@ export class GraveyarClient {
    * iteration ends.
    */
   subscribe(target: SubscriptionTarget, options: SubscribeOptions = {}): Subscription {
-    this.#warnOfKeys(target);
+    this.#queries.ofFilter(target);
     return new Subscription(this.#caller, this.#warnOfRefusal, target, this.#revisionAt, options);
   }
 
@@ -409,16 +418,6 @@ export class GraveyarClient {
 
   [Symbol.dispose](): void {
     this.close();
-  }
-
-  /** Warns once of each kind of mistake. The read itself reports invalid options. */
-  #warnOfKeys(options: object): void {
-    const filter = (options as ReadAllOptions | null)?.filter;
-    const warning =
-      filter?.kind === 'search'
-        ? searchWarning(filter)
-        : queryWarning(filter?.kind === 'query' ? filter.query : undefined);
-    if (warning !== undefined) this.#warnOnce(warning);
   }
 
   /** Thousands of subscriptions may be refused together, so this warns once a minute. */

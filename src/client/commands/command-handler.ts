@@ -169,9 +169,10 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
   }
 
   #boundaryOf(target: string | QueryTarget, nextCall: NextCall): Boundary<State> {
-    return typeof target === 'object'
-      ? queryBoundary(this.#parts.client, this.#runner, target, nextCall)
-      : new StreamBoundary(this.#shared, checkText(target, 'streamId'), nextCall);
+    if (typeof target !== 'object') return new StreamBoundary(this.#shared, checkText(target, 'streamId'), nextCall);
+    const boundary = queryBoundary(this.#parts.client, this.#runner, target, nextCall);
+    this.#parts.queries.ofQuery(target.query);
+    return boundary;
   }
 
   #originCheck(

@@ -19,20 +19,24 @@ import type { ConsumerGroup, GroupSeek, NewGroup } from './group-messages.ts';
 import { parkedEventOf, parkedFilterOf, selectionMessage } from './parked-events.ts';
 import type { ParkedCount, ParkedEvent, ParkedSelection } from './parked-events.ts';
 import { webhookMessage } from './webhook-messages.ts';
+import type { QueryWarnings } from '../read/query-warnings.ts';
 import type { WebhookSettings } from './webhook-messages.ts';
 
 export class GroupsClient {
   readonly #caller: RpcCaller;
   readonly #warn: (message: string) => void;
+  readonly #queries: QueryWarnings;
 
-  constructor(caller: RpcCaller, warn: (message: string) => void) {
+  constructor(caller: RpcCaller, warn: (message: string) => void, queries: QueryWarnings) {
     this.#caller = caller;
     this.#warn = warn;
+    this.#queries = queries;
   }
 
   /** Creates a consumer group. Rejects with GroupExistsError when its name is taken. */
   async create(name: string, group: NewGroup = {}, options: CallOptions = {}): Promise<void> {
     const request = creationMessage(name, group);
+    this.#queries.ofFilter(group);
     try {
       const { sourceWarning, startWarning } =
         request.webhook === undefined
@@ -72,6 +76,7 @@ export class GroupsClient {
     const nextCall = (): CallOptions => ({ ...options, ...left() });
     // Invalid arguments are refused whether or not the group exists.
     creationMessage(name, group);
+    this.#queries.ofFilter(group);
     const existing = await this.#getOrCreate(name, group, nextCall);
     if (existing === null) return;
     if (!isSameSource(existing.source, group)) {

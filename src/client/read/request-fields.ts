@@ -80,14 +80,10 @@ function checkItem(given: unknown, path: string, takesFields: boolean): QueryIte
     types: checkList(asArray(types), `${path}.types`, checkText),
     tags: checkList(asArray(tags), `${path}.tags`, checkText),
   };
-  for (const [key, value] of Object.entries(fields)) {
-    // An item may carry keys of the application, but to ignore a field would widen the query.
-    if (!FIELD_SOURCES.some((source) => source === key) && looksLikeFields(value))
-      throw invalid(`${path}.${key}`, 'looks like a field, but has an unknown name', 'data or metadata');
-  }
   for (const source of FIELD_SOURCES) {
-    if (fields[source] !== undefined)
-      item = { ...item, [source]: oneOrMore(fields[source], `${path}.${source}`, checkField) };
+    // Applications had keys with these names before queries had fields.
+    const value = asArray(fields[source]);
+    if (hasField(value)) item = { ...item, [source]: oneOrMore(value, `${path}.${source}`, checkField) };
   }
   if (namesFields(item) && !takesFields) throw invalid(path, FIELDS_REFUSED, 'types and tags');
   // So if a server says this of an item, it does not know fields.
@@ -96,12 +92,12 @@ function checkItem(given: unknown, path: string, takesFields: boolean): QueryIte
   return item;
 }
 
-/** Recognizes a field, a list of fields, and an object with such `data` or `metadata`. */
-function looksLikeFields(value: unknown): boolean {
-  const { data, metadata } = (value ?? {}) as Record<string, unknown>;
-  const all = [value, data, metadata].flat() as (Record<string, unknown> | null | undefined)[];
-  return all.some(
-    (one) => (one?.['key'] ?? one?.['keys'] ?? one?.['op']) !== undefined && one?.['value'] !== undefined,
+/** Whether the value, or an item of this array, has the form of a field. It need not be valid. */
+export function hasField(value: unknown): boolean {
+  return ([value].flat() as (Record<string, unknown> | null | undefined)[]).some(
+    (one) =>
+      one?.['key'] !== undefined &&
+      Object.entries(one).every(([name, given]) => name === 'key' || name === 'value' || given === undefined),
   );
 }
 

@@ -124,16 +124,6 @@ export function searchWarning({ data, metadata, where }: Search): string | undef
   return keyWarning(keys.filter((key) => typeof key === 'string')) ?? exclusionWarning(tests);
 }
 
-/** Like {@link searchWarning}, for the fields of a query. */
-export function queryWarning(query: QueryInput | undefined): string | undefined {
-  const items: unknown = query?.items;
-  if (!Array.isArray(items)) return undefined;
-  const fields = (items as (QueryInput['items'][number] | null)[]).flatMap((item) =>
-    [item?.data ?? [], item?.metadata ?? []].flat(),
-  );
-  return fields.length === 0 ? undefined : searchWarning({ kind: 'search', data: fields });
-}
-
 /**
  * If the caller's deadline has ended a call by a query with a field, adds the index that may be
  * missing. Returns the error.

@@ -11,6 +11,7 @@ import type { ConsumeOptions, Handler, Worker } from '../consumer-groups/worker.
 import type { EraseOptions, Revisions } from '../erasure.ts';
 import type { NewEvent } from '../new-event.ts';
 import type { EventStream } from '../read/event-stream.ts';
+import type { QueryWarnings } from '../read/query-warnings.ts';
 import type { ReadAllOptions, ReadStreamOptions } from '../read/read-requests.ts';
 import type { SubscriptionTarget } from '../read/subscription-requests.ts';
 import type { SubscribeOptions, Subscription } from '../read/subscription.ts';
@@ -36,6 +37,7 @@ export interface UntypedClient {
 export interface ClientParts extends Pick<ClientSettings, 'clock' | 'deadlineMillis' | 'traces'> {
   readonly client: UntypedClient;
   readonly removals: ClientRemovals;
+  readonly queries: QueryWarnings;
   /** Reports a problem that fails no call. */
   readonly warn: (message: string) => void;
 }

@@ -1,4 +1,5 @@
 // Queries that name fields, in conditions, reads and command handlers, through each API.
+import { randomUUID } from 'node:crypto';
 import { credentials } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import type { GraveyarClient, QueryInput } from '../../../src/client/index.ts';
@@ -202,15 +203,62 @@ it("names the missing index also if the caller's deadline passes first", async (
   await expect(client.transaction(parts, { condition: { query }, deadlineMillis })).rejects.toThrow(command);
 });
 
-it('refuses a field under a misspelt key, but still ignores other keys of the application', async () => {
-  const client = (await serviceOfTest()).client();
+describe('an item with keys of the application, which 0.6.0 has ignored', () => {
   const field = { key: 'user', value: 'bob' };
-  const read = (more: object) =>
-    client.readAll({ filter: { kind: 'query', query: { items: [{ types: ['paid'], ...more }] } } }).toArray();
-  for (const [key, value] of Object.entries({ metaData: field, date: [field], withFields: { data: [field] } })) {
-    await expect(read({ [key]: value })).rejects.toThrow(`items[0].${key}: looks like a field`);
+  const queryWith = (more: object) => ({ items: [{ types: ['paid'], ...more }] });
+  const parts = [{ streamId: 's', events: [{ type: 'paid' }] }];
+  async function start() {
+    const [service, warnings] = [await serviceOfTest(), Array<string>()];
+    await service.client().transaction(parts);
+    return { warnings, connect: () => service.client({ onWarning: (text) => void warnings.push(text) }) };
   }
-  expect(await read({ date: new Date(), label: { value: 1 }, none: null })).toEqual([]);
+  const uses = (query: QueryInput): ((client: GraveyarClient) => Promise<unknown>)[] => [
+    ...filtersOf(query).flatMap((filter) => [
+      async (client: GraveyarClient) => expect(await client.readAll({ filter }).toArray()).toHaveLength(1),
+      (client: GraveyarClient) => take(client.subscribe({ filter }), 1),
+    ]),
+    (client) => expect(client.transaction(parts, { condition: { query } })).rejects.toMatchObject({ code: FAILED }),
+    (client) => client.groups.create(randomUUID(), { filter: { kind: 'query', query } }),
+    (client) => client.groups.ensure('g', { filter: { kind: 'query', query } }),
+    (client) => {
+      const handler = client.typed().commandHandler({ initialState: () => 0, evolve: () => 0, decide: () => [] });
+      return handler.handle({ streamId: 's', query }, undefined);
+    },
+  ];
+
+  it('is accepted everywhere, with one warning if a key may be meant as a field', async () => {
+    const { warnings, connect } = await start();
+    const misspelt = Object.entries({ metaData: field, date: [field], withFields: { data: [field] } });
+    const own = [null, [], {}, 'text', 7, ['a'], { source: 'shop' }, { ...field, label: 'a' }];
+    for (const [key, value] of [
+      ...misspelt,
+      ['metadata', null] as const,
+      ...own.map((one) => ['data', one] as const),
+    ]) {
+      for (const use of uses(queryWith({ [key]: value }))) {
+        const client = connect();
+        await use(client);
+        await use(client);
+        expect(warnings.splice(0)).toEqual([expect.stringContaining(`"${key}" of a query item is ignored`)]);
+      }
+    }
+    for (const use of uses(queryWith({ date: new Date(), label: { value: 1 }, none: null }))) await use(connect());
+    expect(warnings).toEqual([]);
+  });
+
+  it('is refused if it has a field that cannot be tested, because the query would match too much', async () => {
+    const client = (await start()).connect();
+    for (const data of [{ key: 'user', value: undefined }, { key: 'user' }, [field, null], { key: [], value: 1 }]) {
+      const read = client.readAll({ filter: { kind: 'query', query: queryWith({ data }) } }).toArray();
+      await expect(read).rejects.toThrow('items[0].data');
+    }
+  });
+
+  it('keeps the fields of an iterator', async () => {
+    const { warnings, connect } = await start();
+    const read = connect().readAll({ filter: { kind: 'query', query: queryWith({ data: [field].values() }) } });
+    expect([await read.toArray(), warnings]).toEqual([[], []]);
+  });
 });
 
 it('takes a field from a getter of a class', async () => {

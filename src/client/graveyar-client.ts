@@ -217,6 +217,7 @@ export class GraveyarClient {
     const request = (): Uint8Array => {
       const message = transactionMessage(parts, options);
       this.#queries.ofQuery(options.condition?.query);
+      this.#queries.ofCondition(message);
       span?.stamp(message.appends, parts);
       return AppendTransactionRequest.encode(withImports(message, parts)).finish();
     };

@@ -68,9 +68,16 @@ const KEY_HINTS: readonly (readonly [RegExp, string])[] = [
   [/^metadata\./u, 'Write id instead of metadata.id, in a condition on the metadata.'],
 ];
 
+/** The findings of a search join alternative keys with commas, so these are only for queries. */
+export const QUERY_KEY_HINTS: typeof KEY_HINTS = [
+  ...KEY_HINTS,
+  [/,/u, 'A comma is part of the name. For alternatives, pass a list of keys.'],
+  [/^\//u, 'A slash is part of the name. Write names with dots, such as items.sku.'],
+];
+
 /** Returns sentences for people about keys that a search has not met. */
-export function keyHints(keys: readonly string[]): string[] {
-  return KEY_HINTS.filter(([pattern]) => keys.some((key) => pattern.test(key))).map(([, hint]) => hint);
+export function keyHints(keys: readonly string[], hints = KEY_HINTS): string[] {
+  return hints.filter(([pattern]) => keys.some((key) => pattern.test(key))).map(([, hint]) => hint);
 }
 
 /** Returns whether the path of an index must be in double quotes, to show that it is no mistake. */

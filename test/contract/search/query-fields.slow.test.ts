@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { credentials } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { GraveyarClient, QueryInput } from '../../../src/client/index.ts';
+import type { GraveyarClient, NewEvent, QueryInput } from '../../../src/client/index.ts';
 import { MiB } from '../../../src/lib/sizes.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { startTestStore } from '../../../src/testing/index.ts';
@@ -282,4 +282,41 @@ it('warns of a key that looks like a JSONPath, which would never match', async (
   const query = { items: [{ data: { key: '$.email', value: ANN } }] };
   await client.transaction([{ streamId: 's', events: [{ type: 't' }] }], { condition: { query } });
   expect(warnings).toEqual([expect.stringContaining('looks like a JSONPath')]);
+});
+
+describe('a condition whose key', () => {
+  async function warningsOf(item: object, event: NewEvent): Promise<string[]> {
+    const warnings: string[] = [];
+    const client = (await serviceOfTest()).client({ onWarning: (text) => void warnings.push(text) });
+    const condition = { query: { items: [{ types: ['registered'], ...item }] } };
+    for (const streamId of ['a', 'b'])
+      await outcomeOf(client.transaction([{ streamId, events: [event] }], { condition }));
+    return warnings;
+  }
+  const registered = { type: 'registered', data: { email: ANN } };
+
+  it.each([
+    ['data', 'Email', ''],
+    ['metadata', 'email', ''],
+    ['data', 'data.email', 'Write id instead of data.id'],
+    ['data', '/email', 'Write names with dots'],
+    ['data', 'email,e_mail', 'pass a list of keys'],
+  ])('is mistaken warns once, without the value: %s %s', async (source, key, hint) => {
+    const warnings = await warningsOf({ [source]: { key, value: ANN } }, registered);
+    expect(warnings).toEqual([expect.stringMatching(`the ${source} field "${key}".*${hint}`)]);
+    expect(warnings.join()).not.toContain(ANN);
+  });
+
+  it('has a suspect form warns even if the append has other types', async () => {
+    expect(await warningsOf({ data: { key: 'email,e_mail', value: ANN } }, { type: 'invited' })).toHaveLength(1);
+  });
+
+  it.each<[string | string[], NewEvent]>([
+    [['e_mail', 'email'], registered],
+    ['data.email', { type: 'registered', data: { data: { email: ANN } } }],
+    ['email', { type: 'registered', data: { phone: '1' } }],
+    ['email', { type: 'invited', data: { to: ANN } }],
+  ])('may be right does not warn: %s in %j', async (key, event) => {
+    expect(await warningsOf({ data: { key, value: ANN } }, event)).toEqual([]);
+  });
 });

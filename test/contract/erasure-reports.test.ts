@@ -130,6 +130,17 @@ describe.each(['leader', 'follower'] as const)('an erasure at the %s that is int
   });
 });
 
+it.each([
+  ['POST /streams/a/erase-events', { all: true, ...WHY }],
+  ['POST /streams/a/erase', WHY],
+  ['PUT /streams/a/metadata', { metadata: { acl: { read: ['ann'] } } }],
+] as const)('does not say that %s has done nothing if only its snapshots have failed', async (route, body) => {
+  const members = await withMatches();
+  const { api } = await webOfTest(members.leader);
+  vi.spyOn(members.pipeline, 'listStreams').mockRejectedValue(notServing('stopping'));
+  expect(await api.failure(route, body)).toContain('OUTCOME_UNKNOWN');
+});
+
 it('keeps the code of a lasting failure, and says that a part may be erased', async () => {
   const { pipeline, leader } = await withMatches();
   failAppend(pipeline, 2, diskFull({ member: 'a', path: '/data', freeBytes: 0, neededBytes: 1 }));

@@ -3,6 +3,7 @@
  * The caller needs the right to the stream, and none to the snapshots.
  */
 import type { Append, AppendResult } from '../../domain/append.ts';
+import { afterWrites } from '../../domain/errors.ts';
 import { subjectOfPart } from '../../domain/removal/decide-metadata.ts';
 import { defined } from '../../lib/assert.ts';
 import type { CallerPipeline } from '../event-pipeline.ts';
@@ -26,7 +27,9 @@ export type StreamChange = (
 /** Sets the metadata. It calls the pipeline before it returns, so that appends keep their order. */
 export const setMetadata: StreamChange = async (append, { caller, system }, signal) => {
   const results = await caller.append(append, signal);
-  await closeSnapshots(defined(append.streams[0], 'a part'), system, signal);
+  await closeSnapshots(defined(append.streams[0], 'a part'), system, signal).catch((error: unknown) => {
+    throw afterWrites('the change of metadata', error);
+  });
   return results;
 };
 
@@ -45,5 +48,9 @@ async function withSnapshots(
   signal: AbortSignal,
 ): Promise<readonly AppendResult[]> {
   const erased = defined(results.at(-1), 'the result of an erasure');
-  return [await eraseSnapshots(subjectOfPart(defined(streams[0], 'a part')), erased, system, signal)];
+  try {
+    return [await eraseSnapshots(subjectOfPart(defined(streams[0], 'a part')), erased, system, signal)];
+  } catch (error) {
+    throw afterWrites('the erasure', error);
+  }
 }

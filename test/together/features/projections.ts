@@ -17,6 +17,10 @@ interface Kind {
   readonly hasPartitions?: true;
 }
 
+/** The id and the marker of each event. */
+type Seen = readonly (readonly [string, string])[];
+type State = { readonly seen?: Seen };
+
 const LIST = `$init: () => ({ seen: [] }),
   noted(state, event) { state.seen.push([event.eventId, event.data.marker]) }`;
 
@@ -61,16 +65,20 @@ export function projections(world: World): Feature {
     },
   });
 
+  async function stateOf(name: string, options: { partition?: string; atLeast?: 'end' }): Promise<State | undefined> {
+    const read = () => client.state<State>(name, options);
+    if (restored.has(name) && (await unless(['PROJECTION_NOT_READY'], read())) === undefined) {
+      restored.delete(name);
+      const isLost = ['blocked', 'stopped'].includes((await client.get(name)).status);
+      if (world.allows('a restored projection may need a reset', isLost)) await client.reset(name);
+    }
+    return (await read()).state;
+  }
+
   async function catchUp(): Promise<void> {
     const names = await running();
     for (const name of Object.keys(KINDS).filter((kind) => names.includes(kind))) {
-      const wait = () => client.state(name, { atLeast: 'end', partition: KINDS[name]?.hasPartitions && SOURCES[0] });
-      if (restored.has(name) && (await unless(['PROJECTION_NOT_READY'], wait())) === undefined) {
-        restored.delete(name);
-        const { status } = await client.get(name);
-        if (world.allows('a restored projection may need a reset', status === 'blocked')) await client.reset(name);
-      }
-      await wait();
+      await stateOf(name, { atLeast: 'end' });
     }
   }
 
@@ -111,15 +119,15 @@ export function projections(world: World): Feature {
     throw new Error(`the advice does not end: ${JSON.stringify(await erasureStatus())}`);
   }
 
-  async function statesOf(name: string): Promise<{ sources: readonly string[]; seen: [string, string][] }[]> {
+  async function statesOf(name: string): Promise<{ sources: readonly string[]; seen: Seen }[]> {
     const { sources = [], hasPartitions = false } = KINDS[name] ?? {};
     return Array.fromAsync(hasPartitions ? sources : [''], async (partition) => {
-      const { state } = await client.state<{ seen?: [string, string][] }>(name, { partition });
+      const state = await stateOf(name, { partition });
       return { sources: hasPartitions ? [partition] : sources, seen: state?.seen ?? [] };
     });
   }
 
-  async function checkState(name: string, sources: readonly string[], all: [string, string][]): Promise<void> {
+  async function checkState(name: string, sources: readonly string[], all: Seen): Promise<void> {
     const events = (await Promise.all(sources.map((stream) => world.events(stream))))
       .flat()
       .filter(({ erased }) => !erased)

@@ -1,7 +1,11 @@
 // An erasure names the projections that may hold erased content, and no others.
+import { randomUUID } from 'node:crypto';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import { diskFull } from '../../../src/domain/errors.ts';
+import { encodeFork, LINEAGE_EVENT_TYPE, LINEAGE_STREAM } from '../../../src/domain/store-identity.ts';
+import { systemEvent } from '../../../src/domain/system-events.ts';
+import { erasurePart } from '../../../src/jobs/projections/erasing/clearing.ts';
 import { ANY, checkpointPart, readProjections } from '../../../src/jobs/projections/records.ts';
 import type { Checkpoint } from '../../../src/jobs/projections/records.ts';
 import { defined } from '../../../src/lib/assert.ts';
@@ -256,4 +260,23 @@ it('names 100 streams at a time', async () => {
   expect(first).toHaveLength(100);
   await Promise.all(first.map(({ streamId }) => client.eraseEvents(streamId, [0], WHY)));
   expect(await namedStreams(leader, position)).toMatchObject([{ streamId: 'card-south-200' }]);
+});
+
+// In the lost history, the result streams were deleted, so their events were named and not erased.
+it('erases the results of partitions whose states a restore has erased', async () => {
+  const { scene, leader } = await tenants(CARDS);
+  await leader.job.close();
+  const states = await scene.store.listStreams('$graveyar-state:', null, 2);
+  const fork = encodeFork({ parent: { clusterId: 'c', lineage: 'old' }, position: scene.store.appliedEnd, at: 1 });
+  const repeated = states.flatMap(({ streamId }, at) => {
+    const partition = `south-${at + 1}`;
+    const part = erasurePart({ projection: 'p', partition }, streamId, null);
+    const events = part.events.map((event) => ({ ...event, id: randomUUID(), metadata: Buffer.from('{}') }));
+    return [{ ...part, events, erasure: { streamId: partition, ranges: null, ...WHY } }, part];
+  });
+  const events = [systemEvent(randomUUID(), LINEAGE_EVENT_TYPE, fork)];
+  const streams = [{ streamId: LINEAGE_STREAM, events, expectedVersion: ANY }, ...repeated];
+  const results = await scene.pipeline.append({ streams, condition: null }, signal);
+  expect(await namedStreams(await scene.lead(), defined(results.at(-1), 'a result').lastPosition)).toEqual([]);
+  expect([await scene.holds('Ann'), await scene.holds('Cy')]).toEqual([false, false]);
 });

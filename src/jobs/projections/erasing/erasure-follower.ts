@@ -8,6 +8,7 @@
  */
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { isSystemStream } from '../../../domain/removal/stream-metadata.ts';
+import { LINEAGE_STREAM } from '../../../domain/store-identity.ts';
 import type { StoreReads } from '../../../ports/store-reads.ts';
 import { eraseResults, erasurePart, originOf } from './clearing.ts';
 import type { Feed } from '../feed.ts';
@@ -15,7 +16,7 @@ import type { Cause } from '../output.ts';
 import type { Progress } from '../progress.ts';
 import type { Definition } from '../records.ts';
 import type { States } from '../states.ts';
-import { erasuresIn } from '../store-events.ts';
+import { erasuresIn, newestEvent } from '../store-events.ts';
 
 export interface FollowerParts {
   readonly definition: Definition;
@@ -58,7 +59,7 @@ export async function followErasures(parts: FollowerParts, end: number, onErased
       const via = origin === null ? [] : [origin.projection, ...(origin.via ?? [])];
       if (!via.includes(definition.name)) {
         onErased();
-        if (feed.isPerStream) await erasePartition(parts, streamId, via, event.revision);
+        if (feed.isPerStream) await erasePartition(parts, streamId, via, event);
       }
     }
     const hasWorked = progress.current !== before || event.revision - from >= PASSED_MIN;
@@ -97,10 +98,11 @@ async function erasePartition(
   { definition, feed, states, progress, store, eraseSnapshots }: FollowerParts,
   partition: string,
   via: readonly string[],
-  revision: number,
+  { revision, createdAt }: RecordedEvent,
 ): Promise<void> {
   const streamId = states.streamOf(partition);
-  if (['absent', 'erased'].includes(await states.conditionOf(streamId))) return;
+  const condition = await states.conditionOf(streamId);
+  if (condition === 'absent' || (condition === 'erased' && !(await precedesFork(store, createdAt)))) return;
   const origin = { projection: definition.name, via };
   const author = { ...definition, emptyAt: progress.current.emptyAt };
   for await (const parts of eraseResults(store, author, feed.script.definition, partition, origin)) {
@@ -112,6 +114,14 @@ async function erasePartition(
   await progress.commit(change, [erasurePart({ ...origin, partition }, streamId, null)], () =>
     states.forget(partition),
   );
+}
+
+/**
+ * The erasures that a restore repeats have the time of its fork. They may have erased a state, but
+ * not the results that were out of reach in the lost history.
+ */
+async function precedesFork(store: StoreReads, createdAt: number): Promise<boolean> {
+  return createdAt <= ((await newestEvent(store, LINEAGE_STREAM))?.createdAt ?? -1);
 }
 
 /**

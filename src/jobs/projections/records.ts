@@ -12,6 +12,7 @@ import type { ServerProjectionFault } from '../../domain/server-projection.ts';
 import type { StoreReads } from '../../ports/store-reads.ts';
 import type { Owner } from '../../security/owner.ts';
 import { jsonEvent, keepNewest } from '../job-events.ts';
+import type { OutputPattern } from './erasing/output-patterns.ts';
 import type { ScriptDefinition } from './sandbox/script.ts';
 import { newestEvent, streamIdsWith } from './store-events.ts';
 
@@ -106,6 +107,8 @@ export interface Checkpoint {
   /** The projections whose output this one has handled since {@link emptyAt}. */
   readonly upstream: readonly Upstream[];
   readonly hasEmitted: boolean;
+  /** The streams that have got output since {@link emptyAt}. Releases before 0.8.0 add none. */
+  readonly outputPatterns: readonly OutputPattern[];
   /** The names of the warnings that events have caused since the last reset or new script. */
   readonly warnings: readonly string[];
   /**
@@ -176,6 +179,7 @@ export function firstCheckpoint(
     erasedAt: 0,
     upstream: [],
     hasEmitted: false,
+    outputPatterns: [],
     warnings: [],
     needsResetAfterErasure: false,
     isLost: false,

@@ -20,6 +20,7 @@ import type { Removals } from './erasing/clearing.ts';
 import { followErasures, rebuildErased } from './erasing/erasure-follower.ts';
 import type { FollowerParts } from './erasing/erasure-follower.ts';
 import { checkExposure } from './erasing/exposure.ts';
+import { withStreams } from './erasing/output-patterns.ts';
 import { eraseOutputSnapshots } from './erasing/output-snapshots.ts';
 import { Feed } from './feed.ts';
 import { appendResults, checkImportable, importProgress, stateParts } from './imported-states.ts';
@@ -345,6 +346,7 @@ export class Runner {
     const origins = {
       needsResetAfterErasure: this.checkpoint.needsResetAfterErasure || round.needsResetAfterErasure,
       upstream: withUpstream(this.checkpoint.upstream, round.upstream, round.readAt),
+      outputPatterns: withStreams(this.checkpoint.outputPatterns, transaction.outputStreams),
     };
     this.#turn?.overlap();
     const parts = await transaction.parts(this.definition, this.states, this.#parts.store);
@@ -407,8 +409,9 @@ export class Runner {
     const refusal = this.#parts.refuseClearing();
     if (refusal !== null) throw refusal;
     await this.#progress.advance({ erasuresEnd: await this.#eraseSnapshots() });
-    const author = { ...this.definition, emptyAt: this.checkpoint.emptyAt };
-    const removals = this.#removals ?? clear(store, author, extent, this.feed?.script.definition ?? null);
+    const { emptyAt, outputPatterns } = this.checkpoint;
+    const script = this.feed?.script.definition ?? null;
+    const removals = this.#removals ?? clear(store, { ...this.definition, emptyAt }, extent, script, outputPatterns);
     // After a failure, the removals begin again, because their last transaction may not be stored.
     this.#removals = null;
     const next = await removals.next();

@@ -48,6 +48,10 @@ export class Transaction {
     return this.fullness >= 1;
   }
 
+  get outputStreams(): string[] {
+    return this.#output.map(({ streamId }) => streamId);
+  }
+
   setState(partition: string, before: PartitionState, after: PartitionState): void {
     if (before === NEVER_STORED) this.#newPartitions.add(partition);
     const replaced = this.states.get(partition);

@@ -174,6 +174,7 @@ it.each([
 const EACH = collecting('fromCategory("south").foreachStream()');
 const CARDS = `${EACH}.outputTo("cards", "card-{0}")`;
 const CARD = 'card-south-1';
+const EMITS = collecting('fromCategory("south")', 'emit(`card-${e.streamId}`, "T", e.data)');
 
 /** Follows the advice to reset, and returns the streams that the status names then. */
 async function namedStreams(leader: Leader, position: number) {
@@ -203,7 +204,8 @@ it.each([
   ['foreachStream', CARDS, CARD],
   ['keys', CARDS.replace('foreachStream()', 'partitionBy((e) => e.streamId)'), CARD],
   ['no partitions', `${SOUTH}.outputState()`, '$projections-p-result'],
-])('erases a result stream that has no readable event left, with %s', async (_, script, streamId) => {
+  ['emitted events', EMITS, CARD],
+])('erases a stream of output that has no readable event left, with %s', async (_, script, streamId) => {
   const { scene, leader, client } = await tenants(script);
   await client.setStreamMetadata(streamId, { truncateBefore: 99 });
   expect(await namedStreams(leader, await client.eraseStream('south-1', WHY))).toEqual([]);
@@ -228,6 +230,14 @@ it.each<[string, (client: GraveyarClient) => Promise<unknown>]>([
   expect(await namedStreams(next, position)).toEqual(left);
   await next.client.eraseEvents(CARD, [1], WHY);
   expect([await namedStreams(next, position), await scene.holds('Ann')]).toEqual([[], false]);
+});
+
+it('names a deleted stream of emitted events, even if a reset precedes the erasure', async () => {
+  const { leader, client } = await tenants(EMITS);
+  for (const streamId of [CARD, 'south-1', 'north-1']) await client.deleteStream(streamId);
+  await reset(client);
+  const position = await client.eraseEvents('south-1', 'all', WHY);
+  expect(await namedStreams(leader, position)).toEqual([{ projection: 'p', streamId: CARD, lastRevision: 1 }]);
 });
 
 it('does not name a deleted result stream that was erased before', async () => {

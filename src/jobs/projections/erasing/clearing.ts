@@ -37,6 +37,7 @@ import type { Definition, Extent } from '../records.ts';
 import type { ScriptDefinition } from '../sandbox/script.ts';
 import { STATE_TYPE, statesPrefix } from '../states.ts';
 import { eventFrom, streamChunks, streamIdsWith } from '../store-events.ts';
+import type { OutputPattern } from './output-patterns.ts';
 import { findRemoved } from './removed-output.ts';
 import type { Author } from './removed-output.ts';
 import { notePart } from './unknown-authors.ts';
@@ -136,20 +137,31 @@ export async function* clear(
   author: Author,
   extent: Extent,
   script: ScriptDefinition | null,
+  patterns: readonly OutputPattern[],
 ): Removals {
   const origin = { projection: author.name };
   yield* clearStates(store, author);
   if (extent === 'states') return;
   yield* eraseOutput(store, author, origin, authorTag(author.name), extent === 'emitted');
-  if (extent !== 'output' || script?.outputsResults !== true) return;
-  // No tag leads to a result stream whose events are all removed, but such a stream has metadata.
-  yield await removedParts(store, author, origin, resultStream(author.name, script));
-  if (script.partitioning === 'none') return;
-  const around = aroundPartition(author.name, script);
+  const writesResults = extent === 'output' && script?.outputsResults === true;
+  if (writesResults) yield await removedParts(store, author, origin, resultStream(author.name, script));
+  // The script also shows the result streams that a release without patterns has written.
+  const around = writesResults && script.partitioning !== 'none' ? aroundPartition(author.name, script) : [];
+  const results: OutputPattern[] = around.length === 0 ? [] : [[around[0] ?? '', around.at(-1) ?? '']];
+  const isCovered = ([start, end]: OutputPattern): boolean =>
+    results.some(([prefix, suffix]) => start.startsWith(prefix) && end.endsWith(suffix));
+  for (const pattern of [...results, ...patterns.filter((one) => !isCovered(one))]) {
+    yield* eraseRemoved(store, author, pattern);
+  }
+}
+
+/** No tag leads to a stream whose output is all removed, but such a stream has metadata. */
+async function* eraseRemoved(store: StoreReads, author: Author, [prefix, suffix]: OutputPattern): Removals {
+  const origin = { projection: author.name };
   const budget = { events: EVENTS_AT_ONCE };
-  for await (const id of streamIdsWith(store, metadataStreamOf(around[0] ?? ''))) {
+  for await (const id of streamIdsWith(store, metadataStreamOf(prefix))) {
     const streamId = subjectOf(id) ?? id;
-    const fits = !isSystemStream(streamId) && streamId.endsWith(around.at(-1) ?? '');
+    const fits = !isSystemStream(streamId) && streamId.endsWith(suffix);
     // The pattern may also match the default result streams of another projection.
     const parts = fits ? await removedParts(store, author, origin, streamId, false, budget) : [];
     budget.events -= EVENTS_AT_ONCE / limits.pageSize;

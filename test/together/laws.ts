@@ -31,10 +31,6 @@ export const RULES = {
     'A tag or value does not find a stream whose matching events are all removed',
   ],
   'other exports are wiped by hand': ['applications/deleting.md', 'Wipe other exports'],
-  'a reset cannot find a removed stream': [
-    'applications/server-projections.md',
-    'If all events that the projection has emitted to a stream are deleted or have expired, erase them',
-  ],
   'a projection keeps what removed events gave it': [
     'applications/server-projections.md',
     'the partition stays as it is',

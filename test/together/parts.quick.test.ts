@@ -10,7 +10,13 @@ import type { Violation } from './laws.ts';
 import { Pairs } from './pairs.ts';
 import { shrink } from './shrink.ts';
 
-const stepOf = (number: number, operation: string, ...streams: string[]) => ({ number, operation, streams, text: '' });
+const stepOf = (number: number, operation: string, ...streams: string[]) => ({
+  number,
+  operation,
+  streams,
+  text: '',
+  millis: 1,
+});
 
 test.for(Object.entries(RULES))('the manual says that %s', async ([, [page, words]]) => {
   const text = await readFile(join(ROOT, 'docs', page), 'utf8');

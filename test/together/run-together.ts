@@ -64,6 +64,9 @@ const flags = [
   ...(values.without === LEFT_OUT.join() ? [] : [`--without '${values.without}'`]),
 ].join(' ');
 
+// An exit also ends the servers.
+for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(2));
+
 // Much of a story is the start of its servers.
 shareCompileCache();
 if (root === ROOT) process.env['NODE_OPTIONS'] = `${process.env['NODE_OPTIONS'] ?? ''} ${DIRECT_IMPORTS}`;

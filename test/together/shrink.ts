@@ -1,9 +1,12 @@
 /**
  * Finds a shorter story that breaks the same law in the same place. Each attempt starts new
- * servers, so it first leaves out whole operations, and only then single steps.
+ * servers, so it first leaves out the slowest operations, then whole streams and operations, and
+ * only then single steps.
  */
 import { kindOf } from './laws.ts';
 import type { Outcome, PlayedStep } from './story.ts';
+
+const SLOWEST = 3;
 
 type Failure = Pick<Outcome, 'played' | 'violations'>;
 
@@ -26,19 +29,23 @@ export async function shrink(
   hasTime: () => boolean,
 ): Promise<Failure> {
   let best = cut(failure, kind) ?? failure;
-  const groupings: ((step: PlayedStep) => string | number)[] = [({ operation }) => operation, ({ number }) => number];
-  for (const groupOf of groupings) {
-    const groups = (): (string | number)[] => [...new Set(best.played.map(groupOf))];
-    for (let size = Math.ceil(groups().length / 4); size > 0; size = size === 1 ? 0 : Math.ceil(size / 2)) {
-      const all = groups();
-      for (let at = 0; at < all.length && hasTime(); at += size) {
-        const leftOut = all.slice(at, at + size);
-        const rest = best.played.filter((step) => !leftOut.includes(groupOf(step)));
-        if (rest.length === best.played.length) continue;
-        const attempt = cut(await replay(rest.map(({ number }) => number)), kind);
-        if (attempt !== null && attempt.played.length < best.played.length) best = attempt;
-      }
-    }
+  async function leaveOut(leftOut: readonly PlayedStep[]): Promise<void> {
+    const rest = best.played.map(({ number }) => number).filter((one) => !leftOut.some(({ number }) => number === one));
+    if (rest.length === best.played.length || !hasTime()) return;
+    const attempt = cut(await replay(rest), kind);
+    if (attempt !== null && attempt.played.length < best.played.length) best = attempt;
+  }
+
+  const millisOf = (steps: readonly PlayedStep[]): number => steps.reduce((sum, { millis }) => sum + millis, 0);
+  const groups = (groupOf: (step: PlayedStep) => string): PlayedStep[][] =>
+    [...Map.groupBy(best.played, groupOf).values()].sort((one, other) => millisOf(other) - millisOf(one));
+  for (const steps of groups(({ operation }) => operation).slice(0, SLOWEST)) await leaveOut(steps);
+  for (const steps of groups(({ streams }) => (streams.length === 1 ? streams.join() : ''))) await leaveOut(steps);
+  for (const steps of groups(({ operation }) => operation)) await leaveOut(steps);
+  for (let size = best.played.length; size > 1;) {
+    size = Math.ceil(size / 2);
+    const all = best.played;
+    for (let at = 0; at < all.length; at += size) await leaveOut(all.slice(at, at + size));
   }
   return best;
 }

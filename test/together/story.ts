@@ -75,6 +75,7 @@ export interface PlayedStep {
   /** The streams that it has met. */
   readonly streams: readonly string[];
   readonly text: string;
+  readonly millis: number;
 }
 
 export interface Outcome {
@@ -150,6 +151,7 @@ async function play(world: World, features: readonly Feature[], options: StoryOp
   async function playStep({ number, name, stream }: Step, run: Operation['run']): Promise<void> {
     world.step = number;
     const streams = stream === '' ? [...new Set(Array.from(world.markers.values(), (made) => made.stream))] : [stream];
+    const began = performance.now();
     let done: string | null = 'failed';
     try {
       world.ends.push(await world.end());
@@ -158,7 +160,7 @@ async function play(world: World, features: readonly Feature[], options: StoryOp
       world.violate('everything ends', name, inspect(error, { depth: 1 }));
     }
     const text = `${name} ${stream}`.trim() + (done === '' ? '' : `: ${done}`);
-    if (done !== null) played.push({ number, operation: name, streams, text });
+    if (done !== null) played.push({ number, operation: name, streams, text, millis: performance.now() - began });
   }
 
   for (const step of drawSteps(seed, operations)) {

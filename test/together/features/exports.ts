@@ -1,46 +1,67 @@
 /**
- * JSON exports that are resumed. A resumed file must equal a new one, and a store that imports it
+ * Exports that are resumed. A resumed export must equal a new one, and a store that imports it
  * must equal its source.
  */
-import { readFile, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import { inspect } from 'node:util';
 import type { GraveyarClient } from '../../../src/client/index.ts';
+import { EXIT } from '../../../src/exit/exit-code.ts';
+import { readRows } from '../../../src/import-export/parquet/parquet-file.ts';
 import type { Feature } from '../feature.ts';
 import { Servers } from '../servers.ts';
 import { STREAMS, textOf, unless } from '../world.ts';
 import type { World } from '../world.ts';
 import { handlerOf } from './handlers.ts';
 
-const FILTERS: Readonly<Record<string, readonly string[]>> = { all: [], accounts: ['--stream-prefix', 'acct-'] };
+const EXPORTS: Readonly<Record<string, readonly string[]>> = {
+  all: [],
+  accounts: ['--stream-prefix', 'acct-'],
+  parquet: ['--format', 'parquet'],
+};
+
+interface Begun {
+  /** The end of the store after the last run. */
+  end: number;
+  /** Whether a restore has gone back behind that end. */
+  hasLost: boolean;
+  wasRestored: boolean;
+}
 
 export function exports(world: World): Feature {
   const { servers } = world;
-  /** For each begun export, whether the store was restored since it last ran. */
-  const begun = new Map<string, boolean>();
-  /** The exports that have been resumed across a restore. */
-  const crossed = new Set<string>();
-  const fileOf = (name: string): string => join(world.directory, `${name}.ndjson`);
-  const linesOf = async (name: string): Promise<string[]> => (await readFile(fileOf(name), 'utf8')).split('\n');
-  const discard = (name: string): Promise<unknown> =>
-    Promise.all(
-      [fileOf(name), join(world.directory, `.${name}.ndjson.export`)].map((path) => rm(path, { force: true })),
-    );
+  const begun = new Map<string, Begun>();
+  const pathOf = (name: string, folder = 'resumed'): string => join(world.directory, folder, name, 'export');
+
+  async function argumentsFor(name: string, folder?: string): Promise<string[]> {
+    const path = pathOf(name, folder);
+    await mkdir(dirname(path), { recursive: true });
+    return ['export', path, ...(EXPORTS[name] ?? []), ...(name === 'parquet' ? [] : ['--resume'])];
+  }
+
+  async function linesOf(name: string, folder?: string): Promise<string[]> {
+    const path = pathOf(name, folder);
+    if (name !== 'parquet') return (await readFile(path, 'utf8')).split('\n');
+    const files = (await readdir(path)).filter((file) => file.endsWith('.parquet')).sort();
+    const rows = await Promise.all(files.map((file) => Array.fromAsync(readRows(join(path, file)))));
+    return rows.flat(2).map((row) => inspect(row, { breakLength: Infinity }));
+  }
 
   async function resume(name: string): Promise<string> {
-    const args = ['export', fileOf(name), '--resume', ...(FILTERS[name] ?? [])];
-    const isRefused = begun.get(name) === true && (await servers.attempt(...args)).code !== 0;
-    if (world.allows('an export does not resume in another history', isRefused)) await discard(name);
-    if (isRefused) crossed.delete(name);
-    else if (begun.get(name) === true) crossed.add(name);
-    await servers.run(...args);
-    begun.set(name, false);
+    const { hasLost = false, wasRestored = false } = begun.get(name) ?? {};
+    const isRefused = hasLost && (await servers.attempt(...(await argumentsFor(name)))).code === EXIT.conflict;
+    if (world.allows('an export does not resume in another history', isRefused)) {
+      await rm(dirname(pathOf(name)), { recursive: true });
+    }
+    await servers.run(...(await argumentsFor(name)));
+    begun.set(name, { end: await world.end(), hasLost: false, wasRestored: wasRestored && !isRefused });
     return isRefused ? `${name}, anew` : name;
   }
 
   async function exportAnew(name: string): Promise<string[]> {
-    await discard('fresh');
-    await servers.run('export', fileOf('fresh'), ...(FILTERS[name] ?? []));
-    return linesOf('fresh');
+    await rm(join(world.directory, 'fresh'), { recursive: true, force: true });
+    await servers.run(...(await argumentsFor(name, 'fresh')));
+    return linesOf(name, 'fresh');
   }
 
   /** An import gives events new positions, revisions and times. */
@@ -67,18 +88,21 @@ export function exports(world: World): Feature {
 
   return {
     operations: {
-      export: { weight: 4, run: (random) => resume(random.chance(0.5) ? 'all' : 'accounts') },
+      export: { weight: 4, run: (random) => resume(random.weighted({ all: 2, accounts: 1, parquet: 1 })) },
     },
 
     restored() {
-      for (const name of begun.keys()) begun.set(name, true);
+      for (const one of begun.values()) {
+        one.hasLost ||= (world.ends.at(-1) ?? 0) < one.end;
+        one.wasRestored = true;
+      }
       return Promise.resolve();
     },
 
     async check() {
       for (const name of begun.keys()) {
         await resume(name);
-        const place = crossed.has(name) ? 'export after a restore' : 'export';
+        const place = begun.get(name)?.wasRestored === true ? 'export after a restore' : 'export';
         const resumed = await linesOf(name);
         world.expectForgotten('export', name, resumed.join());
         world.expectEqual('continued equals fresh', place, resumed, await exportAnew(name));
@@ -93,10 +117,10 @@ export function exports(world: World): Feature {
       try {
         await copy.start();
         const source = await contentOf(world.admin);
-        await copy.run('import', fileOf('all'));
+        await copy.run('import', pathOf('all'));
         const once = await contentOf(copy.admin);
         world.expectEqual('continued equals fresh', 'imported copy', once, source);
-        await copy.run('import', fileOf('all'));
+        await copy.run('import', pathOf('all'));
         world.expectEqual('twice equals once', 'imported copy', await contentOf(copy.admin), once);
       } finally {
         await copy.stop();

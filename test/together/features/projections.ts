@@ -96,20 +96,10 @@ export function projections(world: World): Feature {
     return status;
   }
 
-  async function eraseRemovedLines(): Promise<void> {
-    const events = await world.events(EMITTED);
-    const isFound = !world.thinned.has(EMITTED) || events.some(({ tags }) => tags.includes('$projection:lines'));
-    const [first] = events;
-    if (!world.allows('a reset cannot find a removed stream', !isFound && first?.revision !== 0)) return;
-    const revisions = first === undefined ? 'all' : ([[0, first.revision - 1]] as const);
-    await unless(['STREAM_NOT_FOUND'], admin.eraseEvents(EMITTED, revisions, REASON));
-  }
-
   async function followAdvice(): Promise<void> {
     for (let round = 0; round < 2 * Object.keys(KINDS).length; round++) {
       const { projectionsToReset = [], removedOutput = [] } = (await erasureStatus()) ?? {};
       if (projectionsToReset.length + removedOutput.length === 0) return;
-      if (projectionsToReset.includes('lines')) await eraseRemovedLines();
       for (const name of projectionsToReset) await client.reset(name);
       await catchUp();
       for (const { streamId, lastRevision } of removedOutput) {

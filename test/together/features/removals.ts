@@ -44,7 +44,7 @@ export function removals(world: World): Feature {
     operations: {
       delete: { weight: 3, on: STREAMS, run: (_, stream) => remove(stream, false) },
       // Emitting to a tombstoned stream is a fault of the script.
-      tombstone: { weight: 0.4, on: SOURCES, run: (_, stream) => remove(stream, true) },
+      tombstone: { weight: 0.25, on: SOURCES, run: (_, stream) => remove(stream, true) },
       truncate: {
         weight: 2,
         on: STREAMS,

@@ -317,9 +317,10 @@ function lastExported({ line, torn }: LastLine): ExportedLine {
 /** Returns null for a line that export did not write. */
 function exportedLine(line: string): ExportedLine | null {
   // Not parsed as by import, which refuses the lines of inherited events.
-  const { id, position, revision, createdAt } = parseObject(line) ?? {};
+  const { id, position, revision, createdAt, streamMetadata } = parseObject(line) ?? {};
   const isPlaced = Number.isSafeInteger(position) && Number.isSafeInteger(revision);
+  const isMetadata = streamMetadata !== undefined;
   return line.startsWith(LINE_START) && isPlaced && typeof id === 'string'
-    ? { position: position as number, id, createdAt: parseEventTime(String(createdAt)) }
+    ? { position: position as number, id, createdAt: parseEventTime(String(createdAt)), isMetadata }
     : null;
 }

@@ -14,6 +14,7 @@ export interface ExportedLine {
   readonly id: string;
   /** Microseconds since the epoch. Null if the line has no valid time. */
   readonly createdAt: number | null;
+  readonly isMetadata: boolean;
 }
 
 /** A line of metadata has its time in whole milliseconds. */
@@ -29,18 +30,17 @@ export async function currentStore(client: GraveyarClient, limits: ReadLimits): 
 /** Rejects unless the store has the line's history. Releases before 0.8.0 have saved no `store`. */
 export async function checkHistory(
   client: GraveyarClient,
-  { position, id, createdAt }: ExportedLine,
+  line: ExportedLine,
   store: StoreIdentity | undefined,
   limits: ReadLimits,
 ): Promise<void> {
+  const { position, id } = line;
   const options = { ...limits, limit: 1, includeSystem: true };
   try {
     // This read also fails if the store ends before the line.
     await client.readAll({ ...options, store, from: position + 1 }).toArray();
     const [event] = await client.readAll({ ...options, direction: 'backwards', from: position }).toArray();
-    // The line's event may have been removed since, but no event before it can be younger.
-    const isOlder = (event === undefined ? 0 : timeOf(event)) <= (createdAt ?? Infinity) + ROUNDING_MICROS;
-    if (event?.position === position ? event.id === id : isOlder) return;
+    if (event === undefined || (event.position === position ? event.id === id : mayPrecede(event, line))) return;
   } catch (error) {
     if (!(error instanceof StoreChangedError)) throw error;
   }
@@ -48,7 +48,12 @@ export async function checkHistory(
   throw new CommandFailure(`--resume: ${problem}; export into a new file`, EXIT.conflict);
 }
 
-/** The event that records a restore has the time of the event before it, and its own as data. */
-function timeOf(event: RecordedEvent): number {
-  return event.streamId === LINEAGE_STREAM ? (event.json() as ForkPoint).at : event.createdAt;
+/** The line's event may have been removed since, but no event before it can be younger. */
+function mayPrecede(event: RecordedEvent, { createdAt, isMetadata }: ExportedLine): boolean {
+  if (createdAt === null) return true;
+  const isAsOld = Math.abs(event.createdAt - createdAt) <= ROUNDING_MICROS;
+  // The events of a restore have the time of the event before them, and so do the ACLs that it
+  // keeps. The time of the restore is in the data of its first event.
+  const isFork = event.streamId === LINEAGE_STREAM && !(isMetadata && isAsOld);
+  return (isFork ? (event.json() as ForkPoint).at : event.createdAt) <= createdAt + ROUNDING_MICROS;
 }

@@ -220,3 +220,15 @@ it.each([
   await resume(...flags);
   expect(readFileSync(file, 'utf8')).not.toContain('"stream":"s"');
 });
+
+it('resumes after a last line of metadata that a restore has written, and that is replaced', async () => {
+  const [source, file] = [await forkedService(), await newFile()];
+  await source.client().append('s', [EVENT]);
+  const restored = await forkedService(source, 1);
+  // A restore gives the ACLs that it keeps the time of the last restored event.
+  await restored.client().setStreamMetadata('s', { acl: { read: ['ann'] } }, { backdated: true });
+  await graveyar(restored, 'export', file);
+  await restored.client().setStreamMetadata('s', { acl: { read: ['ben'] } });
+  await graveyar(restored, 'export', file, '--resume');
+  expect(readFileSync(file, 'utf8')).toContain('"ben"');
+});

@@ -38,6 +38,7 @@ export const CORE: readonly string[] = [
   'contract/erase-matching.slow',
   'contract/erasure-leftovers.slow',
   'contract/stream-life.slow',
+  'together/together',
   // Access is checked.
   'cluster/security/authentication',
   'contract/security/matrix.slow',

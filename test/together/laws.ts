@@ -30,7 +30,7 @@ export const RULES = {
     'applications/deleting.md',
     'A tag or value does not find a stream whose matching events are all removed',
   ],
-  'other exports are wiped by hand': ['applications/deleting.md', 'Wipe other exports'],
+  'a restore does not undo expiry': ['operating/restore.md', 'exceeded their maximum age in the meantime stay hidden'],
   'a projection keeps what removed events gave it': [
     'applications/server-projections.md',
     'the partition stays as it is',

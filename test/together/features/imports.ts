@@ -56,15 +56,13 @@ export function imports(world: World, { closedAt, everClosed }: Access): Feature
         async run(random, stream) {
           const earlier = random.pick(imported.filter((one) => one.stream === stream));
           if (earlier === undefined) return null;
-          const hasForgotten = earlier.markers.some((marker) => world.forgotten.has(marker));
           const isDeleted = earlier.deletions !== world.deletions.get(stream);
-          if (isDeleted && hasForgotten) world.allows('other exports are wiped by hand');
           if (world.allows('a deleted stream forgets its ids', isDeleted)) return null;
+          const end = await world.end();
           const look = async (): Promise<unknown> => [
             await unless(['STREAM_TOMBSTONED'], world.admin.streamMetadata(stream)),
             await world.admin.readAll({ filter: { kind: 'search', stream }, from: end }).toArray(),
           ];
-          const end = await world.end();
           const before = await look();
           await world.servers.run('import', earlier.file);
           world.expectEqual('twice equals once', 'import', await look(), before);

@@ -1,25 +1,32 @@
 /**
  * Restarts, new leaders and restores. A restored store must have the events of its source.
  */
+import type { RecordedEvent } from '../../../src/client/index.ts';
 import { nth } from '../../support/nth.ts';
 import type { Feature, Operation } from '../feature.ts';
-import { STREAMS, textOf } from '../world.ts';
+import { SOURCES, textOf } from '../world.ts';
 import type { World } from '../world.ts';
 import { metadataOf } from './removals.ts';
 
 export function members(world: World, all: readonly Feature[]): Feature {
   const { servers, admin } = world;
 
-  /** The events before `position` that neither time nor the store's own work can take away. */
-  async function lasting(position: number): Promise<Map<string, string>> {
-    const events = new Map<string, string>();
-    for (const stream of STREAMS.filter((id) => id.startsWith('acct-'))) {
-      if (world.thinned.has(stream) && (await metadataOf(world, stream))?.maxAgeSeconds !== undefined) continue;
-      for (const event of await world.events(stream)) {
-        if (event.position < position) events.set(`${stream}@${event.revision}`, `${event.id} ${textOf(event)}`);
-      }
+  /** Projections may be erasing their output, so only the sources can be compared. */
+  async function eventsBefore(position: number): Promise<RecordedEvent[]> {
+    const events = await Promise.all(SOURCES.map((stream) => world.events(stream)));
+    return events.flat().filter((event) => event.position < position);
+  }
+
+  /** The restore may also have brought back events that were removed later. */
+  async function expectRestored(before: readonly RecordedEvent[], position: number): Promise<void> {
+    const after = await eventsBefore(position);
+    const contentOf = (event?: RecordedEvent) => event && [event.streamId, event.revision, event.id, textOf(event)];
+    for (const event of before) {
+      const found = after.find((other) => other.position === event.position);
+      const hasExpired = found === undefined && (await metadataOf(world, event.streamId))?.maxAgeSeconds !== undefined;
+      if (world.allows('a restore does not undo expiry', hasExpired)) continue;
+      world.expectEqual('continued equals fresh', 'restored copy', contentOf(found), contentOf(event));
     }
-    return events;
   }
 
   const newLeader: Operation = {
@@ -48,16 +55,11 @@ export function members(world: World, all: readonly Feature[]): Feature {
           const back = Math.min(random.below(12), world.ends.length - 1);
           world.ends = world.ends.slice(0, world.ends.length - back);
           const position = nth(world.ends, world.ends.length - 1);
-          const before = await lasting(position);
+          const before = await eventsBefore(position);
           for (const feature of all) feature.interrupt?.();
           await servers.restore(position);
-          const after = await lasting(position);
+          await expectRestored(before, position);
           for (const feature of all) await feature.restored?.();
-          // The restore may also have brought back events that were removed later.
-          for (const [place, content] of before) {
-            if (!after.has(place) && world.thinned.has(nth(place.split('@'), 0))) continue;
-            world.expectEqual('continued equals fresh', 'restored copy', [place, after.get(place)], [place, content]);
-          }
           return `to position ${position}, which loses ${back} steps`;
         },
       },

@@ -14,16 +14,18 @@ import { readEdge } from './read-streams.ts';
 /** Yields the streams of an export, each any number of times. */
 export type ExportedStreams = () => AsyncIterable<readonly string[]>;
 
+/** For more streams, reading all metadata of the store usually costs less than a call for each. */
+export const ASKED_MAX = 1000;
+
 /** The result holds only for events that were exported before the call. */
 export async function expiredEvents(
   client: GraveyarClient,
   exported: ExportedStreams,
   limits: ReadLimits,
 ): Promise<readonly NoticeData[]> {
-  const streams = new Set<string>();
   // Only the action `backup` shows which streams have limits.
-  const candidates = (await hasBackupRight(client, limits)) ? limitedStreams(client, limits) : exported();
-  for await (const some of candidates) for (const stream of some) streams.add(stream);
+  const askedMax = (await hasBackupRight(client, limits)) ? ASKED_MAX : Infinity;
+  const streams = (await distinct(exported(), askedMax)) ?? (await limitedStreams(client, limits));
   const expired: NoticeData[] = [];
   await forEachConcurrently(streams, async (streamId) => {
     try {
@@ -38,12 +40,24 @@ export async function expiredEvents(
   return expired;
 }
 
-async function* limitedStreams(client: GraveyarClient, limits: ReadLimits): AsyncGenerator<readonly string[]> {
+/** Returns null if there are more than `max` streams. */
+async function distinct(batches: ReturnType<ExportedStreams>, max: number): Promise<ReadonlySet<string> | null> {
+  const streams = new Set<string>();
+  for await (const batch of batches) {
+    for (const stream of batch) streams.add(stream);
+    if (streams.size > max) return null;
+  }
+  return streams;
+}
+
+async function limitedStreams(client: GraveyarClient, limits: ReadLimits): Promise<ReadonlySet<string>> {
+  const streams = new Set<string>();
   const filter = { kind: 'query', query: { items: [{ types: [METADATA_EVENT_TYPE], tags: [] }] } } as const;
   for await (const { streamId, metadata } of client.readAll({ ...limits, filter, includeSystem: true })) {
     const stream = subjectOf(streamId);
     // A maximum age that was lifted leaves only a time, which removal notices lack.
     const { maxCount, maxAge, removedBefore } = decodeRetention(metadata);
-    if (stream !== null && !isSystemStream(stream) && (maxCount ?? maxAge ?? removedBefore) > 0) yield [stream];
+    if (stream !== null && !isSystemStream(stream) && (maxCount ?? maxAge ?? removedBefore) > 0) streams.add(stream);
   }
+  return streams;
 }

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
+import { ASKED_MAX } from '../../../src/import-export/expired-events.ts';
 import type { GrpcService } from '../../support/grpc/grpc-service.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
@@ -231,4 +232,16 @@ it('resumes after a last line of metadata that a restore has written, and that i
   await restored.client().setStreamMetadata('s', { acl: { read: ['ben'] } });
   await graveyar(restored, 'export', file, '--resume');
   expect(readFileSync(file, 'utf8')).toContain('"ben"');
+});
+
+it.each([ASKED_MAX, ASKED_MAX + 1])('drops expired events from an export of %i streams', async (count) => {
+  const [source, file] = [await forkedService(), await newFile()];
+  const client = source.client();
+  await client.setStreamMetadata('s-0', { maxCount: 1 });
+  await Promise.all(Array.from({ length: count }, (_, n) => client.append(`s-${n}`, [EVENT])));
+  await graveyar(source, 'export', file);
+  await client.append('s-0', [EVENT]);
+  await graveyar(source, 'export', file, '--resume');
+  await graveyar(source, 'export', `${file}.fresh`);
+  expect(readFileSync(file, 'utf8')).toBe(readFileSync(`${file}.fresh`, 'utf8'));
 });

@@ -19,7 +19,7 @@ const USAGE = `usage: npm run test:together -- [--seed NUMBER] [--members 1|3]
   [--minutes NUMBER]         begins new stories for so long; by default, it plays one
   [--steps NUMBER,…]         plays only these steps
   [--without OPERATION,…]    the default is ${LEFT_OUT.join()}
-  [--all-pairs]              fails if two operations have never met
+  [--all-pairs]              fails if two operations have not met even in twice that time
   [--shrink-minutes NUMBER]  for each kind of failure; the default is 5
   [--release COMMIT]         tests this release: ${RELEASES.at(-1)}
   [--keep DIRECTORY]         saves the files and logs of each story that fails`;
@@ -93,7 +93,7 @@ do {
     const shortest = await shrink(outcome, until, replay, () => performance.now() < deadline);
     console.log(describeFailure(`--seed ${seed} ${flags}`, shortest));
   }
-} while (performance.now() < millis);
+} while (performance.now() < (values['all-pairs'] && pairs.missing().length > 0 ? 2 * millis : millis));
 
 const missing = pairs.missing();
 const met = {

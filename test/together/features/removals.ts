@@ -43,8 +43,13 @@ export function removals(world: World): Feature {
   return {
     operations: {
       delete: { weight: 3, on: STREAMS, run: (_, stream) => remove(stream, false) },
-      // Emitting to a tombstoned stream is a fault of the script.
-      tombstone: { weight: 0.25, on: SOURCES, run: (_, stream) => remove(stream, true) },
+      // Emitting to a tombstoned stream is a fault of the script. An early tombstone would leave
+      // the story little but refusals.
+      tombstone: {
+        weight: 1.5,
+        on: SOURCES,
+        run: async (_, stream) => (world.step < 80 ? null : remove(stream, true)),
+      },
       truncate: {
         weight: 2,
         on: STREAMS,

@@ -92,7 +92,7 @@ export interface StreamPage {
 
 /** Names a method that only imports use. */
 export const FIND_FORGETTING = Symbol('findForgetting');
-/** Names another such method. */
+/** Names the method by which an import asks whether it can set metadata with an old time. */
 export const BACKDATES = Symbol('backdates');
 
 /** A client remembers this many kinds of warnings, because keys may come from its users. */

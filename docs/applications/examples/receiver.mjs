@@ -19,6 +19,6 @@ createServer(async (request, response) => {
   } catch {
     return response.writeHead(401).end();
   }
-  for (const event of [body].flat()) console.log(event.id, event.type, dataOf(event));
+  for (const event of [body].flat()) console.log(`${event.source} ${event.eventid}`, event.type, dataOf(event));
   response.writeHead(204).end();
 }).listen(8080, '127.0.0.1');

@@ -106,15 +106,17 @@ export interface DeleteOptions extends ChangeOptions {
    * answer, and keeps the events that were appended since. By default, each call deletes anew.
    */
   readonly deletionId?: string | undefined;
+  /** For imports: the UUID of the metadata event that records it, instead of a `deletionId`. */
+  readonly metadataEventId?: string | undefined;
 }
 
 /** Builds a DeleteStreamRequest. Every attempt sends the same id, so retries delete once. */
 export function deleteStreamRequest(
   streamId: string,
-  { expectedVersion = 'any', tombstone = false, store, deletionId }: DeleteOptions,
+  { expectedVersion = 'any', tombstone = false, store, deletionId, metadataEventId }: DeleteOptions,
 ): DeleteStreamRequest {
   const deletion = deletionMessage({ streamId, expectedVersion, tombstone }, deletionId);
-  return { ...deletion, store: checkStore(store) };
+  return { ...deletion, id: checkText(metadataEventId ?? deletion.id, 'metadataEventId'), store: checkStore(store) };
 }
 
 /** A stream to delete. */

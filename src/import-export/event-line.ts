@@ -34,8 +34,9 @@ export interface EventLine {
   readonly event: ProposedEvent & { readonly erased?: true };
   /** The text as written in the line; not checked. */
   readonly createdAt?: string | undefined;
-  /** The event's revision in the store that wrote the line. */
+  /** The event's revision and position in the store that wrote the line. */
   readonly revision?: number | undefined;
+  readonly position?: number | undefined;
   readonly linkTarget?: LinkedEvent | null | undefined;
 }
 
@@ -84,6 +85,7 @@ export function parseEventLine(line: string, idOfLine: IdOfLine, stream?: string
     ...(typeof members['createdAt'] === 'string' ? { createdAt: members['createdAt'] } : {}),
     ...(typeof members['createdAt'] === 'number' ? { createdAt: rawMembers(line).get('createdAt') } : {}),
     revision: typeof members['revision'] === 'number' ? members['revision'] : undefined,
+    position: typeof members['position'] === 'number' ? members['position'] : undefined,
     linkTarget: linkedEvent(members['linkTarget']),
     stream: streamId,
     event: {

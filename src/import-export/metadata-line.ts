@@ -42,6 +42,10 @@ export interface RebuildFacts extends StoreIdentity {
   readonly events: number;
   /** Whether the stream has lost further events, which the archive lacks. */
   readonly hasHoles?: boolean;
+  /** The position from which the file undoes removals. Files before 0.8.0 end here. */
+  readonly since?: number;
+  readonly isWrittenSince?: boolean;
+  readonly isOrderUnsure?: boolean;
 }
 
 interface LineMetadata extends GivenFields {
@@ -121,8 +125,10 @@ export function parseMetadataLine(line: string, idOfLine: IdOfLine): MetadataLin
 }
 
 function factsOf(value: unknown): RebuildFacts {
-  const { clusterId, lineage, end, lastRevision, events } = (value ?? {}) as Readonly<Record<string, unknown>>;
-  const hasCounts = [end, lastRevision, events].every((count) => Number.isSafeInteger(count) && Number(count) >= 0);
+  const { clusterId, lineage, end, lastRevision, events, since = 0 } = (value ?? {}) as Record<string, unknown>;
+  const hasCounts = [end, lastRevision, events, since].every(
+    (count) => Number.isSafeInteger(count) && Number(count) >= 0,
+  );
   if (hasCounts && typeof clusterId === 'string' && typeof lineage === 'string') return value as RebuildFacts;
   throw new EventLineError('"rebuild" must stay as "graveyar backup extract" has written it');
 }

@@ -1,13 +1,20 @@
 /**
  * `graveyar import FILE --rebuild`: runs a rebuild, or its dry run, and prints the outcome.
  */
+import { PermissionDeniedError, StreamNotFoundError } from '../../client/index.ts';
+import type { GraveyarClient, RecordedEvent } from '../../client/index.ts';
+import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure, describeFailure } from '../../exit/failure.ts';
 import { newestTime } from '../../import-export/probes.ts';
+import { blankWarning, Warnings, warnOfOrder, warnOfPlans } from '../../import-export/rebuild/consequences.ts';
+import type { Warning } from '../../import-export/rebuild/consequences.ts';
 import { RebuildFile } from '../../import-export/rebuild/rebuild-file.ts';
 import { Rebuild } from '../../import-export/rebuild/rebuild.ts';
+import { sharedHistory } from '../../import-export/rebuild/shared-history.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
+import { erasureWarning, UNLISTED_ERASURES } from '../restore/later-erasures.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { RepeatingReaders } from './repeating-readers.ts';
@@ -18,7 +25,9 @@ type Flags = FileImportFlags & { readonly json?: boolean };
 
 const UNFINISHED = 'streams may be empty or incomplete until you run the same command again; keep their writers paused';
 const OTHER_READERS =
-  'these events also arrive again at subscriptions, read models, and any consumer groups or projections that you have no right to list';
+  'these events also arrive again at subscriptions, read models, and any consumer groups or projections that you have no right to list; rebuild a read model that counts them twice';
+const FORK_ERASURES = 'note: the extract has listed the erasures that the earlier lineage made after the fork';
+const NAMES_SHOWN = 10;
 
 /** Rejects with a conflict after it has named the streams that it cannot rebuild. */
 export async function runRebuild(path: string, flags: Flags, terminal: Terminal): Promise<void> {
@@ -26,22 +35,68 @@ export async function runRebuild(path: string, flags: Flags, terminal: Terminal)
   try {
     const outcome = await withInput(path, flags, terminal, async ({ client, batches, parser, progress }) => {
       const origin = await file.load(batches, parser, await newestTime(client));
-      const rebuild = new Rebuild(client, file, origin, terminal.interrupted);
+      const shared = await sharedHistory(client, origin);
+      const rebuild = new Rebuild(client, file, shared, terminal.interrupted);
       await rebuild.plan();
-      const readers = new RepeatingReaders(client);
+      const warnings = new Warnings();
+      const blank = warnOfPlans(file, warnings);
+      const readers = new RepeatingReaders(client, file, warnings);
       await readers.load();
       let events = 0;
-      const count: RepeatingReaders['count'] = (copy, place) => {
-        readers.count(copy, place);
-        progress.update((events += 1), null);
-      };
-      if (flags.dryRun === true) for (const copy of rebuild.copies()) count(copy);
-      else await rebuild.run(count).catch(unfinished);
-      return { events, readers: await readers.describe() };
+      for (const copy of rebuild.copies()) {
+        readers.foresee(copy);
+        file.noteTags(copy);
+        events += 1;
+      }
+      await readers.followOutput();
+      await warnOfOrder(client, file, warnings, terminal.interrupted);
+      const tell = (line: string): Promise<void> => write(terminal.stderr, `${printable(line)}\n`);
+      for (const warning of warnings.all) await tell(lineOf(warning));
+      if (blank > 0) await tell(blankWarning(blank));
+      if (events > 0) await warnOfErasures(client, Math.min(origin.since ?? 0, shared.end), tell);
+      if (events > 0 && shared.end < origin.end) await tell(FORK_ERASURES);
+      if (flags.dryRun !== true) {
+        events = 0;
+        const stored: RepeatingReaders['stored'] = (copy, place) => {
+          readers.stored(copy, place);
+          progress.update((events += 1), null);
+        };
+        await rebuild.run(stored).catch(unfinished);
+      }
+      return { events, blank, warnings: warnings.all, readers: await readers.describe(flags.dryRun === true) };
     });
     await report(file, outcome, flags, terminal);
   } finally {
     file.close();
+  }
+}
+
+function lineOf({ warning, names, isCut }: Warning): string {
+  const shown = names.slice(0, NAMES_SHOWN).map((name) => JSON.stringify(name));
+  const rest = `${isCut ? 'over ' : ''}${names.length - shown.length} more, which --json lists`;
+  return `warning: ${warning}: ${shown.join(', ')}${names.length > shown.length ? `, and ${rest}` : ''}`;
+}
+
+async function warnOfErasures(
+  client: GraveyarClient,
+  since: number,
+  tell: (line: string) => Promise<void>,
+): Promise<void> {
+  async function* newestFirst(): AsyncGenerator<RecordedEvent> {
+    try {
+      for await (const event of client.readStream(ERASURES_STREAM, { direction: 'backwards' })) {
+        if (event.position < since) return;
+        yield event;
+      }
+    } catch (error) {
+      if (!(error instanceof StreamNotFoundError)) throw error;
+    }
+  }
+  try {
+    for await (const line of erasureWarning(newestFirst())) await tell(line);
+  } catch (error) {
+    if (!(error instanceof PermissionDeniedError)) throw error;
+    await tell(UNLISTED_ERASURES);
   }
 }
 

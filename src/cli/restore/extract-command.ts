@@ -9,6 +9,7 @@ import { DEFINITIONS } from '../../domain/server-projection.ts';
 import { validateUserStreamId } from '../../domain/validate/validate-text.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
+import { formatEventTime } from '../../lib/text/event-time.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import type { WantedRestorePoint } from '../../transfer/restore/restore-store.ts';
 import { addArchiveFlags, withArchive } from '../backup/archive-flags.ts';
@@ -79,7 +80,13 @@ async function extract(names: readonly string[], flags: ExtractFlags, terminal: 
   await withArchive(flags, terminal, (archive) => {
     const undo = undoes ? { now: clock.nowMicros() } : undefined;
     const prefixes = takesAll ? [''] : streamPrefix;
-    return writeExtract(archive, { names, prefixes, moment: momentIn(archive), undo, as, oldAcls }, terminal);
+    const moment = momentIn(archive);
+    const given = (removedSince ?? flags.at)?.trim();
+    if (moment !== null && 'time' in moment && given?.toLowerCase().endsWith('ago') === true) {
+      const resolved = `${JSON.stringify(given)} is ${formatEventTime(moment.time)}`;
+      terminal.stderr.write(`note: ${resolved}; if you repeat the command, give that time\n`);
+    }
+    return writeExtract(archive, { names, prefixes, moment, undo, as, oldAcls }, terminal);
   });
 }
 

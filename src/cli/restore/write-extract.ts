@@ -4,6 +4,8 @@
  */
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
+import type { RecordedEvent } from '../../domain/event.ts';
+import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { readDocument, withAcl } from '../../domain/removal/metadata-document.ts';
 import { streamExists } from '../../domain/removal/retention.ts';
 import { EXIT } from '../../exit/exit-code.ts';
@@ -11,21 +13,24 @@ import { CommandFailure } from '../../exit/failure.ts';
 import { formatEventLine } from '../../import-export/event-line.ts';
 import { portableMetadata } from '../../import-export/metadata-line.ts';
 import type { MetadataLine, RebuildFacts } from '../../import-export/metadata-line.ts';
+import { blankWarning } from '../../import-export/rebuild/consequences.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import { BackupError } from '../../transfer/backup/backup-error.ts';
 import { currentAt } from '../../transfer/backup/restore-points.ts';
 import { changedLists, commonAcl } from '../../transfer/restore/acl-intersection.ts';
+import { hasLowerLimit } from '../../transfer/restore/earlier-undos.ts';
 import { extractStreams } from '../../transfer/restore/extract-streams.ts';
 import type { Extract, ExtractedStream, ExtractOptions } from '../../transfer/restore/extract-streams.ts';
-import { directoriesIn } from '../../transfer/restore/later-changes.ts';
+import { directoriesIn, eventsIn } from '../../transfer/restore/later-changes.ts';
 import type { Loss } from '../../transfer/restore/lost-events.ts';
 import { ownRecords } from '../../transfer/restore/restore-store.ts';
 import { formatEventTime } from '../events/event-time.ts';
 import { StatusLine } from '../status-line.ts';
 import { write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
+import { erasureWarning } from './later-erasures.ts';
 
 interface Options extends ExtractOptions {
   readonly as: string | undefined;
@@ -85,7 +90,7 @@ class Output {
   async writeTo({ stdout }: Terminal): Promise<void> {
     const { as, undo } = this.#options;
     const { moment, end } = this.#extract;
-    const counts = { streams: 0, events: 0 };
+    const counts = { streams: 0, events: 0, blank: 0 };
     let text = '';
     const flush = async (): Promise<void> => {
       await write(stdout, text);
@@ -101,20 +106,41 @@ class Output {
       this.#tell(`warning: the archive lacks the file with position ${end}: repeat the erasures and ACLs in it`);
     }
     const ends = `the archive ends at ${formatEventTime(currentAt(this.#archive))}`;
+    if (undo !== undefined) this.#nameAncestors();
     if (counts.streams === 0) {
       const what = undo === undefined ? 'existed at that moment' : `has lost archived events since then; ${ends}`;
       throw new CommandFailure(`no selected stream ${what}`, EXIT.notFound);
     }
     for await (const events of this.#extract.events()) {
       counts.events += events.length;
+      counts.blank += events.filter(({ erased }) => erased === true).length;
       for (const event of events) text += `${formatEventLine(as === undefined ? event : { ...event, streamId: as })}\n`;
       if (text.length >= WRITE_LENGTH) await flush();
     }
     await flush();
+    if (undo !== undefined) {
+      for await (const line of erasureWarning(this.#laterErasures())) this.#tell(line);
+      if (counts.blank > 0) this.#tell(blankWarning(counts.blank));
+    }
     const events = `extracted ${counted(counts.events, 'event')}`;
     if (undo === undefined) this.#tell(`${events}, as of position ${moment.position}`);
     else this.#tell(`${events} of ${counted(counts.streams, 'stream')}; ${ends}`);
     if ((undo ?? as) === undefined) this.#tell('note: to put events back into their own streams, use --removed-since');
+  }
+
+  #nameAncestors(): void {
+    for (const { lineage, position } of this.#archive.manifest.ancestors) {
+      if (position <= this.#extract.moment.position) continue;
+      this.#tell(`note: if events were removed before this store's fork, extract them with --lineage ${lineage}`);
+    }
+  }
+
+  async *#laterErasures(): AsyncGenerator<RecordedEvent> {
+    const { moment, ancestors } = this.#extract;
+    for (const { archive, position } of [{ archive: this.#archive, position: moment.position }, ...ancestors]) {
+      const erasures = eventsIn(ownRecords(archive, position)([ERASURES_STREAM]));
+      for await (const event of erasures) if (event.createdAt >= moment.time) yield event;
+    }
   }
 
   #existed({ streamId, past: { lastRevision, retention, metadata } }: ExtractedStream): boolean {
@@ -129,13 +155,11 @@ class Output {
 
   #hasLost(stream: ExtractedStream, { isLost, lacking, unerased }: Loss): boolean {
     const { streamId, past, now, erasedBelow } = stream;
-    const isLower = (limit: 'maxCount' | 'maxAge'): boolean =>
-      (now.retention[limit] ?? Infinity) < (past.retention[limit] ?? Infinity);
     if (lacking > 0) this.#about('warning', stream, `has lost ${counted(lacking, 'event')} that the archive lacks`);
     if (erasedBelow > past.retention.forgottenBelow) this.#about('note', stream, 'was erased, which is not undone');
     if (isLost && unerased > 0) this.#about('warning', stream, UNERASED);
     if (isLost) return true;
-    if (isLower('maxCount') || isLower('maxAge')) {
+    if (hasLowerLimit(now.retention, past.retention)) {
       this.#about('warning', stream, 'is left out, and keeps its lower limit; "graveyar stream set" changes that');
     } else if (this.#names.has(streamId)) {
       this.#about('note', stream, now.lastRevision < 0 ? 'is not in the archive' : 'has nothing to put back');
@@ -168,6 +192,9 @@ class Output {
       lastRevision: now.lastRevision,
       events: loss.events,
       hasHoles: loss.lacking > 0,
+      since: this.#extract.moment.position,
+      isWrittenSince: loss.isWrittenSince,
+      isOrderUnsure: loss.isOrderUnsure,
     };
     // Whoever sets a wrong limit often drops the rest of the metadata. Only then does that return.
     const old =

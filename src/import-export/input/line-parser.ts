@@ -113,10 +113,10 @@ export class LineParser {
       const metadata = parseMetadataLine(text, this.#idOfLine) ?? (cells === undefined ? parseEmptyStream(text) : null);
       if (metadata !== null) return { ...metadata, stream: streamPrefix + metadata.stream };
       const line = cells === undefined ? text : this.#columns.toLine(text, cells === 'text');
-      const { stream, event, createdAt, revision, linkTarget } = parseEventLine(line, this.#idOfLine);
+      const { stream, event, createdAt, revision, position, linkTarget } = parseEventLine(line, this.#idOfLine);
       if (streamPrefix !== '' && event.type === LINK_TYPE) throw new EventLineError(LINK_WITH_PREFIX);
       this.#hasEvents = true;
-      return { stream, event, createdAt, revision, linkTarget, isDerived: this.#isDerived };
+      return { stream, event, createdAt, revision, position, linkTarget, isDerived: this.#isDerived };
     } catch (error) {
       throw error instanceof EventLineError ? this.#explained(error, text) : error;
     }

@@ -15,7 +15,7 @@ import { digestOf } from './rebuild-file.ts';
 import type { FileStream, RebuildFile } from './rebuild-file.ts';
 
 /** A stream that has neither a plan nor a problem is whole. */
-export interface Finding extends Pick<FileStream, 'plan' | 'offset' | 'problem'> {
+export interface Finding extends Pick<FileStream, 'plan' | 'offset' | 'problem' | 'hasReadable'> {
   /** The revisions of the copies that were made after the erasure of their originals. */
   readonly unerased: Range[];
 }
@@ -43,7 +43,7 @@ const IDS_PER_PROBE = 1000;
 export async function examineStream(client: GraveyarClient, file: RebuildFile, stream: FileStream): Promise<Finding> {
   const readable = await read(client, file, stream.stream);
   const { first, known, newer, problem, unerased } = readable;
-  const found = { unerased };
+  const found = { unerased, hasReadable: readable.lastRevision !== null };
   if (problem !== null) return { ...found, problem };
   const after = readable.lastRevision ?? Math.max(stream.lastRevision, stream.removedTo ?? 0);
   const from = firstKept(stream, 0);
@@ -87,7 +87,9 @@ async function read(client: GraveyarClient, file: RebuildFile, stream: string): 
     found.isInOrder &&= found.newer === 0 && line.index === found.first.index + found.known;
     found.known += 1;
     if (event.erased === true) return;
-    if (line.erasedAt !== null && !hasContent(event)) extend(found.unerased, revision);
+    // Another lineage may have erased the very event that is readable here.
+    const isOriginal = line.erasedAt === 0 && line.revision === revision;
+    if (line.erasedAt !== null && (isOriginal || !hasContent(event))) extend(found.unerased, revision);
     else if (line.digest !== digestOf(event)) {
       found.problem ??= `has another event with a lost event's id, at revision ${revision}; extract it with --as`;
     } else if (line.erasedAt !== null && line.erasedAt < event.position) extend(found.unerased, revision);

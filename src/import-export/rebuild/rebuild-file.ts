@@ -34,8 +34,9 @@ export interface FileStream extends RebuildFacts {
   /** Its old limits, or Infinity. */
   readonly maxCount: number;
   readonly maxAgeSeconds: number;
-  /** The revision of its first line. */
+  /** The revision of its first line, and the position of its last one. */
   firstRevision: number;
+  lastPosition: number;
   /** The number of its lines, and of those among them that its maximum age would have removed. */
   lines: number;
   expired: number;
@@ -45,6 +46,11 @@ export interface FileStream extends RebuildFacts {
   plan?: StreamPlan | undefined;
   /** The revision of an event in the whole stream is its index plus this. */
   offset?: number | undefined;
+  /** Whether it has readable events, and whether some of those must be erased. */
+  hasReadable?: boolean;
+  erases?: boolean;
+  /** How the rebuild changes its limits, in words. */
+  limitChanges?: readonly string[];
   /** Why the stream cannot be rebuilt. */
   problem?: string;
 }
@@ -54,10 +60,21 @@ export interface FileEvent {
   readonly stream: string;
   readonly index: number;
   readonly event: ProposedEvent;
+  /** The place of the original. */
+  readonly original: { readonly revision: number; readonly position: number };
+}
+
+/** What a read of the store is compared with. */
+interface KnownEvent {
+  readonly index: number;
+  readonly revision: number;
+  readonly digest: string;
+  /** The position of its erasure, or 0 if the file knows that. */
+  readonly erasedAt: number | null;
 }
 
 const TABLES = `CREATE TABLE events (stream, id, revision, place, digest, erasedAt, line, UNIQUE (stream, id));
-  CREATE INDEX revisions ON events (stream, revision)`;
+  CREATE INDEX revisions ON events (stream, revision); CREATE TABLE tags (tag BLOB UNIQUE, position)`;
 const NEEDS_EXTRACT = '--rebuild needs a file of "graveyar backup extract --removed-since", without --as';
 
 /** A link gets another revision of its target, so its data does not count. */
@@ -72,12 +89,17 @@ export class RebuildFile {
   readonly #database = scratchDatabase(TABLES);
   readonly streams = new ScratchMap<FileStream>(this.#database, 'streams');
   readonly #add = this.#database.prepare('INSERT OR IGNORE INTO events VALUES (?, ?, ?, ?, ?, ?, ?)');
-  readonly #byId = this.#database.prepare('SELECT place, digest, erasedAt FROM events WHERE stream = ? AND id = ?');
+  readonly #byId = this.#database.prepare(
+    'SELECT place AS "index", revision, digest, erasedAt FROM events WHERE stream = ? AND id = ?',
+  );
   readonly #byRevision = this.#database.prepare('SELECT place FROM events WHERE stream = ? AND revision = ?');
   readonly #erase = this.#database.prepare(
     'UPDATE events SET erasedAt = coalesce(erasedAt, ?) WHERE stream = ? AND revision BETWEEN ? AND ?',
   );
-  readonly #anyErased = this.#database.prepare('SELECT 1 FROM events WHERE stream = ? AND erasedAt NOT NULL');
+  readonly #countErased = this.#database.prepare(
+    'SELECT count(erasedAt) AS count FROM events WHERE stream = ? AND place >= ?',
+  );
+  readonly #addTag = this.#database.prepare('INSERT OR IGNORE INTO tags VALUES (?, ?)');
   #origin: RebuildFacts | undefined;
 
   /** Reads the file, and returns where it is from. `now` is the store's time, in microseconds. */
@@ -105,16 +127,13 @@ export class RebuildFile {
     return this.#origin;
   }
 
-  /** Looks an event up. `erasedAt` is the position of its erasure, or 0 if the file knows that. */
-  find(stream: string, id: string): { index: number; digest: string; erasedAt: number | null } | undefined {
-    const row = this.#byId.get(Buffer.from(stream), id);
-    return (
-      row && { index: Number(row['place']), digest: String(row['digest']), erasedAt: row['erasedAt'] as number | null }
-    );
+  find(stream: string, id: string): KnownEvent | undefined {
+    return this.#byId.get(Buffer.from(stream), id) as KnownEvent | undefined;
   }
 
-  hasErased(stream: string): boolean {
-    return this.#anyErased.get(Buffer.from(stream)) !== undefined;
+  /** Returns the number of a stream's erased events from an index on. */
+  erasedFrom(stream: string, index: number): number {
+    return Number(this.#countErased.get(Buffer.from(stream), index)?.['count']);
   }
 
   /** Returns the index of the event that had this revision. */
@@ -137,8 +156,24 @@ export class RebuildFile {
   /** Yields the events in the order of the file. */
   *events(): Generator<FileEvent> {
     for (const row of this.#database.prepare('SELECT place, erasedAt, line FROM events ORDER BY rowid').iterate()) {
-      const { stream, event } = parseEventLine(String(row['line']), () => '');
-      yield { stream, index: Number(row['place']), event: row['erasedAt'] === null ? event : withoutContent(event) };
+      const { stream, event, revision = 0, position = 0 } = parseEventLine(String(row['line']), () => '');
+      const kept = row['erasedAt'] === null ? event : withoutContent(event);
+      yield { stream, index: Number(row['place']), event: kept, original: { revision, position } };
+    }
+  }
+
+  /** Takes the copies in their order. */
+  noteTags({ event, original }: FileEvent): void {
+    for (const tag of event.tags) this.#addTag.run(Buffer.from(tag), original.position);
+  }
+
+  /** Yields the noted tags in batches, each with the position of its first original. */
+  *copiedTags(size: number): Generator<ReadonlyMap<string, number>> {
+    const batch = this.#database.prepare('SELECT CAST(tag AS TEXT) AS tag, position FROM tags WHERE rowid > ? LIMIT ?');
+    for (let done = 0; ; done += size) {
+      const rows = batch.all(done, size);
+      if (rows.length === 0) return;
+      yield new Map(rows.map(({ tag, position }) => [String(tag), Number(position)]));
     }
   }
 
@@ -154,15 +189,16 @@ export class RebuildFile {
     }
     const { maxCount = Infinity, maxAgeSeconds = Infinity } = metadata;
     const old = { metadata: JSON.stringify(metadata), maxCount, maxAgeSeconds };
-    this.streams.set(stream, { ...rebuild, ...old, stream, firstRevision: 0, lines: 0, expired: 0 });
+    this.streams.set(stream, { ...rebuild, ...old, stream, firstRevision: 0, lastPosition: 0, lines: 0, expired: 0 });
   }
 
-  #addEvent({ stream, event, revision, isDerived }: ParsedEvent, text: string, ageMicros: number): void {
+  #addEvent({ stream, event, revision, position = 0, isDerived }: ParsedEvent, text: string, ageMicros: number): void {
     const known = this.streams.get(stream);
     if (known === undefined || revision === undefined || isDerived) throw new EventLineError(NEEDS_EXTRACT);
     const row = [Buffer.from(stream), event.id, revision, known.lines, digestOf(event), 'erased' in event ? 0 : null];
     if (this.#add.run(...row, text).changes === 0) throw new EventLineError('an earlier line has the same "id"');
     if (known.lines === 0) known.firstRevision = revision;
+    known.lastPosition = position;
     known.lines += 1;
     if (ageMicros > known.maxAgeSeconds * 1e6) known.expired = known.lines;
     this.streams.set(stream, known);

@@ -5,39 +5,48 @@
  * Invariants:
  * - Every write expects a version. A stream that refuses one gets no further event, and is named.
  * - A stream counts as rebuilt only after a read has shown it whole.
- * - The erasures since the extract are looked up before the first append, and after the last.
+ * - The erasures since the extract, or since an earlier fork, are looked up before the first append,
+ *   and after the last.
+ * - A stream carries an undo's mark before it is deleted or gets a copy.
  */
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { GraveyarError, StreamTombstonedError, WrongExpectedVersionError } from '../../client/index.ts';
+import {
+  GraveyarError,
+  PermissionDeniedError,
+  StreamTombstonedError,
+  WrongExpectedVersionError,
+} from '../../client/index.ts';
 import type { GraveyarClient, StreamMetadata } from '../../client/index.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
 import { limits } from '../../domain/limits.ts';
 import { relinked, targetOf } from '../../domain/query/relink.ts';
-import { isNotice, NOTICE_TYPE } from '../../domain/removal/removal-notice.ts';
+import { FIELD_NAMES, METADATA_FIELDS } from '../../domain/removal/metadata-fields.ts';
+import { isNotice } from '../../domain/removal/removal-notice.ts';
 import type { NoticeData } from '../../domain/removal/removal-notice.ts';
+import { undoMarkId } from '../../domain/removal/undo-mark.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { stopIfInterrupted } from '../../exit/failure.ts';
 import { defined } from '../../lib/assert.ts';
-import { forEachConcurrently } from '../../lib/flow/for-each-concurrently.ts';
+import { AT_ONCE, forEachConcurrently } from '../../lib/flow/for-each-concurrently.ts';
 import { parseExactJson } from '../../lib/text/exact-json.ts';
-import type { RebuildFacts } from '../metadata-line.ts';
 import { isTemporary, OrderedWriter } from '../ordered-writer.ts';
 import type { ImportedEvent, Stored } from '../ordered-writer.ts';
 import { probe } from '../probes.ts';
 import { CHANGED, examineStream } from './examine-stream.ts';
 import type { FileEvent, FileStream, RebuildFile } from './rebuild-file.ts';
+import { NOTICES } from './shared-history.ts';
+import type { SharedHistory } from './shared-history.ts';
 
 type Copy = FileEvent & ImportedEvent;
 
 const TOMBSTONED =
   'is tombstoned, and takes no events; extract it by name with --as, and import that without --rebuild';
 const ERASED = 'has an erasure that is newer than the extract; repeat both commands';
+const ERASED_MEANWHILE = 'was erased during the import, which may have missed copies; repeat that erasure';
 const REASON = 'the original of this copy was erased';
-/**
- * Only filters on stream ids apply to notices, so this finds them by the index, and little else.
- */
-const NOTICES = { kind: 'query', query: { items: [{ types: [NOTICE_TYPE], tags: [] }] } } as const;
+const FORKED =
+  'has changed after the fork, in one of the two lineages; run "graveyar backup retire" to carry erasures over, extract it by name with --as, and import that without --rebuild';
 
 export class Rebuild {
   readonly #client: GraveyarClient;
@@ -46,33 +55,35 @@ export class Rebuild {
   readonly #interrupted: AbortSignal;
   readonly #store: StoreIdentity;
 
-  constructor(client: GraveyarClient, file: RebuildFile, origin: RebuildFacts, interrupted: AbortSignal) {
+  constructor(client: GraveyarClient, file: RebuildFile, shared: SharedHistory, interrupted: AbortSignal) {
     this.#client = client;
     this.#file = file;
-    this.#store = { clusterId: origin.clusterId, lineage: origin.lineage };
-    this.#end = origin.end;
+    this.#store = shared.store;
+    this.#end = shared.end;
     this.#interrupted = interrupted;
   }
 
-  /** Gives each stream of the file its plan or problem. Rejects if the file is of another store. */
+  /** Gives each stream of the file its plan or problem. */
   async plan(): Promise<void> {
-    await this.#followErasures();
+    await this.#followErasures(ERASED);
     await this.#forEach(this.#file.streams.values(), async (stream) => {
       if (stream.problem !== undefined) return undefined;
-      const { plan, offset, problem } = await examineStream(this.#client, this.#file, stream);
-      if (plan !== undefined) await this.#checkRights(stream, plan.deletes);
-      this.#file.streams.set(stream.stream, { ...stream, plan, offset });
+      if (stream.lastPosition >= this.#end) return CHANGED;
+      const { problem, unerased, ...found } = await examineStream(this.#client, this.#file, stream);
+      if (found.plan !== undefined) await this.#checkRights(stream, found.plan.deletes);
+      const limitChanges = found.plan === undefined ? [] : await this.#limitChanges(stream);
+      this.#file.streams.set(stream.stream, { ...stream, ...found, limitChanges, erases: unerased.length > 0 });
       return problem;
     });
   }
 
   /** Yields the events that the plans append, in the order of the file. */
   *copies(): Generator<Copy> {
-    for (const { stream, index, event } of this.#file.events()) {
+    for (const { stream, index, event, original } of this.#file.events()) {
       const { plan } = this.#stream(stream);
       if (plan === undefined || index < plan.from) continue;
       const expectedVersion = plan.after + index - plan.from;
-      yield { stream, index, event: this.#relinked(event), createdAt: undefined, expectedVersion };
+      yield { stream, index, event: this.#relinked(event), original, createdAt: undefined, expectedVersion };
     }
   }
 
@@ -80,7 +91,8 @@ export class Rebuild {
   async run(stored: (copy: FileEvent, place: Stored) => void): Promise<void> {
     const writer = new OrderedWriter<Copy>(this.#client, {
       interrupted: this.#interrupted,
-      select: (batch) => this.#prepare(batch),
+      select: (batch) => Promise.resolve(batch),
+      divide: (batch) => this.#prepare(batch),
       stored,
       refused: ({ stream }, cause) => {
         this.#leave(stream, problemOf(cause));
@@ -89,36 +101,64 @@ export class Rebuild {
     });
     for (const copy of this.copies()) await writer.write(copy);
     await writer.drain();
-    await this.#followErasures();
+    await this.#followErasures(ERASED_MEANWHILE);
     await this.#forEach(this.#file.streams.values(), (stream) => this.#finish(stream));
   }
 
-  /** Deletes each stream only just before its first copy, so that readers miss it briefly. */
-  async #prepare(batch: readonly Copy[]): Promise<readonly Copy[]> {
-    const beginning = batch.flatMap(({ stream, index }) => {
+  /**
+   * Yields the batch in parts that begin only a few streams. So one round of calls deletes these,
+   * and the next call appends their first copies.
+   */
+  async *#prepare(batch: readonly Copy[]): AsyncGenerator<readonly Copy[]> {
+    const isSound = ({ stream }: { readonly stream: string }): boolean => this.#stream(stream).problem === undefined;
+    const starts = batch.flatMap(({ stream, index }, at) => {
       const found = this.#stream(stream);
-      return found.plan?.from === index ? [found] : [];
+      return found.plan?.from === index ? [{ at, found }] : [];
     });
-    await this.#forEach(beginning, async (stream) => {
-      const { deletes, after } = defined(stream.plan, 'a plan');
-      await this.#restoreMetadata(stream);
-      if (!deletes) return undefined;
-      // An ACL that has returned may refuse the appends.
-      await this.#checkRights(stream, false);
-      await this.#client.deleteStream(stream.stream, { expectedVersion: after, store: this.#store });
-      return undefined;
-    });
-    return batch.filter(({ stream }) => this.#stream(stream).problem === undefined);
+    for (let [done, at] = [0, 0]; at < batch.length; done += AT_ONCE) {
+      const streams = starts.slice(done, done + AT_ONCE).map(({ found }) => found);
+      const revisions = new Map<string, number>();
+      await this.#forEach(streams, async (stream) => void revisions.set(stream.stream, await this.#begin(stream)));
+      await this.#forEach(streams.filter(isSound), async (stream) => {
+        const { deletes, after } = defined(stream.plan, 'a plan');
+        const metadataEventId = markOf(stream, defined(revisions.get(stream.stream), 'a revision') + 1);
+        const options = { expectedVersion: after, store: this.#store, metadataEventId };
+        if (deletes) await this.#client.deleteStream(stream.stream, options);
+        return undefined;
+      });
+      const end = starts[done + AT_ONCE]?.at ?? batch.length;
+      yield batch.slice(at, end).filter(isSound);
+      at = end;
+    }
   }
 
-  /** Sets the old limits. A present ACL stays. */
-  async #restoreMetadata({ stream, metadata: old }: FileStream): Promise<void> {
-    const { metadata, revision } = await this.#client.streamMetadata(stream);
+  /** Sets the old limits, and resolves with the revision of the metadata. A present ACL stays. */
+  async #begin(stream: FileStream): Promise<number> {
+    const { metadata, revision } = await this.#client.streamMetadata(stream.stream);
     const { acl, custom, truncateBefore } = metadata;
-    const wanted = { ...(parseExactJson(old) as StreamMetadata), ...(acl && { acl }), ...(custom && { custom }) };
-    if (isDeepStrictEqual({ ...wanted, truncateBefore }, { ...metadata, truncateBefore })) return;
-    const expectedVersion = revision ?? 'no-stream';
-    await this.#client.setStreamMetadata(stream, wanted, { expectedVersion, store: this.#store });
+    const old = parseExactJson(stream.metadata) as StreamMetadata;
+    const wanted = { ...old, ...(acl && { acl }), ...(custom && { custom }) };
+    const isSame = isDeepStrictEqual({ ...wanted, truncateBefore }, { ...metadata, truncateBefore });
+    const last = revision ?? -1;
+    // The deletion leaves the mark, or an interrupted import has left it.
+    if (isSame && (stream.plan?.deletes === true || stream.hasReadable === true)) return last;
+    const id = markOf(stream, last + 1);
+    const options = { expectedVersion: revision ?? 'no-stream', store: this.#store, id } as const;
+    const written = await this.#client.setStreamMetadata(stream.stream, wanted, options).catch((error: unknown) => {
+      // The mark alone is not worth a refusal.
+      if (isSame && error instanceof PermissionDeniedError) return last;
+      throw error;
+    });
+    // An ACL that has returned may refuse the appends.
+    if (acl === undefined && old.acl !== undefined) await this.#checkRights(stream, false);
+    return written;
+  }
+
+  async #limitChanges({ stream, metadata: text }: FileStream): Promise<string[]> {
+    const [{ metadata }, old] = [await this.#client.streamMetadata(stream), parseExactJson(text) as StreamMetadata];
+    return FIELD_NAMES.filter((name) => METADATA_FIELDS[name].isExported && metadata[name] !== old[name]).map(
+      (name) => `${name} changes from ${metadata[name] ?? 'none'} to ${old[name] ?? 'none'}`,
+    );
   }
 
   async #finish(stream: FileStream): Promise<string | undefined> {
@@ -130,10 +170,9 @@ export class Rebuild {
     return plan === undefined ? problem : CHANGED;
   }
 
-  async #followErasures(): Promise<void> {
-    // Without `reportPosition`, servers before 0.7.0 ignore the store and the consistency here.
-    const options = { reportPosition: true, from: this.#end, store: this.#store, signal: this.#interrupted };
-    const read = this.#client.readAll({ ...options, filter: NOTICES, includeRemovals: true });
+  /** A stream gets the problem if the file does not tell which of its events were erased. */
+  async #followErasures(problem: string): Promise<void> {
+    const read = this.#client.readAll({ ...NOTICES, from: this.#end, store: this.#store, signal: this.#interrupted });
     for await (const event of read) {
       const stream = isNotice(event) ? this.#file.streams.get(event.streamId) : undefined;
       if (stream === undefined) continue;
@@ -143,7 +182,7 @@ export class Rebuild {
         const covered = Math.min(to, stream.lastRevision) + 1 - Math.max(from, stream.firstRevision);
         // Only the archive knows the ids of earlier copies, and whether a stream was erased whole.
         const isUnclear = this.#file.erase(stream.stream, [from, to], event.position) < covered;
-        if (isUnclear || (from === 0 && to >= stream.lastRevision)) this.#leave(stream.stream, ERASED);
+        if (isUnclear || (from === 0 && to >= stream.lastRevision)) this.#leave(stream.stream, problem);
       }
     }
   }
@@ -154,7 +193,7 @@ export class Rebuild {
     if (refusal instanceof Error) throw refusal;
     const never = { expectedVersion: Number.MAX_SAFE_INTEGER };
     if (deletes) await this.#client.deleteStream(stream, never).catch(unlessWrongVersion);
-    if (!this.#file.hasErased(stream)) return;
+    if (this.#file.erasedFrom(stream, 0) === 0) return;
     await this.#client.eraseEvents(stream, [0], { ...never, reason: REASON }).catch(unlessWrongVersion);
   }
 
@@ -177,12 +216,20 @@ export class Rebuild {
 
   /** A stream keeps its first problem. */
   #leave(stream: string, problem: string): void {
-    this.#file.streams.set(stream, { problem, ...this.#stream(stream) });
+    const found = this.#stream(stream);
+    // No new extract of the earlier lineage would know more.
+    const isForked = this.#end < found.end && (problem === CHANGED || problem === ERASED);
+    this.#file.streams.set(stream, { problem: isForked ? FORKED : problem, ...found });
   }
 
   #stream(stream: string): FileStream {
     return defined(this.#file.streams.get(stream), 'a stream of the file');
   }
+}
+
+/** A file of a release before 0.8.0 does not say how far back it reaches. */
+function markOf({ end, since = end, firstRevision }: FileStream, revision: number): string {
+  return undoMarkId({ since, from: firstRevision }, revision);
 }
 
 function unlessWrongVersion(error: unknown): void {

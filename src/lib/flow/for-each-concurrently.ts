@@ -4,7 +4,7 @@
 import { allEnded } from './all-ended.ts';
 
 /** The work on one stream mostly waits, and the store batches the requests that wait together. */
-const AT_ONCE = 64;
+export const AT_ONCE = 64;
 
 /** After a failure, no work on a further item begins. Settles when all work has ended. */
 export function forEachConcurrently<T>(items: Iterable<T>, work: (item: T) => Promise<void>): Promise<void> {

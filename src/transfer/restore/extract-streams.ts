@@ -11,8 +11,9 @@ import { ERASURES_STREAM } from '../../domain/removal/erasure.ts';
 import { readDocument } from '../../domain/removal/metadata-document.ts';
 import type { StreamAcl } from '../../domain/removal/metadata-document.ts';
 import { decodeRetention, KEEP_ALL, visibleFrom } from '../../domain/removal/retention.ts';
-import type { Retention, VisibleFrom } from '../../domain/removal/retention.ts';
+import type { VisibleFrom } from '../../domain/removal/retention.ts';
 import { isSystemStream, metadataStreamOf, subjectOf, SYSTEM_PREFIX } from '../../domain/removal/stream-metadata.ts';
+import { undoMarkOf } from '../../domain/removal/undo-mark.ts';
 import { fnv1a } from '../../lib/fnv.ts';
 import { scratchDatabase, ScratchMap } from '../../lib/scratch.ts';
 import { withoutErased } from '../../record/erase-events.ts';
@@ -21,12 +22,15 @@ import { recordsIn, RemovedRange } from '../../record/removed-records.ts';
 import type { PageItem, StreamItem } from '../../record/removed-records.ts';
 import { eventsOf } from '../../record/stored-append.ts';
 import type { Archive } from '../backup/archive.ts';
+import { openLineages } from '../backup/choose-lineage.ts';
 import { mayHaveMetadata } from '../backup/format/names.ts';
 import type { RecordFile } from '../backup/format/names.ts';
 import { assertOneHistory } from '../backup/overlaps.ts';
-import { pendingErasures, storedItems } from '../backup/read-archive.ts';
+import { erasuresFrom, pendingErasures, storedItems } from '../backup/read-archive.ts';
 import { currentAt, resolveRestorePoint } from '../backup/restore-points.ts';
 import type { RestorePoint } from '../backup/restore-points.ts';
+import { followUndos } from './earlier-undos.ts';
+import type { StreamHistory } from './earlier-undos.ts';
 import { LostEvents } from './lost-events.ts';
 import type { Loss } from './lost-events.ts';
 import type { WantedRestorePoint } from './restore-store.ts';
@@ -42,27 +46,15 @@ export interface ExtractOptions {
   readonly onProgress?: (position: number) => void;
 }
 
-/** A stream at one moment. */
-export interface StreamState {
-  /** It is -1 if the stream has never had an event. */
-  lastRevision: number;
-  retention: Retention;
-  /** The stream's newest metadata event. */
-  metadata: Pick<RecordedEvent, 'data' | 'position' | 'createdAt'> | null;
-}
-
-export interface ExtractedStream {
-  readonly streamId: string;
-  /** The stream at the moment, and at the end of the archive. */
-  readonly past: StreamState;
-  readonly now: StreamState;
-  /** The events below this revision were deleted by an erasure, which nothing undoes. */
-  erasedBelow: number;
+export interface ExtractedStream extends StreamHistory {
   /** The newest ACL that the stream has had from the moment on. */
   lastAcl: StreamAcl | null;
   /** Only an undo has this. */
   loss?: Loss;
 }
+
+/** An undo that was interrupted this long before the moment is found without its stream's name. */
+const INTERRUPTED_MICROS = 86_400_000_000;
 
 /** Finds the streams. Close the result. Rejects with BackupError. */
 export async function extractStreams(archive: Archive, options: ExtractOptions): Promise<Extract> {
@@ -82,6 +74,8 @@ export class Extract {
   readonly moment: RestorePoint;
   /** The extract knows nothing from this position on. */
   readonly end: number;
+  /** The archives of the ancestors whose erasures an undo keeps, and the positions of the forks. */
+  readonly ancestors: { readonly archive: Archive; readonly position: number }[] = [];
   readonly #archive: Archive;
   readonly #options: ExtractOptions;
   readonly #database = scratchDatabase('CREATE TABLE hashes (hash INTEGER PRIMARY KEY)');
@@ -122,7 +116,9 @@ export class Extract {
         changed = id !== item.streamId && item instanceof StoredRecord && item.continues ? stream : undefined;
       }
     }
-    if (undo !== undefined) this.#findLosses(undo.now);
+    if (undo === undefined) return;
+    await this.#followAncestors();
+    this.#findLosses(undo.now);
   }
 
   /** Yields the selected streams. Named ones need not exist. */
@@ -138,7 +134,7 @@ export class Extract {
         const stream = this.#streams.get(record.streamId);
         if (stream === undefined || stream.loss?.isLost === false) continue;
         const from = this.#visibleFrom(stream);
-        if (record.createdAt < from.createdAt) continue;
+        if (this.#lost === null && record.createdAt < from.createdAt) continue;
         const all = eventsOf(withoutErased(record, erased));
         yield this.#lost?.originals(all) ?? all.filter(({ revision }) => revision >= from.revision);
       }
@@ -153,11 +149,28 @@ export class Extract {
 
   /** Only a change of its metadata can make a stream lose more than its limits remove. */
   async #selectChanged(): Promise<void> {
-    for await (const items of this.#pass(this.moment.position, this.end, mayHaveMetadata)) {
-      for (const { streamId } of recordsIn(items)) {
-        const subject = subjectOf(streamId);
-        if (subject !== null && this.#hasPrefix(subject)) this.#select(subject);
+    const { position, time } = this.moment;
+    const isWanted = (file: RecordFile): boolean => mayHaveMetadata(file) && file.lastTime >= time - INTERRUPTED_MICROS;
+    for await (const items of this.#pass(0, this.end, isWanted)) {
+      for (const record of recordsIn(items)) {
+        const subject = subjectOf(record.streamId);
+        if (subject === null || !this.#hasPrefix(subject)) continue;
+        if (record.firstPosition >= position || undoMarkOf(record.event(0)) !== null) this.#select(subject);
       }
+    }
+  }
+
+  /** A standby may have been promoted before an erasure reached it. */
+  async #followAncestors(): Promise<void> {
+    const { target, key, manifest } = this.#archive;
+    if (manifest.ancestors.length === 0) return;
+    const names = manifest.ancestors.map(({ lineage }) => lineage);
+    const { archives } = await openLineages(target, { lineage: manifest.lineage, key }, names);
+    for (const { lineage, position } of manifest.ancestors) {
+      const archive = archives.find((one) => one.manifest.lineage === lineage && !one.isLocked);
+      if (archive === undefined) continue;
+      this.ancestors.push({ archive, position });
+      for await (const erasure of erasuresFrom(archive, position)) this.#lost?.addErasure(erasure, position);
     }
   }
 
@@ -172,7 +185,7 @@ export class Extract {
     const known = this.#streams.get(streamId);
     if (known !== undefined) return known;
     const past = { lastRevision: -1, retention: KEEP_ALL, metadata: null };
-    const stream = { streamId, past, now: { ...past }, erasedBelow: 0, lastAcl: null };
+    const stream = { streamId, past, now: { ...past }, erasedBelow: 0, undos: {}, lastAcl: null };
     this.#streams.set(streamId, stream);
     for (const id of [streamId, metadataStreamOf(streamId)]) this.#addHash.run(fnv1a(Buffer.from(id)));
     return stream;
@@ -192,11 +205,14 @@ export class Extract {
       if (isPast || this.#lost !== null) this.#span.to = item.firstPosition + item.count;
       if (item instanceof StoredRecord) this.#lost?.add(eventsOf(item));
     } else if (item instanceof StoredRecord && item.isSystem) {
-      const { data, metadata, position, createdAt } = item.event(item.count - 1);
+      const event = item.event(item.count - 1);
+      const { data, metadata, position, createdAt } = event;
+      if (this.#lost !== null) followUndos(stream, event, this.moment.position);
       now.metadata = { data, position, createdAt };
       stream.lastAcl = readDocument(data).acl ?? (isPast ? null : stream.lastAcl);
       now.retention = decodeRetention(metadata);
       now.lastRevision = Math.max(now.lastRevision, now.retention.removedBelow - 1);
+      this.#lost?.addDeletion(stream.streamId, now.retention.forgottenBelow);
     }
     if (isPast) Object.assign(stream.past, now);
     this.#streams.set(stream.streamId, stream);

@@ -94,7 +94,8 @@ export async function directoriesIn(
   return { earlier, now };
 }
 
-async function* eventsIn(chunks: AsyncIterable<readonly StoredAppend[]>): AsyncGenerator<RecordedEvent> {
+/** Yields the events of the records. */
+export async function* eventsIn(chunks: AsyncIterable<readonly StoredAppend[]>): AsyncGenerator<RecordedEvent> {
   for await (const records of chunks) {
     for (const record of records) yield* eventsOf(record);
   }

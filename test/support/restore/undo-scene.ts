@@ -11,16 +11,19 @@ import { runInProcess } from '../processes/in-process.ts';
 
 export const PASSWORD = 'correct horse';
 
-/** The store reclaims nothing, as if it had a continuous archive. It ends with the test. */
-export async function undoScene({ isSecured = false } = {}) {
+/**
+ * The store reclaims nothing, as if it had a continuous archive. It ends with the test. `flags` and
+ * `target` replace the server's settings and its archive.
+ */
+export async function undoScene({ isSecured = false, flags = {}, target = '' } = {}) {
   let aheadMicros = 0;
   const clock = { ...systemClock, nowMicros: () => systemClock.nowMicros() + aheadMicros };
   const secured = (one: LocalServer) =>
     isSecured ? { authentication: 'true', adminPasswordFile: one.file('password', PASSWORD) } : {};
-  const server = await startLocal({ reclaimRate: '0' }, secured, clock);
+  const server = await startLocal({ reclaimRate: '0', ...flags }, secured, clock);
   await server.ready();
   const client = server.client(isSecured ? { credentials: { username: 'admin', password: PASSWORD } } : {});
-  const archive = `${server.directory}/archive`;
+  const archive = target || `${server.directory}/archive`;
   const run = (words: readonly string[], input = '', user = 'admin') => {
     const login = isSecured && { GRAVEYAR_USERNAME: user, GRAVEYAR_PASSWORD: PASSWORD };
     return runInProcess(words, [Buffer.from(input)], { GRAVEYAR_ADDRESS: server.address, ...login }, clock);
@@ -30,7 +33,14 @@ export async function undoScene({ isSecured = false } = {}) {
     expect(await run(['backup', 'create', '--to', archive])).toMatchObject({ code: 0 });
     return run(['backup', 'extract', '--from', archive, ...words]);
   };
-  const extract = (...words: string[]) => extractWith('--removed-since-position', `${since}`, ...words);
+  const extractSince = (position: number, ...words: string[]) =>
+    extractWith('--removed-since-position', `${position}`, ...words);
+  const extract = (...words: string[]) => extractSince(since, ...words);
+  /** The position that the next event gets. */
+  const end = async () => {
+    const [newest] = await client.readAll({ direction: 'backwards', limit: 1, includeSystem: true }).toArray();
+    return (newest?.position ?? 0) + 1;
+  };
   const rebuild = (file: string, ...flags: string[]) => run(['import', '-', '--rebuild', ...flags], file);
   const eventsOf = (stream: string): Promise<RecordedEvent[]> =>
     Array.fromAsync(client.readStream(stream)).catch((error: unknown) => {
@@ -38,19 +48,20 @@ export async function undoScene({ isSecured = false } = {}) {
       throw error;
     });
   return {
+    server,
+    archive,
     client,
     run,
     extractWith,
+    extractSince,
     extract,
+    end,
     rebuild,
     eventsOf,
     wait: (seconds: number) => void (aheadMicros += seconds * 1e6),
     undo: async () => rebuild((await extract()).stdout),
     /** The removals from now on are mistakes. */
-    mark: async () => {
-      const [newest] = await client.readAll({ direction: 'backwards', limit: 1, includeSystem: true }).toArray();
-      return (since = (newest?.position ?? 0) + 1);
-    },
+    mark: async () => (since = await end()),
     /** Appends an event for each letter. */
     append: (stream: string, letters: string) =>
       client.append(

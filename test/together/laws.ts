@@ -30,6 +30,9 @@ export const RULES = {
     'applications/deleting.md',
     'A tag or value does not find a stream whose matching events are all removed',
   ],
+  'an erasure names each copy': ['applications/deleting.md', 'Erase both revisions'],
+  'an undo says which projections to reset': ['operating/restore.md', 'It names the streams, limits, projections'],
+  'a tombstone is not undone': ['operating/restore.md', 'A tombstoned name can never be used again'],
   'a restore does not undo expiry': ['operating/restore.md', 'exceeded their maximum age in the meantime stay hidden'],
   'a projection keeps what removed events gave it': [
     'applications/server-projections.md',

@@ -13,12 +13,12 @@ import { kindOf } from './laws.ts';
 import type { Rule } from './laws.ts';
 import { Pairs } from './pairs.ts';
 import { describeFailure, shrink } from './shrink.ts';
-import { LEFT_OUT, playStory } from './story.ts';
+import { playStory } from './story.ts';
 
 const USAGE = `usage: npm run test:together -- [--seed NUMBER] [--members 1|3]
   [--minutes NUMBER]         begins new stories for so long; by default, it plays one
   [--steps NUMBER,…]         plays only these steps
-  [--without OPERATION,…]    the default is ${LEFT_OUT.join()}
+  [--without OPERATION,…]    the default is none
   [--all-pairs]              fails if two operations have not met even in twice that time
   [--shrink-minutes NUMBER]  for each kind of failure; the default is 5
   [--release COMMIT]         tests this release: ${RELEASES.at(-1)}
@@ -39,7 +39,7 @@ const { values } = parseArgs({
     members: { type: 'string', default: '1' },
     minutes: { type: 'string', default: '0' },
     steps: { type: 'string' },
-    without: { type: 'string', default: LEFT_OUT.join() },
+    without: { type: 'string', default: '' },
     'all-pairs': { type: 'boolean', default: false },
     'shrink-minutes': { type: 'string', default: '5' },
     release: { type: 'string' },
@@ -61,7 +61,7 @@ const [millis, shrinkMillis] = [wholeNumber(values.minutes) * 60_000, wholeNumbe
 const flags = [
   `--members ${common.members}`,
   ...(values.release === undefined ? [] : [`--release ${values.release}`]),
-  ...(values.without === LEFT_OUT.join() ? [] : [`--without '${values.without}'`]),
+  ...(values.without === '' ? [] : [`--without '${values.without}'`]),
 ].join(' ');
 
 // An exit also ends the servers.

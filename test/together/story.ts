@@ -20,6 +20,7 @@ import { members } from './features/members.ts';
 import { projections } from './features/projections.ts';
 import { readModels } from './features/read-models.ts';
 import { removals } from './features/removals.ts';
+import { undos } from './features/undos.ts';
 import { kindOf } from './laws.ts';
 import type { Rule, Violation } from './laws.ts';
 import { Servers } from './servers.ts';
@@ -41,14 +42,12 @@ async function featuresOf(world: World): Promise<Feature[]> {
     indexes(world),
     await deliveries(world, rights),
     imports(world, rights),
+    undos(world),
     exports(world),
     members(world, all),
   );
   return all;
 }
-
-/** Undos still break the laws. */
-export const LEFT_OUT: readonly string[] = ['undo'];
 
 const STEPS = 120;
 const STEP_MILLIS = 120_000;

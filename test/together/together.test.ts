@@ -7,13 +7,13 @@ import { seedsFor } from '../support/runs.ts';
 import { ROOT } from '../tooling/source-tree.ts';
 import { kindOf } from './laws.ts';
 import { describeFailure, shrink } from './shrink.ts';
-import { LEFT_OUT, playStory } from './story.ts';
+import { playStory } from './story.ts';
 
 const SHRINK_MILLIS = 90_000;
 const stories = seedsFor(4).map((seed, at) => ({ seed, members: at < 3 ? 1 : 3 }));
 
 test.for(stories)('the story of seed $seed keeps the laws on $members members', async ({ seed, members }) => {
-  const options = { product: { root: ROOT, sdk }, members, seed, without: LEFT_OUT };
+  const options = { product: { root: ROOT, sdk }, members, seed, without: [] };
   const outcome = await playStory(options);
   const [until] = outcome.violations.map(kindOf);
   if (until !== undefined) {

@@ -39,6 +39,8 @@ export class World {
   readonly forgotten = new Set<string>();
   /** For each stream, how often it has been deleted. */
   readonly deletions = new Map<string, number>();
+  /** For each id of an event that an undo has copied, the places that it has had. */
+  readonly places = new Map<string, Pick<RecordedEvent, 'revision' | 'position'>[]>();
   /** The streams that may have lost events by a user's deletion, limit or erasure. */
   readonly thinned = new Set<string>();
   /** The end of the store before each step, as far as restores have kept it. */

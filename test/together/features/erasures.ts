@@ -35,7 +35,9 @@ export function erasures(world: World): Feature {
         async run(random, stream) {
           const event = random.pick(await world.events(stream));
           if (event === undefined) return null;
-          await eraseTwice((options) => admin.eraseEvents(stream, [event.revision], options));
+          const earlier = world.places.get(event.id)?.map(({ revision }) => revision) ?? [];
+          world.allows('an erasure names each copy', earlier.length > 0);
+          await eraseTwice((options) => admin.eraseEvents(stream, [...earlier, event.revision], options));
           // An emitted event has the marker of its source, and a result has many.
           forget(stream, (marker) => textOf(event).includes(marker));
           return `revision ${event.revision} with ${markersIn(textOf(event)).join()}`;

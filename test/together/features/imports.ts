@@ -69,23 +69,6 @@ export function imports(world: World, { closedAt, everClosed }: Access): Feature
           return earlier.markers.join();
         },
       },
-      undo: {
-        weight: 1,
-        on: SOURCES,
-        async run(random, stream) {
-          const position = String(random.pick(world.ends.slice(-10)));
-          const { archive } = world.servers;
-          await world.servers.run('backup', 'create', '--to', archive);
-          const file = join(world.directory, `undo-${world.step}.ndjson`);
-          const extract = ['backup', 'extract', stream, '--from', archive, '--removed-since-position', position];
-          await writeFile(file, (await world.servers.run(...extract)).stdout);
-          await world.servers.run('import', file, '--rebuild');
-          const once = await world.events(stream);
-          await world.servers.run('import', file, '--rebuild');
-          world.expectEqual('twice equals once', 'undo', await world.events(stream), once);
-          return `the removals since position ${position}`;
-        },
-      },
     },
 
     // The restore may have lost the imports.

@@ -131,6 +131,27 @@ describe('held events', () => {
     const all = Array.from({ length: lastRevision + 1 }, (_, revision) => `a${revision}`);
     expect([handled, await parked()]).toEqual([all.slice(verb === 'replay' ? 0 : counts[0]), []]);
   });
+
+  it.each([
+    ['discard', { stream: 'a' }, ['a3']],
+    ['discard', { type: 'good' }, []],
+    ['replay', { stream: 'a' }, ['a0', 'a1', 'a2', 'a3']],
+  ] as const)('include those parked just before a %s of %j', async (verb, filter, expected) => {
+    const { append, settled, parked, groups, failing, handled } = await scene(HOLD);
+    await append('a', 'bad', 'good');
+    await settled();
+    failing.clear();
+    using unpark = vi.spyOn(ConsumerGroups.prototype, 'unpark');
+    unpark.mockImplementationOnce(async function (this: ConsumerGroups, ...request) {
+      await append('a', 'good');
+      await settled();
+      return this.unpark(...request);
+    });
+    await groups[verb]('g', filter);
+    await append('a', 'good');
+    await settled();
+    expect([handled, await parked()]).toEqual([expected, 'type' in filter ? ['a0', 'a3'] : []]);
+  });
 });
 
 describe.each<NewGroup>([{}, { stream: 'a' }, { settings: { delayMillis: 1 } }])('the consumer group %j', (group) => {

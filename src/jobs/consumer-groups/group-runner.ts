@@ -248,7 +248,8 @@ export class GroupRunner implements ConsumerHost {
     parked.isUnparking = true;
     try {
       await this.flushParked();
-      const unparked = await chooseUnparked(this.#parts.parkedList, this.definition, replay, request, signal);
+      const found = { ...request, ids: (await request.findIds?.()) ?? request.ids };
+      const unparked = await chooseUnparked(this.#parts.parkedList, this.definition, replay, found, signal);
       while (this.#writing !== null) await this.#writing;
       signal.throwIfAborted();
       if (unparked.places.length > 0) await this.#write(unparked);

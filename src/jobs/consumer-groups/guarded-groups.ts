@@ -6,7 +6,7 @@
  * would not do, because a consumer group with another source may take over the name meanwhile.
  */
 import type { GroupSource, LastCheckpoint, ParkedFilter, SeekOutcome } from '../../domain/consumer-group.ts';
-import { groupNotFound, isStoreError } from '../../domain/errors.ts';
+import { isStoreError } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import type { Caller } from '../../security/caller.ts';
 import type { ConsumerGroupGuard } from '../../security/consumer-group-guard.ts';
@@ -178,35 +178,35 @@ export class GuardedGroups {
   }
 
   /** Rejects if an ACL hides an examined event, whether or not that event matches the filter. */
-  parked(name: string, query: ParkedQuery, signal: AbortSignal): Promise<ParkedPage> {
-    return this.#parked(name, query, signal, this.#needs('group-consume'));
+  async parked(name: string, query: ParkedQuery, signal: AbortSignal): Promise<ParkedPage> {
+    const page = await this.#groups.parked(name, query, signal, this.#needs('group-consume'));
+    await this.#guard?.checkEvents(name, () => page.streamIds);
+    return page;
   }
 
   unpark(name: string, request: UnparkRequest): Promise<UnparkCounts> {
     return this.#groups.unpark(name, request, this.#needs('group-admin'));
   }
 
-  /**
-   * Lists the parked events first, with the rights of a listing, and takes out those that match.
-   */
+  /** Takes out the parked events that match. It finds them with the rights of a listing. */
   async unparkMatching(
     name: string,
     request: UnparkRequest,
     filter: ParkedFilter,
     signal: AbortSignal,
   ): Promise<UnparkCounts> {
-    let listed: string | undefined;
-    const check: GroupCheck = async (definition) => {
-      await this.#needs('group-admin', 'group-consume')(definition);
-      if ((listed ??= definition.id) !== definition.id) throw groupNotFound(name);
-    };
+    const findIds = (): Promise<Set<number>> => this.#matchingIds(name, request, filter, signal);
+    return this.#groups.unpark(name, { ...request, findIds }, this.#needs('group-admin', 'group-consume'));
+  }
+
+  async #matchingIds(name: string, request: UnparkRequest, filter: ParkedFilter, signal: AbortSignal) {
     const ids = new Set<number>();
     for (let after: number | null = -1; after !== null;) {
-      const page = await this.#parked(name, { after, limit: 0, filter }, signal, check);
+      const page = await this.parked(name, { after, limit: 0, filter }, signal);
       for (const id of [...page.reasons.values()].flat()) if (request.ids?.has(id) ?? true) ids.add(id);
       after = page.next;
     }
-    return this.#groups.unpark(name, { ...request, ids }, check);
+    return ids;
   }
 
   /**
@@ -248,12 +248,6 @@ export class GuardedGroups {
 
   get #guard(): ConsumerGroupGuard | undefined {
     return this.#call?.groups;
-  }
-
-  async #parked(name: string, query: ParkedQuery, signal: AbortSignal, check: GroupCheck): Promise<ParkedPage> {
-    const page = await this.#groups.parked(name, query, signal, check);
-    await this.#guard?.checkEvents(name, () => page.streamIds);
-    return page;
   }
 
   async #may(action: GroupAction, source: GroupSource): Promise<boolean> {

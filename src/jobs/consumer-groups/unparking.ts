@@ -14,6 +14,11 @@ import type { GroupDefinition } from './state/records.ts';
 export interface UnparkRequest {
   readonly reason: UnparkReason;
   readonly ids?: ReadonlySet<number> | undefined;
+  /**
+   * Replaces `ids`. It runs within the change, when no further event is parked as a held one, and
+   * nobody can delete the consumer group. Ids that were found earlier would leave a busy key held.
+   */
+  readonly findIds?: () => Promise<ReadonlySet<number>>;
   /** Only the events that were parked before this time, in microseconds since the epoch. */
   readonly before?: number | undefined;
   /** Only this many of the oldest events. */

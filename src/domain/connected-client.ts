@@ -16,7 +16,7 @@ export interface ConnectedClient {
   readonly calls: { readonly method: string; readonly count: number }[];
   /** The appends of the last five minutes whose version, condition or ids did not fit. */
   readonly conflicts: number;
-  /** The requests of that time that were invalid, not allowed, or beyond a limit. */
+  /** The refused requests of that time. A shared limit's refusals count for its holder. */
   readonly refusals: number;
   /** The most frequent stream and cause of both. Each is empty if there is none. */
   readonly stream: string;

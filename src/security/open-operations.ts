@@ -2,6 +2,7 @@
  * Reads and subscriptions in progress. Ends those whose callers may no longer do what they began,
  * within a second after that has changed.
  */
+import { signalOwners } from '../domain/shared-limit.ts';
 import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
 import { onAbort } from '../lib/flow/abort.ts';
@@ -61,6 +62,7 @@ export class OpenOperations {
     begin: (signal: AbortSignal) => AsyncIterable<T>,
   ): AsyncGenerator<T, void, undefined> {
     const controller = new AbortController();
+    signalOwners.set(controller.signal, signalOwners.get(signal));
     const forget = onAbort(signal, () => controller.abort(signal.reason));
     const end = (reason: unknown): void => {
       controller.abort(reason);

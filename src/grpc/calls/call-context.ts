@@ -4,6 +4,7 @@
  * Invariant: a call is live from its arrival to its end; an idle server has no live calls.
  */
 import type { ClientList } from '../../domain/connected-client.ts';
+import type { CallOwner } from '../../domain/shared-limit.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { ChurningMap } from '../../lib/collections/churning-map.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -13,7 +14,6 @@ import { silentLogger } from '../../telemetry/logger.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { CallGate } from '../access/call-gate.ts';
 import { ClientTable } from './clients/client-table.ts';
-import type { CallOwner } from './clients/client-table.ts';
 import { CallSlots } from './limits/call-slots.ts';
 import { CallTurns } from './limits/call-turns.ts';
 import { ExpendableStreams } from './limits/expendable-streams.ts';
@@ -118,6 +118,10 @@ export class CallContext {
   /** The number of live calls. */
   get liveCalls(): number {
     return this.#live.size;
+  }
+
+  get open(): LiveCall[] {
+    return this.#live.values();
   }
 
   /** Lists the clients of this server, which is the member with this name. */

@@ -9,6 +9,7 @@ import { constants } from 'node:http2';
 import { status as Code } from '@grpc/grpc-js';
 import type { Metadata } from '@grpc/grpc-js';
 import { StoreError } from '../../domain/errors.ts';
+import { signalOwners } from '../../domain/shared-limit.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { forEachArriving } from '../../lib/flow/for-each-arriving.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
@@ -176,7 +177,9 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
 
   /** Aborted when the call ends without success. Created on first use. */
   protected get signal(): AbortSignal {
-    this.#controller ??= new AbortController();
+    if (this.#controller !== null) return this.#controller.signal;
+    this.#controller = new AbortController();
+    signalOwners.set(this.#controller.signal, this);
     return this.#controller.signal;
   }
 

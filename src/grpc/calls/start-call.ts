@@ -1,7 +1,7 @@
 /**
  * Begins the calls of methods, within the server's call slots. Must not know what methods do.
  */
-import { StoreError } from '../../domain/errors.ts';
+import { SharedLimitError } from '../../domain/shared-limit.ts';
 import { TurnMemo } from '../../lib/collections/turn-memo.ts';
 import { callStatus, failureOf } from '../../wire/status.ts';
 import type { CallStatus } from '../../wire/status.ts';
@@ -45,7 +45,7 @@ export function startCall(
   const caller = callerOf(base);
   while (slots.isFullFor(caller, responseStream ? 'streaming' : 'single')) {
     if (!responseStream && slots.areShort && context.stalled.freeOne()) continue;
-    const { error, status } = refusals.get(slots.max);
+    const { error, status } = refusals.get(context);
     context.clients.turnedAway(stream.session, error);
     base.sendStatus(status);
     if (isKeptOpen(stream)) context.expendable.add(stream);
@@ -69,10 +69,11 @@ export function beginInTurn(stream: CallStream, turns: CallTurns, begin: () => v
 /** Thousands of calls may be refused at once, and a stack trace for each would be slow. */
 const refusals = new TurnMemo(tooManyCalls);
 
-function tooManyCalls(limit: number): { readonly error: StoreError; readonly status: CallStatus } {
+function tooManyCalls(context: CallContext): { readonly error: SharedLimitError; readonly status: CallStatus } {
+  const limit = context.slots.max;
   const { all, ofOne } = streamingMax(limit);
   const streaming = `about ${all} of them may be subscriptions or other streaming calls, and fewer from one connection (${ofOne})`;
   const message = `with its --memory-limit, the server takes ${limit} calls at once; ${streaming}; nothing was done, try again later`;
-  const error = new StoreError('OVERLOADED', message, { queue: 'calls', limit });
+  const error = new SharedLimitError(message, { queue: 'calls', limit }, () => context.open.map((call) => [call, 1]));
   return { error, status: callStatus(failureOf(error)) };
 }

@@ -4,6 +4,7 @@
  * its caller.
  */
 import { StoreError } from '../../domain/errors.ts';
+import { SharedLimitError, signalOwners } from '../../domain/shared-limit.ts';
 
 /** One operation in progress. */
 export interface Operation {
@@ -57,6 +58,7 @@ export class Operations {
   begin(signal: AbortSignal): Operation {
     this.#admit(signal);
     const controller = new AbortController();
+    signalOwners.set(controller.signal, signalOwners.get(signal));
     const abort = (): void => {
       controller.abort(signal.reason);
     };
@@ -86,6 +88,9 @@ export class Operations {
     this.stopping.throwIfAborted();
     if (this.active < this.#limit) return;
     const message = `the server allows ${this.#limit} ${this.#queue} at once; try again later`;
-    throw new StoreError('OVERLOADED', message, { queue: this.#queue, limit: this.#limit });
+    throw new SharedLimitError(message, { queue: this.#queue, limit: this.#limit }, () => [
+      ...Array.from(this.#active, (one) => [signalOwners.get(one.signal), 1] as const),
+      [undefined, this.#entered],
+    ]);
   }
 }

@@ -114,7 +114,7 @@ export function createSubscriptions(store: StoreReads, options: SubscriptionOpti
       const wanted = target.kind === 'all' ? target.filter : null;
       if (wanted?.kind === 'search') search = searches.begin(wanted, operation.signal);
       const routed = wanted?.kind === 'search' ? indexedFilter(wanted) : wanted;
-      if (routed !== null) filter = filters.acquire(routed);
+      if (routed !== null) filter = filters.acquire(routed, signal);
     } catch (error) {
       search?.end();
       operation.end();

@@ -4,11 +4,13 @@
  */
 import { compileFilter } from '../../domain/query/compiled-filter.ts';
 import type { CompiledFilter } from '../../domain/query/compiled-filter.ts';
-import { StoreError } from '../../domain/errors.ts';
 import type { Filter } from '../../domain/query/filter.ts';
+import { SharedLimitError, signalOwners } from '../../domain/shared-limit.ts';
 
 interface Use {
   readonly filter: CompiledFilter;
+  /** The first subscription with this filter counts as the holder of its cost. */
+  readonly first: AbortSignal;
   users: number;
 }
 
@@ -31,7 +33,7 @@ export class FilterRegistry {
    * Compiles the filter, or returns an equal one. Throws INVALID_ARGUMENT when it cannot be
    * compiled, and OVERLOADED when it would exceed the budget.
    */
-  acquire(filter: Filter): CompiledFilter {
+  acquire(filter: Filter, signal: AbortSignal): CompiledFilter {
     const compiled = compileFilter(filter);
     const use = this.#uses.get(compiled.key);
     if (use !== undefined) {
@@ -40,10 +42,11 @@ export class FilterRegistry {
     }
     if (this.#cost + compiled.cost > this.#costMax) {
       const message = `the regular expressions of all subscriptions may have at most ${this.#costMax} instructions`;
-      throw new StoreError('OVERLOADED', message, { queue: 'regular expressions', limit: this.#costMax });
+      const shares = () => [...this.#uses].map(([, one]) => [signalOwners.get(one.first), one.filter.cost] as const);
+      throw new SharedLimitError(message, { queue: 'regular expressions', limit: this.#costMax }, shares);
     }
     this.#cost += compiled.cost;
-    this.#uses.set(compiled.key, { filter: compiled, users: 1 });
+    this.#uses.set(compiled.key, { filter: compiled, first: signal, users: 1 });
     return compiled;
   }
 

@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest';
 import { streamingMax } from '../../../src/grpc/calls/limits/call-slots.ts';
 import { planMemory } from '../../../src/server/resources/memory-plan.ts';
+import { limits } from '../../../src/domain/limits.ts';
 import { startLocal, startPair } from '../../support/cluster/local-servers.ts';
 import { expecting, loadSdk, sdkClient } from '../../support/kurrent/node-sdk.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
@@ -63,7 +64,39 @@ it('names the user who leaks subscriptions, and tells that user and the log the 
   const worst = async () => (await admin.cluster.clients()).clients[0];
   const calls = [{ method: 'EventStore/Subscribe', count: ofOne }];
   expect(await worst()).toMatchObject({ user: 'leaky', connections: 1, calls, stream: '', cause: 'OVERLOADED: calls' });
+
+  await admin.access.setUser('victim', { password: PASSWORD, roles: ['reader'] });
+  const victim = server.client({ credentials: { username: 'victim', password: PASSWORD }, onWarning });
+  const refused = Promise.allSettled(
+    Array.from({ length: 100 }, () => Array.fromAsync(victim.subscribe({ stream: 's' }))),
+  );
+  await expect.poll(() => warnings, PATIENT).toHaveLength(2);
+  const { clients } = await admin.cluster.clients();
+  expect(clients.filter(({ refusals }) => refusals > 0)).toMatchObject([{ user: 'leaky' }]);
+  expect(server.log).toMatch(/refused a call.*leaky/);
+  victim.close();
   leaky.close();
-  await leaks;
+  await Promise.all([leaks, refused]);
   await expect.poll(worst, PATIENT).toMatchObject({ user: 'leaky', connections: 0, calls: [] });
+});
+
+it.each([
+  ['searches', () => ({ kind: 'search', text: ['x'] }) as const],
+  ['regular expressions', (n: number) => ({ kind: 'type-regex', pattern: `${n}[a-z]{100}` }) as const],
+])('blames the holder of the %s, and not a user with more open calls', async (queue, filterOf) => {
+  const flags = { authentication: 'true' };
+  const server = await startLocal(flags, (one) => ({ adminPasswordFile: one.file('password', PASSWORD) }));
+  await server.ready();
+  const as = (username: string) => server.client({ credentials: { username, password: PASSWORD }, onWarning() {} });
+  const admin = as('admin');
+  for (const user of ['holder', 'victim']) await admin.access.setUser(user, { password: PASSWORD, roles: ['reader'] });
+  const [holder, victim] = [as('holder'), as('victim')];
+  const blamed = async () => (await admin.cluster.clients()).clients.filter(({ refusals }) => refusals > 0);
+  const open = (subscription: ReturnType<typeof holder.subscribe>) =>
+    subscription.messages()[Symbol.asyncIterator]().next();
+  await Promise.all(Array.from({ length: 2 * limits.searches }, () => open(victim.subscribe({ stream: 's' }))));
+  await Promise.all(Array.from({ length: 80 }, (_, n) => open(holder.subscribe({ filter: filterOf(n) }))));
+  const more = Array.from({ length: 90 }, (_, n) => open(victim.subscribe({ filter: filterOf(100 + n) })));
+  void Promise.allSettled(more);
+  await expect.poll(blamed, PATIENT).toMatchObject([{ user: 'holder', cause: `OVERLOADED: ${queue}` }]);
 });

@@ -1,22 +1,20 @@
 /**
  * Knows who is connected to this member, and logs who causes many conflicts or refusals.
  *
- * Invariant: a call that succeeds costs one look-up. Open calls are counted only for a listing.
+ * Invariant: a call that succeeds costs one look-up. Only listings and refusals count calls.
  */
 import { worstFirst } from '../../../domain/connected-client.ts';
 import type { ClientList, ConnectedClient } from '../../../domain/connected-client.ts';
 import { isStoreError } from '../../../domain/errors.ts';
-import type { StoreError } from '../../../domain/errors.ts';
+import { SharedLimitError } from '../../../domain/shared-limit.ts';
+import type { CallOwner } from '../../../domain/shared-limit.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
-import { RepeatedWarnings } from '../../../telemetry/repeated-warnings.ts';
+import { QUIET_MILLIS } from '../../../telemetry/repeated-warnings.ts';
 import type { CallConnection } from '../call-stream.ts';
 import { clipped, mostFrequent, RecentFailures } from './recent-failures.ts';
 import type { Failures } from './recent-failures.ts';
-
-/** Whose call it is. */
-export type CallOwner = Pick<ConnectedClient, 'user' | 'address' | 'library'>;
 
 type Counts = { connections: number; readonly calls: Map<string, number> };
 
@@ -26,13 +24,17 @@ export class ClientTable {
   /** The owner of each open connection is the last user who has called on it. */
   readonly #connections = new Map<CallConnection, { readonly user: string; readonly key: string }>();
   readonly #failures: RecentFailures;
-  readonly #warnings: RepeatedWarnings;
+  /** Who held the most of each shared limit at the last count. An empty key means no client. */
+  readonly #holders = new Map<string, { readonly key: string; readonly until: number }>();
+  readonly #clock: Clock;
+  readonly #logger: Logger;
 
   constructor(clock: Clock, logger: Logger) {
-    this.#warnings = new RepeatedWarnings(logger, clock);
+    this.#clock = clock;
+    this.#logger = logger;
     this.#failures = new RecentFailures(clock, (key, failures, total) => {
       const fields = { ...ownerOf(key), ...summaryOf(failures), total };
-      logger.warn('the last minute had many conflicts or refusals, and this client had the most', fields);
+      logger.warn('the last minute had many conflicts or refusals, and this client caused the most', fields);
     });
   }
 
@@ -47,19 +49,17 @@ export class ClientTable {
 
   /** Counts a conflict or a refusal. That of a forwarded call counts only at the leader. */
   failed(owner: CallOwner, error: unknown): void {
-    if (isStoreError(error)) this.#failures.add(() => keyOf(owner), error);
+    const holder = error instanceof SharedLimitError ? this.#holderOf(error) : '';
+    if (isStoreError(error)) this.#failures.add(() => holder || keyOf(owner), error);
   }
 
   /** Counts and logs a call that got no slot. Its headers are not read. */
-  turnedAway(connection: CallConnection | undefined, error: StoreError): void {
+  turnedAway(connection: CallConnection | undefined, error: SharedLimitError): void {
     if (connection === undefined) return;
     const key =
       this.#connections.get(connection)?.key ??
       keyOf({ user: '', address: connection.socket.remoteAddress ?? '', library: '' });
-    this.#failures.add(() => key, error);
-    this.#warnings.warn('slots', 'refused a call: "graveyar clients" shows who has the open ones', {
-      reason: error.message,
-    });
+    this.#failures.add(() => this.#holderOf(error) || key, error);
   }
 
   /** Lists the worst clients. `open` are the live calls. */
@@ -91,6 +91,23 @@ export class ClientTable {
 
   stop(): void {
     this.#failures.stop();
+  }
+
+  /** Finds and logs the client that holds the most of the limit, and so causes its refusals. */
+  #holderOf({ details: { queue }, message: reason, shares }: SharedLimitError): string {
+    const now = this.#clock.monotonicMillis();
+    const known = this.#holders.get(queue);
+    if (known !== undefined && now < known.until) return known.key;
+    const sums = new Map<string, number>();
+    for (const [owner, held] of shares()) {
+      const key = owner === undefined ? '' : keyOf(owner);
+      sums.set(key, (sums.get(key) ?? 0) + held);
+    }
+    const key = mostFrequent(sums);
+    this.#holders.set(queue, { key, until: now + QUIET_MILLIS });
+    const message = `refused a call at a shared limit, of which ${key === '' ? 'no' : 'this'} client holds the most`;
+    this.#logger.warn(message, { ...(key !== '' && ownerOf(key)), held: sums.get(key), reason });
+    return key;
   }
 }
 

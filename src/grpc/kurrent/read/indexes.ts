@@ -12,6 +12,7 @@ import type { Search, SearchCondition } from '../../../domain/query/search.ts';
 import { BUILT_IN_NAMES } from '../../../domain/validate/index-changes.ts';
 import { validateFilter } from '../../../domain/validate/validate-query.ts';
 import { invalidArgument, validateText } from '../../../domain/validate/validate-text.ts';
+import { signalOwners } from '../../../domain/shared-limit.ts';
 import { yieldToEventLoop } from '../../../lib/clock.ts';
 import { onAbort } from '../../../lib/flow/abort.ts';
 import type { EventBatch, SubscriptionMessage } from '../../../pipeline/event-pipeline.ts';
@@ -88,6 +89,7 @@ export async function* followField(
   subscribe: (filter: Search, signal: AbortSignal) => AsyncIterable<SubscriptionMessage>,
 ): AsyncGenerator<SubscriptionMessage> {
   const ended = new AbortController();
+  signalOwners.set(ended.signal, signalOwners.get(signal));
   const stopWatching = await parts.indexes?.watch(signal, ({ fields }) => {
     // An index is changed by dropping it first, and each change is an event of its own.
     if (!fields.some(({ name }) => name === field.name)) ended.abort(fieldNotFound(field));

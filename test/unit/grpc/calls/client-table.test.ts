@@ -1,6 +1,7 @@
 // The counts of clients, and their line in the log.
 import { expect, it } from 'vitest';
 import { StoreError } from '../../../../src/domain/errors.ts';
+import { SharedLimitError } from '../../../../src/domain/shared-limit.ts';
 import { ClientTable } from '../../../../src/grpc/calls/clients/client-table.ts';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
@@ -13,7 +14,7 @@ function scene() {
     const error = new StoreError('WRONG_EXPECTED_VERSION', '', { streamId, expected: '1', actualRevision: 2 });
     for (let n = 0; n < times; n++) table.failed({ user, address: '::ffff:10.0.0.7', library: '' }, error);
   };
-  return { clock, lines, conflict, clients: () => table.list('m', []).clients };
+  return { clock, lines, table, conflict, clients: () => table.list('m', []).clients };
 }
 
 it('logs one line for a minute with 100 failures, and forgets them after five minutes', () => {
@@ -37,4 +38,38 @@ it('finds the worst client and stream among any number of others, in bounded mem
   }
   expect(clients()[0]).toMatchObject({ user: 'wild', conflicts: 4000, stream: 'hot' });
   expect(JSON.stringify(clients()).length).toBeLessThan(128 * 500);
+});
+
+const owner = (user: string) => ({ user, address: '', library: '' });
+
+/** A refusal by a limit of which each user holds an amount. The user `job` is no client. */
+function heldBy(amounts: Record<string, number>) {
+  return new SharedLimitError('full', { queue: 'reads', limit: 5 }, () =>
+    Object.entries(amounts).map(([user, amount]) => [user === 'job' ? undefined : owner(user), amount]),
+  );
+}
+
+it('blames the holder of a shared limit, however often others are refused', () => {
+  const { clock, lines, table, clients } = scene();
+  for (let n = 0; n < 1000; n++) table.failed(owner('victim'), heldBy({ victim: 2, holder: 3 }));
+  clock.advance(60_000);
+  expect(clients()).toMatchObject([{ user: 'holder', refusals: 1000, cause: 'OVERLOADED: reads' }]);
+  expect(lines).toMatchObject([
+    { user: 'holder', held: 3, reason: 'full' },
+    { user: 'holder', refusals: 1000, total: 1000 },
+  ]);
+});
+
+it('looks for the holder every ten seconds, and names none if jobs hold the most', () => {
+  const { clock, lines, table, clients } = scene();
+  table.failed(owner('victim'), heldBy({ job: 3, other: 2 }));
+  clock.advance(9_999);
+  table.failed(owner('victim'), heldBy({ holder: 5 }));
+  expect(lines).toEqual([{ held: 3, reason: 'full' }]);
+  clock.advance(1);
+  table.failed(owner('victim'), heldBy({ holder: 5 }));
+  expect(clients()).toMatchObject([
+    { user: 'victim', refusals: 2 },
+    { user: 'holder', refusals: 1 },
+  ]);
 });

@@ -654,7 +654,10 @@ export interface ConnectedClient {
   calls: OpenCalls[];
   /** The appends of the last five minutes whose version, condition or ids did not fit. */
   conflicts: number;
-  /** The requests of that time that were invalid, not allowed, or beyond a limit. */
+  /**
+   * The requests of that time that were invalid, not allowed, or beyond a limit. The refusals by a
+   * limit of open calls, reads, searches or subscriptions count for the client that holds the most.
+   */
   refusals: number;
   /** The most frequent stream of both. Empty if they name none. */
   stream: string;

@@ -114,7 +114,7 @@ export function decide(append: Append, view: DecisionView, place: DecisionPlace)
     }
     const position = view.conditionMatch(append.condition);
     if (position === 'unknown') return { kind: 'condition-unknown' };
-    if (position !== null) return { kind: 'rejected', error: conditionFailed(append.condition, position) };
+    if (position !== null) return { kind: 'rejected', error: conditionFailed(append.condition, position, only) };
   }
   return accept(append, streams, view, place);
 }
@@ -235,12 +235,12 @@ function partlyRepeated(append: Append, repeated: DuplicatePart, fresh: StreamAp
   );
 }
 
-function conditionFailed(condition: AppendCondition, position: number): StoreError {
+function conditionFailed(condition: AppendCondition, position: number, first?: StreamAppend): StoreError {
   const after = condition.afterPosition === null ? '' : ` after position ${condition.afterPosition}`;
   return new StoreError(
     'APPEND_CONDITION_FAILED',
     `the condition failed: the event at position ${position} matches its query${after}`,
-    { position, afterPosition: condition.afterPosition },
+    { position, afterPosition: condition.afterPosition, streamId: first?.streamId ?? '' },
   );
 }
 

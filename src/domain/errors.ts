@@ -25,9 +25,11 @@ export interface ErrorDetails {
    * Some, but not all, of the append's event ids are in the stream, or they are in another order.
    */
   EVENT_ID_CONFLICT: { streamId: string; eventId: string; revision: number; reason: string };
-  /** An event after the condition's position matches its query. */
-  /** With `hidden`, the caller may not read the matching event, and `position` is 0. */
-  APPEND_CONDITION_FAILED: { position: number; afterPosition: number | null; hidden?: true };
+  /**
+   * An event after the condition's position matches its query. With `hidden`, the caller may not
+   * read it, and `position` is 0. `streamId` is the append's first stream, and is not sent.
+   */
+  APPEND_CONDITION_FAILED: { position: number; afterPosition: number | null; hidden?: true; streamId?: string };
   STREAM_NOT_FOUND: { streamId: string };
   /**
    * The request starts at `requested`, which does not exist yet: the next one is `end`. Both are

@@ -146,7 +146,9 @@ export class GuardedPipeline implements CallerPipeline {
     };
     return this.#append({ ...asked, condition: { ...condition, afterPosition, hides } }, signal).catch(
       (error: unknown) => {
-        throw isHidden && isStoreError(error) && error.is('APPEND_CONDITION_FAILED') ? hiddenMatch(condition) : error;
+        throw isHidden && isStoreError(error) && error.is('APPEND_CONDITION_FAILED')
+          ? hiddenMatch(condition, error.details.streamId)
+          : error;
       },
     );
   }
@@ -383,9 +385,9 @@ function mayJump({ firstRevision = 0 }: StreamAppend): boolean {
   return firstRevision > 0;
 }
 
-function hiddenMatch({ afterPosition }: AppendCondition): StoreError {
+function hiddenMatch({ afterPosition }: AppendCondition, streamId = ''): StoreError {
   const message = 'the condition failed: an event that you may not read matches its query';
-  return new StoreError('APPEND_CONDITION_FAILED', message, { position: 0, afterPosition, hidden: true });
+  return new StoreError('APPEND_CONDITION_FAILED', message, { position: 0, afterPosition, hidden: true, streamId });
 }
 
 function needOf({ erasure, change }: StreamAppend): StreamNeed {

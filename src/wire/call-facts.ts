@@ -14,6 +14,7 @@ export interface CallFacts {
    * reports. Null: unknown.
    */
   readonly client: string | null;
+  readonly library?: string;
   /** The header `authorization`, which a forwarded call keeps. Null: none. */
   readonly authorization: string | null;
   /**

@@ -12,6 +12,9 @@ export const FORWARDED = 'graveyar-forwarded';
 /** The address of the client whose call a member has forwarded. */
 export const CLIENT = 'graveyar-client';
 
+/** The library of that client. */
+export const LIBRARY = 'graveyar-library';
+
 /** The addresses from which proxies got the call, separated by commas. The nearest is last. */
 export const FORWARDED_FOR = 'x-forwarded-for';
 

@@ -6,7 +6,15 @@ import type { Metadata } from '@grpc/grpc-js';
 import type { Caller } from '../../security/caller.ts';
 import { isSet, textOf } from '../../wire/call-facts.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
-import { AUTHORIZATION, CLIENT, FORWARDED, FORWARDED_FOR, REQUIRE_LEADER, USER_AGENT } from '../../wire/headers.ts';
+import {
+  AUTHORIZATION,
+  CLIENT,
+  FORWARDED,
+  FORWARDED_FOR,
+  LIBRARY,
+  REQUIRE_LEADER,
+  USER_AGENT,
+} from '../../wire/headers.ts';
 import { callStatus } from '../../wire/status.ts';
 import type { CallStatus, EncodedFailure } from '../../wire/status.ts';
 import type { AdmittedCall, CallGate } from '../access/call-gate.ts';
@@ -71,7 +79,7 @@ export abstract class IdentifiedCall implements ServedCall {
   }
 
   get library(): string {
-    return this.forwarded ? '' : (this.header(USER_AGENT) ?? '');
+    return this.header(this.forwarded ? LIBRARY : USER_AGENT) ?? '';
   }
 
   get admitted(): AdmittedCall | null {

@@ -15,7 +15,7 @@ import type { TlsSource } from '../../net/tls/tls-source.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
-import { AUTHORIZATION, CLIENT, FORWARDED } from '../../wire/headers.ts';
+import { AUTHORIZATION, CLIENT, FORWARDED, LIBRARY } from '../../wire/headers.ts';
 import { Connection } from '../../wire/connection.ts';
 import { callOnce, identity } from '../../wire/unary-call.ts';
 
@@ -134,7 +134,7 @@ export interface PassedCall {
   /** In the form that grpc-js expects. */
   readonly deadline: number;
   /** The leader authenticates the caller itself. */
-  readonly facts: Pick<CallFacts, 'authorization' | 'client'>;
+  readonly facts: Pick<CallFacts, 'authorization' | 'client' | 'library'>;
 }
 
 /** Resolves to the response as bytes. Rejects with the ServiceError. Aborting cancels the call. */
@@ -152,10 +152,12 @@ export function passDuplex(client: Client, { path, deadline, facts }: PassedCall
   return client.makeBidiStreamRequest(path, identity, identity, forwarded(facts), { deadline });
 }
 
-function forwarded({ authorization, client }: PassedCall['facts']): Metadata {
+function forwarded({ authorization, client, library = '' }: PassedCall['facts']): Metadata {
   const metadata = new Metadata();
   metadata.set(FORWARDED, 'true');
   if (authorization !== null) metadata.set(AUTHORIZATION, authorization);
   if (client !== null) metadata.set(CLIENT, client);
+  // A long text could make the headers too large for the leader.
+  if (library !== '') metadata.set(LIBRARY, library.slice(0, 128));
   return metadata;
 }

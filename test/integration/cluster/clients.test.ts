@@ -33,7 +33,9 @@ it('lists the conflicts of all three APIs on both members, and names a member th
   expect(clients[0]).toMatchObject({ member: leader.flags['name'], address: '127.0.0.1', conflicts: 50 });
   expect(clients[0]?.library).toMatch(/^graveyar-client /);
   expect(clients).toContainEqual(expect.objectContaining({ stream: 'kurrent', conflicts: 1 }));
-  expect(clients).toContainEqual(expect.objectContaining({ stream: 'http', address: '127.0.0.1 via 127.0.0.1' }));
+  expect(clients).toContainEqual(
+    expect.objectContaining({ stream: 'http', address: '127.0.0.1 via 127.0.0.1', library: 'script/1' }),
+  );
   await follower.stop();
   const { stdout, stderr } = await runInProcess(['clients', '--address', leader.address]);
   expect(stdout).toMatch(/ 50 .* native\\u202e +WRONG_EXPECTED_VERSION/);
@@ -99,4 +101,16 @@ it.each([
   const more = Array.from({ length: 90 }, (_, n) => open(victim.subscribe({ filter: filterOf(100 + n) })));
   void Promise.allSettled(more);
   await expect.poll(blamed, PATIENT).toMatchObject([{ user: 'holder', cause: `OVERLOADED: ${queue}` }]);
+});
+
+it('names the stream of appends whose condition fails', async () => {
+  const server = await startLocal({});
+  await server.ready();
+  const client = server.client();
+  await client.append('first', [{ type: 'taken' }]);
+  const condition = { query: { items: [{ types: ['taken'], tags: [] }] }, afterPosition: null };
+  const part = { streamId: 'second', events: [{ type: 't' }] };
+  await expect(client.transaction([part], { condition })).rejects.toThrow('condition failed');
+  const { clients } = await client.cluster.clients();
+  expect(clients).toMatchObject([{ conflicts: 1, stream: 'second', cause: 'APPEND_CONDITION_FAILED' }]);
 });

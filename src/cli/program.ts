@@ -8,6 +8,7 @@ import { ENVIRONMENT_PREFIX, withoutEmpty } from '../config/variables.ts';
 import { EXIT, EXIT_CODE_HELP, interruptionCode } from '../exit/exit-code.ts';
 import { describeFailure } from '../exit/failure.ts';
 import { BUILD } from '../lib/build-info.ts';
+import { formatEventTime, relativeTimeOf } from './events/event-time.ts';
 import { withGuardedOutput } from './guarded-output.ts';
 import { warningsTo } from './terminal.ts';
 import type { Terminal } from './terminal.ts';
@@ -68,6 +69,8 @@ export async function createProgram(terminal: Terminal, name = ''): Promise<Comm
   for (const command of [program, ...program.commands.flatMap((each) => [each, ...each.commands])]) {
     // A server writes its warnings to its log.
     if (command.commands.length === 0 && command.name() !== 'serve') addWarnings(command, terminal);
+    // The commands of an archive count from its newest time, if that is later than the clock.
+    if (command.parent?.name() !== 'backup') command.hook('preAction', () => resolveTimes(command, terminal));
     command.exitOverride().configureOutput({
       writeOut: (text) => terminal.stdout.write(text),
       writeErr: (text) => terminal.stderr.write(text),
@@ -91,6 +94,16 @@ function addWarnings(command: Command, terminal: Terminal): void {
       .flatMap(([name, path = '']) => valueWarnings(name, '<path>', path));
     [...flagWarnings(), ...variableWarnings].forEach(warningsTo(terminal));
   });
+}
+
+/** Replaces each time like "2h ago" once, and prints the time with which to repeat the command. */
+function resolveTimes(command: Command, terminal: Terminal): void {
+  for (const option of command.options.filter(({ flags }) => flags.endsWith('<time>'))) {
+    const time = relativeTimeOf(String(command.getOptionValue(option.attributeName())), terminal.clock.nowMicros());
+    if (time === null) continue;
+    command.setOptionValue(option.attributeName(), formatEventTime(time));
+    warningsTo(terminal)(`${option.long} means ${formatEventTime(time)}`);
+  }
 }
 
 /**

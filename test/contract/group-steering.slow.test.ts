@@ -3,6 +3,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { GraveyarClient, NewGroup } from '../../src/client/index.ts';
 import { StoreError } from '../../src/domain/errors.ts';
 import { ConsumerGroups } from '../../src/jobs/consumer-groups/consumer-groups.ts';
+import { systemClock } from '../../src/lib/clock.ts';
 import { serviceOfTest } from '../support/grpc/service-of-test.ts';
 import { runInProcess } from '../support/processes/in-process.ts';
 import { startSecured } from '../support/security/secured-service.ts';
@@ -197,6 +198,34 @@ describe.each<NewGroup>([{}, { stream: 'a' }, { settings: { delayMillis: 1 } }])
       startFlags: '--from-time 2101-01-01T00:00:00.000Z',
     });
   });
+});
+
+it('every flag with a time takes a relative one, and prints what it means', async () => {
+  const service = await serviceOfTest();
+  const { client, append, settled, parked } = await consumed(service.client());
+  await append('a', 'bad');
+  await settled();
+  const now = Date.now() + 7_200_000;
+  const clock = { ...systemClock, nowMicros: () => now * 1000 };
+  const run = (...words: string[]) => runInProcess([...words, '--address', service.address], [], {}, clock);
+  for (const [ago, count] of [
+    ['3h ago', 1],
+    ['1h ago', 0],
+  ] as const) {
+    expect((await run('read', '--all', '--count', '--since', ago)).stdout).toBe(`${count}\n`);
+    expect((await run('read', '--all', '--count', '--from-time', ago)).stdout).toBe(`${count}\n`);
+    expect((await run('export', '-', '--since', ago)).stdout.includes('"bad"')).toBe(count === 1);
+  }
+  await run('groups', 'discard', 'g', '--yes', '--before', '3h ago');
+  expect(await parked()).toEqual(['a0']);
+  await run('groups', 'discard', 'g', '--yes', '--before', '1h ago');
+  expect(await parked()).toEqual([]);
+  const seek = await run('groups', 'seek', 'g', '--dry-run', '--to-time', '3h ago');
+  expect(seek.stdout).toMatch(/repeats at most \d/);
+  expect(seek.stderr).toContain(`--to-time means ${new Date(now - 10_800_000).toISOString().slice(0, 19)}`);
+  await run('groups', 'create', 'other', '--from-time', '1h ago');
+  expect((await client.groups.get('other')).fromTime).toEqual(new Date(now - 3_600_000));
+  expect(await run('groups', 'seek', 'g', '--to-time', '2 ago')).toMatchObject({ code: 2 });
 });
 
 it('a deletion prints and records the last checkpoint', async () => {

@@ -62,6 +62,7 @@ const WALL_CLOCK_READERS = new Set([
   'src/security/accounts/admin-reset.ts',
   'src/cli/access/reset-admin.ts',
   'src/cli/events/follow-until.ts',
+  'src/cli/program.ts',
   'src/import-export/from-store/settle-streams.ts',
   'src/import-export/from-store/stream-plan.ts',
   'src/security/authentication/authenticator.ts',

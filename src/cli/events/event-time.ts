@@ -2,6 +2,7 @@
  * The text of event times. They are printed as ISO 8601 in UTC, and read as people type them,
  * to the microsecond: further digits are dropped.
  */
+import { parseDuration } from '../../config/duration.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { formatEventTime } from '../../lib/text/event-time.ts';
@@ -53,13 +54,19 @@ export function eventTimeOf(flag: string, text: string): number {
   const readings = readingsOf(text.trim()).filter((reading) => reading >= 0);
   const [time] = readings;
   if (time === undefined) {
-    const forms = '2026-01-31 (from midnight UTC), "2026-01-31 13:45" (local time) or 2026-01-31T13:45:00Z';
+    const forms = '2026-01-31 (from midnight UTC), "2026-01-31 13:45" (local time), 2026-01-31T13:45:00Z or "2h ago"';
     throw new CommandFailure(`${flag}: "${text}" is not a time like ${forms}`, EXIT.usage);
   }
   if (readings.length === 1) return time;
   const why = SHARED_NAME.test(text) ? 'several zones have that name' : 'local clocks are changed at that time';
   const choice = readings.map(formatEventTime).join(' or ');
   throw new CommandFailure(`${flag}: "${text}" is ambiguous, because ${why}: write ${choice}`, EXIT.usage);
+}
+
+/** Returns the time of a text like "2h ago", in microseconds, or null for any other text. */
+export function relativeTimeOf(text: string, now: number): number | null {
+  const ago = parseDuration(/^(.+) ago$/i.exec(text.trim())?.[1] ?? '');
+  return ago === null ? null : Math.max(0, now - ago * 1000);
 }
 
 /** Returns the instants that the text may mean, in microseconds. NaN stands for an invalid one. */

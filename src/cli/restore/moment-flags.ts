@@ -3,12 +3,11 @@
  */
 import { Option } from 'commander';
 import type { Command } from 'commander';
-import { parseDuration } from '../../config/duration.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import { currentAt } from '../../transfer/backup/restore-points.ts';
 import type { WantedRestorePoint } from '../../transfer/restore/restore-store.ts';
-import { eventTimeOf } from '../events/event-time.ts';
+import { eventTimeOf, relativeTimeOf } from '../events/event-time.ts';
 import { countArgument } from '../server-address.ts';
 
 export const MOMENT_HELP = `A time looks like 2026-01-31T13:45:00Z, "2026-01-31 13:45" (local time) or "10min ago", and includes the events of that
@@ -38,8 +37,6 @@ export function momentOf(
   archive?: Archive,
 ): WantedRestorePoint {
   if (time === undefined) return position === undefined ? null : { position };
-  const duration = /^(.+) ago$/i.exec(time.trim())?.[1];
-  const ago = duration === undefined ? null : parseDuration(duration);
   const now = Math.max(clock.nowMicros(), archive === undefined ? 0 : currentAt(archive));
-  return { time: ago === null ? eventTimeOf(flag, time) : Math.max(0, now - ago * 1000) };
+  return { time: relativeTimeOf(time, now) ?? eventTimeOf(flag, time) };
 }

@@ -156,7 +156,7 @@ export interface SeekOutcome {
   readonly parkedKept: number;
   /** The parked events after that place, which are delivered in their turn. */
   readonly parkedAgain: number;
-  /** It is set for a time in the future. */
+  /** It is set for a time in the future, and for any time if the consumer group has a delay. */
   readonly startWarning?: string | undefined;
 }
 

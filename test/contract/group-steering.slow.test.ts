@@ -228,6 +228,30 @@ it('every flag with a time takes a relative one, and prints what it means', asyn
   expect(await run('groups', 'seek', 'g', '--to-time', '2 ago')).toMatchObject({ code: 2 });
 });
 
+it('a seek to a time says that a delay does not move that time', async () => {
+  const { groups, warnings } = await scene();
+  await groups.create('late', { settings: { delayMillis: 1_800_000 } });
+  const after = new Date('2020-01-01T12:00:00Z');
+  await groups.seek('g', { after });
+  await groups.seek('late', { after: 'start' });
+  expect(warnings).toEqual([]);
+  await groups.seek('late', { after, dryRun: true });
+  expect(warnings).toEqual([expect.stringMatching(/were created.*30 minutes earlier/)]);
+});
+
+it.each([
+  ['$all::g', true],
+  ['$ce-order::g', true],
+  ['order-1::g', false],
+])("a seek of %s says whether KurrentDB's numbers differ", async (name, differ) => {
+  const { groups, append, cli } = await scene();
+  await append('a', 'good');
+  await groups.create(name, {});
+  const { code, stderr } = await cli('seek', name, '--after', '0', '--dry-run');
+  expect([code, stderr.includes('subtract 1')]).toEqual([0, differ]);
+  expect((await cli('seek', name, '--to-end', '--yes')).stderr).toBe('');
+});
+
 it('a deletion prints and records the last checkpoint', async () => {
   const { client, append, settled, cli, worker } = await scene({ stream: 'a' });
   await append('a', 'good', 'good');

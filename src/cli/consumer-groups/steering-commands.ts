@@ -11,7 +11,7 @@ import { eventTimeOf } from '../events/event-time.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
 import { confirm } from '../stream/confirm.ts';
-import { write } from '../terminal.ts';
+import { warningsTo, write } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 
 interface SeekFlags extends ServerFlags {
@@ -27,6 +27,9 @@ const SWITCHES = [
   ['stop', 'stopped', 'deliver nothing until the next start; consumers stay connected'],
   ['start', 'started', 'let a stopped consumer group deliver again'],
 ] as const;
+
+const OTHER_NUMBERS =
+  '--after takes a position of `graveyar read`, not of a KurrentDB client: subtract 1 from that, or use --to-time after a move, restore, copy or fork';
 
 /** Adds the commands to `graveyar groups`. */
 export function addSteeringCommands(groups: Command, terminal: Terminal): void {
@@ -51,6 +54,7 @@ export function addSteeringCommands(groups: Command, terminal: Terminal): void {
 
 async function seek(name: string, flags: SeekFlags, terminal: Terminal): Promise<void> {
   let after = placeOf(flags);
+  if (flags.after !== undefined && /^\$(?:all|ce-.*|et-.*)::/.test(name)) warningsTo(terminal)(OTHER_NUMBERS);
   const options = { signal: terminal.interrupted };
   await withClient(flags, terminal, async ({ groups }) => {
     if (flags.dryRun === true || flags.yes !== true) {

@@ -17,6 +17,7 @@ import { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { delay, systemClock, yieldToEventLoop } from '../../lib/clock.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { randomFraction } from '../../lib/random.ts';
+import { describeDuration } from '../../lib/text/quantities.ts';
 import { FailureLog } from '../../telemetry/keep-trying.ts';
 import { silentLogger } from '../../telemetry/logger.ts';
 import type { Logger } from '../../telemetry/logger.ts';
@@ -205,8 +206,12 @@ export class ConsumerGroups {
   /** See {@link GroupDirectory.seek}. Rejects like {@link setStopped}, and with BEYOND_END. */
   async seek(request: SeekRequest, check?: GroupCheck, checkPush?: GroupCheck): Promise<SeekOutcome> {
     const directory = await this.#job.current();
+    const { delayMillis = 0 } = directory.get(request.name).definition.settings;
     const outcome = await this.#changing(directory, directory.seek(request, check, checkPush));
-    return { ...outcome, startWarning: this.startWarning(request.to) };
+    const advice = `to go on with the events that became due then, seek to ${describeDuration(delayMillis)} earlier`;
+    const isDelayed = delayMillis > 0 && request.to.kind === 'time';
+    const delayWarning = isDelayed ? `the time refers to when events were created; ${advice}` : undefined;
+    return { ...outcome, startWarning: this.startWarning(request.to) ?? delayWarning };
   }
 
   /** Returns a warning if the start is a time in the future. */

@@ -512,7 +512,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "SeekGroupResponse.skippedMax": "At most this many events that it has not settled are skipped.",
   "SeekGroupResponse.parkedKept": "The parked events before the new place, which stay parked.",
   "SeekGroupResponse.parkedAgain": "The parked events after the new place. They are no longer parked, and are delivered in their turn.",
-  "SeekGroupResponse.startWarning": "It is set if the start is a time in the future, until which all events are skipped.",
+  "SeekGroupResponse.startWarning": "It is set if the start is a time in the future, or any time with a delay.",
   "StopGroupRequest.name": "The consumer group.",
   "StartGroupRequest.name": "The consumer group.",
   "GetGroupRequest.name": "The consumer group.",

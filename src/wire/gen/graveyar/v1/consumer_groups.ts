@@ -371,7 +371,7 @@ export interface SeekGroupResponse {
   parkedKept: number;
   /** The parked events after the new place. They are no longer parked, and are delivered in their turn. */
   parkedAgain: number;
-  /** It is set if the start is a time in the future, until which all events are skipped. */
+  /** It is set if the start is a time in the future, or any time with a delay. */
   startWarning?: string | undefined;
 }
 

@@ -252,6 +252,20 @@ it.each([
   expect((await cli('seek', name, '--to-end', '--yes')).stderr).toBe('');
 });
 
+it('a parked link shows its target, which a selection does not test', async () => {
+  const { client, failing, settled, cli, parked } = await scene({ stream: 'links' });
+  failing.add('$>');
+  await client.append('a', [{ type: 'good' }]);
+  await client.append('links', [{ type: '$>', data: Buffer.from('0@a') }]);
+  await settled();
+  expect((await cli('parked', 'g')).stdout).toContain('$> 0@a');
+  for (const verb of [['parked'], ['parked', '--summary'], ['replay'], ['discard', '--yes']]) {
+    expect((await cli(...verb, 'g', '--type', 'good')).stderr).toContain('not their targets');
+  }
+  expect((await cli('parked', 'g', '--reason', 'none')).stderr).not.toContain('not their targets');
+  expect(await parked()).toEqual(['links0']);
+});
+
 it('a deletion prints and records the last checkpoint', async () => {
   const { client, append, settled, cli, worker } = await scene({ stream: 'a' });
   await append('a', 'good', 'good');

@@ -5,7 +5,8 @@
 import { InvalidArgumentError } from 'commander';
 import type { Command } from 'commander';
 import { parkedFilterOf } from '../../client/consumer-groups/parked-events.ts';
-import type { ParkedEvent, ParkedFilter, ParkedSelection } from '../../client/index.ts';
+import type { GraveyarClient, ParkedEvent, ParkedFilter, ParkedSelection } from '../../client/index.ts';
+import { LINK_TYPE, linkTarget } from '../../domain/query/derived-stream.ts';
 import { eventTimeOf } from '../events/event-time.ts';
 import { addServerFlags, countArgument, withClient } from '../server-address.ts';
 import type { ServerFlags } from '../server-address.ts';
@@ -44,6 +45,7 @@ export function addParkedCommands(groups: Command, terminal: Terminal): void {
       const count = await client.groups.replay(name, selectionOf(flags), { signal: terminal.interrupted });
       await write(terminal.stdout, `replayed: ${counted(count, 'event')}\n`);
       if (count === 0 && Object.keys(selectionOf(flags)).length > 0) await write(terminal.stderr, NOTHING_REPLAYED);
+      if (count === 0) await noteLinks(client, name, flags, terminal);
     }),
   );
   const discard = groups.command('discard').description('discard parked events for good').argument('<name>');
@@ -60,6 +62,7 @@ export function addParkedCommands(groups: Command, terminal: Terminal): void {
         const { discarded, replayed } = await client.groups.unpark(true, name, { ...selection, releaseHeld }, options);
         await write(terminal.stdout, `discarded: ${counted(discarded, 'event')}\n`);
         if (releaseHeld) await write(terminal.stdout, `released: ${counted(replayed, 'held event')}\n`);
+        if (discarded === 0) await noteLinks(client, name, flags, terminal);
       }),
     );
 }
@@ -111,6 +114,7 @@ async function parked(name: string, flags: ListFlags, terminal: Terminal): Promi
     }
     await flush();
     if (isEmpty && flags.json !== true) terminal.stderr.write(noneFound(flags));
+    if (isEmpty) await noteLinks(client, name, flags, terminal);
   });
 }
 
@@ -125,7 +129,16 @@ async function summary(name: string, flags: ListFlags, terminal: Terminal): Prom
     if (flags.json === true) for (const count of counts) await writeJson(stdout, count);
     else if (rows.length === 0) terminal.stderr.write(noneFound(flags));
     else await write(stdout, `${renderTable(columns, rows)}\n`);
+    if (rows.length === 0) await noteLinks(client, name, flags, terminal);
   });
+}
+
+/** Explains an empty selection among links. Testing targets would make a discard take more. */
+async function noteLinks(client: GraveyarClient, name: string, flags: ParkedFilter, terminal: Terminal): Promise<void> {
+  if ((flags.stream ?? flags.type) === undefined) return;
+  if ((await client.groups.parkedSummary(name, { type: LINK_TYPE, signal: terminal.interrupted })).length === 0) return;
+  const advice = 'find those with "graveyar groups parked", and select by --id';
+  await write(terminal.stderr, `note: --stream and --type test the parked links, and not their targets; ${advice}\n`);
 }
 
 function noneFound(filter: ParkedFilter): string {
@@ -135,12 +148,13 @@ function noneFound(filter: ParkedFilter): string {
 function rowOf({ id, event, attempts, reason, parkedAt }: ParkedEvent): string[] {
   const eventCells = event === null ? ['(removed)', '', ''] : [event.streamId, String(event.revision), event.type];
   const [stream = '', revision = '', type = ''] = eventCells;
+  const link = event?.type === LINK_TYPE ? linkTarget(event.data) : null;
   return [
     String(id),
     parkedAt.toISOString(),
     oneLine(stream, 40),
     revision,
-    oneLine(type, 30),
+    oneLine(link === null ? type : `${type} ${link.revision}@${link.streamId}`, link === null ? 30 : 60),
     String(attempts),
     oneLine(reason, 60),
   ];

@@ -13,6 +13,7 @@ import { Controller } from './controller/controller.ts';
 import { Reconciler } from './controller/reconciler.ts';
 import { ApiClient } from './kubernetes/api-client.ts';
 import { ApiConnection, loadKubeConfig, namespaceOf } from './kubernetes/api-connection.ts';
+import { checkedClock } from './kubernetes/checked-clock.ts';
 import { EventRecorder } from './kubernetes/event-recorder.ts';
 import { LeaseElection } from './kubernetes/lease-election.ts';
 import { podAddress } from './observe/members/query-members.ts';
@@ -98,9 +99,10 @@ interface Parts {
 }
 
 function assemble(settings: OperatorSettings, environment: OperatorEnvironment, ended: AbortSignal): Parts {
-  const { logger, clock, version, addressOf = podAddress, afterAction } = environment;
+  const { logger, version, addressOf = podAddress, afterAction } = environment;
+  const clock = checkedClock(environment.clock, logger);
   const kubeConfig = loadKubeConfig(settings.kubeconfig);
-  const connection = new ApiConnection(kubeConfig, clock, `graveyar-db-operator/${version}`);
+  const connection = new ApiConnection(kubeConfig, clock, `graveyar-db-operator/${version}`, clock.compare);
   const api = new ApiClient(connection, { fieldManager: FIELD_MANAGER, deadlineMillis: settings.callTimeout });
   const dependencies = { api, clock, random: randomFraction, logger };
   const instance = settings.identity ?? hostname();

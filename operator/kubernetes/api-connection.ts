@@ -86,13 +86,16 @@ export class ApiConnection {
   readonly #config: KubeConfig;
   readonly #clock: Clock;
   readonly #userAgent: string;
+  readonly #onDate: ((date: string | undefined) => void) | undefined;
   #pool: { readonly dispatcher: Dispatcher; readonly since: number } | null = null;
   #closed = false;
 
-  constructor(config: KubeConfig, clock: Clock, userAgent: string) {
+  /** `onDate` gets the header `Date` of each response. */
+  constructor(config: KubeConfig, clock: Clock, userAgent: string, onDate?: (date: string | undefined) => void) {
     this.#config = config;
     this.#clock = clock;
     this.#userAgent = userAgent;
+    this.#onDate = onDate;
   }
 
   /** The JSON response. Rejects with {@link ApiError} or the signal's reason. */
@@ -169,7 +172,9 @@ export class ApiConnection {
     const dispatcher = this.#pooled(context.getDispatcher());
     if (dispatcher !== undefined) context.setDispatcher(dispatcher);
     try {
-      return await transport.send(context).toPromise();
+      const response = await transport.send(context).toPromise();
+      this.#onDate?.(response.headers['date']);
+      return response;
     } catch (error) {
       signal.throwIfAborted();
       if (this.#pool?.dispatcher === dispatcher) this.#retirePool();

@@ -122,7 +122,7 @@ function waitOf(
 ): ObservedClaim['expansion'] {
   const since = (wanted: string): string | undefined =>
     conditions.find(({ type, status }) => type === wanted && status === 'True')?.lastTransitionTime;
-  const isLate = (time = ''): boolean => Date.parse(now) - Date.parse(time) >= EXPANSION_MILLIS;
+  const isLate = (time = ''): boolean => Math.abs(Date.parse(now) - Date.parse(time)) >= EXPANSION_MILLIS;
   const grownAt = since('FileSystemResizePending');
   if (grownAt === undefined) return isLate(askedAt ?? since('Resizing')) ? 'overdue' : undefined;
   if (pod === undefined) return 'awaits-pod';

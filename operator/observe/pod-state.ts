@@ -1,5 +1,6 @@
 /**
  * Derives the state of a pod from its status. Knows nothing of the member inside.
+ * A time far in the future counts as old, because the node's clock was ahead then.
  */
 import { EXIT } from '../../src/exit/exit-code.ts';
 import type { ObservedPod } from '../plan/observed.ts';
@@ -55,7 +56,7 @@ export function podStateOf(pod: Pod, context?: PodContext): State {
 
 function readinessOf({ status }: Pod, { state }: State, now: number): Partial<State> {
   const { lastTransitionTime = '', message = '' } = status?.conditions?.find(({ type }) => type === 'Ready') ?? {};
-  const readinessMillis = now - Date.parse(lastTransitionTime);
+  const readinessMillis = Math.abs(now - Date.parse(lastTransitionTime));
   return {
     ...(!Number.isNaN(readinessMillis) && { readinessMillis }),
     ...(state === 'running' && message !== '' && { unreadyCause: message.slice(0, MESSAGE_LENGTH_MAX) }),
@@ -70,7 +71,9 @@ function serverState(pod: State, { state = {}, lastState = {}, ready }: Containe
   return {
     ...(lastTermination === null ? {} : { lastTermination }),
     ...(isUnready && ready === true ? { serverReady: true } : {}),
-    ...(isUnready && now - Date.parse(state.running?.startedAt ?? '') >= START_MILLIS ? { overdue: true } : {}),
+    ...(isUnready && Math.abs(now - Date.parse(state.running?.startedAt ?? '')) >= START_MILLIS
+      ? { overdue: true }
+      : {}),
   };
 }
 
@@ -153,7 +156,7 @@ function initStateOf({ name, state = {}, lastState = {} }: ContainerStatus, now:
   if (ended !== undefined) {
     const isOfRestore = name === INIT_CONTAINER.restore && ended.exitCode !== 0;
     const correctable = isOfRestore ? ({ restoreFailed: true } as const) : {};
-    const hasResumed = now - Date.parse(state.running?.startedAt ?? '') >= RESUMED_MILLIS;
+    const hasResumed = Math.abs(now - Date.parse(state.running?.startedAt ?? '')) >= RESUMED_MILLIS;
     if (hasResumed) return { state: 'starting', error: null, ...correctable };
     return {
       state: 'failing',

@@ -28,7 +28,7 @@ export function backupStatus(
   const isRecent =
     before?.lineage === window.lineage &&
     before.restorableFrom === window.restorableFrom &&
-    Date.parse(now) - Date.parse(before.restorableTo) < WINDOW_MILLIS;
+    Math.abs(Date.parse(now) - Date.parse(before.restorableTo)) < WINDOW_MILLIS;
   return { backup: isRecent ? before : window };
 }
 

@@ -81,7 +81,8 @@ function advanceMove(facts: MoveFacts, recorded: NextTls['tls'], isBroken: boole
   const awaitsClients =
     !staysTrusted(facts, secrets.client, wanted.client) && Date.parse(now) - Date.parse(begun.since) < CLIENTS_MILLIS;
   const phase = isBroken || (isDone && !awaitsClients) ? 'Switching' : begun.phase;
-  return { tls: { secrets, move: { ...begun, phase, to: wanted } }, error: null };
+  const since = begun.since > now ? now : begun.since;
+  return { tls: { secrets, move: { ...begun, since, phase, to: wanted } }, error: null };
 }
 
 /** Returns what is left to do for the certificates of the spec, or null if nothing is left. */

@@ -8,7 +8,7 @@
  * LeaderInZone: the leader runs in `spec.scheduling.leaderZone`.
  * Ready, Reconciling and Stalled summarise the first three.
  *
- * `lastTransitionTime` changes only with the status of a condition.
+ * `lastTransitionTime` changes only with the status of a condition, or if it is in the future.
  */
 import type { ClusterCondition } from '../api/cluster-status.ts';
 import type { PlannedEvent, Problem, ConditionState, ConditionEntries } from './action.ts';
@@ -57,7 +57,8 @@ export function withTransitionTimes(
 ): ClusterCondition[] {
   return entries.map(([type, condition]) => {
     const before = (resource.status.conditions ?? []).find((one) => one.type === type);
-    const lastTransitionTime = before?.status === condition.status ? before.lastTransitionTime : now;
+    const isKept = before?.status === condition.status && before.lastTransitionTime <= now;
+    const lastTransitionTime = isKept ? before.lastTransitionTime : now;
     const message = condition.message.slice(0, MESSAGE_LENGTH_MAX);
     return { type, ...condition, message, lastTransitionTime, observedGeneration: resource.generation };
   });

@@ -31,7 +31,8 @@ export function planForInvalid({ metadata, status }: UnreadObject, problem: stri
   ] as const;
   const conditions = entries.map((condition): ClusterCondition => {
     const known = (before.conditions ?? []).find(({ type }) => type === condition.type);
-    const lastTransitionTime = known?.status === condition.status ? known.lastTransitionTime : now;
+    const isKept = known?.status === condition.status && known.lastTransitionTime <= now;
+    const lastTransitionTime = isKept ? known.lastTransitionTime : now;
     return { ...condition, reason: REASON, lastTransitionTime, observedGeneration: generation };
   });
   return {

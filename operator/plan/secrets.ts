@@ -109,10 +109,12 @@ function certificateTasks(
   hosts: readonly string[],
   now: number,
 ): SecretTask[] {
-  if (authority === null || authority.until <= now) return ['create-authority', 'issue-certificate'];
-  const isEnding = ownsAuthority && authority.until - now < AUTHORITY_RENEWAL_MILLIS;
-  const renewal: SecretTask[] = isEnding ? ['renew-authority'] : [];
-  if (certificate === null || !certificate.isCurrent || isHalfOver(certificate, now) || !hasHosts(certificate, hosts)) {
+  // The operator's authority keeps its key even if it has expired, because the time may be wrong.
+  if (authority === null || (!ownsAuthority && authority.until <= now))
+    return ['create-authority', 'issue-certificate'];
+  const isRenewed = ownsAuthority && (authority.from > now || authority.until - now < AUTHORITY_RENEWAL_MILLIS);
+  const renewal: SecretTask[] = isRenewed ? ['renew-authority'] : [];
+  if (certificate === null || !certificate.isCurrent || isDue(certificate, now) || !hasHosts(certificate, hosts)) {
     return [...renewal, 'issue-certificate'];
   }
   const wanted = trustedAuthorityIds(authority, trusted, now);
@@ -120,8 +122,9 @@ function certificateTasks(
   return isComplete && renewal.length === 0 ? [] : [...renewal, 'write-bundle'];
 }
 
-function isHalfOver({ from, until }: ObservedCertificate, now: number): boolean {
-  return now >= from + (until - from) / 2;
+/** A certificate that has not begun was issued while a clock was ahead. */
+function isDue({ from, until }: ObservedCertificate, now: number): boolean {
+  return now < from || now >= from + (until - from) / 2;
 }
 
 function hasHosts({ hosts }: ObservedCertificate, wanted: readonly string[]): boolean {

@@ -10,9 +10,12 @@ import { systemClock } from '../../src/lib/clock.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { testTls } from '../support/test-certificate.ts';
 
-it('uses HTTP/1.1, although the server offers HTTP/2', async () => {
+const DATE = 'Mon, 04 May 2026 03:02:01 GMT';
+
+it('uses HTTP/1.1, although the server offers HTTP/2, and reports its time', async () => {
   const tls = { cert: Buffer.from(testTls.cert), key: Buffer.from(testTls.key) };
   const server = createSecureServer({ ...tls, allowHTTP1: true }, ({ httpVersion }, response) => {
+    response.setHeader('Date', DATE);
     response.end(JSON.stringify(httpVersion));
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -31,8 +34,10 @@ it('uses HTTP/1.1, although the server offers HTTP/2', async () => {
   };
   const path = join(directory.path, 'kubeconfig');
   writeFileSync(path, JSON.stringify(config));
-  const connection = new ApiConnection(loadKubeConfig(path), systemClock, 'test');
+  const dates: unknown[] = [];
+  const connection = new ApiConnection(loadKubeConfig(path), systemClock, 'test', (date) => dates.push(date));
   onTestFinished(() => connection.close());
   const limits = { signal: new AbortController().signal, deadlineMillis: 60_000 };
   expect(await connection.request({ method: 'GET', path: '/version' }, limits)).toBe('1.1');
+  expect(dates).toEqual([DATE]);
 });

@@ -73,6 +73,7 @@ const WALL_CLOCK_READERS = new Set([
   'operator/controller/reconciler.ts',
   'operator/declared/report-result.ts',
   'operator/declared/user-reconciler.ts',
+  'operator/kubernetes/checked-clock.ts',
   'operator/kubernetes/event-recorder.ts',
   'operator/kubernetes/lease-election.ts',
 ]);

@@ -40,6 +40,6 @@ export function problemOf(
     return { reason: 'ReceiverUnavailable', message };
   }
   const isAdvancing = work.isAtEvent !== true && work.position > probation.position;
-  if (work.isIdle || (isAdvancing && now - probation.since >= SEARCH_MILLIS)) return null;
+  if (work.isIdle || (isAdvancing && Math.abs(now - probation.since) >= SEARCH_MILLIS)) return null;
   return { reason: 'InProgress', message: 'the object is saved, but has not handled its first waiting event yet' };
 }

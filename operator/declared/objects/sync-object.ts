@@ -148,7 +148,7 @@ async function save(
 
 /** Returns the time of the next check. The longer a wait has lasted, the later that is. */
 export function checkAgainAt(now: number, since: number): number {
-  return now + 1000 + (now - since) / 4;
+  return now + 1000 + Math.abs(now - since) / 4;
 }
 
 /** Returns the result for an object that is as declared, and stores its ownership record. */

@@ -205,7 +205,7 @@ function recordOf({ now, resource }: Observed, { claim, pod, answer }: Instance)
   if (known === null && (pod?.state !== 'ready' || resource.standby?.promote !== undefined)) return {};
   const { lagSeconds } = answer;
   const until = new Date(Date.parse(now) - lagSeconds * 1000).toISOString().replace('.000', '');
-  const isNewer = known === null || until > known.completeUntil;
+  const isNewer = known === null || until > known.completeUntil || known.completeUntil > now;
   return { lagSeconds, completeUntil: isNewer ? until : known.completeUntil, claimUid: claim.uid };
 }
 

@@ -68,6 +68,7 @@ it.each<[Partial<Work>, number, boolean]>([
   [{ handled: 6 }, 0, true],
   [{ position: 10 }, 59_999, false],
   [{ position: 10 }, 60_000, true],
+  [{ position: 10 }, -60_000, true],
   [{ position: 10, isAtEvent: true }, 60_000, false],
   [{}, 60_000, false],
 ])('a catch-up that shows %j after %i ms is ready: %s', (change, now, isReady) => {

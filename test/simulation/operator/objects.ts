@@ -164,6 +164,8 @@ export class World {
   readonly history: string[] = [];
   bootstraps = 0;
   seconds = 0;
+  /** Returns the time that the operator believes, in milliseconds since the epoch. */
+  operatorMillis = (): number => this.seconds * 1000;
   #serial = 0;
 
   constructor(seed: number, replicas: number) {

@@ -29,7 +29,7 @@ export function observe(world: World, seen: Seen, deaf: ReadonlySet<string> = ne
   const labelledClaims = claims.filter(({ unlabelled }) => !unlabelled);
   const members = new Set([...seen.statefulSets.statefulSets.keys(), ...labelledPods.map(({ member }) => member)]);
   return {
-    now: new Date(world.seconds * 1000).toISOString().replace('.000', ''),
+    now: new Date(world.operatorMillis()).toISOString().replace('.000', ''),
     freshClusterId: `cluster-${world.serial()}`,
     resource: {
       ...resource,

@@ -103,6 +103,14 @@ describe('a pod', () => {
     expect(podStateOf(ended).error).toBe('Error (exit code 70): disk full');
   });
 
+  it('does not stay young because the clock of its node was ahead', () => {
+    const ahead = '2026-07-04T00:00:00Z';
+    const conditions = [{ type: 'Ready', status: 'False', lastTransitionTime: ahead }];
+    const pod = podWith({ state: { running: { startedAt: ahead } } }, { conditions });
+    const state = podStateOf(pod, { now: '2026-07-03T00:00:00Z', podErrors: new Map() });
+    expect(state).toMatchObject({ overdue: true, readinessMillis: 86_400_000 });
+  });
+
   it('reports the error at the end of its log, even while it waits for a restart', () => {
     const log = '{"level":"info","message":"starting"}\n'.repeat(20);
     for (const last of ['graveyar: /data belongs to owner a\nadvice', '{"level":"error"}']) {

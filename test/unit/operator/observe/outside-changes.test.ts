@@ -38,6 +38,7 @@ it('knows who has asked for an expansion, and whether that very request is late 
   };
   expect(seen('2k', EXPANSION_MILLIS - 1)).toEqual([true, undefined]);
   expect(seen('2k', EXPANSION_MILLIS)).toEqual([true, 'overdue']);
+  expect(seen('2k', -EXPANSION_MILLIS)).toEqual([true, 'overdue']);
   const failed = {
     allocatedResources: { storage: '3k' },
     allocatedResourceStatuses: { storage: 'ControllerResizeInfeasible' },

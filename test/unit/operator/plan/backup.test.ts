@@ -115,6 +115,7 @@ describe('the status of a cluster that archives', () => {
     const recent = { restorableTo: '2026-05-04T03:01:01.001Z' };
     expect(after(recent)).toMatchObject(recent);
     expect(after({ restorableTo: '2026-05-04T03:01:01.000Z' })).toEqual(window);
+    expect(after({ restorableTo: '2026-07-04T00:00:00.000Z' })).toEqual(window);
     expect(after({ ...recent, restorableFrom: '2026-04-01T00:00:00.000Z' })).toEqual(window);
   });
 

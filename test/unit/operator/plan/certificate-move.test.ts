@@ -145,3 +145,10 @@ describe('a move', () => {
     expect(status.conditions?.find(({ type }) => type === 'Progressing')).toMatchObject({ status: 'True' });
   });
 });
+
+it('a move that began while the clock was ahead waits only the usual time', () => {
+  const begun = next({ secrets: names('a') }, names('b'), { now: at(1000 * CLIENTS_MILLIS) }).tls;
+  const corrected = next(begun, names('b')).tls;
+  const phaseAt = (millis: number) => next(corrected, names('b'), { now: at(millis) }).tls.move?.phase;
+  expect([phaseAt(CLIENTS_MILLIS - 1), phaseAt(CLIENTS_MILLIS)]).toEqual(['Trusting', 'Switching']);
+});

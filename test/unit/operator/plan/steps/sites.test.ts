@@ -74,6 +74,11 @@ describe('a standby', () => {
     expect(planned(scene).status.conditions).toContainEqual(expect.objectContaining({ type: 'Stalled', status }));
   });
 
+  it('corrects progress that a wrong clock has recorded', () => {
+    const status = { standby: { ...COMPLETE.standby, completeUntil: '2026-07-04T00:00:00Z' } };
+    expect(planned({ ...following(standby()), status }).status.standby?.completeUntil).toBe('2026-05-04T03:02:00Z');
+  });
+
   it('shows its lag only while it reports it', () => {
     const { status } = planned(following(standby({ lagSeconds: 121 })));
     expect(status.standby).toEqual({ ...COMPLETE.standby, lagSeconds: 121 });

@@ -160,8 +160,9 @@ export class StoreUsers {
   }
 
   /**
-   * Returns `held`, or a new token if `held` is unknown to the store or due for renewal. `now` is
-   * in milliseconds.
+   * Returns `held`, or a new token if `held` is unknown to the store or due for renewal. A token is
+   * also due if it lasts far too long, because the store's clock was ahead. The store's clock must
+   * confirm either finding. `now` is in milliseconds.
    */
   async tokenFor(
     user: GraveyarUser,
@@ -176,11 +177,21 @@ export class StoreUsers {
     };
     const valid = this.#validOf(user, held);
     const current = valid.find(({ id }) => id === held?.ids[0]);
-    if (held !== null && current?.description === description && now < times(current).renewAt) {
-      return { ...held, ...times(current) };
-    }
+    const kept = held !== null && current?.description === description ? { ...held, ...times(current) } : null;
+    const age = kept === null ? 0 : now + validMillis - kept.expiresAt.getTime();
+    if (kept !== null && Math.abs(age) < validMillis / 2) return kept;
     const token = await this.#access.createToken(userName(user), { ...this.#call(), description, validMillis });
-    const ids = [token, ...valid].slice(0, HELD_TOKENS_MAX).map(({ id }) => id);
+    // Only the expiry of a new token shows the store's time, and so the age by the store's clock.
+    const ageInStore = token.expiresAt.getTime() - (kept?.expiresAt.getTime() ?? 0);
+    if (kept !== null && ageInStore * Math.sign(age) < validMillis / 4) {
+      await this.#access.revokeToken(token.id, this.#call());
+      return { ...kept, renewAt: now + validMillis / 8 };
+    }
+    const isTooLong = (one: Token): boolean => one.description === description && one.expiresAt > token.expiresAt;
+    const earlier = valid.filter((one) => one === current || !isTooLong(one)).map(({ id }) => id);
+    // A store whose clock is ahead does not list tokens that are valid again afterwards.
+    const unlisted = (held?.ids ?? []).filter((id) => !valid.some((one) => one.id === id));
+    const ids = [token.id, ...earlier, ...unlisted].slice(0, HELD_TOKENS_MAX);
     return { secret: token.secret, ids, ...times(token) };
   }
 

@@ -67,7 +67,7 @@ interface SyncProgress {
 export class UserReconciler {
   readonly #options: UserReconcilerOptions;
   readonly #users: UserCaches;
-  /** The last sync, by cluster. `dueAt` is in milliseconds since the epoch. */
+  /** The last sync, by cluster. `dueAt` is in monotonic milliseconds. */
   readonly #synced = new Map<string, { readonly inputs: string; readonly dueAt: number }>();
   /** The progress of each cluster, by its key. */
   readonly #progress = new Map<string, SyncProgress>();
@@ -144,7 +144,7 @@ export class UserReconciler {
   }
 
   #pauseMillis(key: string, users: number): number {
-    const untilDue = (this.#synced.get(key)?.dueAt ?? Infinity) - this.#options.clock.nowMicros() / 1000;
+    const untilDue = (this.#synced.get(key)?.dueAt ?? Infinity) - this.#options.clock.monotonicMillis();
     return Math.max(RETRY_MILLIS, Math.min(Math.ceil(untilDue), POLL_MILLIS), users * POLL_MILLIS_PER_USER);
   }
 
@@ -162,7 +162,7 @@ export class UserReconciler {
     this.#synced.delete(key);
     const { cluster } = validCluster(object);
     const readOnly = readOnlyReason(cluster);
-    const now = clock.nowMicros() / 1000;
+    const [now, began] = [clock.nowMicros() / 1000, clock.monotonicMillis()];
     if (readOnly !== null) {
       this.#progressOf(key, cluster).pendingSince = null;
       const authority = await this.#authorityFor(cluster, own, limits());
@@ -182,7 +182,7 @@ export class UserReconciler {
     const inputsWith = (hash: string | null): string =>
       JSON.stringify([versions, cluster.status?.clusterId, authority, hash]);
     const inputs = inputsWith(wanted);
-    if (last?.inputs === inputs && now < last.dueAt) {
+    if (last?.inputs === inputs && began < last.dueAt) {
       this.#synced.set(key, last);
       return;
     }
@@ -202,13 +202,13 @@ export class UserReconciler {
         clients && (await syncObjects({ ...sync, ...clients, clock }, declared, progress.nextObject ?? 0, results));
     } catch (error) {
       if (!(error instanceof UnauthenticatedError)) throw error;
-      this.#synced.set(key, { inputs, dueAt: now + countRefusal(progress) });
+      this.#synced.set(key, { inputs, dueAt: began + countRefusal(progress) });
       throw new Error(`the leader may not have applied the admin Secret yet: ${error.message}`, { cause: error });
     } finally {
       clients?.admin.close();
     }
     if (own.length > 0) observer.acted('sync-users', 'done');
-    const dues = [...results.values()].map(({ dueAt = Infinity }) => Math.min(dueAt, now + SYNC_MILLIS));
+    const dues = [...results.values()].map(({ dueAt = Infinity }) => began + Math.min(dueAt - now, SYNC_MILLIS));
     if (progress.nextObject === null)
       this.#synced.set(key, { inputs: inputsWith(progress.hash), dueAt: Math.min(...dues) });
   }
@@ -276,5 +276,5 @@ interface ClientTls {
 
 /** Returns since when the store lacks the access whose hash is `wanted`, or null if it has it. */
 function pendingSince(progress: SyncProgress, wanted: string | null, now: number): number | null {
-  return progress.hash === null || progress.hash === wanted ? null : (progress.pendingSince ?? now);
+  return progress.hash === null || progress.hash === wanted ? null : Math.min(progress.pendingSince ?? now, now);
 }

@@ -85,7 +85,8 @@ export interface SyncResult {
 export function userStatusOf({ kind, metadata, status = {} }: UserObject, result: SyncResult, now: string): UserStatus {
   const { reason, message, statusFields = kind === USER_KIND ? status : {} } = result;
   const observedGeneration = metadata?.generation ?? 0;
-  const before = status.conditions?.find(({ type }) => type === 'Ready');
+  const past = status.conditions?.filter(({ lastTransitionTime }) => lastTransitionTime <= now);
+  const before = past?.find(({ type }) => type === 'Ready');
   const ready = {
     type: 'Ready',
     status: READY[reason],
@@ -96,7 +97,7 @@ export function userStatusOf({ kind, metadata, status = {} }: UserObject, result
   };
   const { stalls = MISTAKES.has(reason) ? 'at-once' : 'never' } = result;
   const isStalled = stalls === 'at-once' || (stalls === 'if-lasting' && hasLasted(before, ready, now));
-  const since = status.conditions?.find(({ type }) => type === 'Stalled')?.lastTransitionTime ?? now;
+  const since = past?.find(({ type }) => type === 'Stalled')?.lastTransitionTime ?? now;
   const stalled: Condition = { ...ready, type: 'Stalled', status: 'True', lastTransitionTime: since };
   return { ...statusFields, observedGeneration, conditions: isStalled ? [ready, stalled] : [ready] };
 }

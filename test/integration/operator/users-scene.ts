@@ -67,6 +67,8 @@ function merged(target: unknown, patch: unknown): unknown {
 /** The cluster `shop/orders`, and its users. It ends with the test. */
 export class UsersScene {
   readonly api = new MergingApi();
+  /** How many seconds the clocks of the operator and of the store are wrong. */
+  skew = { operator: 0, store: 0 };
   #aheadMillis = 0;
   #version = 1_000;
   #address = '';
@@ -75,8 +77,8 @@ export class UsersScene {
   #spec: Partial<ClusterSpecInput> = { security: { mode: 'Required' } };
   readonly #ended = new AbortController();
   readonly #clock: Clock = {
-    ...systemClock,
-    nowMicros: () => systemClock.nowMicros() + this.#aheadMillis * 1000,
+    ...this.#clockOf('operator'),
+    monotonicMillis: () => systemClock.monotonicMillis() + this.#aheadMillis,
   };
   readonly #world = { api: this.api, clock: this.#clock, logger: silentLogger, random: () => 0 };
   readonly #watching = { ...this.#world, namespaces: null, changed: () => undefined };
@@ -129,7 +131,7 @@ export class UsersScene {
     };
     const service = await startSecured(
       { tls },
-      { clock: this.#clock },
+      { clock: this.#clockOf('store') },
       {},
       (access) => new Webhooks({ ...parts, access }),
     );
@@ -267,6 +269,11 @@ export class UsersScene {
     const client = new GraveyarClient(this.#address, { tls, credentials, discover: false });
     onTestFinished(() => client.close());
     return client;
+  }
+
+  #clockOf(who: keyof UsersScene['skew']): Clock {
+    const nowMicros = (): number => systemClock.nowMicros() + this.#aheadMillis * 1000 + this.skew[who] * 1e6;
+    return { ...systemClock, nowMicros };
   }
 
   #cluster(): GraveyarCluster {

@@ -181,15 +181,25 @@ function describeEnd(ended: {
   const advice = ended.exitCode === EXIT.disk ? '; if its volume is too small, raise spec.storage.size' : '';
   return describe(
     `${ended.reason ?? 'Ended'} (exit code ${ended.exitCode ?? 'unknown'}${advice})`,
-    isOutOfMemory ? 'it ran out of memory; raise the memory in spec.resources' : lastMessage(ended.message ?? ''),
+    isOutOfMemory
+      ? 'it ran out of memory; raise the memory in spec.resources'
+      : causeIn(ended.message ?? '', ended.exitCode),
   );
 }
 
-/** The termination message is the end of the log. The reason follows its JSON or progress lines. */
-function lastMessage(log: string): string {
+/** The exit codes of SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE and SIGSEGV. */
+const CRASHES: ReadonlySet<number> = new Set([132, 133, 134, 135, 136, 139]);
+
+/**
+ * The termination message is the end of the log. The reason follows its JSON or progress lines. The
+ * last of these lines is the reason only if the process has chosen to exit.
+ */
+function causeIn(log: string, exitCode = 0): string {
+  const isSignal = exitCode > 128;
+  if (isSignal && !CRASHES.has(exitCode)) return 'it was stopped from outside';
   const lines = log.trim().split('\n');
   const start = lines.findLastIndex((line) => line.startsWith('{') || line.includes(' events restored ')) + 1;
-  return lines.slice(Math.min(start, lines.length - 1)).join('\n');
+  return lines.slice(isSignal ? start : Math.min(start, lines.length - 1)).join('\n');
 }
 
 const MESSAGE_LENGTH_MAX = 500;

@@ -86,7 +86,7 @@ export function unhealthyReason({
   const own = unavailableReason(instance);
   if (!present) return reportedHealthy ? `${own}, but the leader reports it as healthy` : own;
   if (reportedHealthy || quarantine !== null || instance?.pod?.state !== 'ready' || instance.pod.deleting) return own;
-  if (stuck !== null) return stuckReason(stuck);
+  if (stuck !== null) return stuckReason(stuck, instance);
   return `${own}, and ${active === true ? 'has not caught up' : 'does not answer the leader'}`;
 }
 

@@ -17,12 +17,12 @@ import { majority } from './cluster-view.ts';
 import type { ClusterView } from './cluster-view.ts';
 import { hasFailed } from './subreconciler.ts';
 import type { Decision, ReconcileState } from './subreconciler.ts';
-import { mayHaveLeader } from './report/quorum-lost.ts';
+import { leaderWithoutPod, mayHaveLeader } from './report/quorum-lost.ts';
 import { readinessConditions, summaryOf } from './report/readiness.ts';
 import { primaryConditions } from './standby/primary.ts';
 import { warningConditions } from './report/warnings.ts';
 import { volumeWarnings } from './volumes/volume-findings.ts';
-import { unreadyCause } from './instance.ts';
+import { mayBeBlocked, unreadyCause } from './instance.ts';
 
 /** The API server accepts no longer message in a condition. */
 const MESSAGE_LENGTH_MAX = 32_768;
@@ -94,8 +94,14 @@ function available(state: ReconcileState, view: ClusterView | null): ConditionSt
       message: 'the operator cannot query the members: a Secret is unreadable',
     };
   }
+  const followed = leaderWithoutPod(state, observed.resource.status.clusterId);
+  if (followed !== null) {
+    const message = `members still follow ${followed}, but its pod does not serve`;
+    return { status: 'False', reason: 'LeaderNotReady', message };
+  }
   if (mayHaveLeader(state, observed.resource.status.clusterId)) {
-    const message = 'the operator reaches too few members to confirm a leader; check network policies';
+    const advice = [...state.instances.values()].some(mayBeBlocked) ? '; check network policies' : '';
+    const message = `the operator reaches too few members to confirm a leader${advice}`;
     return { status: 'Unknown', reason: 'MembersUnreachable', message };
   }
   return { status: 'False', reason: 'NoLeader', message: 'no leader has a majority' };

@@ -120,6 +120,11 @@ export function isRunningButUnreachable({ pod, answer }: Instance): boolean {
   return answer.kind === 'unreachable' && (pod?.state === 'ready' || pod?.state === 'running');
 }
 
+/** Returns whether a network policy could explain the member's silence. */
+export function mayBeBlocked(instance: Instance): boolean {
+  return isRunningButUnreachable(instance) && instance.pod?.deleting === false;
+}
+
 /** Returns whether the member receives a snapshot that advances. Otherwise it would be stuck. */
 export function isSeeding(instance: Instance | undefined): boolean {
   const answer = instance?.answer;
@@ -127,9 +132,16 @@ export function isSeeding(instance: Instance | undefined): boolean {
   return answer.snapshot !== undefined && answer.stuck === undefined;
 }
 
-/** Explains the cause that a stuck member reports. */
-export function stuckReason(cause: string): string {
-  return `it is stuck: ${describeStuck(cause)}`;
+/** Explains the member's full disk, or returns null if it has room or does not say. */
+export function fullDiskReason(instance: Instance | undefined): string | null {
+  const answer = instance?.answer;
+  if (answer?.kind === 'unreachable' || (answer?.disk?.level ?? 'ample') === 'ample') return null;
+  return 'its disk is full; raise spec.storage.size, or see the condition Warning if the volume should grow by itself';
+}
+
+/** Explains the cause that a stuck member reports. A full disk looks like a slow link to it. */
+export function stuckReason(cause: string, instance: Instance | undefined): string {
+  return `it is stuck: ${(cause === 'leader' ? null : fullDiskReason(instance)) ?? describeStuck(cause)}`;
 }
 
 /** Why the member does not answer or is not healthy, in one phrase. */
@@ -158,7 +170,7 @@ function serverReason(instance: Instance): string {
   const { pod, claim, answer } = instance;
   if (answer.kind === 'unreachable') return `the operator cannot reach it: ${answer.reason}`;
   if (answer.kind === 'member' && answer.quarantine !== null) return `it is quarantined (${answer.quarantine.text})`;
-  if (answer.stuck !== undefined) return stuckReason(answer.stuck);
+  if (answer.stuck !== undefined) return stuckReason(answer.stuck, instance);
   if (answer.snapshot !== undefined) return `it is receiving a snapshot (${answer.snapshot})`;
   if (answer.kind === 'waiting') return 'it waits to join, with an empty volume';
   if (answer.notReady !== undefined) return `it is not ready: ${answer.notReady}`;

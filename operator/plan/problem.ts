@@ -14,8 +14,8 @@ import { clusterIdsOf } from './steps/bootstrap.ts';
 import { fullStopRefusal } from './steps/full-stop.ts';
 import { isReplaceable } from './steps/lost-volume.ts';
 import { lateCorrection, restoreFailure } from './steps/restore.ts';
-import { lacksVolumes, mayHaveLeader, quorumLost, RESTORE_ADVICE } from './report/quorum-lost.ts';
-import { answerIn, isFailing, isForeign, isSeeding, unavailableReasons } from './instance.ts';
+import { lacksVolumes, leaderWithoutPod, mayHaveLeader, quorumLost, RESTORE_ADVICE } from './report/quorum-lost.ts';
+import { answerIn, isFailing, isForeign, isSeeding, mayBeBlocked, unavailableReasons } from './instance.ts';
 import { lowMemory } from './report/warnings.ts';
 import { expansionStuck } from './volumes/volume-findings.ts';
 
@@ -147,8 +147,14 @@ function noLeader(state: ReconcileState, clusterId: string): Problem | null {
   if (observed.secretError !== null) return null;
   const { status } = observed.resource;
   const all = [...instances.values()];
+  const followed = leaderWithoutPod(state, clusterId);
+  if (followed !== null) {
+    const message = `members still follow ${followed}, but its pod does not serve. ${unavailableReasons(all)}. If this lasts, the server of a deleted pod may still run on its node: stop it, or shut down that node`;
+    return { reason: 'MembersUnreachable', message, persistent: all.some(isFailing) };
+  }
   if (mayHaveLeader(state, clusterId)) {
-    const message = `the operator cannot confirm a leader, but the cluster may be serving. ${unavailableReasons(all)}. Check the nodes, the certificates, and the network policies between the operator and the pods`;
+    const advice = '. Check the nodes, the certificates, and the network policies between the operator and the pods';
+    const message = `the operator cannot confirm a leader, but the cluster may be serving. ${unavailableReasons(all)}${all.some(mayBeBlocked) ? advice : ''}`;
     return { reason: 'MembersUnreachable', message };
   }
   const hasData = all.some(({ answer }) => answer.kind === 'member' && answer.clusterId === clusterId);

@@ -72,6 +72,21 @@ export function mayHaveLeader(state: ReconcileState, clusterId: string): boolean
   return isAnyReady && (answers.length === 0 || led.length > 0);
 }
 
+/**
+ * Returns the silent leader that a majority may still follow, although its pod is deleted or does
+ * not serve. Its server has just ended, or has outlived its pod.
+ */
+export function leaderWithoutPod(state: ReconcileState, clusterId: string): string | null {
+  if (state.observed.unlabelled.some(({ object }) => object === 'pod')) return null;
+  const voters = votersOf(state, clusterId);
+  const leaders = voters.flatMap(({ answer }) => answer?.members.find(({ id }) => id === answer.leaderId)?.name ?? []);
+  const found = voters.find(({ name, instance }) => {
+    if (instance?.answer.kind !== 'unreachable' || (isServerReady(instance) && !instance.pod?.deleting)) return false;
+    return leaders.filter((leader) => leader === name).length >= Math.max(1, majority(voters.length) - 1);
+  });
+  return found?.name ?? null;
+}
+
 function advice(state: ReconcileState, clusterId: string): string {
   const voters = votersOf(state, clusterId);
   const working = voters.filter(

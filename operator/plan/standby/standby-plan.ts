@@ -15,7 +15,7 @@ import { podsStuckTerminating, secretUnreadable } from '../problem.ts';
 import { inactivePlan } from '../report/inactive-plan.ts';
 import { hiddenClaims } from '../rules.ts';
 import type { Instance } from '../instance.ts';
-import { isFailing, isSeeding, needsRestart, standbyInstance, unavailableReason } from '../instance.ts';
+import { fullDiskReason, isFailing, isSeeding, needsRestart, standbyInstance, unavailableReason } from '../instance.ts';
 import { statusOf } from '../status.ts';
 import type { StatusPatch } from '../steps/bootstrap.ts';
 import { updateNext } from '../steps/rolling-update.ts';
@@ -231,6 +231,7 @@ function replicatingOf(observed: Observed, instance: Instance): ConditionState {
   if (answer.leaderId === null) return no('PrimaryUnreachable', `${cause}. The primary may still be serving`);
   if (pod?.state !== 'ready') return no('StandbyBehind', cause);
   if (answer.lagSeconds === undefined) return no('StandbyUnusable', `${name} must be a learner of 0.5.0 or later`);
-  if (answer.lagSeconds > LAG_SECONDS_MAX) return no('StandbyBehind', `${name} is over ${LAG_SECONDS_MAX} s behind`);
+  const behind = [`${name} is over ${LAG_SECONDS_MAX} s behind`, fullDiskReason(instance) ?? []].flat().join(': ');
+  if (answer.lagSeconds > LAG_SECONDS_MAX) return no('StandbyBehind', behind);
   return { status: 'True', reason: 'StandbyCurrent', message: `${name} follows cluster ${answer.clusterId}` };
 }

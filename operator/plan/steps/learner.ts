@@ -30,7 +30,7 @@ export const finishLearner: Subreconciler = (state) => {
   }
   if (!learner.reportedHealthy && learner.quarantine === null) {
     const seeding = isSeeding(learner.instance) ? `; ${unavailableReason(learner.instance)}` : '';
-    const blocker = learner.stuck === null ? seeding : `; ${stuckReason(learner.stuck)}`;
+    const blocker = learner.stuck === null ? seeding : `; ${stuckReason(learner.stuck, learner.instance)}`;
     return block(progress, `learner ${learner.name} (${learner.id}) is catching up${blocker}`);
   }
   if (!learner.healthy)

@@ -103,6 +103,18 @@ describe('a pod', () => {
     expect(podStateOf(ended).error).toBe('Error (exit code 70): disk full');
   });
 
+  it.each([
+    [137, '{"level":"error","message":"a call has failed"}', ': it was stopped from outside'],
+    [143, 'Warning: something is deprecated', ': it was stopped from outside'],
+    [255, '9 events restored  1/s', ': it was stopped from outside'],
+    [139, '{"level":"info"}', ''],
+    [134, '{"level":"info"}\nFATAL ERROR: heap limit', ': FATAL ERROR: heap limit'],
+    [128, 'no such program', ': no such program'],
+  ])('quotes only a cause after the exit code %i', (exitCode, message, cause) => {
+    const ended = podWith({ state: { terminated: { exitCode, reason: 'Error', message } } });
+    expect(podStateOf(ended).error).toBe(`Error (exit code ${exitCode})${cause}`);
+  });
+
   it('does not stay young because the clock of its node was ahead', () => {
     const ahead = '2026-07-04T00:00:00Z';
     const conditions = [{ type: 'Ready', status: 'False', lastTransitionTime: ahead }];

@@ -75,3 +75,52 @@ it.each([
   expect(told(scene, 'LeaderInZone')).toContain(text);
   expect(told(scene, 'Ready')).toMatch(/^True/);
 });
+
+describe('a deleted pod', () => {
+  const { status } = planned({ members: three });
+  const withFirst = (pod: SceneMember['pod']): Scene => ({
+    members: [member(1, { answers: 'silent', pod: pod ?? null }), member(2), member(3)],
+    status,
+  });
+
+  it.each<SceneMember['pod']>([null, { deleting: true }, { state: 'running', overdue: true }, { state: 'failing' }])(
+    'is named as the cause while members follow its server: %j',
+    (pod) => {
+      expect(told(withFirst(pod), 'Available')).toMatch(/^False LeaderNotReady: members still follow foo-1/);
+      expect(told(withFirst(pod), 'Degraded')).toMatch(/^True MembersUnreachable.*may still run on its node/);
+      expect(JSON.stringify(planned(withFirst(pod)).status)).not.toContain('network polic');
+    },
+  );
+
+  it('of the only member is not blamed on network policies', () => {
+    const scene = { members: [member(1, { answers: 'silent', pod: { deleting: true } })] };
+    expect(told(scene, 'Degraded')).toContain('its pod is being deleted');
+    expect(JSON.stringify(planned(scene).status)).not.toContain('network polic');
+  });
+
+  it('is not suspected while the pod of the leader is ready', () => {
+    for (const type of ['Available', 'Degraded']) expect(told(withFirst({}), type)).toContain('network policies');
+  });
+});
+
+it.each([
+  ['full', 'behind', 'its disk is full'],
+  ['exhausted', 'log', 'its disk is full'],
+  ['full', 'leader', 'no answer from a leader'],
+  ['ample', 'behind', 'bandwidth'],
+])('explains a voter with a disk that is %s and the cause %s', (level, stuck, text) => {
+  const disk = { level, freeBytes: 1, reserveBytes: 2 };
+  for (const state of ['ready', 'running'] as const) {
+    const members = [member(1), member(2, { stuck, disk, pod: { state } }), member(3)];
+    expect(told({ members }, 'Degraded')).toContain(text);
+  }
+});
+
+it('explains a learner with a full disk', () => {
+  const learner = member(2, {
+    role: 'learner',
+    stuck: 'behind',
+    disk: { level: 'full', freeBytes: 1, reserveBytes: 2 },
+  });
+  expect(told({ members: [member(1), learner], replicas: 3 }, 'Progressing')).toContain('its disk is full');
+});

@@ -12,6 +12,7 @@ import { clusterWith } from '../../../../support/operator/cluster-specs.ts';
 const FOLLOWS = { primaryDomain: 'east.test', host: 'foo-0-0.west.test' };
 const PROMOTES = { ...FOLLOWS, promote: 'PrimaryIsStoppedOrCutOff' } as const;
 const COMPLETE = { standby: { completeUntil: '2026-05-04T03:00:00Z', claimUid: 'claim-foo-0' } };
+const FULL = { level: 'full', freeBytes: 1, reserveBytes: 2 };
 const STOPPED = { pod: null, statefulSet: null, answers: 'silent' } as const;
 
 function standby(answer: Partial<MemberAnswer> = {}, more: Partial<SceneMember> = {}): SceneMember {
@@ -72,6 +73,16 @@ describe('a standby', () => {
       status: COMPLETE,
     };
     expect(planned(scene).status.conditions).toContainEqual(expect.objectContaining({ type: 'Stalled', status }));
+  });
+
+  it.each([
+    standby({ stuck: 'behind', disk: FULL }, { pod: { state: 'running' } }),
+    standby({ lagSeconds: 61, disk: FULL }),
+    member(0, { answers: { kind: 'waiting', memberId: 1, stuck: 'behind', disk: FULL } }),
+  ])('blames its full disk, and not the bandwidth: %#', (one) => {
+    const message = told({ ...following(one), status: COMPLETE }, 'Ready');
+    expect(message).toMatch(/^False .*its disk is full; raise spec\.storage\.size/);
+    expect(message).not.toContain('bandwidth');
   });
 
   it('corrects progress that a wrong clock has recorded', () => {

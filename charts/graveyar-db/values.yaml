@@ -119,6 +119,11 @@ networkPolicy:
   metrics: []
   egress: []
 
+verifier:
+  enabled: false
+  rate: 10
+  maxPauseSeconds: 15
+
 test:
   enabled: true
   secretName: ''

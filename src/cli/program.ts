@@ -45,6 +45,7 @@ const COMMANDS = new Map<string, () => Promise<AddCommand>>([
   ['roles', async () => (await import('./access/roles-command.ts')).addRolesCommand],
   ['tokens', async () => (await import('./access/tokens-command.ts')).addTokensCommand],
   ['check', async () => (await import('./check-command.ts')).addCheckCommand],
+  ['verify', async () => (await import('./verify/verify-command.ts')).addVerifyCommand],
   ['cql', async () => (await import('./cql-command.ts')).addCqlCommand],
   ['bench', async () => (await import('./bench/bench-command.ts')).addBenchCommand],
   ['bench-empty-server', async () => (await import('./bench/empty-server-command.ts')).addEmptyServerCommand],

@@ -31,6 +31,10 @@ export const EXIT = {
   identity: 11,
   /** not signed in, or not allowed */
   denied: 12,
+  /** `verify`: the store has broken a promise */
+  violated: 13,
+  /** `verify`: not everything could be checked */
+  undecided: 14,
   /** internal error; the log has details */
   internal: 70,
   /** ended by SIGHUP: 128 + signal number, as in shells */
@@ -51,7 +55,8 @@ export const EXIT_CODE_HELP = `Exit codes:
   3  the data directory is in use                  9  conflict: the store is not in the expected state
   4  the data is damaged                          10  no such stream, member or consumer group
   5  the data was written by a newer version      11  the data directory is a copy, or was rolled back
- 12  not signed in, or not allowed                 70  internal error
+ 12  not signed in, or not allowed                13  verify found a violation
+ 14  verify is undecided                          70  internal error
 129  hung up (SIGHUP)                            130  interrupted (SIGINT)
 143  terminated (SIGTERM)`;
 

@@ -62,6 +62,7 @@ const ARROWS: Readonly<Record<string, readonly string[]>> = {
   web: ['grpc', 'wire', 'security', 'ports', 'domain', 'net', 'lib', 'telemetry'],
   'web/page': ['security', 'config', 'domain', 'lib'],
   client: ['wire', 'domain', 'net', 'lib'],
+  verify: ['client', 'domain', 'lib'],
   exit: ['config', 'domain', 'net'],
   'import-export': [
     'import-export/parquet',
@@ -156,6 +157,7 @@ const COMMAND_ARROWS: Readonly<Record<string, readonly string[]>> = {
   ],
   'projections/': ['jobs/projections'],
   'restore/': ['import-export', 'transfer', 'transfer/restore', 'ports', 'storage', 'telemetry'],
+  'verify/': ['verify'],
   'serve-command.ts': ['server', 'storage', 'telemetry'],
 };
 

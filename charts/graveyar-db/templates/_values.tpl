@@ -31,6 +31,11 @@ lists joined; in a conflict, the usual name wins.
 {{- if and (.Capabilities.APIVersions.Has "security.openshift.io/v1") (not (hasKey $values.pod "platformIds")) -}}
 {{- $_ := set $values.pod "platformIds" true -}}
 {{- end -}}
+{{- if ($values.verifier).enabled -}}
+{{- $grant := dict "actions" (list "read" "append" "delete" "cluster-read") "streams" "graveyar-verify-*" -}}
+{{- $user := dict "name" (printf "%s-verifier" (include "graveyar-db.cluster" .)) "grants" (list $grant) -}}
+{{- $_ := set $values "users" (append ($values.users | default list) $user) -}}
+{{- end -}}
 {{- /* The operator gives a user only what a rule allows its namespace. */ -}}
 {{- range $values.users -}}
 {{- $rule := dict "namespaces" (list (.namespace | default $.Release.Namespace)) "grants" .grants -}}

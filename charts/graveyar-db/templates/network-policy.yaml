@@ -84,6 +84,11 @@ spec:
             matchLabels:
               graveyar.dev/test-of: {{ include "graveyar-db.cluster" $ | quote }}
         {{- end }}
+        {{- if ($.Values.verifier).enabled }}
+        - podSelector:
+            matchLabels:
+              graveyar.dev/verifier-of: {{ include "graveyar-db.cluster" $ | quote }}
+        {{- end }}
       {{- end }}
     - ports:
         - port: metrics

@@ -1,5 +1,5 @@
 {{- $seen := dict }}
-{{- range .Values.users }}
+{{- range (include "graveyar-db.values" . | fromYaml).users }}
 {{- $namespace := .namespace | default $.Release.Namespace }}
 {{- $key := printf "%s/%s" $namespace .name }}
 {{- if hasKey $seen $key }}

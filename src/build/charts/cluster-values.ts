@@ -173,11 +173,21 @@ export const clusterValues = z
           .exactOptional(),
       })
       .describe('Network access to the members.'),
+    verifier: z
+      .object({
+        enabled: z.boolean().describe('Run `graveyar verify` in a pod, for chaos tests.'),
+        rate: z.int().min(1).max(10_000).describe('Events that it appends per second.'),
+        maxPauseSeconds: z.int().min(1).max(86_400).describe('A longer wait of an append is a violation.'),
+        labels: labels.describe('Labels of its pod, which has none of those of the members.').exactOptional(),
+      })
+      .partial()
+      .describe('The verifier.')
+      .exactOptional(),
     test: z
       .object({
         enabled: z.boolean().describe('Create a test pod for `helm test`, which appends an event and reads it back.'),
         secretName: secretName.describe(
-          'Secret of type kubernetes.io/tls with the client certificate of the test, if clients need one. Default: tls.client.operatorSecretName.',
+          'Secret of type kubernetes.io/tls with the client certificate of the test and the verifier, if clients need one. Default: tls.client.operatorSecretName.',
         ),
         labels: labels.describe('Labels of the test pod, for example to keep a sidecar out.').exactOptional(),
         annotations: annotations.describe('Annotations of the test pod.').exactOptional(),

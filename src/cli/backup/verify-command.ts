@@ -24,7 +24,9 @@ interface Verified extends VerifyReport {
 export function addVerifyCommand(backup: Command, terminal: Terminal): void {
   addLineagesFlags(
     backup.command('verify').description('read an archive, and find missing, truncated and altered files'),
-  ).action((flags: LineagesFlags) => verify(flags, terminal));
+  )
+    .addHelpText('after', '\nTo check a running store in a chaos test, use "graveyar verify".')
+    .action((flags: LineagesFlags) => verify(flags, terminal));
 }
 
 async function verify(flags: LineagesFlags, terminal: Terminal): Promise<void> {

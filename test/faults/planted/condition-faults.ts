@@ -41,4 +41,12 @@ export const CONDITION_FAULTS: readonly PlantedFault[] = [
     replace: '',
     caughtBy: { file: FILE, test: 'longer maximum age' },
   },
+  {
+    name: 'expected-version-ignored',
+    mistake: 'an expected revision only asks that the stream exists',
+    find: 'if (versionHolds(expected, lastRevision, exists)) return null;',
+    replace:
+      "if (versionHolds(expected, lastRevision, exists) || (exists && expected.kind === 'revision')) return null;",
+    caughtBy: { file: 'cli/verify/verify.test.ts', test: 'passes an honest store' },
+  },
 ];

@@ -21,28 +21,7 @@ metadata:
     {{- merge $hook (default dict .Values.test.annotations) | toYaml | nindent 4 }}
 spec:
   restartPolicy: Never
-  automountServiceAccountToken: false
-  enableServiceLinks: false
-  {{- with $values.image.pullSecrets }}
-  imagePullSecrets:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-  {{- with $values.scheduling.nodeSelector }}
-  nodeSelector:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-  {{- with $values.scheduling.tolerations }}
-  tolerations:
-    {{- toYaml . | nindent 4 }}
-  {{- end }}
-  securityContext:
-    {{- $context := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") }}
-    {{- $given := default dict $values.pod.securityContext }}
-    {{- $user := default 65532 $given.runAsUser }}
-    {{- if not $values.pod.platformIds }}
-    {{- $context = merge $context (dict "runAsUser" $user "runAsGroup" $user "fsGroup" $user) }}
-    {{- end }}
-    {{- mergeOverwrite $context $given | toYaml | nindent 4 }}
+  {{- include "graveyar-db.client-pod" . | nindent 2 }}
   initContainers:
   - name: append
     {{- $append := list "append" "helm-test-$(POD_UID)" "--type" "helm-test" "--expect" "none" "--data" (toJson (dict "release" .Release.Name "revision" .Release.Revision)) }}

@@ -1,0 +1,79 @@
+/**
+ * `graveyar verify --listen`: runs until it is stopped, and answers chaos tools by HTTP codes.
+ *
+ * Invariants: one read-back runs at a time, and a request gets one that began after it arrived. A
+ * violation stays until `/start`.
+ */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { ServerResponse } from 'node:http';
+import { listenFailure } from '../../exit/failure.ts';
+import { delay } from '../../lib/clock.ts';
+import { onAbort } from '../../lib/flow/abort.ts';
+import type { HostPort } from '../../net/host-port.ts';
+import type { SavedRuns } from '../../verify/saved-runs.ts';
+import { write, writeJson } from '../terminal.ts';
+import type { Terminal } from '../terminal.ts';
+import type { VerifyFlags } from './verify-command.ts';
+import { reportText } from './verify-text.ts';
+
+const CODES = { passed: 200, violated: 409, undecided: 503 };
+const CONNECTIONS_MAX = 64;
+const TURN_MILLIS = 100;
+
+/** Resolves when the command is interrupted. */
+export async function serveVerdicts(
+  runs: SavedRuns,
+  place: HostPort,
+  flags: VerifyFlags,
+  terminal: Terminal,
+): Promise<void> {
+  const { clock, stdout, interrupted } = terminal;
+  /** The requests for the next read-back, and whether each begins an experiment. */
+  const waiting = new Map<ServerResponse, boolean>();
+  const server = createServer(({ method, url = '' }, response) => {
+    const route = `${method} ${url.replace(/\?.*/s, '')}`;
+    if (route === 'GET /status') {
+      const report = runs.verifier.report();
+      answer(response, report.violations.length === 0 ? CODES.passed : CODES.violated, report);
+    } else if (route === 'POST /start' || route === 'GET /verdict') {
+      waiting.set(response, route === 'POST /start');
+      response.on('close', () => waiting.delete(response));
+    } else answer(response, 404, { routes: ['POST /start', 'GET /status', 'GET /verdict'] });
+  });
+  server.maxConnections = CONNECTIONS_MAX;
+  // Without a host, Node listens everywhere, also on a machine without IPv6.
+  await once(server.listen(place.port, place.host === '::' ? undefined : place.host), 'listening').catch(
+    (error: unknown) => {
+      throw listenFailure(error, '--listen', place.host, place.port);
+    },
+  );
+  onAbort(interrupted, () => runs.verifier.close());
+  try {
+    for (let since = clock.monotonicMillis(); ;) {
+      await delay(clock, TURN_MILLIS, interrupted);
+      runs.verifier.run.signal.throwIfAborted();
+      const requests = [...waiting];
+      if (requests.length === 0 && clock.monotonicMillis() - since < flags.duration) continue;
+      if (requests.some(([, starts]) => starts)) runs.startExperiment();
+      const report = await runs.verifier.judge();
+      for (const [response] of requests) answer(response, CODES[report.verdict], report);
+      for (const [response] of requests) waiting.delete(response);
+      await (flags.json === true ? writeJson(stdout, report) : write(stdout, reportText(report)));
+      if (requests.length > 0) continue;
+      since = clock.monotonicMillis();
+      // New streams keep the read-back short. The writers stop for that, so all members must be there.
+      if (report.undecided.length === 0) await runs.rotate();
+    }
+  } catch (error) {
+    if (!interrupted.aborted) throw error;
+  } finally {
+    server.close().closeAllConnections();
+  }
+}
+
+function answer(response: ServerResponse, code: number, body: object): void {
+  response
+    .writeHead(code, { 'content-type': 'application/json', 'cache-control': 'no-store' })
+    .end(`${JSON.stringify(body)}\n`);
+}

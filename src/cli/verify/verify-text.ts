@@ -1,0 +1,44 @@
+/**
+ * The report of `graveyar verify` as text. Pure.
+ */
+import { counted } from '../../lib/text/quantities.ts';
+import type { Violation } from '../../verify/state.ts';
+import type { Report } from '../../verify/verifier.ts';
+
+const seconds = (millis: number): string => `${(millis / 1000).toFixed(1)} s`;
+
+export function violationText({ check, stream, revision, member, problem }: Violation): string {
+  const at = member === null ? 'a member that the SDK has chosen' : `member ${JSON.stringify(member)}`;
+  return `${check}: revision ${revision} of ${stream}, at ${at}, ${problem}`;
+}
+
+export function progressText(report: Report): string {
+  const { acknowledged, leaderChanges, watchedMillis, longestPauseMillis, violations } = report;
+  const seen = [counted(acknowledged, 'event'), counted(leaderChanges, 'change of leader', 'changes of leader')];
+  const found = `longest pause ${seconds(longestPauseMillis)}, ${counted(violations.length, 'violation')}`;
+  return `${seconds(watchedMillis)}, ${seen.join(', ')}, ${found}`;
+}
+
+export function reportText(report: Report): string {
+  const { verdict, violations, undecided, readBackFrom, leaderChanges, unwatchedMillis } = report;
+  const conditions = report.areConditionsChecked ? report.conditions : 'not checked, which needs the right "read" on *';
+  const isOnlySlow = violations.length > 0 && violations.every(({ check }) => check === 'pause');
+  const rows = {
+    'acknowledged events': report.acknowledged,
+    'read back from': readBackFrom.join(', ') || 'no member',
+    'races for a version': report.races,
+    'races for a condition': report.acknowledged === 0 ? 0 : conditions,
+    'linearizable reads': report.linearizableReads,
+    'events delivered': report.delivered,
+    'longest pause': `${seconds(report.longestPauseMillis)}, and ${seconds(report.longestNewClientPauseMillis)} for new clients`,
+    'changes of leader': leaderChanges === 0 ? '0, so no failover was tested' : leaderChanges,
+    ...(unwatchedMillis > 0 && { 'not watched': seconds(unwatchedMillis) }),
+  };
+  const lines = [
+    `${verdict}${isOnlySlow ? ': a pause was too long, but no loss was found' : ''}`,
+    ...Object.entries(rows).map(([name, value]) => `  ${name.padEnd(23)}${value}`),
+    ...violations.map((violation) => `violation of ${violationText(violation)}`),
+    ...undecided.map((reason) => `undecided: ${reason}`),
+  ];
+  return `${lines.join('\n')}\n`;
+}

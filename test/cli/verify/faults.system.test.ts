@@ -1,0 +1,63 @@
+// `graveyar verify` against real members: it passes honest ones, and names each planted fault.
+import { join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+import { eventually } from '../../support/eventually.ts';
+import { nth } from '../../support/nth.ts';
+import { startCluster } from '../../support/processes/cluster-processes.ts';
+import { runInProcess } from '../../support/processes/in-process.ts';
+import { startServerProcess } from '../../support/processes/server-process.ts';
+import { outcomeOf, verifierOf } from '../../support/processes/verify-scene.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { ROOT } from '../../tooling/source-tree.ts';
+
+const FLAGS = ['--duration', '1h', '--max-pause', '1h', '--json'];
+
+async function scene(count: number, environment = {}) {
+  const { path, remove } = await temporaryDirectory();
+  const cluster = await startCluster(path, count, { environment });
+  onTestFinished(() => cluster.stop().finally(remove));
+  const client = cluster.client();
+  const end = async () => (await client.readAll({ direction: 'backwards', limit: 1 }).toArray())[0]?.position ?? 0;
+  const progress = async () => {
+    const before = await end();
+    await eventually('100 appends', async () => (await end()) > before + 100);
+  };
+  return { path, cluster, progress, verify: await verifierOf(cluster.nodes.map(({ address }) => address).join()) };
+}
+
+it.each([
+  ['race', 1, 'expected-version-ignored'],
+  ['condition', 1, 'in-flight-condition-unseen'],
+  ['subscription', 1, 'subscription-attaches-late'],
+  ['linearizability', 3, 'linearizable-skipped-on-followers'],
+])('reports a violation of %s', async (check, count, fault) => {
+  const plant = `--import=${new URL('test/faults/plant.ts', `file://${ROOT}/`).href}`;
+  const { verify } = await scene(count, { NODE_OPTIONS: plant, PLANTED_FAULT: fault });
+  const { code, violations } = outcomeOf(await verify(...FLAGS, '--duration', '1min', '--rate', '1000').ended);
+  expect([code, violations[0]?.check]).toEqual([13, check]);
+});
+
+it('counts a failover, waits for the dead member, and names a member that serves an old copy', async () => {
+  const { path, cluster, progress, verify } = await scene(3);
+  const running = verify(...FLAGS, '--read-back-timeout', '1s');
+  await progress();
+  const old = await cluster.leader();
+  await old.stop();
+  await progress();
+  const away = outcomeOf(await running.signal('SIGINT'));
+  expect(away).toMatchObject({ code: 14, violations: [] });
+  expect(away.undecided.join()).toContain(`member "${old.name}" was not read back`);
+  expect(away.leaderChanges).toBeGreaterThan(0);
+
+  const dataDirectory = join(path, 'copy');
+  const fork = ['cluster', 'fork', old.dataDirectory, '--into', dataDirectory, '--name', 'copy', '--drop-snapshot'];
+  expect(await runInProcess(fork)).toMatchObject({ code: 0 });
+  const ports = ['--port', nth(old.address.split(':'), 1), '--peer-port', '0'];
+  const copy = await startServerProcess({ dataDirectory, flags: ['--name', 'copy', ...ports] });
+  onTestFinished(async () => {
+    await copy.stop();
+  });
+  const { code, violations } = outcomeOf(await verify(...FLAGS).ended);
+  expect(code).toBe(13);
+  expect(violations).toContainEqual(expect.objectContaining({ check: 'durability', member: old.name }));
+});

@@ -1,0 +1,203 @@
+// `graveyar verify` against one server: its verdicts, its state and its routes.
+import { cpSync, rmSync } from 'node:fs';
+import { DatabaseSync } from 'node:sqlite';
+import { describe, expect, it } from 'vitest';
+import type { GraveyarClient } from '../../../src/client/index.ts';
+import type { Report } from '../../../src/verify/verifier.ts';
+import { startLocal } from '../../support/cluster/local-servers.ts';
+import type { LocalServer } from '../../support/cluster/local-servers.ts';
+import { eventually } from '../../support/eventually.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
+import { runInProcess } from '../../support/processes/in-process.ts';
+import { outcomeOf, verifierOf } from '../../support/processes/verify-scene.ts';
+
+const LONG = ['--duration', '1h', '--max-pause', '1h', '--json'];
+const SHORT = ['--duration', '100ms', '--max-pause', '1h', '--json'];
+const PASSWORD = 'correct horse';
+
+async function scene(flagsOf?: (server: LocalServer) => Record<string, string>) {
+  const server = await startLocal({}, flagsOf);
+  await server.ready();
+  return { server, client: server.client(), verify: await verifierOf(server.address) };
+}
+
+const streamsOf = (client: GraveyarClient) => Array.fromAsync(client.listStreams(), ({ streamId }) => streamId);
+
+/** Resolves with the stream of a run's first writer, once that has got ten more events. */
+async function progress(client: GraveyarClient): Promise<string> {
+  const newest = async () =>
+    (await Array.fromAsync(client.listStreams())).find((one) => one.streamId.endsWith('plain-1'));
+  const before = (await newest())?.lastRevision ?? 0;
+  await eventually('ten appends', async () => ((await newest())?.lastRevision ?? 0) >= before + 10);
+  return (await newest())?.streamId ?? '';
+}
+
+describe('a run', () => {
+  it('passes an honest store, and deletes only its own streams', async () => {
+    const { client, verify } = await scene();
+    const others = ['graveyar-verify-000000000000-plain-1', 'orders-1'];
+    for (const stream of others) await client.append(stream, [{ type: 't' }]);
+    const { code, stdout } = await verify('--duration', '1s', '--max-pause', '1h').ended;
+    expect(stdout).toMatch(/^passed\n.*races for a condition +[1-9].*0, so no failover was tested/s);
+    expect([code, await streamsOf(client)]).toEqual([0, others]);
+  });
+
+  it('says that conditions are not checked without the right, and fails at once without others', async () => {
+    const { server } = await scene((one) => ({ authentication: 'true', adminPasswordFile: one.file('p', PASSWORD) }));
+    const { access } = server.client({ credentials: { username: 'admin', password: PASSWORD } });
+    await access.setUser('u', { password: PASSWORD, roles: ['reader'] });
+    const verify = await verifierOf(server.address, { GRAVEYAR_USERNAME: 'u', GRAVEYAR_PASSWORD: PASSWORD });
+    expect(await verify(...LONG).ended).toMatchObject({ code: 12, stdout: '' });
+    await access.setRole('r', [{ actions: ['read', 'append'], streams: 'graveyar-verify-*' }]);
+    await access.setUser('u', { roles: ['r'] });
+    const { code, stdout, stderr } = await verify('--duration', '100ms', '--max-pause', '1h').ended;
+    expect([code, stdout]).toEqual([0, expect.stringContaining('not checked')]);
+    expect(stderr).toMatch(/the streams graveyar-verify-\w+-\* stay: .*"delete"/);
+  });
+
+  it('is undecided without an acknowledgement, or without a read-back, and then goes on', async () => {
+    const { server, client, verify } = await scene();
+    const impatient = ['--read-back-timeout', '300ms', '--timeout', '300ms'];
+    await server.stop();
+    const unreached = outcomeOf(await verify(...SHORT, ...impatient, '--max-pause', '1ms').ended);
+    expect(unreached).toMatchObject({ code: 14, verdict: 'undecided', acknowledged: 0, violations: [] });
+    await server.start();
+    const running = verify(...LONG, ...impatient);
+    await progress(client);
+    await server.stop();
+    const { code, streamPrefix, undecided } = outcomeOf(await running.signal('SIGINT'));
+    expect([code, undecided.join()]).toEqual([14, expect.stringContaining('was not read back')]);
+    await server.start();
+    expect(outcomeOf(await verify(...SHORT).ended)).toMatchObject({ code: 0, streamPrefix });
+  });
+
+  it('tells a long pause from a loss, and keeps the streams', async () => {
+    const { server, client, verify } = await scene();
+    const running = verify('--duration', '1h', '--max-pause', '1ms');
+    await progress(client);
+    await server.start();
+    const { code, stdout } = await running.signal('SIGINT');
+    expect([code, stdout]).toEqual([
+      13,
+      expect.stringMatching(/^violated: a pause was too long, but no loss was found/),
+    ]);
+    expect(await streamsOf(client)).not.toEqual([]);
+  });
+
+  it('reports a store that was set back while the verifier was away', async () => {
+    const { server, client, verify } = await scene();
+    const [data, copy] = [server.flags['dataDirectory'] ?? '', `${server.directory}/copy`];
+    const running = verify(...LONG);
+    await progress(client);
+    await server.stop();
+    cpSync(data, copy, { recursive: true });
+    await server.start();
+    const stream = await progress(client);
+    expect(await running.signal('SIGTERM')).toMatchObject({ code: 143 });
+    await server.stop();
+    rmSync(data, { recursive: true });
+    cpSync(copy, data, { recursive: true });
+    await server.start();
+    const { code, violations } = outcomeOf(await verify(...LONG).ended);
+    const { length: revision } = await client.readStream(stream).toArray();
+    const missing = {
+      check: 'durability',
+      stream,
+      revision,
+      problem: 'is missing',
+      member: expect.any(String) as unknown,
+    };
+    expect([code, violations]).toEqual([13, expect.arrayContaining([missing])]);
+    expect(outcomeOf(await verify(...SHORT).ended)).toMatchObject({ code: 0 });
+  });
+
+  it('names an old event that has changed', async () => {
+    const { client, verify } = await scene();
+    const running = verify(...LONG);
+    const stream = await progress(client);
+    await client.eraseEvents(stream, [3], { reason: 'damage' });
+    const { violations } = outcomeOf(await running.signal('SIGINT'));
+    expect(violations).toContainEqual(expect.objectContaining({ check: 'durability', stream, revision: 3 }));
+  });
+});
+
+describe('the state', () => {
+  it('may lag behind the acknowledgements, as after a kill', async () => {
+    const { client, verify } = await scene();
+    const first = verify(...LONG);
+    await progress(client);
+    await first.signal('SIGTERM');
+    cpSync(`${verify.path}/state.db`, `${verify.path}/old.db`);
+    const second = verify(...LONG);
+    const stream = await progress(client);
+    await second.signal('SIGTERM');
+    cpSync(`${verify.path}/old.db`, `${verify.path}/state.db`);
+    const { length } = await client.readAll().toArray();
+    const report = outcomeOf(await verify(...SHORT).ended);
+    expect(report).toMatchObject({ code: 0, streamPrefix: stream.replace('plain-1', '') });
+    expect([report.acknowledged >= length, report.unwatchedMillis > 0]).toEqual([true, true]);
+  });
+
+  it('belongs to one process and one store, and is not replaced when it is damaged', async () => {
+    const { client, verify } = await scene();
+    const running = verify(...LONG);
+    await progress(client);
+    expect(await verify(...SHORT).ended).toMatchObject({ code: 3 });
+    await running.signal('SIGTERM');
+    const elsewhere = await runInProcess(['verify', '--state', verify.path, '--address', '127.0.0.1:1']);
+    expect(elsewhere).toMatchObject({ code: 2, stderr: expect.stringContaining('has an open run against') as unknown });
+    {
+      using database = new DatabaseSync(`${verify.path}/state.db`);
+      database.exec(`UPDATE state SET json = '{'`);
+    }
+    expect(await verify(...SHORT).ended).toMatchObject({ code: 6 });
+  });
+});
+
+describe('--listen', () => {
+  async function listening(...flags: string[]) {
+    const all = await scene();
+    const [port] = await freePorts(1);
+    const start = () => all.verify(...LONG, '--listen', `127.0.0.1:${port}`, ...flags);
+    const ask = async (path: string) => {
+      const options = { method: path === 'start' ? 'POST' : 'GET', headers: { connection: 'close' } };
+      const response = await fetch(`http://127.0.0.1:${port}/${path}`, options);
+      return { status: response.status, ...((await response.json()) as Report) };
+    };
+    const up = () => eventually('the routes', () => ask('status').then(Boolean, () => false));
+    const running = start();
+    await up();
+    return { ...all, running, start, ask, up };
+  }
+
+  it('keeps a violation over a restart, but not into the next experiment', async () => {
+    const { client, running, start, ask, up } = await listening();
+    expect(await ask('verdict')).toMatchObject({ status: 200, verdict: 'passed' });
+    const stream = await progress(client);
+    await client.setStreamMetadata(stream, { truncateBefore: 1 });
+    expect(await ask('status')).toMatchObject({ status: 200 });
+    expect(await ask('verdict')).toMatchObject({ status: 409, violations: [{ stream, revision: 0 }] });
+    expect(await running.signal('SIGTERM')).toMatchObject({ code: 0 });
+    start();
+    await up();
+    expect([(await ask('status')).status, (await ask('other')).status]).toEqual([409, 404]);
+    for (const path of ['start', 'status', 'verdict']) expect(await ask(path)).toMatchObject({ status: 200 });
+    expect(await streamsOf(client)).toContain(stream);
+  });
+
+  it('gives no verdict without a fresh read-back', async () => {
+    const { server, ask } = await listening('--read-back-timeout', '3s', '--timeout', '1s');
+    await eventually('a pass', async () => (await ask('verdict')).status === 200);
+    await server.stop();
+    expect([(await ask('verdict')).status, (await ask('status')).status]).toEqual([503, 200]);
+  });
+
+  it('replaces its streams, and keeps the counts', async () => {
+    const { client, ask } = await listening('--duration', '300ms');
+    const first = await ask('verdict');
+    const isGone = async () => !(await streamsOf(client)).some((stream) => stream.startsWith(first.streamPrefix));
+    await eventually('the first streams to be deleted', isGone);
+    const later = await ask('verdict');
+    expect([later.status, later.acknowledged > first.acknowledged]).toEqual([200, true]);
+  });
+});

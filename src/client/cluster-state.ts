@@ -58,6 +58,8 @@ export interface ClusterMember {
   readonly stuck?: string | null;
   /** Why the answering member's last new connection to this member failed, for people. */
   readonly connectionError?: string | undefined;
+  /** What is or lately was wrong with the member's clock, such as `jumped ahead by 10 days`. */
+  readonly clockProblem?: string | undefined;
   /**
    * The member's priority for leadership. It is null until the member has reported its priority.
    */

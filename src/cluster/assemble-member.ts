@@ -17,6 +17,7 @@ import { addressesOf } from './member-options.ts';
 import type { Beginning, MemberAddresses } from './member-options.ts';
 import { MemberContacts } from './rollback-detection/member-contacts.ts';
 import { refusalAtLevel } from './membership/feature-support.ts';
+import type { CheckedClock } from '../lib/checked-clock.ts';
 import { MemberReports } from './membership/member-report.ts';
 import { ToldVoters } from './rollback-detection/told-voters.ts';
 import { VotePermission } from './rollback-detection/vote-permission.ts';
@@ -49,6 +50,7 @@ import { IncomingSnapshots } from './snapshot/incoming-snapshots.ts';
 import { LogCompactor } from './snapshot/log-compactor.ts';
 
 export interface MemberParts extends Omit<DriverParts, 'failure' | 'votes' | 'quarantine' | 'reports'> {
+  readonly clock: CheckedClock;
   readonly start: MemberStart;
   /** Why the member begins in quarantine. Null: it does not. */
   readonly quarantineFrom: QuarantineReason | null;
@@ -134,6 +136,7 @@ export function assembleMember(memberParts: MemberParts, signal: AbortSignal) {
     ...reclaiming.ofPass(parts.reclaimer),
     erasureWork: reclaiming.ofErasures(parts.reclaimer),
     stuck: progress.stuck,
+    clockProblem: clock.problem,
     storageLagMillis: progress.storageLagMillis,
     reached: parts.contacts.reached,
     priority: handover.priority,

@@ -15,6 +15,7 @@ import type { MemberDisk } from './disk/member-disk.ts';
 import { DEFAULT_DRIVER_SETTINGS } from './driver/settings.ts';
 import type { OpenReplicatedStoreOptions } from './member-options.ts';
 import { decodeConfiguration, NO_CONFIGURATION } from './membership/configuration.ts';
+import { CheckedClock } from '../lib/checked-clock.ts';
 import { openMemberData } from './open-member-data.ts';
 import type { DataLocations } from './open-member-data.ts';
 import { ReplicatedMember } from './replicated-member.ts';
@@ -49,7 +50,8 @@ export async function openMemberAt(
   places: MemberLocations,
   options: OpenReplicatedStoreOptions = {},
 ): Promise<ReplicatedNode> {
-  const { clock = systemClock, logger = silentLogger, transport = null } = options;
+  const { logger = silentLogger, transport = null } = options;
+  const clock = new CheckedClock(options.clock ?? systemClock, logger);
   const settings = { ...DEFAULT_DRIVER_SETTINGS, ...options.settings };
   const { disk = ENDLESS_DISK } = places;
   const opened: (() => Promise<void>)[] = [places.release, () => disk.stop()];

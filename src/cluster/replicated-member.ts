@@ -22,15 +22,18 @@ import type { ConnectionListener, Transport } from './transport.ts';
 
 export class ReplicatedMember implements ReplicatedNode, DriverListener {
   readonly store: ReplicatedStore;
+  readonly clock: ReplicatedNode['clock'];
   readonly #stopping = new AbortController();
   readonly #parts: RunningParts;
   #maintenance: Promise<unknown> = Promise.resolve();
   #loggedLeader = 0;
   #loggedTerm = 0;
+  #clockProblem: string | undefined;
 
   constructor(memberParts: MemberParts) {
     const parts = assembleMember(memberParts, this.#stopping.signal);
     this.#parts = parts;
+    this.clock = parts.clock;
     if (parts.fallback !== null) useAddressFallback(parts.fallback, parts);
     parts.quarantine.onEntered(() => {
       parts.leadership.changed();
@@ -140,6 +143,11 @@ export class ReplicatedMember implements ReplicatedNode, DriverListener {
   }
 
   ticked(): void {
+    const { clock, driver, rollbackDetector } = this.#parts;
+    clock.compare(driver.configuration.confState.voters);
+    // The clocks of the others may have jumped too, which their answers will show.
+    if (clock.problem !== this.#clockProblem) rollbackDetector.reportNow();
+    this.#clockProblem = clock.problem;
     this.#parts.slowDisk.tick();
     this.#parts.progress.tick();
     this.#parts.handover.tick();

@@ -2,6 +2,7 @@
  * A running member of a cluster, as the rest of its process sees it. A single node is a cluster of
  * one. Types only.
  */
+import type { ServerClock } from '../lib/checked-clock.ts';
 import type { Overrun } from './backups.ts';
 import type { ClusterAdmin } from './cluster-admin.ts';
 import type { Store } from './store.ts';
@@ -30,6 +31,8 @@ export interface Mailbox {
 export interface ReplicatedNode {
   readonly store: Store;
   readonly admin: ClusterAdmin;
+  /** The clock for everything that is dated or expires. */
+  readonly clock: ServerClock;
   /** Set by an engine without a data directory, which would otherwise hold the note. */
   readonly clockNote?: ClockNote;
   /** Set by an engine without a port for members, which would otherwise carry the audit entries. */

@@ -142,20 +142,22 @@ export async function startServer(settings: Settings, context: ServerContext): P
     started.node = node;
     registry.addSource('store_', () => node.store.gauges());
 
-    const pipeline = openPipeline(settings, context, { node, contact, registry, memory, accounts });
+    // The gRPC server and TLS keep the system clock, because their libraries use it too.
+    const checked = { ...context, clock: node.clock };
+    const pipeline = openPipeline(settings, checked, { node, contact, registry, memory, accounts });
     started.pipeline = pipeline;
-    started.stopNoting = await keepIdleTime(settings, { node, eventClock: pipeline.appends.eventClock, clock, logger });
+    started.stopNoting = await keepIdleTime(settings, { ...checked, node, eventClock: pipeline.appends.eventClock });
     reportMemory(registry, memory, accounts, { pipeline, store: node.store });
     const maintenance = { pipeline, store: node.store, clock, logger, leads: () => node.admin.leader().self };
     started.stopMarking = appendTimeEvents(maintenance);
     started.stopTruncatingAudit = keepTruncatingAudit(maintenance, settings.auditRetention);
 
-    const access = openAccess(settings, { ...context, pipeline, node, audit, adminPassword, operatorToken, registry });
+    const access = openAccess(settings, { ...checked, pipeline, node, audit, adminPassword, operatorToken, registry });
     started.access = access;
-    const groups = openGroups(settings, context, { pipeline, node, registry, accounts, access });
+    const groups = openGroups(settings, checked, { pipeline, node, registry, accounts, access });
     started.groups = groups;
     if (settings.web !== 'off') groups.sampleLag();
-    const backups = openBackups(settings, { ...context, node, pipeline, contact, memory, accounts, registry });
+    const backups = openBackups(settings, { ...checked, node, pipeline, contact, memory, accounts, registry });
     started.backups = backups;
     const job = { pipeline, store: node.store, leadership: node.admin, access, clock, logger };
     const projections = new Projections({

@@ -26,6 +26,8 @@ const WALL_CLOCK_READERS = new Set([
   'src/cli/restore/moment-flags.ts',
   'src/cli/restore/extract-command.ts',
   'src/lib/clock.ts',
+  'src/lib/checked-clock.ts',
+  'src/cluster/rollback-detection/rollback-detector.ts',
   'src/cli/backup/prune-command.ts',
   'src/cli/certs/create-certificates.ts',
   'src/cli/certs/show-certificates.ts',

@@ -50,9 +50,9 @@ export function statusText(state: ClusterState, nowMicros: number): string {
   return state.members.length === 0 ? facts : `${facts}\n\n${tableOf(state)}`;
 }
 
-/** Says whether a member is stuck, has a slow disk, receives a snapshot, or lacks features. */
+/** Says whether a member is stuck, has a slow disk or a wrong clock, catches up, or is old. */
 function problemRows(
-  member: Pick<ClusterMember, 'name' | 'stuck' | 'snapshot' | 'cannotRun'> & {
+  member: Pick<ClusterMember, 'name' | 'stuck' | 'snapshot' | 'cannotRun' | 'clockProblem'> & {
     readonly disk?: ClusterMember['disk'] | undefined;
   },
 ): string[][] {
@@ -62,6 +62,7 @@ function problemRows(
   if (stuck !== null) rows.push(['stuck', `${name}: ${describeStuck(stuck)}`]);
   const millis = member.disk?.slowSyncMillis;
   if (millis !== undefined) rows.push(['slow', `the disk of ${name}: ${describeSlowDisk(millis)}`]);
+  if (member.clockProblem !== undefined) rows.push(['clock', `the clock of ${name} ${member.clockProblem}`]);
   if (cannotRun.length > 0) rows.push(['outdated', `${name} cannot run ${cannotRun.join(', ')}; upgrade it`]);
   return rows.map((row) => row.map((text) => printable(text)));
 }

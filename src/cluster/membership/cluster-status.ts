@@ -58,6 +58,7 @@ export function clusterStatus({ driver, reports, quarantine, contacts }: StatusP
       caughtUp,
       ...reported,
       // The last measurement of a member that is gone says nothing about now.
+      ...(active === false && { clockProblem: undefined }),
       ...(active === false && reported.disk && { disk: { ...reported.disk, slowSyncMillis: undefined } }),
       ...(contact?.kind === 'failed' && { connectionError: contact.reason }),
       healthy: active && caughtUp === true && reported.quarantine === null && reported.stuck === null,
@@ -151,7 +152,7 @@ type ReportedField = 'quarantine' | 'reclaimRemaining' | 'disk' | 'version' | 's
 /** Returns the part of a member's status that comes from its own report. */
 function reportedStatus(
   report: ReturnType<MemberReports['of']>,
-): Pick<MemberStatus, ReportedField | 'cannotRun' | 'reclaimSecondsLeft'> {
+): Pick<MemberStatus, ReportedField | 'cannotRun' | 'reclaimSecondsLeft' | 'clockProblem'> {
   const { quarantine = null, disk = null, stuck = null, version, priority, snapshot } = report ?? {};
   return {
     quarantine,
@@ -160,6 +161,7 @@ function reportedStatus(
     disk: disk === null ? null : shownDisk(disk),
     version,
     stuck,
+    clockProblem: report?.clockProblem,
     priority,
     snapshot,
     cannotRun: report === null ? [] : featuresAbove(report.featureLevel),

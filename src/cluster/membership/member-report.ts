@@ -55,6 +55,8 @@ export const MEMBER_REPORT = {
   keyStep: z.int().nonnegative().optional(),
   /** Why the member is stuck; see `STUCK_CAUSES`. Null: it is not. */
   stuck: z.string().max(64).nullable().default(null),
+  /** See `CheckedClock.problem`. */
+  clockProblem: z.string().max(256).optional(),
   /** See `StuckDetector.storageLagMillis`. */
   storageLagMillis: z.int().nonnegative().default(0),
   /** See `MemberContacts.reached`. */

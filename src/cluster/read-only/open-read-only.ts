@@ -13,6 +13,7 @@
  */
 import { diskFull, StoreError } from '../../domain/errors.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { CheckedClock } from '../../lib/checked-clock.ts';
 import type { MemberInfo } from '../../ports/cluster-admin.ts';
 import { EntryType } from '../../raft/messages.ts';
 import type { Entry } from '../../raft/messages.ts';
@@ -119,6 +120,7 @@ function assemble(
   });
   return {
     store,
+    clock: new CheckedClock(clock, parts.logger),
     admin: readOnlyAdmin({ self, configuration, state, disk, clock }),
     writable: disk.untilUsable(),
     discarded: NEVER,

@@ -84,6 +84,8 @@ const ATTESTATION = z.object({
   agreeing: z.int().nonnegative(),
   /** What the sender remembers of the receiver; null: nothing. */
   record: z.object({ ...START, acknowledged: PLACE }).nullable(),
+  /** The sender's system clock, in microseconds. Releases before 0.8.0 do not send it. */
+  clockMicros: z.number().optional(),
   ...MEMBER_REPORT,
   /** The sender is quarantined, and asks to give up its data and join again. */
   asksToRejoin: z.boolean().default(false),

@@ -23,6 +23,7 @@ import type { HistoryReviewParts } from './history-review.ts';
 import { contradiction } from './judge-start.ts';
 import { ROUND_MILLIS } from './member-contacts.ts';
 import type { MemberContacts } from './member-contacts.ts';
+import type { CheckedClock } from '../../lib/checked-clock.ts';
 import type { MemberReports } from '../membership/member-report.ts';
 import type { PeerRecords } from './peer-records.ts';
 import type { SelfRepair } from '../self-repair.ts';
@@ -42,6 +43,7 @@ export interface Inviter {
 }
 
 export interface RollbackDetectorParts extends StartReviewParts, HistoryReviewParts {
+  readonly clock: CheckedClock;
   readonly start: MemberStart;
   readonly records: PeerRecords;
   readonly reports: MemberReports;
@@ -207,6 +209,8 @@ export class RollbackDetector {
       );
       this.#conflictSince = null;
       const answer = decodeAttestation(bytes);
+      if (answer.clockMicros !== undefined) clock.take(id, answer.clockMicros);
+      clock.compare(driver.configuration.confState.voters);
       contacts.answered(id, [...answer.voters, ...answer.votersOutgoing]);
       return answer;
     } catch (error) {
@@ -278,6 +282,7 @@ export class RollbackDetector {
       termThere: null,
       agreeing: this.#histories.agreeing,
       record: records.of(receiver),
+      clockMicros: this.#parts.clock.system.nowMicros(),
       ...reports.own,
       asksToRejoin: this.#parts.selfRepair.isWanted,
       invitation: null,

@@ -1,12 +1,12 @@
 /**
  * Options of the append pipeline, with their defaults.
  */
-import type { Clock } from '../../lib/clock.ts';
 import { systemClock, yieldToEventLoop } from '../../lib/clock.ts';
 import { limits } from '../../domain/limits.ts';
 import { assert } from '../../lib/assert.ts';
 import { WorkSlices } from '../../lib/flow/work-slices.ts';
 import { MiB } from '../../lib/sizes.ts';
+import type { ServerClock } from '../../lib/checked-clock.ts';
 import { silentLogger } from '../../telemetry/logger.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { SILENT_PIPELINE } from '../../telemetry/pipeline-observer.ts';
@@ -38,7 +38,7 @@ export interface AppendOptions {
   readonly afterLarge: (() => Promise<void>) | null;
   /** How many times an append's group may lose the race for a commit before the append fails. */
   readonly racesMax: number;
-  readonly clock: Clock;
+  readonly clock: ServerClock;
   readonly observer: PipelineObserver;
   readonly logger: Logger;
   /**

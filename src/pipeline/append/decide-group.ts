@@ -15,7 +15,7 @@ import { formatEventTime } from '../../lib/text/event-time.ts';
 import type { Store } from '../../ports/store.ts';
 import { END_OF_IMPORT, keepsTime } from '../system/await-import.ts';
 import { DecisionOverlay } from './decision-overlay.ts';
-import { AHEAD_MICROS } from './event-clock.ts';
+import { AHEAD_MICROS } from '../../lib/checked-clock.ts';
 import type { GroupTime } from './event-clock.ts';
 import type { InFlightState } from './in-flight-state.ts';
 import { locateDuplicate, positionSources } from './locate-duplicate.ts';

@@ -15,18 +15,15 @@
  * a time never becomes the time of an event, so a wrong one does no lasting harm.
  */
 import type { DecisionFacts } from '../../domain/append.ts';
+import { STEADY_MILLIS, AHEAD_MICROS } from '../../lib/checked-clock.ts';
 import { IMPORT_STREAM } from '../system/await-import.ts';
 import type { AppendOptions } from './append-options.ts';
 import type { InFlightState } from './in-flight-state.ts';
 
-/** How long a clock must run without a jump before it is followed, however far ahead it is. */
-const STEADY_MILLIS = 15 * 60 * 1000;
 /**
  * 2200-01-01. No working clock shows a later time, and microseconds soon exceed the safe integers.
  */
 const LATEST_MICROS = 7_258_118_400_000_000;
-/** Differences between the clocks of two members are normal up to this. */
-export const AHEAD_MICROS = 60_000_000;
 
 type EventClockOptions = Pick<AppendOptions, 'clock' | 'clockStepMillisMax' | 'awaitsImport' | 'observer' | 'logger'>;
 
@@ -54,6 +51,7 @@ export class EventClock {
   #trusted: Reading | null = null;
   #held = false;
   #ahead = false;
+  #isOutvoted = false;
 
   constructor(options: EventClockOptions) {
     this.#options = options;
@@ -75,6 +73,7 @@ export class EventClock {
   next(last: number): number {
     const now = this.#read();
     this.#reportLead(last - now.micros);
+    this.#reportOutvoted();
     if (!this.#isNear(this.#steadySince, now)) this.#steadySince = now;
     const expected = this.#expected(last, now);
     const follows = this.#trusts(now, expected === 0 ? now.micros : expected);
@@ -143,6 +142,14 @@ export class EventClock {
       aheadSeconds: Math.round(aheadMillis / 1000),
       advice: 'if the clock is wrong, correct it before then',
     });
+  }
+
+  /** The metric also shows a system clock that is ahead of the majority of its cluster. */
+  #reportOutvoted(): void {
+    const { aheadMicros = 0 } = this.#options.clock;
+    if (this.#isOutvoted === aheadMicros > 0) return;
+    this.#isOutvoted = aheadMicros > 0;
+    this.#options.observer.clockHeld(this.#isOutvoted ? aheadMicros / 1000 : null);
   }
 
   /** Reports when the newest event is ahead of the clock, and when the clock has caught up. */

@@ -1,12 +1,11 @@
 /**
  * Warns when this server's clock differs from the leader's. Its reads measure the age of events
  * with that clock, so they hide events too early or too late, and no caller can tell.
- * It also warns when the clock jumps, because a leader's jump moves all deadlines.
  *
  * Old events also arrive during a catch-up or an import. But only with a wrong clock, or a steady
  * lag, are they always equally old.
  */
-import { AHEAD_MICROS } from '../../pipeline/append/event-clock.ts';
+import { AHEAD_MICROS } from '../../lib/checked-clock.ts';
 import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
 import { keepRepeating, REMINDER_MILLIS } from '../../telemetry/keep-trying.ts';
 import type { BackgroundTask } from '../../telemetry/keep-trying.ts';
@@ -21,23 +20,14 @@ export function watchClock(
   let newest: number | null = null;
   let ageMicros = -Infinity;
   let warnedAt = -Infinity;
-  const readOffset = (): number => clock.nowMicros() - clock.monotonicMillis() * 1000;
-  let offset = readOffset();
-  const noticeJump = (): void => {
-    const jump = readOffset() - offset;
-    offset += jump;
-    if (Math.abs(jump) <= AHEAD_MICROS) return;
-    logger.warn('the system clock has changed: if it is wrong now, deadlines and expiries may come early or late', {
-      jumpSeconds: Math.round(jump / 1e6),
-    });
-  };
   const compare = (): void => {
-    noticeJump();
+    // This reading also lets the clock of an idle server notice a jump.
+    const now = clock.nowMicros();
     const { newestEventAt, snapshot = null } = admin.status();
     if (snapshot !== null || newestEventAt === null || newestEventAt === newest) return;
     const earlierAge = ageMicros;
     newest = newestEventAt;
-    ageMicros = clock.nowMicros() - newest;
+    ageMicros = now - newest;
     const isSteady = Math.abs(ageMicros - earlierAge) < PAUSE_MILLIS * 1000;
     if (!isSteady || Math.abs(ageMicros) <= AHEAD_MICROS) return;
     if (clock.monotonicMillis() < warnedAt + REMINDER_MILLIS) return;

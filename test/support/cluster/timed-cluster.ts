@@ -4,7 +4,9 @@
  */
 import { onTestFinished } from 'vitest';
 import { DEFAULT_DRIVER_SETTINGS } from '../../../src/cluster/driver/settings.ts';
+import type { Beginning } from '../../../src/cluster/member-options.ts';
 import { delay } from '../../../src/lib/clock.ts';
+import type { Clock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { LeaderContact } from '../../../src/server/leader-contact.ts';
 import { Readiness } from '../../../src/server/readiness.ts';
@@ -21,7 +23,12 @@ const STEP_MILLIS = 50;
 export type DiskPart = 'log' | 'writes' | 'reads';
 export type TimedMember = Awaited<ReturnType<typeof openMember>>;
 
-async function openMember(cluster: MemoryCluster, clock: ManualClock, name: string) {
+async function openMember(
+  cluster: MemoryCluster,
+  clock: ManualClock,
+  name: string,
+  beginning = cluster.initial(NAMES),
+) {
   /** How long each operation takes. A change also applies to those that are waiting. */
   const millis: Record<DiskPart, number> = { log: 0, writes: 0, reads: 0 };
   const wait = async (part: DiskPart): Promise<void> => {
@@ -32,15 +39,23 @@ async function openMember(cluster: MemoryCluster, clock: ManualClock, name: stri
   disk.beforeLookup = () => wait('reads');
   disk.beforeWrite = () => wait('writes');
   beforeEachSync(disk, () => wait('log'));
-  const { node } = await cluster.open(name, cluster.initial(NAMES));
+  /** How far the member's system clock is ahead. It stays over a restart. */
+  const skew = (micros: number): void => void cluster.skews.set(name, micros);
+  const own: Clock = {
+    nowMicros: () => clock.nowMicros() + (cluster.skews.get(name) ?? 0),
+    monotonicMillis: () => clock.monotonicMillis(),
+    setTimer: (after, callback) => clock.setTimer(after, callback),
+  };
+  cluster.ports = { ...cluster.ports, clock: own };
+  const { node } = await cluster.open(name, beginning);
   const contact = new LeaderContact(clock, 1000);
   /** Each change of the readiness. */
   const changes: boolean[] = [];
   const readiness = new Readiness(contact, (ready) => changes.push(ready));
   void readiness.follow(node);
-  const pipeline = createPipeline(node.store, { clock, contact });
+  const pipeline = createPipeline(node.store, { clock: node.clock, contact });
   onTestFinished(() => readiness.stop('the test ends'));
-  return { name, id: disk.memberId, node, admin: node.admin, disk, millis, readiness, changes, pipeline };
+  return { name, id: disk.memberId, node, admin: node.admin, disk, millis, readiness, changes, pipeline, skew };
 }
 
 /** Resolves when `a` leads and all members are ready. Nothing runs once the clock stands still. */
@@ -50,7 +65,7 @@ export async function startTimedCluster(prepare: (cluster: MemoryCluster) => voi
   const random = new SeededRandom(1);
   cluster.ports = { clock, random: () => random.fraction() };
   prepare(cluster);
-  const open = (name: string) => openMember(cluster, clock, name);
+  const open = (name: string, beginning?: Beginning) => openMember(cluster, clock, name, beginning);
   const members = await Promise.all([open('a'), open('b'), open('c')]);
   const [a, b, c] = members;
 

@@ -6,7 +6,7 @@
  * one configuration change. Must not know how members are promoted or removed.
  */
 import { membershipRefused } from '../../../domain/errors.ts';
-import type { Clock } from '../../../lib/clock.ts';
+import type { ServerClock } from '../../../lib/checked-clock.ts';
 import { ConfChangeType } from '../../../raft/conf-change/conf-change.ts';
 import type { PeerRecords } from '../../rollback-detection/peer-records.ts';
 import type { InvitationToken, MemberInfo } from '../../../ports/cluster-admin.ts';
@@ -29,7 +29,7 @@ export interface JoiningParts {
   readonly records: PeerRecords;
   /** What this member can apply. */
   readonly featureLevel: number;
-  readonly clock: Clock;
+  readonly clock: ServerClock;
   readonly changes: ConfigurationChanges;
   readonly remove: (memberId: number, signal: AbortSignal) => Promise<void>;
 }
@@ -48,7 +48,10 @@ export class Joining {
     while (changes.isBusy) await leadership.until(() => (changes.isBusy ? null : true), signal);
     leadership.assertLeading();
     const { id, configuration } = this.#parts.driver;
-    const invitation = invite(configuration.secrets, validMillis * 1000, this.#parts.clock.nowMicros(), replaces);
+    const now = this.#parts.clock.nowMicros();
+    // Expired invitations are deleted by the time before a recent jump ahead.
+    const jump = Math.max(0, this.#parts.clock.openJump?.micros ?? 0);
+    const invitation = invite(configuration.secrets, jump + validMillis * 1000, now - jump, replaces);
     if (invitation === null)
       throw membershipRefused(`${INVITATIONS_MAX} invitations are open, the most allowed: wait until one expires`);
     const { token, expiresAt, invitations } = invitation;

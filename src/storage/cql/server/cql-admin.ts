@@ -6,8 +6,8 @@ import { beyondEnd } from '../../../domain/beyond-end.ts';
 import { membershipRefused, notLeader } from '../../../domain/errors.ts';
 import { featuresAbove } from '../../../domain/feature-level.ts';
 import { BUILD_VERSION } from '../../../lib/build-info.ts';
-import type { Clock } from '../../../lib/clock.ts';
 import { errorMessage } from '../../../lib/error-message.ts';
+import type { ServerClock } from '../../../lib/checked-clock.ts';
 import { watchStatus } from '../../../ports/watch-status.ts';
 import { ReclaimForecast } from '../../reclaim/reclaim-forecast.ts';
 import type { NodeRecord } from '../control-table.ts';
@@ -28,7 +28,7 @@ const CAVEAT = 'the files of the database keep the content until its operator co
 export interface CqlAdminParts {
   readonly store: CqlStore;
   readonly election: Election;
-  readonly clock: Clock;
+  readonly clock: ServerClock;
   /** This node's id. */
   readonly id: number;
 }
@@ -59,6 +59,7 @@ export class CqlAdmin implements ClusterAdmin {
         ...memberOf(node, leaderId, election.isAlive(node.id)),
         version: node.id === id ? BUILD_VERSION : undefined,
         ...(node.id === id ? this.#forecast.ofPass(store.reclaimer) : { reclaimRemaining: 0 }),
+        clockProblem: node.id === id ? this.#parts.clock.problem : undefined,
         cannotRun: featuresAbove(node.level ?? UNREPORTED_LEVEL),
       }));
     return {

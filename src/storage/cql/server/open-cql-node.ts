@@ -3,6 +3,8 @@
  */
 import { randomInt } from 'node:crypto';
 import { systemClock } from '../../../lib/clock.ts';
+import { CheckedClock } from '../../../lib/checked-clock.ts';
+import { silentLogger } from '../../../telemetry/logger.ts';
 import type { CqlTables } from '../control-table.ts';
 import { failWithDatabaseAdvice } from '../database-damage.ts';
 import { INLINE_BYTES_MAX } from '../log/group-rows.ts';
@@ -24,13 +26,15 @@ export interface CqlNodeOptions extends Omit<CqlStoreOptions, 'node'> {
 
 /** Rejects like {@link openCqlStore}. */
 export async function openCqlNode(tables: CqlTables, options: CqlNodeOptions): Promise<ReplicatedNode> {
-  const { name, clientAddress, clock = systemClock } = options;
+  const { name, clientAddress, logger = silentLogger } = options;
+  const clock = new CheckedClock(options.clock ?? systemClock, logger);
   const id = randomInt(1, LARGEST_ID);
   const node = { id, name, endpoint: clientAddress };
   const { store, election } = await openCqlStore(tables, { ...options, node }).catch(failWithDatabaseAdvice);
   const never = new Promise<never>(() => undefined);
   return {
     store,
+    clock,
     admin: new CqlAdmin({ store, election, clock, id }),
     clockNote: clockNoteIn(tables.state),
     // Beyond this size, each further page of a group costs a conditional write of its own.

@@ -4,6 +4,7 @@ import type { Attestation } from '../../../../src/cluster/rollback-detection/att
 import { encodeAttestation } from '../../../../src/cluster/rollback-detection/attestation.ts';
 import { RollbackDetector } from '../../../../src/cluster/rollback-detection/rollback-detector.ts';
 import type { RollbackDetectorParts } from '../../../../src/cluster/rollback-detection/rollback-detector.ts';
+import { CheckedClock } from '../../../../src/lib/checked-clock.ts';
 import { MemberReports } from '../../../../src/cluster/membership/member-report.ts';
 import { MemberContacts } from '../../../../src/cluster/rollback-detection/member-contacts.ts';
 import { PeerRecords } from '../../../../src/cluster/rollback-detection/peer-records.ts';
@@ -48,7 +49,11 @@ it('judges no history before it has applied the configuration that its log has',
     ...{ start: { generation: 2, startId: 'own' }, records: await PeerRecords.open(file, silentLogger) },
     ...{ reports: new MemberReports(1, () => SOUND_REPORT), told: new ToldVoters(), transport: null },
     ...{ votes: new VotePermission(() => ({ term: 2, index: 10 })), selfRepair: { isWanted: false } },
-    ...{ clock: new ManualClock(), logger: silentLogger, signal: new AbortController().signal },
+    ...{
+      clock: new CheckedClock(new ManualClock(), silentLogger),
+      logger: silentLogger,
+      signal: new AbortController().signal,
+    },
   } as unknown as RollbackDetectorParts);
   await rollbackDetector.attest(2, encodeAttestation(other), { tokenFor: () => null });
   expect(quarantine.reason).toBeNull();

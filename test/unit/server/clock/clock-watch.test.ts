@@ -1,6 +1,7 @@
 // A server whose clock differs from the leader's says so.
 import { setImmediate } from 'node:timers/promises';
 import { expect, it } from 'vitest';
+import { CheckedClock } from '../../../../src/lib/checked-clock.ts';
 import type { ClusterAdmin } from '../../../../src/ports/cluster-admin.ts';
 import { watchClock } from '../../../../src/server/clock/clock-watch.ts';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';
@@ -46,7 +47,7 @@ it.each([
   const logger = { ...silentLogger, warn: (_: string, fields?: LogFields) => warned.push(fields?.['jumpSeconds']) };
   const admin = { status: () => ({ newestEventAt: null }) } as ClusterAdmin;
   const stopped = new AbortController();
-  const watching = watchClock(admin, { clock, logger, signal: stopped.signal });
+  const watching = watchClock(admin, { clock: new CheckedClock(clock, logger), logger, signal: stopped.signal });
   for (const jump of [0, seconds, 0, 0]) {
     await setImmediate();
     clock.micros += jump * 1e6;

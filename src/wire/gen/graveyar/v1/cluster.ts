@@ -149,7 +149,14 @@ export interface ClusterMember {
    * Why the answering member's last new connection to it failed, for people. Older connections may
    * still work. Not set after a success, and before 0.6.0.
    */
-  connectionError?: string | undefined;
+  connectionError?:
+    | string
+    | undefined;
+  /**
+   * Set while a majority of the voters contradicts its clock, and for 15 minutes after a jump. It is
+   * for people, such as "jumped ahead by 10 days". Not set before 0.8.0.
+   */
+  clockProblem?: string | undefined;
 }
 
 /** The progress of a snapshot. */
@@ -696,6 +703,7 @@ function createBaseClusterMember(): ClusterMember {
     cannotRun: [],
     reclaimSecondsLeft: undefined,
     connectionError: undefined,
+    clockProblem: undefined,
   };
 }
 
@@ -763,6 +771,9 @@ export const ClusterMember: MessageFns<ClusterMember> = {
     }
     if (message.connectionError !== undefined) {
       writer.uint32(178).string(message.connectionError);
+    }
+    if (message.clockProblem !== undefined) {
+      writer.uint32(186).string(message.clockProblem);
     }
     return writer;
   },
@@ -946,6 +957,14 @@ export const ClusterMember: MessageFns<ClusterMember> = {
             }
 
             message.connectionError = reader.string();
+            continue;
+          }
+          case 23: {
+            if (tag !== 186) {
+              break;
+            }
+
+            message.clockProblem = reader.string();
             continue;
           }
         }

@@ -1,0 +1,117 @@
+/**
+ * The clock of a server: the system clock, checked against two other sources. The monotonic clock
+ * shows its jumps. If a majority of the voters contradicts it, their nearest time is used instead.
+ *
+ * The voters' times run on with the monotonic clock. So a jump is caught at its first reading, even
+ * if it lets new TLS connections fail. Members must report their system clocks, and never this
+ * clock, or they would keep each other from following a correction.
+ */
+import type { Clock } from './clock.ts';
+import { counted } from './text/quantities.ts';
+
+/** Differences between the clocks of two members are normal up to this. */
+export const AHEAD_MICROS = 60_000_000;
+/** How long a clock must run without a jump before it is believed. */
+export const STEADY_MILLIS = 15 * 60 * 1000;
+
+/** Any clock, with what a {@link CheckedClock} knows besides. */
+export type ServerClock = Clock & Partial<Pick<CheckedClock, 'aheadMicros' | 'openJump' | 'problem'>>;
+type ClockLog = { warn(message: string, fields: Record<string, number>): void };
+/** `undone` resolves when the clock returns, with the change of the time that is used. */
+type Jump = { micros: number; at: number; isUndone: boolean; undone: PromiseWithResolvers<number> };
+
+export class CheckedClock implements Clock {
+  readonly monotonicMillis: Clock['monotonicMillis'] = () => this.system.monotonicMillis();
+  readonly setTimer: Clock['setTimer'] = (millis, callback) => this.system.setTimer(millis, callback);
+  readonly system: Clock;
+  /** How far the system clock was ahead of the majority at the last reading, or 0. */
+  aheadMicros = 0;
+  readonly #log: ClockLog;
+  readonly #others = new Map<number, { readonly offset: number; readonly isShared: boolean; counts: boolean }>();
+  /** A majority has at least the first of these offsets, and a majority at most the second. */
+  #bounds = { lowest: -Infinity, highest: Infinity };
+  #offset: number;
+  #jump: Jump | undefined;
+
+  constructor(system: Clock, log: ClockLog) {
+    this.system = system;
+    this.#log = log;
+    this.#offset = offsetOf(system.nowMicros(), system);
+  }
+
+  nowMicros(): number {
+    const now = this.system.nowMicros();
+    const [before, aheadBefore] = [this.#offset, this.aheadMicros];
+    this.#offset = offsetOf(now, this);
+    const agreed = Math.min(Math.max(this.#offset, this.#bounds.lowest), this.#bounds.highest);
+    this.aheadMicros = isNear(this.#offset, agreed) ? 0 : this.#offset - agreed;
+    if (!isNear(this.#offset, before)) this.#noteJump(this.#offset - before, this.aheadMicros - aheadBefore);
+    if (aheadBefore === 0 && this.aheadMicros !== 0)
+      this.#log.warn(CONTRADICTED, { aheadSeconds: Math.round(this.aheadMicros / 1e6) });
+    return now - this.aheadMicros;
+  }
+
+  /** A recent jump that this clock has followed, and that may still be undone. */
+  get openJump(): Readonly<Jump> | undefined {
+    return this.aheadMicros === 0 && this.#recent?.isUndone === false ? this.#recent : undefined;
+  }
+
+  /** What is or lately was wrong with the system clock, for people. */
+  get problem(): string | undefined {
+    const [ahead, jump] = [this.aheadMicros, this.#recent];
+    if (ahead !== 0) return `is ${sizeOf(ahead)} ${ahead > 0 ? 'ahead of' : 'behind'} the majority, whose time is used`;
+    const end = jump?.isUndone === true ? ', and has returned' : '';
+    return jump && `jumped ${jump.micros > 0 ? 'ahead' : 'back'} by ${sizeOf(jump.micros)}${end}`;
+  }
+
+  /** Takes the time that another member has just reported. Call {@link compare} afterwards. */
+  take(id: number, micros: number): void {
+    const offset = offsetOf(micros, this);
+    // A time that nobody shared must be reported again after another clock has jumped. Otherwise
+    // two clocks that were wrong in turn, or two late answers, would form a majority.
+    const hasJumped = !isNear(offset, this.#others.get(id)?.offset ?? offset);
+    if (hasJumped) for (const other of this.#others.values()) other.counts = other.isShared;
+    this.#others.set(id, { offset, isShared: isNear(micros, this.nowMicros()), counts: true });
+  }
+
+  /** Compares the system clock with the clocks of these voters, and forgets all others. */
+  compare(voters: readonly number[]): void {
+    for (const id of this.#others.keys()) if (!voters.includes(id)) this.#others.delete(id);
+    const offsets = [...this.#others.values()].flatMap(({ offset, counts }) => (counts ? offset : []));
+    offsets.sort((a, b) => a - b);
+    const half = Math.floor(voters.length / 2);
+    this.#bounds = { lowest: offsets.at(-1 - half) ?? -Infinity, highest: offsets.at(half) ?? Infinity };
+    this.nowMicros();
+  }
+
+  get #recent(): Jump | undefined {
+    return this.monotonicMillis() - (this.#jump?.at ?? 0) < STEADY_MILLIS ? this.#jump : undefined;
+  }
+
+  #noteJump(micros: number, outvotedMicros: number): void {
+    const [last, at] = [this.#jump, this.monotonicMillis()];
+    const isUndone = last?.isUndone === false && isNear(micros, -last.micros);
+    if (isUndone) last.undone.resolve(micros - outvotedMicros);
+    this.#jump = { micros: isUndone ? last.micros : micros, at, isUndone, undone: Promise.withResolvers() };
+    this.#log.warn(JUMPED, { jumpSeconds: Math.round(micros / 1e6) });
+  }
+}
+
+const JUMPED = 'the system clock has changed: if it is wrong now, deadlines and expiries may come early or late';
+const CONTRADICTED = 'a majority of the voters contradicts the system clock, so this member uses their time';
+
+/** Returns how far a wall time is ahead of the monotonic clock. Only a jump changes that. */
+export function offsetOf(micros: number, clock: Clock): number {
+  return Math.round(micros - clock.monotonicMillis() * 1000);
+}
+
+/** Returns whether two times or offsets differ by no more than is normal. */
+export function isNear(one: number, other: number): boolean {
+  return Math.abs(one - other) <= AHEAD_MICROS;
+}
+
+function sizeOf(micros: number): string {
+  const minutes = Math.round(Math.abs(micros) / 60e6);
+  if (minutes < 120) return counted(minutes, 'minute');
+  return minutes < 48 * 60 ? counted(Math.round(minutes / 60), 'hour') : counted(Math.round(minutes / 1440), 'day');
+}

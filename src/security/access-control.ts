@@ -193,7 +193,7 @@ export class AccessControl {
       SystemStream
     >;
     this.accounts = new Accounts(
-      { pipeline, directory, streams: this.#streams, hasher, clock },
+      { pipeline, directory, streams: this.#streams, hasher, clock, logger, stopped: this.stopped },
       options.minPasswordLength,
     );
     this.#keys = required && jwt !== null ? new IssuerKeys(jwt.keys, clock, logger) : null;

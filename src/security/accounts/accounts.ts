@@ -16,10 +16,11 @@ import { limits } from '../../domain/limits.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
 import { invalidArgument, validateCount, validateText } from '../../domain/validate/validate-text.ts';
 import { defined } from '../../lib/assert.ts';
-import type { Clock } from '../../lib/clock.ts';
+import type { ServerClock } from '../../lib/checked-clock.ts';
 import { uuidOfName } from '../../lib/text/uuid-of-name.ts';
 import type { CallerPipeline } from '../../pipeline/event-pipeline.ts';
 import type { SystemStream } from '../../pipeline/system/system-stream.ts';
+import type { Logger } from '../../telemetry/logger.ts';
 import { ACCESS_STREAMS, encodeChange, isAction, streamOf } from '../access-events.ts';
 import type { AccessChange, AccessStream, StoredToken, StoredUser } from '../access-events.ts';
 import { hashOfToken, TOKEN_PREFIX } from '../authentication/authenticator.ts';
@@ -41,7 +42,9 @@ export interface AccountParts {
   readonly directory: AccessDirectory;
   readonly streams: Readonly<Record<AccessStream, SystemStream>>;
   readonly hasher: PasswordHasher;
-  readonly clock: Clock;
+  readonly clock: ServerClock;
+  readonly logger: Logger;
+  readonly stopped: AbortSignal;
 }
 
 /** A change of a user. Undefined leaves a part as it is. */
@@ -272,29 +275,31 @@ export class Accounts {
   ): Promise<CreatedToken> {
     const { user, description, validMillis } = request;
     validateText(description, 0, limits.tokenDescriptionBytes, () => 'description');
-    const expiresAt = this.#parts.clock.nowMicros() + validMillis * 1000;
-    const created = newToken({ user, description, expiresAt });
+    const now = this.#parts.clock.nowMicros();
+    const created = newToken({ user, description, expiresAt: now + validMillis * 1000 });
     await this.#change(by, signal, (directory) => {
       if (directory.user(user) === null) throw invalidArgument('user', `there is no user "${user}"`);
-      const { valid, forgotten } = this.#tokensOf(user, directory);
-      const count = valid.filter(({ parent }) => parent === undefined).length;
+      const own = directory.tokens.filter((token) => token.user === user && token.parent === undefined);
+      const count = own.filter(({ expiresAt }) => expiresAt > now).length;
       checkRoom(count, limits.tokensPerUser, `valid tokens of user "${user}"`);
-      return [{ kind: 'token', value: created.token }, ...forgotten.map(revocation)];
+      return [{ kind: 'token', value: created.token }, ...surplusOf(own, limits.tokensPerUser, now).map(revocation)];
     });
+    void this.#correctExpiry(created.token.id);
     return created;
   }
 
   /** Creates a sign-in token for a caller who has a password or a token. */
   async signIn(caller: Caller, signal: AbortSignal): Promise<CreatedToken> {
     const { user } = caller;
-    const expiresAt = Math.min(caller.expiresAt, this.#parts.clock.nowMicros() + SIGN_IN_MILLIS * 1000);
+    const now = this.#parts.clock.nowMicros();
+    const expiresAt = Math.min(caller.expiresAt, now + SIGN_IN_MILLIS * 1000);
     const created = newToken({ user, description: 'sign-in', expiresAt });
     await this.#change(user, signal, (directory) => {
       const value = { ...created.token, parent: parentOf(caller, directory) };
-      const { valid, forgotten } = this.#tokensOf(user, directory);
-      const oldest = valid.filter(({ parent }) => parent !== undefined).slice(0, 1 - SIGN_INS_MAX);
-      return [{ kind: 'token', value }, ...[...forgotten, ...oldest].map(revocation)];
+      const own = directory.tokens.filter((token) => token.user === user && token.parent !== undefined);
+      return [{ kind: 'token', value }, ...surplusOf(own, SIGN_INS_MAX, now).map(revocation)];
     });
+    void this.#correctExpiry(created.token.id);
     return created;
   }
 
@@ -305,16 +310,17 @@ export class Accounts {
     });
   }
 
-  /**
-   * Returns the user's valid tokens, oldest first, and some expired tokens of any user. Revoking
-   * those frees the memory of every member.
-   */
-  #tokensOf(user: string, { tokens }: AccessDirectory): Record<'valid' | 'forgotten', readonly StoredToken[]> {
-    const now = this.#parts.clock.nowMicros();
-    return {
-      valid: tokens.filter((token) => token.user === user && token.expiresAt > now),
-      forgotten: tokens.filter(({ expiresAt }) => expiresAt <= now).slice(0, limits.tokensPerUser),
-    };
+  /** Gives a token that was issued during a jump its true expiry when the clock returns. */
+  async #correctExpiry(id: string): Promise<void> {
+    const { clock, logger, stopped } = this.#parts;
+    const shift = await clock.openJump?.undone.promise;
+    if (shift === undefined) return;
+    await this.#change(null, stopped, (directory) => {
+      const token = directory.token(id);
+      // A longer sign-in could outlive the token behind it.
+      if (token === null || (shift > 0 && token.parent !== undefined)) return [];
+      return [{ kind: 'token', value: { ...token, expiresAt: token.expiresAt + shift } }];
+    }).catch((error: unknown) => logger.warn('a token keeps the expiry of a wrong clock; revoke it', { id, error }));
   }
 
   /** The tokens that have not expired, sorted by user, without sign-in tokens. */
@@ -413,6 +419,15 @@ function userChanges(directory: AccessDirectory, value: StoredUser): readonly Ac
 /** Revokes all tokens of the user. */
 function revocations({ tokens }: AccessDirectory, user: string): readonly AccessChange[] {
   return tokens.filter((token) => token.user === user).map(revocation);
+}
+
+/**
+ * Returns the tokens to delete, so that one more makes at most `max`. Expired tokens go first, but
+ * only for room, because the clock may be wrong.
+ */
+function surplusOf(tokens: readonly StoredToken[], max: number, now: number): readonly StoredToken[] {
+  const order = ({ expiresAt }: StoredToken): number => Math.min(expiresAt, now + 1);
+  return tokens.toSorted((a, b) => order(a) - order(b)).slice(0, 1 - max);
 }
 
 function revocation({ id }: Pick<StoredToken, 'id'>): AccessChange {

@@ -4,6 +4,7 @@
 import { LEVEL_0_5 } from '../../domain/feature-level.ts';
 import type { ArchiveCheckpoint } from '../../domain/removal/archive-checkpoint.ts';
 import type { Clock } from '../../lib/clock.ts';
+import { isNear, offsetOf, STEADY_MILLIS, AHEAD_MICROS } from '../../lib/checked-clock.ts';
 import type { Store } from '../../ports/store.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
@@ -32,6 +33,8 @@ export class ArchiveMaintenance {
   readonly #archive: Archive;
   readonly #parts: MaintenanceParts;
   #listedAt: number;
+  /** The clock's offset at the last step, and the monotonic time since which it has not jumped. */
+  #steady = { offset: NaN, since: 0 };
   /** The end of the archive when nothing was left to do. */
   #doneAt: number | null = null;
   /** Why the target may keep erased content. */
@@ -84,9 +87,13 @@ export class ArchiveMaintenance {
     if (keepMillis === null) return;
     const { clock, logger, memoryBytes, fileBytes } = this.#parts;
     const now = clock.nowMicros();
-    const last = Math.max(prunedAt, this.prunedAt);
-    if (now - last < 1000 * Math.min(keepMillis / PRUNES_PER_WINDOW, DAY_MILLIS)) return;
-    // Event times do not follow a jump of the clock at once, so a wrong clock prunes nothing new.
+    const [offset, millis] = [offsetOf(now, clock), clock.monotonicMillis()];
+    this.#steady = { offset, since: isNear(offset, this.#steady.offset) ? this.#steady.since : millis };
+    const pauseMillis = Math.min(keepMillis / PRUNES_PER_WINDOW, DAY_MILLIS);
+    // Event times may follow a wrong clock, so pruning waits after each start and each jump.
+    if (millis - this.#steady.since < Math.min(pauseMillis, STEADY_MILLIS)) return;
+    const last = Math.max(0, ...[prunedAt, this.prunedAt].filter((time) => time <= now + AHEAD_MICROS));
+    if (now - last < 1000 * pauseMillis) return;
     const before = Math.min(now, this.#archive.lastTime) - 1000 * keepMillis;
     const streamsMax = Math.ceil(memoryBytes / STREAM_BYTES);
     const hasOlderMembers = this.#parts.store.refusalAtLevel(LEVEL_0_5) !== null;

@@ -1,6 +1,7 @@
 // Merging, erasing and pruning an archive.
 import { describe, expect, it } from 'vitest';
 import { ArchiveMaintenance } from '../../../../src/jobs/archive/archive-maintenance.ts';
+import { STEADY_MILLIS } from '../../../../src/lib/checked-clock.ts';
 import type { StoredRecord } from '../../../../src/record/record.ts';
 import { stubOf } from '../../../../src/record/removed-records.ts';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';
@@ -319,6 +320,39 @@ describe('pruning', () => {
     expect(dataIn(await storedIn(archive))).toEqual(left);
     expect((await restorableWindows(archive)).map(({ from, to }) => [from, to])).toEqual(positions);
     expect(await pruneArchive(archive, { before })).toMatchObject({ rewritten: 0, freedBytes: 0 });
+  });
+
+  const DAY_MILLIS = 86_400_000;
+
+  /** A server keeps 10 days, and its newest event is dated 20 days after the deletions. */
+  async function maintained(clockDays: number, prunedDays: number) {
+    const history = deleted().wait(20_000 * DAY_MILLIS);
+    const archive = await archived(new Map(), history.append('c'));
+    const clock = new ManualClock();
+    clock.micros = clockDays * DAY_MILLIS * 1000;
+    const parts = { store: { refusalAtLevel: () => null }, clock, logger: silentLogger };
+    const maintenance = new ArchiveMaintenance(archive, { ...parts, fileBytes: 1e6, memoryBytes: 1e6 }, null);
+    const hasDeletedAfter = async (millis: number): Promise<boolean> => {
+      clock.jump(millis);
+      await maintenance.step({ keepMillis: 10 * DAY_MILLIS, prunedAt: prunedDays * DAY_MILLIS * 1000 });
+      return dataIn(await storedIn(archive)).includes('b:2');
+    };
+    return { clock, hasDeletedAfter };
+  }
+
+  it.each([0, 20])('by a server that starts at day %d waits until day 20 has been steady', async (days) => {
+    const { clock, hasDeletedAfter } = await maintained(days, 0);
+    if (days === 0) expect(await hasDeletedAfter(3_600_000)).toBe(true);
+    clock.micros = 20_000 * DAY_MILLIS;
+    expect(await hasDeletedAfter(0)).toBe(true);
+    expect(await hasDeletedAfter(STEADY_MILLIS - 1)).toBe(true);
+    expect(await hasDeletedAfter(1)).toBe(false);
+  });
+
+  it('by a server does not wait for a time that a wrong clock has recorded', async () => {
+    const { hasDeletedAfter } = await maintained(20, 80);
+    expect(await hasDeletedAfter(0)).toBe(true);
+    expect(await hasDeletedAfter(STEADY_MILLIS)).toBe(false);
   });
 
   it('is completed after an interruption at any operation', () =>

@@ -92,7 +92,9 @@ function signingOf(
     ? asked
     : Math.min(before?.overlapUntil ?? 0, change.overlapMillis === undefined ? Infinity : asked);
   const older = isNew ? current : previous;
-  if (older === undefined || until <= nowMicros) return { signing: [secret], overlapUntil: 0 };
+  // A change of other settings must not end the overlap, because the clock may be ahead.
+  const mayEnd = isTimed || change.overlapMillis === 0;
+  if (older === undefined || (mayEnd && until <= nowMicros)) return { signing: [secret], overlapUntil: 0 };
   return { signing: [secret, older], overlapUntil: until };
 }
 

@@ -7,6 +7,7 @@ import { ARCHIVE_FAULTS } from './planted/archive-faults.ts';
 import { CONDITION_FAULTS } from './planted/condition-faults.ts';
 import { CORE_FAULTS } from './planted/core-faults.ts';
 import { CLIENT_FAULTS } from './planted/client-faults.ts';
+import { CLOCK_FAULTS } from './planted/clock-faults.ts';
 import { CQL_FAULTS } from './planted/cql-faults.ts';
 import type { PlantedFault } from './fault.ts';
 import { GROUP_FAULTS } from './planted/group-faults.ts';
@@ -39,4 +40,5 @@ export const FAULTS: readonly PlantedFault[] = [
   ...RESTORE_FAULTS,
   ...ARCHIVE_FAULTS,
   ...ALARM_FAULTS,
+  ...CLOCK_FAULTS,
 ];

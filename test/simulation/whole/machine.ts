@@ -25,6 +25,8 @@ export class WholeMachine extends Machine<NodeProcess, WholeWorld> {
   /** Its clock: the speed relative to virtual time, and the offset. */
   readonly speed: number;
   readonly skewMicros: number;
+  /** How far its wall clock has jumped. */
+  jumpMicros = 0;
   /** Its disks were set back to an older state. */
   wasSetBack = false;
   /** Likewise, and its member has not caught up since. */

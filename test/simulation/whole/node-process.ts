@@ -42,7 +42,8 @@ import type { WholeWorld } from './world.ts';
 const SHORT_RUNS = { bytes: 2_000, streams: 4, writes: 9, packEntries: 3 };
 
 const DATA = 'data';
-const EPOCH_MICROS = 1_700_000_000_000_000;
+/** The true time at the start of a run. */
+export const EPOCH_MICROS = 1_700_000_000_000_000;
 
 export class NodeProcess extends SimulatedProcess {
   readonly transport: SimulatedTransport;
@@ -74,7 +75,7 @@ export class NodeProcess extends SimulatedProcess {
     this.transport = new SimulatedTransport(machine.world, machine, this);
     const { speed, skewMicros } = machine;
     this.clock = {
-      nowMicros: () => EPOCH_MICROS + skewMicros + Math.floor(scheduler.now * speed),
+      nowMicros: () => EPOCH_MICROS + skewMicros + machine.jumpMicros + Math.floor(scheduler.now * speed),
       monotonicMillis: () => (scheduler.now * speed) / 1000,
       setTimer: (millis, callback) => {
         let cancelled = false;
@@ -222,7 +223,7 @@ export class NodeProcess extends SimulatedProcess {
     });
     node.store.cacheEvents(new ByteBudget('hot-streams', 256 * 1024));
     this.pipeline = createPipeline(node.store, {
-      clock: this.clock,
+      clock: node.clock,
       contact: this.#contact,
       ...profile.pipeline,
       append: {
@@ -235,8 +236,9 @@ export class NodeProcess extends SimulatedProcess {
     });
     void this.readiness.follow(node);
     if (this.#world.groupProfile !== null) {
-      const { pipeline, clock } = this;
-      const parts = { pipeline, store: node.store, leadership: node.admin, clock, nextTurn: this.#nextTurn };
+      const { pipeline } = this;
+      const { store, clock } = node;
+      const parts = { pipeline, store, leadership: node.admin, clock, nextTurn: this.#nextTurn };
       this.groups = new ConsumerGroups({ ...parts, random: () => this.random.next() / 2 ** 32 });
     }
     this.#machine.note('serves', `from ${this.#shown}`);

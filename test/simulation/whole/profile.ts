@@ -64,6 +64,8 @@ export interface WholeProfile {
   readonly machinesMax: number;
   /** Whether conditions also name a field, whose index comes and goes. */
   readonly usesFields: boolean;
+  /** Whether the wall clock of one machine jumps. */
+  readonly hasClockJumps: boolean;
 }
 
 const WEIGHTS: Readonly<Record<WholeFault, number>> = {
@@ -87,7 +89,7 @@ const WEIGHTS: Readonly<Record<WholeFault, number>> = {
 };
 
 const TICK_MILLIS = 10;
-/** The planted faults are known to be caught by these first seeds, which use no fields. */
+/** The planted faults are known to be caught by these first seeds, without fields or jumps. */
 const FAULT_SEEDS = 1000;
 /** More than the longest phase with faults. */
 const FAULTS_MILLIS_MAX = 6_000;
@@ -162,5 +164,6 @@ export function wholeProfileOf(seed: number): WholeProfile {
     machinesMax: voters + random.between(0, 3),
     extraGroups: pick(0, 128),
     usesFields: seed > FAULT_SEEDS && random.chance(0.5),
+    hasClockJumps: seed > FAULT_SEEDS && random.chance(0.4),
   };
 }

@@ -37,6 +37,8 @@ export interface Listener extends GreetedEnd {
 
 export class SimulatedTransport implements Transport {
   listener: Listener | null = null;
+  /** The members that have answered an attestation of this process. */
+  readonly answered = new Set<number>();
   readonly #world: WholeWorld;
   readonly #machine: WholeMachine;
   readonly #process: NodeProcess;
@@ -130,11 +132,16 @@ export class SimulatedTransport implements Transport {
     const own = this.listener?.self();
     const target = this.#targetOf(id);
     if (own !== undefined && target !== null) this.#offer(target, id, own);
-    return this.#call(address, signal, (listener) => {
+    const answer = this.#call(address, signal, (listener) => {
       const refusal = own === undefined ? 'stopped' : refusalOf(own, listener, id);
       if (refusal !== null) return Promise.reject(new Error(refusal));
       return listener.receivers.attestation.attest(from, request);
     });
+    answer.then(
+      () => this.answered.add(id),
+      () => undefined,
+    );
+    return answer;
   }
 
   stop(): Promise<void> {

@@ -11,6 +11,7 @@ import { Simulation } from '../virtual/simulation.ts';
 import type { RunOptions, RunResult, RunTotals } from '../virtual/simulation.ts';
 import { Violation } from '../virtual/violation.ts';
 import { WholeClients } from './clients/clients.ts';
+import { ClockJumps } from './clock-jumps.ts';
 import { GroupLife } from './consumer-groups/group-life.ts';
 import { groupProfileOf } from './consumer-groups/profile.ts';
 import type { GroupProfile } from './consumer-groups/profile.ts';
@@ -57,6 +58,7 @@ class WholeSimulation extends Simulation<WholeProfile> implements WholeWorld {
   readonly #life: Life | null;
   readonly #group: GroupLife | null;
   readonly #nemesis: WholeNemesis;
+  readonly #jumps: ClockJumps | null;
   readonly #subscribers: Subscriber[] = [];
   #recoveryDeadline = Infinity;
   #probed = -1;
@@ -74,6 +76,7 @@ class WholeSimulation extends Simulation<WholeProfile> implements WholeWorld {
     this.network = new Network(this.profile.network, this.scheduler, this.random.fork('wire'));
     this.#clients = new WholeClients(this, this.random.fork('clients'));
     this.#nemesis = new WholeNemesis(this, this.random.fork('nemesis'), (token) => this.#newMachine(token));
+    this.#jumps = this.profile.hasClockJumps ? new ClockJumps(this, new SeededRandom(this.seed, 'clock jumps')) : null;
   }
 
   protected begin(): void {
@@ -84,6 +87,7 @@ class WholeSimulation extends Simulation<WholeProfile> implements WholeWorld {
     this.#updateMembers();
     this.scheduler.after(this.profile.calmMicros, () => {
       this.#nemesis.start();
+      this.#jumps?.start();
       const { setBacks } = this.profile;
       if (setBacks > 0) this.#nemesis.setBack(setBacks, new SeededRandom(this.seed, 'set back'));
     });
@@ -133,6 +137,7 @@ class WholeSimulation extends Simulation<WholeProfile> implements WholeWorld {
 
   protected afterEvent(): void {
     const { now } = this.scheduler;
+    this.#jumps?.check();
     if (this.#recoveryDeadline === Infinity) {
       if (now >= this.profile.calmMicros + this.profile.phaseMicros) this.#beginRecovery();
       return;
@@ -160,6 +165,7 @@ class WholeSimulation extends Simulation<WholeProfile> implements WholeWorld {
     const limit = this.profile.setBacks > 0 ? SET_BACK_RECOVERY_MICROS : RECOVERY_MICROS;
     this.#recoveryDeadline = this.scheduler.now + limit;
     this.#nemesis.stop();
+    this.#jumps?.stop();
     this.#clients.stop();
     this.#life?.stop();
     this.#group?.stop();

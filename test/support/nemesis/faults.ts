@@ -13,6 +13,7 @@ export const FAULTS = {
   stutter: 'SIGSTOP for a moment, five times',
   restart: 'SIGTERM and start of one member',
   restartAll: 'rolling restart',
+  clockJump: 'the wall clock of one machine jumps ahead or back',
 
   // Links.
   split: 'partition: two groups of members',

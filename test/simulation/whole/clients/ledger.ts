@@ -38,6 +38,11 @@ export class Ledger {
     return this.#end;
   }
 
+  /** The time of the newest event, in microseconds. */
+  get newestTime(): number {
+    return this.#createdAt;
+  }
+
   /** Of the events that are never removed, ascending. */
   get plainPositions(): readonly number[] {
     return this.#plain;

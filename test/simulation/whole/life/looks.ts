@@ -88,7 +88,7 @@ export class LifeLooks {
   ): Promise<boolean> {
     const { pipeline, node } = process;
     if (pipeline === null || node === null) return false;
-    const moment = (): Moment => ({ position: node.store.appliedEnd, now: process.clock.nowMicros() });
+    const moment = (): Moment => ({ position: node.store.appliedEnd, now: node.clock.nowMicros() });
     const begin = moment();
     const answer = await answerOf(pipeline, read, consistency);
     if (answer === null) return false;

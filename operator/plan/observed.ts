@@ -299,6 +299,8 @@ export interface MemberAnswer extends CatchingUp {
   readonly quarantine: Quarantine | null;
   /** Why the member is not ready, for messages. Older servers leave this out. */
   readonly notReady?: string;
+  /** What is or lately was wrong with the member's clock, for messages only. */
+  readonly clockProblem?: string | undefined;
   readonly members: readonly ConfiguredMember[];
   /** How far it is behind the leader. Only a learner reports that. */
   readonly lagSeconds?: number | undefined;

@@ -33,7 +33,7 @@ export function cqlConditions(observed: ObservedCql, maintenance: readonly Maint
       summary === null ? { status: 'False', reason: 'Healthy', message: healthy } : { status: 'True', ...summary },
     ],
     ...readinessConditions(observed, { available: available(observed), pending, advances: false, problems }),
-    ...warningConditions(observed),
+    ...warningConditions({ ...observed, answers: new Map(observed.servers.map(({ name, answer }) => [name, answer])) }),
     ...archivingConditions(observed, bestAnswer(observed.servers), available(observed)),
   ];
 }

@@ -16,12 +16,16 @@ export function lowMemory({ lowMemoryLimit }: ObservedResource): Problem | null 
   return { reason: 'MemoryLimitTooLow', message };
 }
 
-/** Returns the condition, with these warnings and those about the spec. */
+/** Returns the condition, with these warnings and those about clocks and the spec. */
 export function warningConditions(
-  { resource }: Pick<Observed, 'resource'>,
+  { resource, answers }: Pick<Observed, 'resource'> & Partial<Pick<Observed, 'answers'>>,
   warnings: readonly Problem[] = [],
 ): ConditionEntries {
-  const summary = summaryOf([...warnings, lowMemory(resource)].filter((one) => one !== null));
+  const clocks = [...(answers ?? [])].flatMap(([name, answer]) => {
+    const problem = answer.kind === 'member' ? answer.clockProblem : undefined;
+    return problem === undefined ? [] : { reason: 'ClockWrong', message: `the clock of ${name} ${problem}` };
+  });
+  const summary = summaryOf([...warnings, ...clocks, lowMemory(resource)].filter((one) => one !== null));
   return [
     [
       'Warning',

@@ -182,9 +182,9 @@ export async function startServer(settings: Settings, context: ServerContext): P
     const isReady = (): boolean => readiness.notReady === null;
     started.stopComparing = watchOlderMembers({ node, pipeline, access, isReady, clock, logger });
     void reportInherited(node.store, logger);
-    label?.follow(node.admin, (isPreferred) => {
+    label?.follow(node.admin, (state) => {
       // A member that is stopping keeps the lowest priority.
-      if (!readiness.stopped) node.admin.setPriority(priorityOf(settings.leaderPriority, isPreferred));
+      if (!readiness.stopped) node.admin.setPriority(priorityOf(settings.leaderPriority, state));
     });
     started.label = label;
     return {

@@ -155,7 +155,9 @@ export class ReadyLoop {
     // vote requests keeps it from winning.
     const allowed = this.#parts.votes.mayLead ? wanted : wanted.filter(({ type }) => !isVoteRequest(type));
     const messages = allowed
-      .filter(({ type }) => type !== MessageType.MsgPreVote || !this.#parts.isStalled())
+      .filter(
+        ({ type }) => type !== MessageType.MsgPreVote || !(this.#parts.votes.defersElection || this.#parts.isStalled()),
+      )
       .map((message) => this.#withoutProbedData(message));
     const isSnapshot = ({ type }: Message): boolean => type === MessageType.MsgSnap;
     if (!messages.some(isSnapshot)) {

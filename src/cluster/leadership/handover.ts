@@ -2,6 +2,7 @@
  * Lets a leader hand over to a better voter: at once if its own storage stalls and the other's does
  * not, or if only the other reaches a majority that can write; and after a probation if the other
  * has a higher priority. Elections know none of these rules, so any voter leads when it must.
+ * With the lowest priority, a member hands over to any healthy voter, and campaigns last.
  *
  * Invariant: leadership never goes back and forth. Each rule holds in one direction only, and each
  * handover to a voter doubles its next probation.
@@ -16,7 +17,7 @@ import { clusterStatus } from '../membership/cluster-status.ts';
 import { lagToCompare, SLOWER_FACTOR } from '../stuck-detector.ts';
 import type { StuckDetector } from '../stuck-detector.ts';
 import type { Leadership } from './leadership.ts';
-import { betterConnected, isFitToLead } from './successor.ts';
+import { betterConnected, bySuitability, isFitToLead, LOWEST_PRIORITY } from './successor.ts';
 import { transferLeadershipTo } from './transfer.ts';
 
 /** A leader hands over when its storage has stalled for this many election timeouts. */
@@ -33,6 +34,8 @@ const BYTES_PER_TIMEOUT = 16 * MiB;
 const REPORT_TIMEOUTS = 3;
 /** How long a voter of higher priority must have been healthy, in election timeouts. */
 const PROBATION_TIMEOUTS = 10;
+/** How many election timeouts a member of the lowest priority leaves an election to the others. */
+const DEFERRAL_TIMEOUTS = 3;
 const DOUBLINGS_MAX = 6;
 /**
  * The probation returns to its first length after this many election timeouts without a handover.
@@ -41,6 +44,7 @@ const PROBATION_RESET_TIMEOUTS = 1_800;
 
 export interface HandoverParts extends Pick<DriverParts, 'reports' | 'quarantine' | 'clock' | 'logger' | 'failure'> {
   readonly driver: RaftDriver;
+  readonly votes: DriverParts['votes'];
   readonly leadership: Leadership;
   readonly progress: StuckDetector;
   readonly rollbackDetector: Pick<RollbackDetector, 'refresh' | 'reportNow'>;
@@ -50,6 +54,7 @@ export interface HandoverParts extends Pick<DriverParts, 'reports' | 'quarantine
 export class Handover {
   readonly #parts: HandoverParts;
   #priority: number;
+  #deferUntil = 0;
   #nextLookAt = 0;
   /**
    * The healthy voter with the highest priority above this leader's, and when its probation began.
@@ -75,7 +80,9 @@ export class Handover {
 
   /** To be called with each tick. */
   tick(): void {
-    const { driver, leadership, clock, logger, failure, signal } = this.#parts;
+    const { driver, leadership, votes, clock, logger, failure, signal } = this.#parts;
+    if (driver.leaderId !== 0) this.#deferUntil = clock.monotonicMillis() + DEFERRAL_TIMEOUTS * driver.electionMillis;
+    votes.defersElection = this.#priority === LOWEST_PRIORITY && clock.monotonicMillis() < this.#deferUntil;
     if (!driver.leading) this.#preferred = null;
     if (!driver.leading || driver.isOnlyVoter || leadership.transferring) return;
     if (clock.monotonicMillis() < this.#nextLookAt) return;
@@ -128,7 +135,8 @@ export class Handover {
     if (id === null || this.#preferred === null) return;
     const isRepeated = this.#last.id === id && now - this.#last.at < PROBATION_RESET_TIMEOUTS * driver.electionMillis;
     const doublings = isRepeated ? Math.min(this.#last.doublings + 1, DOUBLINGS_MAX) : 0;
-    if (now - this.#preferred.since < 2 ** doublings * PROBATION_TIMEOUTS * driver.electionMillis) return;
+    const timeouts = this.#priority === LOWEST_PRIORITY ? 1 : PROBATION_TIMEOUTS;
+    if (now - this.#preferred.since < 2 ** doublings * timeouts * driver.electionMillis) return;
     this.#last = { id, at: now, doublings };
     this.#preferred = null;
     await this.#handOver(id, 'that voter has a higher priority');
@@ -143,9 +151,10 @@ export class Handover {
         role === 'voter' &&
         healthy === true &&
         priority > this.#priority &&
-        isFitToLead(reports, id, driver.electionMillis),
+        (this.#priority === LOWEST_PRIORITY || isFitToLead(reports, id, driver.electionMillis)),
     );
-    return changing ? null : (better.sort((a, b) => (b.priority ?? 0) - (a.priority ?? 0))[0]?.id ?? null);
+    const [best = null] = better.map(({ id }) => id).sort(bySuitability(reports, driver.electionMillis));
+    return changing ? null : best;
   }
 
   async #handOver(to: number, reason: string): Promise<void> {

@@ -5,7 +5,7 @@ import { isMajority } from '../rollback-detection/judge-start.ts';
 import type { Voters } from '../rollback-detection/told-voters.ts';
 import type { MemberReport, MemberReports } from '../membership/member-report.ts';
 
-/** The lowest priority. A member that is stopping has it, so that no leader hands over to it. */
+/** A member with this priority leads only if no other can. It is stopping, or has lost its pod. */
 export const LOWEST_PRIORITY = -(2 ** 31);
 
 /** Whether the member reports no problem that would soon make it lose the leadership again. */
@@ -44,7 +44,8 @@ export function betterConnected(
 /** Returns the penalty for the member's worst problem, or 0 if no problem is known. */
 function penaltyOf(report: MemberReport | null, own: MemberReport, electionMillis: number): number {
   if (report === null) return 0;
-  if (report.stuck !== null) return 4;
+  if (report.stuck !== null) return 5;
+  if (report.priority === LOWEST_PRIORITY) return 4;
   if ((report.disk?.level ?? 'ample') !== 'ample') return 3;
   if (report.storageLagMillis > electionMillis / 2) return 2;
   return report.featureLevel < own.featureLevel ? 1 : 0;

@@ -17,6 +17,7 @@ import { counted } from '../../lib/text/quantities.ts';
 import { ConfChangeType } from '../../raft/conf-change/conf-change.ts';
 import type { PeerRecords } from '../rollback-detection/peer-records.ts';
 import type { Handover } from '../leadership/handover.ts';
+import { LOWEST_PRIORITY } from '../leadership/successor.ts';
 import { transferLeadershipTo } from '../leadership/transfer.ts';
 import type { StuckDetector } from '../stuck-detector.ts';
 import type { Bootstrap } from './joining/bootstrap.ts';
@@ -229,7 +230,7 @@ export class RaftAdmin implements ClusterAdmin {
   }
 
   requestLeadership(): void {
-    this.#driver.transferLeadership(this.#driver.id);
+    if (this.#parts.handover.priority !== LOWEST_PRIORITY) this.#driver.transferLeadership(this.#driver.id);
   }
 
   setPriority(priority: number): void {

@@ -14,6 +14,8 @@ import type { EntryId } from './attestation.ts';
 import { isBehind } from './attestation.ts';
 
 export class VotePermission {
+  /** While set, this member begins no election. It still votes, and accepts a transfer. */
+  defersElection = false;
   #attested = false;
   #withdrawn = false;
   #floor: EntryId | null = null;

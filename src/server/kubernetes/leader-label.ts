@@ -4,7 +4,8 @@
  * it from all other pods of its cluster (label `graveyar.dev/cluster`). Members do this themselves
  * so that it works while the operator is down.
  *
- * Each look at its own pod also tells the member whether the operator prefers it as the leader.
+ * Each look at its own pod also tells the member whether the operator prefers it as the leader,
+ * and whether the pod is deleted. No Service leads to a server that has outlived its pod.
  *
  * Invariants:
  * - The member compares the desired with the actual labels periodically, so it corrects failed
@@ -15,10 +16,12 @@
  * - Only one call is in progress at a time.
  * - If the API server is unavailable, only the label is affected.
  */
+import { LOWEST_PRIORITY } from '../../cluster/leadership/successor.ts';
 import type { ClusterAdmin, ClusterStatus } from '../../ports/cluster-admin.ts';
 import { Backoff } from '../../lib/flow/backoff.ts';
 import type { Clock } from '../../lib/clock.ts';
 import type { Logger } from '../../telemetry/logger.ts';
+import { PodApiError } from './pod-api.ts';
 import type { Pod, PodApi, PodChange } from './pod-api.ts';
 
 const ROLE = 'graveyar.dev/role';
@@ -33,6 +36,10 @@ const RESYNC_MILLIS = 10_000;
 const BACKOFF = { first: 100, longest: 5_000 };
 /** The longest that a stop waits for the removal of the label. */
 const STOP_MILLIS = 1_000;
+/** A deleted pod's token gets 401. A valid token may get it briefly, so it must repeat so often. */
+const REFUSALS = 6;
+
+export type PodState = 'usual' | 'preferred' | 'deleted';
 
 export interface LeaderLabelParts {
   readonly pods: Pick<PodApi, 'get' | 'list' | 'change'>;
@@ -50,8 +57,10 @@ export class LeaderLabel {
   #wake: () => void = () => undefined;
   #changed = true;
   #failing = false;
-  #isPreferred = false;
-  #prefer: (isPreferred: boolean) => void = () => undefined;
+  #uid: string | null = null;
+  #refusals = 0;
+  #state: PodState = 'usual';
+  #onState: (state: PodState) => void = () => undefined;
   #running: Promise<void> = Promise.resolve();
 
   constructor(parts: LeaderLabelParts) {
@@ -62,9 +71,9 @@ export class LeaderLabel {
     return this.#stop.signal.aborted;
   }
 
-  /** Maintains the label until {@link stop}. Calls `prefer` whenever the preference changes. */
-  follow(admin: ClusterAdmin, prefer: (isPreferred: boolean) => void): void {
-    this.#prefer = prefer;
+  /** Maintains the label until {@link stop}. Calls `onState` whenever the pod's state changes. */
+  follow(admin: ClusterAdmin, onState: (state: PodState) => void): void {
+    this.#onState = onState;
     this.#note(admin.status());
     void this.#watch(admin);
     this.#running = this.#run();
@@ -126,10 +135,18 @@ export class LeaderLabel {
   /** Compares the desired with the actual labels and patches the pods that differ. */
   async #reconcile(signal: AbortSignal): Promise<void> {
     const { pods, podName } = this.#parts;
-    const own = await pods.get(podName, signal);
-    const isPreferred = own.labels[PREFERRED] !== undefined;
-    if (isPreferred !== this.#isPreferred) this.#prefer(isPreferred);
-    this.#isPreferred = isPreferred;
+    const own = await pods.get(podName, signal).catch((error: unknown) => {
+      const status = error instanceof PodApiError ? error.status : null;
+      this.#refusals = status === 401 ? this.#refusals + 1 : 0;
+      if (status === 404 || this.#refusals >= REFUSALS) this.#become('deleted');
+      throw error;
+    });
+    this.#refusals = 0;
+    this.#uid ??= own.uid;
+    if (own.uid !== this.#uid || own.deletionTimestamp !== null) this.#become('deleted');
+    else this.#become(own.labels[PREFERRED] === undefined ? 'usual' : 'preferred');
+    // The labels of a successor with the same name are not this member's.
+    if (own.uid !== this.#uid) return;
     const term = this.#leads;
     if (term === null) {
       if (!isLabelled(own)) return;
@@ -143,6 +160,13 @@ export class LeaderLabel {
       this.#parts.logger.info('set the leader label on this pod', { pod: podName, term });
     }
     await this.#unlabelOthers(own, term, signal);
+  }
+
+  #become(state: PodState): void {
+    if (state === this.#state) return;
+    this.#state = state;
+    if (state === 'deleted') this.#parts.logger.warn('this pod seems deleted, so it leads only if no other member can');
+    this.#onState(state);
   }
 
   async #unlabelOthers({ name, labels }: Pod, term: number, signal: AbortSignal): Promise<void> {
@@ -187,8 +211,9 @@ export class LeaderLabel {
 }
 
 /** Returns the priority for leadership. It must stay a 32-bit integer. */
-export function priorityOf(configured: number, isPreferred: boolean): number {
-  return isPreferred ? Math.min(configured + 1, 2 ** 31 - 1) : configured;
+export function priorityOf(configured: number, state: PodState): number {
+  if (state === 'deleted') return LOWEST_PRIORITY;
+  return state === 'preferred' ? Math.min(configured + 1, 2 ** 31 - 1) : configured;
 }
 
 function isLabelled({ labels }: Pod): boolean {

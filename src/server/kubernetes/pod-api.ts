@@ -14,14 +14,17 @@ import type { ApiServerAddress } from './service-account.ts';
 import { readCredentials } from './service-account.ts';
 
 const WORDS = z.record(z.string(), z.string()).default({});
+const LIFE = { uid: z.string(), deletionTimestamp: z.string().nullable().default(null) };
 const POD = z.object({
-  metadata: z.object({ name: z.string(), resourceVersion: z.string(), labels: WORDS, annotations: WORDS }),
+  metadata: z.object({ name: z.string(), resourceVersion: z.string(), labels: WORDS, annotations: WORDS, ...LIFE }),
 });
 const PODS = z.object({ items: z.array(POD).nullable() });
 
 /** The fields of a pod that members use. */
 export interface Pod {
   readonly name: string;
+  readonly uid: string;
+  readonly deletionTimestamp: string | null;
   /** Changes with every change of the pod. */
   readonly resourceVersion: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -35,7 +38,7 @@ export interface PodChange {
 }
 
 /** The API server responded with an error status. */
-class PodApiError extends Error {
+export class PodApiError extends Error {
   override readonly name = 'PodApiError';
   readonly status: number;
 

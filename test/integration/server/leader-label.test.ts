@@ -18,6 +18,10 @@ const LEADER = { 'graveyar.dev/role': 'leader' };
 /** All waits of a label take a tenth of their time. */
 const hurried: Clock = { ...systemClock, setTimer: (millis, callback) => systemClock.setTimer(millis / 10, callback) };
 
+/** Like `hurried`, but a call keeps its deadline of two seconds. */
+const patientCalls: Clock['setTimer'] = (millis, callback) =>
+  (millis === 2_000 ? systemClock : hurried).setTimer(millis, callback);
+
 let directory: TemporaryDirectory;
 let api: PodApiServer;
 let server: { readonly host: string; readonly port: string };
@@ -41,6 +45,8 @@ class Member {
   readonly label: LeaderLabel;
   readonly lines: string[] = [];
   readonly priorities: number[] = [];
+  /** Each change of whether its pod is deleted. */
+  readonly verdicts: boolean[] = [];
   #status: ClusterStatus;
   #wake: () => void = () => undefined;
 
@@ -51,7 +57,10 @@ class Member {
     const pods = new PodApi({ server, credentialsDirectory: join(directory.path, 'credentials'), clock });
     this.label = new LeaderLabel({ pods, podName, clock, logger });
     labels.push(this.label);
-    this.label.follow(this.#admin(), (isPreferred) => this.priorities.push(priorityOf(5, isPreferred)));
+    this.label.follow(this.#admin(), (state) => {
+      this.priorities.push(priorityOf(5, state));
+      this.verdicts.push(state === 'deleted');
+    });
   }
 
   lead(term: number | null): void {
@@ -188,6 +197,51 @@ describe('the leader label', () => {
     await member.label.stop();
     api = new PodApiServer(join(directory.path, 'credentials'));
     server = await api.start();
+  });
+});
+
+describe('the pod of a member', () => {
+  const calls = (more: number): Promise<void> => {
+    const before = api.calls.length;
+    return eventually(`${more} more calls`, () => api.calls.length >= before + more);
+  };
+
+  it.each([500, 503, 429, 403, 'hangs'] as const)('is not deleted while the API server fails (%s)', async (mood) => {
+    api.put('foo-1-0', { ...OURS });
+    api.mood = mood;
+    const { verdicts } = new Member('foo-1-0', 5);
+    await calls(8);
+    expect(verdicts).toEqual([]);
+  });
+
+  it.each([
+    { refusals: 5, expected: [] },
+    { refusals: 6, expected: [true, false] },
+  ])('counts as deleted $expected if its token is refused $refusals times', async ({ refusals, expected }) => {
+    api.put('foo-1-0', { ...OURS });
+    api.before = () => (api.mood = api.calls.length <= refusals ? 401 : 'answers');
+    const { verdicts } = new Member('foo-1-0', 5, { ...hurried, setTimer: patientCalls });
+    await eventuallyLeads('foo-1-0');
+    expect(verdicts).toEqual(expected);
+  });
+
+  it('stays deleted while the API server fails', async () => {
+    const { verdicts } = new Member('foo-1-0', 5);
+    await eventually('the verdict', () => verdicts.length > 0);
+    api.mood = 500;
+    await calls(3);
+    expect(verdicts).toEqual([true]);
+  });
+
+  it('is not its successor of the same name, which gets no label', async () => {
+    api.put('foo-1-0', { ...OURS });
+    const { verdicts } = new Member('foo-1-0', 5);
+    await eventuallyLeads('foo-1-0');
+    api.pods.delete('foo-1-0');
+    api.put('foo-1-0', { ...OURS });
+    await eventually('the verdict', () => verdicts.length > 0);
+    await calls(2);
+    expect([verdicts, api.leaders()]).toEqual([[true], []]);
   });
 });
 

@@ -44,6 +44,8 @@ export function loggerInto(lines: string[]): Logger {
 export class LocalServer {
   readonly flags: Flags;
   readonly directory: string;
+  /** The variables of the next start. */
+  environment: Flags = {};
   readonly #lines: string[] = [];
   #running: Stoppable | null = null;
 
@@ -89,7 +91,7 @@ export class LocalServer {
       throw error;
     };
     const logger = loggerInto(this.#lines);
-    this.#running = await startServer(settings, { logger, clock, environment: {}, onFatal });
+    this.#running = await startServer(settings, { logger, clock, environment: this.environment, onFatal });
   }
 
   async reload(): Promise<void> {

@@ -2,6 +2,7 @@
  * A small HTTPS server with the part of the pod API that members use. It can fail on demand, which
  * a real API server cannot. Other tests use a real one.
  */
+import { randomUUID } from 'node:crypto';
 import { createServer } from 'node:https';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -10,6 +11,8 @@ import { join } from 'node:path';
 import { testTls } from '../test-certificate.ts';
 
 interface StoredPod {
+  uid: string;
+  deletionTimestamp?: string;
   resourceVersion: number;
   labels: Record<string, string>;
   annotations: Record<string, string>;
@@ -50,7 +53,7 @@ export class PodApiServer {
 
   put(name: string, labels: Record<string, string> = {}, annotations: Record<string, string> = {}): void {
     const resourceVersion = (this.pods.get(name)?.resourceVersion ?? 0) + 1;
-    this.pods.set(name, { resourceVersion, labels, annotations });
+    this.pods.set(name, { uid: this.pods.get(name)?.uid ?? randomUUID(), resourceVersion, labels, annotations });
   }
 
   /** The pods with the leader label. */

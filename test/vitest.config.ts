@@ -39,6 +39,7 @@ export const ALONE = [
   'test/contract/client/deadlines.slow.test.ts',
   'test/contract/client/unreachable-servers.slow.test.ts',
   'test/contract/grpc/deadlines.slow.test.ts',
+  'test/integration/cluster/contact/dns-outage.test.ts',
   'test/integration/cql/failing-node.system.test.ts',
   'test/integration/sandbox/runaway.test.ts',
   'test/operator/query-members.test.ts',

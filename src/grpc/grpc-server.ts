@@ -71,6 +71,8 @@ export interface GrpcServerOptions {
   readonly cluster?: {
     readonly admin: ClusterAdmin;
     readonly forwardTls: TlsSource | null;
+    /** Whether to resolve the members' names in advance, for forwarding without DNS. */
+    readonly resolvesMembers?: boolean;
     /** See `ClusterState.risks`. Default: none. */
     readonly risks?: readonly string[];
     readonly readiness?: ServedCluster['readiness'];
@@ -144,7 +146,7 @@ export function createGrpcServer(options: GrpcServerOptions): GrpcServer {
     ...(indexes === null ? [] : [INDEXES_NAME]),
     ...(access === null ? [] : [ACCESS_NAME]),
   ];
-  const health = new Health(services);
+  const health = new Health(services, () => cluster?.admin.status().clusterId ?? '');
   const memory = options.memory ?? defaultMemory();
   const keep = oncePerConnection(({ socket }) => {
     gate.busy(socket);
@@ -263,5 +265,6 @@ function clusterOf({ cluster, clock, logger, tlsOptional }: GrpcServerOptions): 
   if (cluster === undefined) return null;
   const { admin, forwardTls, risks = [], backups, readiness } = cluster;
   const connections = new LeaderConnections(forwardTls, clock, logger, tlsOptional);
+  if (cluster.resolvesMembers === true) connections.prepareFor(admin);
   return { admin, risks, backups, readiness, forwarder: new Forwarder(admin, connections, clock) };
 }

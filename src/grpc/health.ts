@@ -11,6 +11,7 @@ import {
   HealthCheckResponse_ServingStatus as ServingStatus,
   HealthListResponse,
 } from '../wire/gen/grpc/health/v1/health.ts';
+import { CLUSTER_SERVICE } from '../wire/headers.ts';
 import { decodeRequest } from '../wire/request-reader.ts';
 import { ProtocolError } from '../wire/status.ts';
 
@@ -20,11 +21,13 @@ const WHOLE_SERVER = '';
 /** The status of a server. All its services have the same status. */
 export class Health {
   readonly #services: ReadonlySet<string>;
+  readonly #clusterId: () => string;
   readonly #watchers = new Set<() => void>();
   #status: ServingStatus = ServingStatus.NOT_SERVING;
 
   /** `services` are the full names of the services. The initial status is NOT_SERVING. */
-  constructor(services: readonly string[]) {
+  constructor(services: readonly string[], clusterId = (): string => '') {
+    this.#clusterId = clusterId;
     this.#services = new Set([WHOLE_SERVER, ...services]);
   }
 
@@ -37,6 +40,8 @@ export class Health {
   /** The status of a service. Throws NOT_FOUND for an unknown service, as the protocol requires. */
   check(service: string): ServingStatus {
     if (this.#services.has(service)) return this.#status;
+    if (service.startsWith(CLUSTER_SERVICE))
+      return service === CLUSTER_SERVICE + this.#clusterId() ? ServingStatus.SERVING : ServingStatus.NOT_SERVING;
     throw new ProtocolError(Code.NOT_FOUND, `there is no service "${service}"`);
   }
 

@@ -11,7 +11,6 @@ import type { Socket } from 'node:net';
 import { yieldToEventLoop } from '../lib/clock.ts';
 import type { CancelTimer, Clock } from '../lib/clock.ts';
 import { onAbort } from '../lib/flow/abort.ts';
-import { unlessAborted } from '../lib/flow/deadline.ts';
 import { withResolvers } from '../lib/with-resolvers.ts';
 import type { HostPort } from './host-port.ts';
 import { resolveHost } from './resolve-host.ts';
@@ -43,10 +42,13 @@ export const ATTEMPT_MILLIS = 1_000;
 /**
  * Opens a connection to `host`, with Nagle's algorithm disabled. The caller owns the socket, and
  * must add an error listener at once. Rejects with the system's error, with {@link DialTimeout}
- * when no address answered, or with the signal's reason.
+ * when no address answered, or with the signal's reason. See {@link resolveHost} for `mayFallBack`.
  */
-export async function dialTcp({ host, port }: HostPort, options: DialOptions): Promise<Socket> {
-  return dialAddresses(await unlessAborted(options.signal, () => resolveHost(host)), port, options);
+export async function dialTcp({ host, port }: HostPort, options: DialOptions, mayFallBack = false): Promise<Socket> {
+  const { addresses, failure } = await resolveHost(host, options, mayFallBack);
+  return dialAddresses(addresses, port, options).catch((error: unknown) => {
+    throw options.signal?.aborted === true ? error : (failure ?? error);
+  });
 }
 
 /** Like {@link dialTcp}, for IP addresses. The list must not be empty. */

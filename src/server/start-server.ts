@@ -344,7 +344,7 @@ function grpcServer(
     port: settings.port,
     observer: createCallMetrics(registry),
     onFatal,
-    cluster: { admin: node.admin, forwardTls: tls.forwarding, risks, backups, readiness },
+    cluster: { admin: node.admin, forwardTls: tls.forwarding, resolvesMembers: true, risks, backups, readiness },
     more: (parts, context) => kurrentMethods(parts, context, { omitsCaughtUp: settings.kurrentOmitCaughtUp }),
     serving: false,
     workers: planWorkers(memory),

@@ -11,24 +11,29 @@
  *
  * Invariants: at most one usual and one slow attempt at a time. Once the name is resolved, a caller
  * waits at most the time limit for all addresses plus {@link HANDSHAKE_MILLIS}. After
- * {@link Connection.close} no socket is left open.
+ * {@link Connection.close} no socket is left open. The last known address of a name gets no call
+ * before its certificate or its cluster id has shown the same store.
  */
-import { connectivityState } from '@grpc/grpc-js';
+import { connectivityState, Metadata } from '@grpc/grpc-js';
 import type { ChannelOptions, Client } from '@grpc/grpc-js';
+import { delay } from '../lib/clock.ts';
 import type { Clock } from '../lib/clock.ts';
-import { unlessAborted, withDeadline } from '../lib/flow/deadline.ts';
+import { withDeadline } from '../lib/flow/deadline.ts';
 import { dialFailure } from '../net/dial-failure.ts';
 import { ATTEMPT_MILLIS, dialAddresses, SILENCE } from '../net/dial.ts';
 import { printHostPort } from '../net/host-port.ts';
 import type { HostPort } from '../net/host-port.ts';
 import type { Proxy } from '../net/proxy.ts';
-import { resolveHost } from '../net/resolve-host.ts';
+import { resolveHost, UNRESOLVED } from '../net/resolve-host.ts';
 import { secureChannel } from './channel-tls.ts';
 import type { ChannelTls } from './channel-tls.ts';
 import { DrainingClient } from './draining-client.ts';
+import { HealthCheckResponse_ServingStatus as Serving, HealthService } from './gen/grpc/health/v1/health.ts';
+import { CLUSTER_SERVICE } from './headers.ts';
 import { withTunnels } from './proxy-tunnels.ts';
 import { reachedTarget } from './reached-resolver.ts';
 import { SocketSignals } from './socket-signals.ts';
+import { callOnce } from './unary-call.ts';
 
 export interface ConnectionOptions {
   /** Null: connections are not encrypted. */
@@ -39,6 +44,8 @@ export interface ConnectionOptions {
   readonly proxy: Proxy | null;
   /** When a connection last broke. The connections among which retries move share this object. */
   readonly lastBreak?: { at: number };
+  /** Returns the id of the cluster that the address should lead to, or '' if it is unknown. */
+  readonly clusterId?: () => string;
 }
 
 /** There was no connection, so the call never started. The message says why. */
@@ -50,6 +57,7 @@ export class NotConnected extends Error {
 const HANDSHAKE_MILLIS = 2_500;
 /** The time limits of a slow attempt are this many times as long. */
 const SLOW_FACTOR = 4;
+const LOOKUP_PAUSE_MILLIS = 2_000;
 
 /**
  * A keepalive ping queues behind the data of its connection. So on a slow link, a large message
@@ -94,9 +102,13 @@ export class Connection {
     return client?.getChannel().getConnectivityState(false) === connectivityState.READY ? client : null;
   }
 
+  get isResolving(): boolean {
+    return this.#resolving;
+  }
+
   /** Why {@link open} has not resolved yet, for an error message. */
   get pendingReason(): string {
-    return this.#resolving ? 'the name has not been resolved yet' : SILENCE;
+    return this.#resolving ? UNRESOLVED : SILENCE;
   }
 
   /**
@@ -172,10 +184,10 @@ export class Connection {
   }
 
   /** `factor` multiplies the time limits for connecting. */
-  async #attempt(keepaliveMultiplier: number, factor: number): Promise<Client> {
+  async #attempt(keepaliveMultiplier: number, factor: number, mayFallBack = true): Promise<Client> {
     const { clock, proxy } = this.#options;
     const { signal } = this.#attempts;
-    const address = await this.#reach(factor * ATTEMPT_MILLIS, signal);
+    const [address, isFallback] = await this.#reach(factor * ATTEMPT_MILLIS, signal, mayFallBack);
     signal.throwIfAborted();
     // A disconnected client would wait before it reconnects.
     this.renew();
@@ -184,10 +196,12 @@ export class Connection {
     const connect = (): Promise<void> => settled(client, socket.signal);
     const silence = (): Error => new NotConnected(SILENCE);
     const reachedAt = clock.monotonicMillis();
+    let isTrusted: boolean;
     try {
-      await withDeadline(clock, factor * HANDSHAKE_MILLIS, signal, silence, () =>
-        proxy === null ? connect() : withTunnels(this.address, socket.signal, connect),
-      );
+      isTrusted = await withDeadline(clock, factor * HANDSHAKE_MILLIS, signal, silence, async (own) => {
+        await (proxy === null ? connect() : withTunnels(this.address, socket.signal, connect));
+        return !isFallback || this.#isSameStore(client, own);
+      });
       signal.throwIfAborted();
     } catch (error) {
       client.close();
@@ -195,13 +209,43 @@ export class Connection {
       if (!signal.aborted) this.#sockets.abort(silence());
       throw error;
     }
+    if (!isTrusted) {
+      client.close();
+      return this.#attempt(keepaliveMultiplier, factor, false);
+    }
     this.#attempts.abort(new NotConnected('connection reset'));
     this.#attempts = new AbortController();
     this.#sockets.add(socket);
     // A slow attempt also wins when a partition ends, but its handshake is then quick.
     const isDistant = factor > 1 && clock.monotonicMillis() - reachedAt > ATTEMPT_MILLIS;
     this.#use(client, keepaliveMultiplier, isDistant);
+    if (isFallback) void this.#followName(client, address.host);
     return client;
+  }
+
+  /** Sends no credentials. Stores may share a certificate, so another id outweighs TLS. */
+  async #isSameStore(client: Client, signal: AbortSignal): Promise<boolean> {
+    const isCertified =
+      this.#options.tls !== null && client.getChannel().getConnectivityState(false) === connectivityState.READY;
+    const id = this.#options.clusterId?.() ?? '';
+    if (id === '') return isCertified;
+    const { path, requestSerialize, responseDeserialize } = HealthService.check;
+    // Servers before 0.8.0 answer with an error.
+    return callOnce(client, path, requestSerialize({ service: CLUSTER_SERVICE + id }), new Metadata(), Infinity, signal)
+      .then((answer) => responseDeserialize(answer).status === Serving.SERVING)
+      .catch(() => isCertified);
+  }
+
+  /** Repeats the lookup until it succeeds, and gives up the client if the address has changed. */
+  async #followName(client: Client, address: string): Promise<void> {
+    const { clock, proxy } = this.#options;
+    for (;;) {
+      await delay(clock, LOOKUP_PAUSE_MILLIS);
+      if (this.ready !== client) return;
+      const answer = await resolveHost((proxy ?? this.#place).host, { clock }).catch(() => null);
+      if (answer?.addresses.includes(address) === false && this.ready === client) this.renew();
+      if (answer !== null) return;
+    }
   }
 
   /** Makes the client the current one, and watches for its break. */
@@ -232,20 +276,27 @@ export class Connection {
   }
 
   /** Finds an address of the host, or of its proxy, that accepts connections. */
-  async #reach(attemptMillis: number, signal: AbortSignal): Promise<HostPort> {
+  async #reach(
+    attemptMillis: number,
+    signal: AbortSignal,
+    mayFallBack: boolean,
+  ): Promise<[HostPort, isFallback: boolean]> {
     const { clock, proxy } = this.#options;
     const { host, port } = proxy ?? this.#place;
+    let failure: unknown;
     try {
       this.#resolving = true;
-      const addresses = await unlessAborted(signal, () => resolveHost(host)).finally(() => {
+      const found = await resolveHost(host, { clock, signal }, mayFallBack).finally(() => {
         this.#resolving = false;
       });
-      const socket = await dialAddresses(addresses, port, { clock, signal, attemptMillis });
+      failure = found.failure;
+      const socket = await dialAddresses(found.addresses, port, { clock, signal, attemptMillis });
       const { remoteAddress, remotePort } = socket;
       socket.on('error', () => undefined).destroy();
-      if (remoteAddress !== undefined && remotePort !== undefined) return { host: remoteAddress, port: remotePort };
+      if (remoteAddress !== undefined && remotePort !== undefined)
+        return [{ host: remoteAddress, port: remotePort }, failure !== undefined];
     } catch (error) {
-      throw error instanceof NotConnected ? error : new NotConnected(dialFailure(error));
+      throw error instanceof NotConnected ? error : new NotConnected(dialFailure(failure ?? error));
     }
     throw new NotConnected('connection reset');
   }

@@ -27,5 +27,8 @@ export const AUTHORIZATION = 'authorization';
 /** A serialized google.rpc.Status with details of type {@link ERROR_INFO_TYPE}. */
 export const STATUS_DETAILS = 'grpc-status-details-bin';
 
+/** A health check of this service, with a cluster's id appended, passes only at its members. */
+export const CLUSTER_SERVICE = 'graveyar.cluster/';
+
 /** The type of our details in a google.rpc.Status. */
 export const ERROR_INFO_TYPE = 'type.googleapis.com/graveyar.v1.ErrorInfo';

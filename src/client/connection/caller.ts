@@ -6,7 +6,7 @@
  * ({@link GraveyarError.retryable}), and never after its deadline.
  */
 import type { Client, ClientDuplexStream } from '@grpc/grpc-js';
-import { withAnySignal } from '../../lib/flow/deadline.ts';
+import { waitAtMost, withAnySignal } from '../../lib/flow/deadline.ts';
 import { ClusterService, ListMembersResponse } from '../../wire/gen/graveyar/v1/cluster.ts';
 import type { CallOptions, ClientSettings } from '../client-options.ts';
 import type { Endpoints, CallPurpose } from './endpoints.ts';
@@ -47,10 +47,11 @@ const CHECK_MILLIS = 2_000;
 
 /**
  * How long a call waits for one connection while there are other addresses. Longer than connecting
- * takes once the name is resolved; resolving has no time limit. The attempt continues for later
- * calls.
+ * takes once the name is resolved. The attempt continues for later calls.
  */
 const CONNECT_WAIT_MILLIS = 5_000;
+/** How long a call waits for a lookup, if a member that has answered before may forward it. */
+const LOOKUP_WAIT_MILLIS = 1_000;
 const nothing = (): void => undefined;
 
 /** A unary method of a generated service, such as `AccessService.removeUser`. */
@@ -86,7 +87,8 @@ export class RpcCaller {
   constructor(endpoints: Endpoints, settings: ClientSettings) {
     this.#endpoints = endpoints;
     this.settings = settings;
-    this.#discovery = endpoints.discovers ? new MemberDiscovery(settings.clock, (member) => this.#learn(member)) : null;
+    const listsMembers = endpoints.discovers || endpoints.needsClusterId;
+    this.#discovery = listsMembers ? new MemberDiscovery(settings.clock, (member) => this.#learn(member)) : null;
     this.#check = new ClusterCheck(endpoints);
     this.#appends = new SharedAppends(settings.clock);
     this.#loads = new SharedLoads(settings.clock);
@@ -342,7 +344,11 @@ export class RpcCaller {
    */
   async #open(connection: Connection): Promise<Client> {
     try {
-      return await this.#check.open(connection, () => this.#learn(connection, CHECK_MILLIS));
+      const opened = this.#check.open(connection, () => this.#learn(connection, CHECK_MILLIS));
+      await waitAtMost(this.settings.clock, LOOKUP_WAIT_MILLIS, opened);
+      if (connection.isResolving && this.#endpoints.hasDetour(connection))
+        throw new NotConnected(connection.pendingReason);
+      return await opened;
     } catch (error) {
       this.#failed(connection, error);
       throw error;

@@ -5,6 +5,7 @@
  * one connection, opened on first use.
  */
 import { setMaxListeners } from 'node:events';
+import { isIP } from 'node:net';
 import type { ChannelOptions } from '@grpc/grpc-js';
 import { limits } from '../../domain/limits.ts';
 import { defined } from '../../lib/assert.ts';
@@ -79,6 +80,8 @@ export interface EndpointOptions {
 export class Endpoints {
   /** Whether the client should list the members, and pass them to {@link learn}. */
   readonly discovers: boolean;
+  /** The id that the members have reported, or '' before the first listing. */
+  clusterId = '';
   readonly #addresses: readonly string[];
   readonly #tls: OpenTls | null;
   readonly #clock: Clock;
@@ -135,6 +138,16 @@ export class Endpoints {
     return [...this.#addresses, ...this.#discovered.keys()].every((other) => other === address);
   }
 
+  /** Whether there is another address, and some member has answered before. */
+  hasDetour(connection: Connection): boolean {
+    return this.#reachability.everReached && !this.isOnly(connection);
+  }
+
+  /** Without TLS, only the cluster's id makes the last known address of a name usable. */
+  get needsClusterId(): boolean {
+    return this.#tls === null && this.#addresses.some((address) => isIP(parseHostPort(address)?.host ?? '') === 0);
+  }
+
   /**
    * Whether a follower should refuse an append. False while the leader is unreachable from here:
    * then followers should forward appends.
@@ -166,7 +179,7 @@ export class Endpoints {
    */
   learn(addresses: readonly string[], { address: used }: Connection): void {
     // A member that has lost its data knows no others, although they still serve.
-    if (addresses.length === 0) return;
+    if (addresses.length === 0 || !this.discovers) return;
     const isSameMachine = addresses.map(numeric).includes(numeric(used));
     const configured = this.#addresses.map(numeric);
     const others = addresses.filter(
@@ -244,6 +257,7 @@ export class Endpoints {
         clock: this.#clock,
         channel: CHANNEL_OPTIONS,
         lastBreak: this.#lastBreak,
+        clusterId: () => this.clusterId,
         proxy: this.#useProxy ? proxyFor(place, process.env) : null,
       });
       this.#connections.set(address, connection);

@@ -2,6 +2,7 @@
  * Opens connections to other members and greets them. Offers the cluster's key to a member that
  * does not have it yet. Must not know what is sent afterwards.
  */
+import type { Socket } from 'node:net';
 import type { ClusterCredentials } from '../membership/cluster-secrets.ts';
 import type { Peer, TransportSelf } from '../transport.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
@@ -86,7 +87,8 @@ export class Connector {
   }
 
   async #greet(self: TransportSelf, peer: Peer, purpose: Purpose, signal: AbortSignal): Promise<FrameConnection> {
-    const connection = await this.#open(peer.address, signal);
+    // Only a greeting shows who listens at the last known address, so guests never use it.
+    const connection = await this.#open(peer.address, signal, true);
     try {
       const expired = (): Error => new Error(`no answer to the greeting within ${describeDuration(HANDSHAKE_MILLIS)}`);
       const { keyIsProvisional } = await withDeadline(
@@ -111,24 +113,23 @@ export class Connector {
     await this.ask(address, { $case: 'adopt', adopt }, signal);
   }
 
-  async #open(address: string, signal: AbortSignal): Promise<FrameConnection> {
+  async #open(address: string, signal: AbortSignal, mayFallBack = false): Promise<FrameConnection> {
     const place = parseHostPort(address);
     if (place === null) throw refused(`${address} is not an address like 10.0.0.1:4002`);
     const { clock, tls, tlsOptional = false } = this.#options;
     if (tls !== null) {
       try {
-        return await this.#openSecured(place, tls, signal);
+        return await this.#openSecured(place, await dialTcp(place, { clock, signal }, mayFallBack), tls, signal);
       } catch (error) {
         if (!tlsOptional || !isStoreError(error)) throw error;
         this.#warnings.warn(address, 'connecting to a member without TLS', { address, reason: error.message });
       }
     }
-    return new FrameConnection(await dialTcp(place, { clock, signal }), clock, GUEST_PAYLOAD_MAX);
+    return new FrameConnection(await dialTcp(place, { clock, signal }, mayFallBack), clock, GUEST_PAYLOAD_MAX);
   }
 
-  async #openSecured(place: HostPort, tls: TlsSource, signal: AbortSignal): Promise<FrameConnection> {
+  async #openSecured(place: HostPort, socket: Socket, tls: TlsSource, signal: AbortSignal): Promise<FrameConnection> {
     const { clock } = this.#options;
-    const socket = await dialTcp(place, { clock, signal });
     socket.on('error', () => undefined);
     const expired = (): Error => new Error(`no TLS handshake within ${describeDuration(HANDSHAKE_MILLIS)}`);
     const secured = await withDeadline(clock, HANDSHAKE_MILLIS, signal, expired, (either) =>

@@ -11,7 +11,9 @@ import { withDeadline } from '../../lib/flow/deadline.ts';
 import { parseHostPort, printHostPort } from '../../net/host-port.ts';
 import type { HostPort } from '../../net/host-port.ts';
 import { podAddressIn } from '../../net/pod-host.ts';
+import { resolveHost } from '../../net/resolve-host.ts';
 import type { TlsSource } from '../../net/tls/tls-source.ts';
+import type { ClusterAdmin } from '../../ports/cluster-admin.ts';
 import type { Logger } from '../../telemetry/logger.ts';
 import { RepeatedWarnings } from '../../telemetry/repeated-warnings.ts';
 import type { CallFacts } from '../../wire/call-facts.ts';
@@ -25,6 +27,7 @@ export type RawDuplex = ClientDuplexStream<Buffer, Buffer>;
 const never = new AbortController().signal;
 /** The number of connections that are kept, as leadership moves between members. */
 const KEPT = 8;
+const PREPARE_MILLIS = 5_000;
 
 const channelOptions: ChannelOptions = {
   'grpc.max_receive_message_length': limits.requestBytes,
@@ -48,6 +51,8 @@ export class LeaderConnections {
   readonly #warnings: RepeatedWarnings;
   /** By address and whether they use TLS, the most recently used last. */
   readonly #connections = new Map<string, Connection>();
+  #clusterId = (): string => '';
+  #stopPreparing = (): void => undefined;
 
   /**
    * `tls`: the certificate of this member, and the authorities for the certificates of the others.
@@ -63,6 +68,15 @@ export class LeaderConnections {
         for (const connection of this.#connections.values()) connection.release();
         this.#connections.clear();
       }) ?? null;
+  }
+
+  /** Keeps resolving the members' names, so that a later leader is reached even without DNS. */
+  prepareFor(admin: Pick<ClusterAdmin, 'status'>): void {
+    this.#clusterId = () => admin.status().clusterId ?? '';
+    for (const { host } of admin.status().members.flatMap(({ clientAddress }) => parseHostPort(clientAddress) ?? []))
+      // A name may be valid only at another site. `reach` logs the failure if it matters.
+      resolveHost(podAddressIn(host) ?? host, { clock: this.#clock }).catch(() => undefined);
+    this.#stopPreparing = this.#clock.setTimer(PREPARE_MILLIS, () => this.prepareFor(admin));
   }
 
   /** A client for the member at `address`. If none connects in time, logs why and returns null. */
@@ -91,6 +105,7 @@ export class LeaderConnections {
   /** Closes all connections. */
   close(): void {
     this.#stopFollowing?.();
+    this.#stopPreparing();
     for (const connection of this.#connections.values()) connection.close();
     this.#connections.clear();
   }
@@ -117,7 +132,8 @@ export class LeaderConnections {
       },
     };
     const place = { host: podAddressIn(host) ?? host, port };
-    return new Connection(place, { tls, clock: this.#clock, channel: channelOptions, proxy: null });
+    const clusterId = this.#clusterId;
+    return new Connection(place, { tls, clock: this.#clock, channel: channelOptions, proxy: null, clusterId });
   }
 }
 

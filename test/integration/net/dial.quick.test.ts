@@ -5,6 +5,7 @@ import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/lib/clock.ts';
 import { dialAddresses, dialTcp, DialTimeout, interleaved } from '../../../src/net/dial.ts';
 import { eventually } from '../../support/eventually.ts';
+import { resolveHost } from '../../../src/net/resolve-host.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { openSockets } from '../../support/net/open-sockets.ts';
 import { resolveNamesWith } from '../../support/net/fake-resolver.ts';
@@ -115,6 +116,58 @@ describe('dialling', () => {
       controller.abort(new Error('enough'));
     });
     await expect(dialled).rejects.toThrow('enough');
+  });
+});
+
+describe('a lookup', () => {
+  /** The name resolves to 127.0.0.1 once. Its next lookup hangs until the test answers it. */
+  async function hanging(host: string) {
+    const clock = new ManualClock();
+    names.set(host, () => Promise.resolve(['127.0.0.1']));
+    await resolveHost(host, { clock });
+    const answer = Promise.withResolvers<readonly string[]>();
+    names.set(host, () => answer.promise);
+    return { clock, answer };
+  }
+
+  it.each([
+    { mayFallBack: false, millis: 10_000, expected: { message: 'the name has not been resolved yet' } },
+    { mayFallBack: true, millis: 500, expected: { addresses: ['127.0.0.1'] } },
+  ])('that hangs ends after $millis ms', async ({ mayFallBack, millis, expected }) => {
+    const { clock } = await hanging(`hangs-${millis}`);
+    const outcome = resolveHost(`hangs-${millis}`, { clock }, mayFallBack).catch((error: unknown) => error);
+    clock.advance(millis - 1);
+    expect(await Promise.race([outcome, new Promise((resolve) => setImmediate(resolve, 'waits'))])).toBe('waits');
+    clock.advance(1);
+    expect(await outcome).toMatchObject(expected);
+  });
+
+  it('that answers late is remembered', async () => {
+    const { clock, answer } = await hanging('late');
+    const first = resolveHost('late', { clock }, true);
+    clock.advance(500);
+    await first;
+    answer.resolve(['127.0.0.2']);
+    await new Promise(setImmediate);
+    names.set('late', () => Promise.reject(new Error('no DNS')));
+    expect(await resolveHost('late', { clock }, true)).toMatchObject({ addresses: ['127.0.0.2'] });
+  });
+
+  it('is remembered for the newest 256 names', async () => {
+    for (let at = 0; at <= 256; at++) {
+      names.set(`many-${at}`, () => Promise.resolve(['127.0.0.1']));
+      await resolveHost(`many-${at}`, options);
+      names.set(`many-${at}`, () => Promise.reject(new Error('no DNS')));
+    }
+    await expect(resolveHost('many-0', options, true)).rejects.toThrow('no DNS');
+    expect(await resolveHost('many-1', options, true)).toMatchObject({ addresses: ['127.0.0.1'] });
+  });
+
+  it('that fails is the reported cause if the last known address fails too', async () => {
+    const { answer } = await hanging('gone');
+    const dialled = dialTcp({ host: 'gone', port: 1 }, options, true);
+    answer.reject(new Error('no DNS'));
+    await expect(dialled).rejects.toThrow('no DNS');
   });
 });
 

@@ -17,7 +17,6 @@ export class ClusterCheck {
   readonly #endpoints: Endpoints;
   readonly #verdicts = new WeakMap<Client, 'same' | 'other' | 'unknown'>();
   readonly #listings = new WeakMap<Client, Promise<unknown>>();
-  #clusterId = '';
 
   constructor(endpoints: Endpoints) {
     this.#endpoints = endpoints;
@@ -56,8 +55,8 @@ export class ClusterCheck {
   accepts({ address }: Connection, client: Client, clusterId: string): boolean {
     if (clusterId === '') return true;
     const isTrusted = !this.#endpoints.isDiscovered(address) || this.#verdicts.get(client) === 'same';
-    if (isTrusted || this.#clusterId === '') this.#clusterId = clusterId;
-    const isSame = clusterId === this.#clusterId;
+    if (isTrusted || this.#endpoints.clusterId === '') this.#endpoints.clusterId = clusterId;
+    const isSame = clusterId === this.#endpoints.clusterId;
     this.#verdicts.set(client, isSame ? 'same' : 'other');
     return isSame;
   }

@@ -42,6 +42,10 @@ export class Reachability {
     dropOldest(this.#reasons, REASONS_MAX);
   }
 
+  get everReached(): boolean {
+    return this.#everReached;
+  }
+
   get givenUp(): boolean {
     if (this.#everReached || this.#failingSince === null) return false;
     return this.#clock.monotonicMillis() - this.#failingSince >= this.#connectMillis;

@@ -20,7 +20,7 @@ import { runChaos } from './run.ts';
 import type { RunReport } from './run.ts';
 
 const USAGE = `usage: npm run chaos -- [--minutes <number>] [--seed <number>] [--nodes 1|3|5] [--clients <count>]
-                        [--directory <path>] [--network namespaces|proxy|loopback] [--peer-tls] [--archive]
+                        [--directory <path>] [--network namespaces|proxy|loopback] [--peer-tls] [--archive] [--verify]
                         [--only <parts of faults' names>] [--mostly <parts of faults' names>] [--lasting none|some|all]`;
 /** Time besides the faults: start, last recovery, reading all logs, checking. */
 const EXTRA_MILLIS = 10 * 60_000;
@@ -38,6 +38,7 @@ const { values } = parseArgs({
     mostly: { type: 'string' },
     'peer-tls': { type: 'boolean', default: false },
     archive: { type: 'boolean', default: false },
+    verify: { type: 'boolean', default: false },
     lasting: { type: 'string', default: 'some' },
     within: { type: 'string' },
   },
@@ -74,6 +75,7 @@ function outside(kind: NetworkKind): Promise<number> {
   if (values.mostly !== undefined) command.push('--mostly', values.mostly);
   if (values['peer-tls']) command.push('--peer-tls');
   if (values.archive) command.push('--archive');
+  if (values.verify) command.push('--verify');
   command.push('--lasting', values.lasting);
   return enterNetwork({ kind, hosts: nodes, command, millis: minutes * 60_000 + EXTRA_MILLIS });
 }
@@ -97,6 +99,7 @@ async function inside(name: string, lasting: Lasting): Promise<number> {
       mostly: values.mostly,
       peerTls: values['peer-tls'],
       archive: values.archive,
+      verify: values.verify,
       lasting,
       onEvent,
     });

@@ -33,6 +33,7 @@ import { createProjections, judgeProjections, untilProjected } from './projectio
 import { MemberRemovals } from './removals/member-removals.ts';
 import { Recorder } from '../support/client/recorder.ts';
 import { StoreUnderTest } from './store-under-test.ts';
+import { runVerifier } from './verifier.ts';
 import { SdkSubscriber } from '../support/client/sdk-subscriber.ts';
 import { pause, within } from '../support/within.ts';
 import { LABELS, Workload } from '../support/client/workload.ts';
@@ -55,6 +56,8 @@ export interface RunOptions {
   readonly peerTls?: boolean;
   /** Whether the members archive continuously. Default: false. */
   readonly archive?: boolean;
+  /** Whether `graveyar verify` runs too. Default: false. */
+  readonly verify?: boolean;
   readonly onEvent: (text: string) => void;
   /** Servers without data directories, to use instead of a Raft cluster. */
   readonly store?: StoreUnderTest;
@@ -240,6 +243,7 @@ async function underLoad(
     lone.run(nth(addresses, 0), ended.signal),
     switchIndex(addresses, new SeededRandom(options.seed, 'index'), ended.signal),
     options.sideWork?.(addresses, ended.signal),
+    options.verify === true ? runVerifier(options, addresses, ended.signal) : null,
     watchMembers(store.members, ended.signal),
   ]);
   const consuming = consume(crowd, ended.signal);

@@ -34,6 +34,7 @@ import type { PhaseReport, Report } from './report.ts';
 import type { Scene } from './scene.ts';
 import { TestCluster } from './test-cluster.ts';
 import type { Image } from './test-cluster.ts';
+import { VerifyingClient } from './verifying-client.ts';
 
 /** What the process outside the machine prepares for the one inside. */
 interface Inside {
@@ -106,9 +107,9 @@ async function inside({ form, only, report: file, diagnoses, helm, archives, ima
   const startSeconds = (performance.now() - started) / 1000;
   console.log(`the Kubernetes ${CONDA_VERSIONS.kubernetes} node is ready after ${startSeconds.toFixed(0)} s`);
   // The pause leaves processor time for the database.
-  const ofRun = new AppendingClient(cluster.address, form === 'cql' ? 50 : 0);
+  const ofRun = form === 'cql' ? new AppendingClient(cluster.address, 50) : new VerifyingClient(cluster.address);
   const notes: string[] = [];
-  const sceneOf = (client: AppendingClient): Scene => ({
+  const sceneOf = (client: AppendingClient | VerifyingClient): Scene => ({
     cluster,
     images: IMAGES,
     acknowledged: () => client.acknowledged,
@@ -152,7 +153,7 @@ function chosen(form: Report['form'], only: readonly string[]): readonly Phase[]
 async function runPhase(
   { name, run, alone }: Phase,
   scene: Scene,
-  client: AppendingClient,
+  client: AppendingClient | VerifyingClient,
 ): Promise<Omit<PhaseReport, 'notes'>> {
   const started = performance.now();
   console.log(`-- ${name}`);

@@ -12,6 +12,7 @@ import { DOCKER, MINIKUBE, UserShell } from '../../tooling/charts/user-shell.ts'
 import { helmProgram } from '../../tooling/kubernetes/binaries.ts';
 import { Daemon } from '../../tooling/kubernetes/daemon.ts';
 import type { Scene } from '../scene.ts';
+import { followChaosPage } from './chaos-page.ts';
 
 const PAGE = 'docs/operating/kubernetes/first-steps.md';
 const KUBECTL = 'kubectl -n stores';
@@ -61,6 +62,7 @@ export async function followFirstSteps({ cluster, images: [image] }: Scene): Pro
 
   const password = (await shell.type(next())).trim();
   await openPage(shell, next(), password);
+  await followChaosPage(cluster, shell);
 
   for (const removal of commands) await shell.type(removal);
   assert.doesNotMatch(await shell.type('kubectl get crd,clusterroles,clusterrolebindings,ns'), /graveyar|stores/);

@@ -96,9 +96,9 @@ export function longParts(seed: number): Readonly<Record<string, Part>> {
     chaos: {
       needs: [],
       tasks: [
-        script('chaos', '--minutes=5', `--seed=${seed}`, '--archive'),
+        script('chaos', '--minutes=5', `--seed=${seed}`, '--archive', '--verify'),
         script('chaos', '--minutes=5', `--seed=${seed}`, '--mostly=damage,power', '--archive'),
-        script('chaos', '--minutes=5', `--seed=${seed}`, '--mostly=damage,power', '--nodes=5'),
+        script('chaos', '--minutes=5', `--seed=${seed}`, '--mostly=damage,power', '--nodes=5', '--verify'),
       ],
     },
     'chaos-cql': {

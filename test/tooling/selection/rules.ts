@@ -157,6 +157,7 @@ export const SUITES: readonly Suite[] = [
       'releases/group-steering',
     ],
   },
+  { paths: ['src/verify/', 'src/cli/verify/'], tests: ['cli/verify/', 'e2e/'] },
   { paths: ['src/jobs/webhooks/'], tests: ['contract/webhooks/', 'cli/webhooks', 'docs/express', 'releases/jobs'] },
   { paths: ['src/jobs/', 'src/server/resources/'], tests: ['cli/costs/', 'soak/'] },
   {

@@ -47,7 +47,7 @@ const NEWEST: Moment = { position: Infinity, now: 0 };
 
 /** Whether the stream belongs to clients whose events are never removed. */
 export function isPlain(streamId: string): boolean {
-  return !streamId.startsWith(PREFIX) && !streamId.startsWith('$');
+  return ![PREFIX, '$', 'graveyar-verify-'].some((prefix) => streamId.startsWith(prefix));
 }
 
 export class LifeRecord {

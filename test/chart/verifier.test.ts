@@ -28,7 +28,10 @@ it('shares no label with a member, but passes the network policy', async () => {
   const clients = [{ podSelector: { matchLabels: { app: 'shop' } } }];
   const objects = await render({ commonLabels: { team: 'a' }, podLabels: { tier: 'db' }, networkPolicy: { clients } });
   const made = one(objects, 'GraveyarCluster');
-  const cluster = parseGraveyarCluster({ ...made, metadata: { ...made.metadata, uid: 'u', generation: 1 } });
+  const cluster = parseGraveyarCluster({
+    ...made,
+    metadata: { ...made.metadata, uid: 'u', resourceVersion: '1', generation: 1 },
+  });
   const labelsOf = (object: unknown) => (object as Workload).spec.template.metadata.labels;
   const own = labelsOf(one(objects, 'Deployment'));
   const ofMember = labelsOf(memberStatefulSet(cluster, 'store-1'));

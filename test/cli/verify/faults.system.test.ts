@@ -4,6 +4,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { nth } from '../../support/nth.ts';
 import { startCluster } from '../../support/processes/cluster-processes.ts';
+import { freePorts } from '../../support/processes/free-ports.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
 import { startServerProcess } from '../../support/processes/server-process.ts';
 import { outcomeOf, verifierOf } from '../../support/processes/verify-scene.ts';
@@ -22,7 +23,7 @@ async function scene(count: number, environment = {}) {
     const before = await end();
     await eventually('100 appends', async () => (await end()) > before + 100);
   };
-  return { path, cluster, progress, verify: await verifierOf(cluster.nodes.map(({ address }) => address).join()) };
+  return { path, cluster, progress };
 }
 
 it.each([
@@ -32,16 +33,18 @@ it.each([
   ['linearizability', 3, 'linearizable-skipped-on-followers'],
 ])('reports a violation of %s', async (check, count, fault) => {
   const plant = `--import=${new URL('test/faults/plant.ts', `file://${ROOT}/`).href}`;
-  const { verify } = await scene(count, { NODE_OPTIONS: plant, PLANTED_FAULT: fault });
+  const { cluster } = await scene(count, { NODE_OPTIONS: plant, PLANTED_FAULT: fault });
+  const verify = await verifierOf(cluster.nodes.map(({ address }) => address).join());
   const { code, violations } = outcomeOf(await verify(...FLAGS, '--duration', '1min', '--rate', '1000').ended);
   expect([code, violations[0]?.check]).toEqual([13, check]);
 });
 
 it('counts a failover, waits for the dead member, and names a member that serves an old copy', async () => {
-  const { path, cluster, progress, verify } = await scene(3);
+  const { path, cluster, progress } = await scene(3);
+  const old = await cluster.leader();
+  const verify = await verifierOf(cluster.nodes.flatMap((node) => (node === old ? [] : node.address)).join());
   const running = verify(...FLAGS, '--read-back-timeout', '1s');
   await progress();
-  const old = await cluster.leader();
   await old.stop();
   await progress();
   const away = outcomeOf(await running.signal('SIGINT'));
@@ -52,7 +55,7 @@ it('counts a failover, waits for the dead member, and names a member that serves
   const dataDirectory = join(path, 'copy');
   const fork = ['cluster', 'fork', old.dataDirectory, '--into', dataDirectory, '--name', 'copy', '--drop-snapshot'];
   expect(await runInProcess(fork)).toMatchObject({ code: 0 });
-  const ports = ['--port', nth(old.address.split(':'), 1), '--peer-port', '0'];
+  const ports = ['--port', nth(old.address.split(':'), 1), '--peer-port', String(await freePorts(1))];
   const copy = await startServerProcess({ dataDirectory, flags: ['--name', 'copy', ...ports] });
   onTestFinished(async () => {
     await copy.stop();

@@ -53,8 +53,8 @@ export interface ErrorDetails {
   PROJECTION_CHANGED: { reason: string };
   /** The server projection does not have the requested state, and will not get it by itself. */
   PROJECTION_NOT_READY: { reason: string };
-  /** A bounded queue is full. Nothing was done. */
-  OVERLOADED: { queue: string; limit: number; retryAfterMillis?: number };
+  /** A bounded queue is full. Nothing was done. `isOwn` says that no other client is to blame. */
+  OVERLOADED: { queue: string; limit: number; retryAfterMillis?: number; isOwn?: boolean; group?: string };
   /**
    * Too few members have room on their disks: the one named here has `freeBytes`, but `neededBytes`
    * must be free. Nothing was done. Appends are accepted again when there is room.

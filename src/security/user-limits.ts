@@ -138,6 +138,7 @@ export class UserLimits {
     return new StoreError('OVERLOADED', `the limit is ${limit} ${queue}; nothing was done, try again ${when}`, {
       queue,
       limit,
+      isOwn: true,
       ...(retryAfterMillis === undefined ? {} : { retryAfterMillis }),
     });
   }

@@ -4,7 +4,7 @@
  * Invariant: a call is live from its arrival to its end; an idle server has no live calls.
  */
 import type { ClientList } from '../../domain/connected-client.ts';
-import type { CallOwner } from '../../domain/shared-limit.ts';
+import type { OpenCall } from '../../domain/shared-limit.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { ChurningMap } from '../../lib/collections/churning-map.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -25,7 +25,7 @@ import type { IntakeCall } from './limits/request-intake.ts';
 import type { ResponseMemory } from './limits/response-memory.ts';
 
 /** A call, as its server sees it. */
-export interface LiveCall extends CallOwner {
+export interface LiveCall extends OpenCall {
   /** The full name. */
   readonly method: string;
   /** When the call must have ended, in milliseconds of the monotonic clock; null: no limit. */
@@ -110,7 +110,7 @@ export class CallContext {
     this.slots = new CallSlots(callsMax);
     this.expendable = new ExpendableStreams(Math.ceil(callsMax / 4));
     this.stalled = new StalledCalls(parts.clock);
-    this.clients = new ClientTable(parts.clock, parts.logger ?? silentLogger);
+    this.clients = new ClientTable(parts.clock, parts.logger ?? silentLogger, () => this.open);
     this.turns = new CallTurns(parts.clock, callsMax);
     this.messageTurns = new CallTurns(parts.clock, Infinity, Infinity);
   }

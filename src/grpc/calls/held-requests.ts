@@ -4,6 +4,7 @@
  * Invariant: a call that has ended holds nothing of the budget for requests.
  */
 import { StoreError } from '../../domain/errors.ts';
+import { SharedLimitError, sharesOf } from '../../domain/shared-limit.ts';
 import type { CallContext, CallIntake } from './call-context.ts';
 import type { Call } from './call.ts';
 import type { KeepingCall } from './limits/kept-requests.ts';
@@ -80,7 +81,17 @@ export class HeldRequests {
     // One call may use memory that is set aside, so that the largest request still passes.
     if (requests.used <= Math.min(requests.limit, requests.capacity + this.#bytes)) return;
     const details = { queue: 'memory for requests', limit: requests.limit };
-    throw new StoreError('OVERLOADED', 'the memory for requests is full; try again later', details);
+    throw this.withHolders(new StoreError('OVERLOADED', 'the memory for requests is full; try again later', details));
+  }
+
+  /** Lets a refusal for lack of request memory say which calls hold that memory. */
+  withHolders({ message, details }: StoreError<'OVERLOADED'>): SharedLimitError {
+    const shares = sharesOf(this.#context.memory?.requests.used ?? 0, ({ requests }) => requests.bytes);
+    return new SharedLimitError(message, details, shares);
+  }
+
+  get bytes(): number {
+    return this.#bytes;
   }
 
   /**

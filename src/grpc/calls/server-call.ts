@@ -42,7 +42,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
   readonly deadline: number;
   protected readonly context: CallContext;
   readonly method: string;
-  protected readonly requests: HeldRequests;
+  readonly requests: HeldRequests;
   readonly #base: Call;
   readonly #startedAt: number;
   readonly #caller: object;
@@ -151,9 +151,9 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
     return this.requests.mayOverdraw(bytes, undelivered);
   }
 
-  /** Ends the call with the error, on behalf of the server. */
+  /** Ends the call with the error, on behalf of the server. OVERLOADED means request memory. */
   refuse(error: StoreError): void {
-    this.fail(error);
+    this.fail(error instanceof StoreError && error.is('OVERLOADED') ? this.requests.withHolders(error) : error);
   }
 
   /**
@@ -161,7 +161,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
    * not received.
    */
   cutOff(reason: string): void {
-    this.fail(new StoreError('OVERLOADED', reason, { queue: 'memory for responses', limit: 0 }));
+    this.fail(new StoreError('OVERLOADED', reason, { queue: 'memory for responses', limit: 0, isOwn: true }));
     this.#base.stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
   }
 
@@ -176,7 +176,7 @@ export abstract class ServerCall extends IdentifiedCall implements LiveCall, Int
   }
 
   /** Aborted when the call ends without success. Created on first use. */
-  protected get signal(): AbortSignal {
+  get signal(): AbortSignal {
     if (this.#controller !== null) return this.#controller.signal;
     this.#controller = new AbortController();
     signalOwners.set(this.#controller.signal, this);

@@ -46,7 +46,7 @@ export function startCall(
   while (slots.isFullFor(caller, responseStream ? 'streaming' : 'single')) {
     if (!responseStream && slots.areShort && context.stalled.freeOne()) continue;
     const { error, status } = refusals.get(context);
-    context.clients.turnedAway(stream.session, error);
+    context.clients.turnedAway(error);
     base.sendStatus(status);
     if (isKeptOpen(stream)) context.expendable.add(stream);
     return;

@@ -2,6 +2,7 @@
  * One consumer of a consumer group, as the API layer uses it. It gets deliveries when it asks for
  * them, which gives back-pressure, and settles them.
  */
+import type { CallOwner } from '../../domain/shared-limit.ts';
 import type { Dispatched, DeliveryRefusal } from './dispatch/delivery.ts';
 import type { Dispatcher } from './dispatch/dispatcher.ts';
 import type { SourceRemovals } from './feed/removals.ts';
@@ -40,8 +41,8 @@ export class GroupConsumer {
   readonly id: number;
   /** Chosen by the client, for people. */
   readonly name: string;
-  /** The user of the consumer's call. It is empty without authentication, and for a webhook. */
-  user = '';
+  /** Whose call the consumer is. A webhook has no owner. */
+  owner: CallOwner | undefined;
   /** How long it may hold an event. */
   readonly acknowledgeMillis: number;
   /** Whoever sets this must call {@link takeNotice} after each {@link next}. */

@@ -6,7 +6,7 @@
  * carries out what follows from the inputs.
  */
 import type { GroupDefinition } from './state/records.ts';
-import { StoreError } from '../../domain/errors.ts';
+import { SharedLimitError } from '../../domain/shared-limit.ts';
 import type { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import { delay } from '../../lib/clock.ts';
 import type { CancelTimer } from '../../lib/clock.ts';
@@ -224,7 +224,8 @@ export class GroupRunner implements ConsumerHost {
     const { consumersMax: limit, acknowledgeMillis } = settingsInEffect(this.definition);
     if (this.#consumers.size >= limit) {
       const message = `consumer group "${this.definition.name}" has ${counted(limit, 'consumer')}, the most allowed`;
-      throw new StoreError('OVERLOADED', message, { queue: CONSUMERS_QUEUE, limit });
+      const shares = () => this.consumers.map(({ owner }) => [owner, 1] as const);
+      throw new SharedLimitError(message, { queue: CONSUMERS_QUEUE, limit, group: this.definition.name }, shares);
     }
     const consumer = new GroupConsumer(++this.#joined, name, acknowledgeMillis, this);
     this.#consumers.set(consumer.id, consumer);

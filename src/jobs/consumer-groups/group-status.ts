@@ -108,7 +108,8 @@ async function progressOf(group: ServedGroup): Promise<Progress> {
   const { dispatcher, isCaughtUp } = runner;
   const { holders } = dispatcher;
   const { inFlight, delayed, parked, parking, redeliveries } = dispatcher.counts;
-  const consumers = runner.consumers.map(({ id, name, user, delivered, settleMillis }) => {
+  const consumers = runner.consumers.map(({ id, name, owner, delivered, settleMillis }) => {
+    const user = owner?.user ?? '';
     return { name, user, delivered, settleMillis, inFlight: holders.heldBy(id), credits: holders.creditsOf(id) };
   });
   return {

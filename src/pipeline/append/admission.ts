@@ -6,8 +6,10 @@
  * `waitMillisMax`; an abandoned append leaves the queue at once. Must not know the later stages.
  */
 import { StoreError } from '../../domain/errors.ts';
+import { SharedLimitError, sharesOf } from '../../domain/shared-limit.ts';
 import type { CancelTimer, Clock } from '../../lib/clock.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';
+import { heldAppends } from './abort-watch.ts';
 import { AppendLanes } from './append-lanes.ts';
 import type { PendingAppend } from './pending-append.ts';
 
@@ -131,5 +133,6 @@ export class Admission {
 
 function overloaded(unit: string, limit: number): StoreError {
   const message = `the append queue is full: it takes ${limit} ${unit}; nothing was done, try again later`;
-  return new StoreError('OVERLOADED', message, { queue: `appends waiting to be decided, in ${unit}`, limit });
+  const shares = sharesOf(limit, (call) => heldAppends(call, unit, ({ queue }) => queue !== null));
+  return new SharedLimitError(message, { queue: `appends waiting to be decided, in ${unit}`, limit }, shares);
 }

@@ -154,7 +154,7 @@ function remember<Value>(known: Map<string, Value>, key: string, value: Value): 
 }
 
 function tooManyWaiting(): StoreError {
-  const details = { queue: 'logins from one address', limit: WAITING_MAX };
+  const details = { queue: 'logins from one address', limit: WAITING_MAX, isOwn: true };
   return new StoreError('OVERLOADED', `${WAITING_MAX} logins from this address are waiting; try again later`, details);
 }
 

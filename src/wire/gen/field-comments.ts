@@ -456,7 +456,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "ConnectedClient.connections": "The open connections that have made a call.",
   "ConnectedClient.calls": "The open calls, most frequent first.",
   "ConnectedClient.conflicts": "The appends of the last five minutes whose version, condition or ids did not fit.",
-  "ConnectedClient.refusals": "The requests of that time that were invalid, not allowed, or beyond a limit. The refusals by a limit of open calls, reads, searches or subscriptions count for the client that holds the most.",
+  "ConnectedClient.refusals": "The requests of that time that were invalid, not allowed, or beyond a limit. The refusals by a limit that all clients share count for the client that holds the most of it, if that is known.",
   "ConnectedClient.stream": "The most frequent stream of both. Empty if they name none.",
   "ConnectedClient.cause": "Their most frequent error code. OVERLOADED is followed by what was full.",
   "OpenCalls.method": "The service and the method, such as \"EventStore/Subscribe\".",

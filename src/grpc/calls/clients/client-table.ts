@@ -6,9 +6,11 @@
 import { worstFirst } from '../../../domain/connected-client.ts';
 import type { ClientList, ConnectedClient } from '../../../domain/connected-client.ts';
 import { isStoreError } from '../../../domain/errors.ts';
+import type { StoreError } from '../../../domain/errors.ts';
 import { SharedLimitError } from '../../../domain/shared-limit.ts';
-import type { CallOwner } from '../../../domain/shared-limit.ts';
+import type { CallOwner, OpenCall } from '../../../domain/shared-limit.ts';
 import type { Clock } from '../../../lib/clock.ts';
+import { dropOldest } from '../../../lib/collections/drop-oldest.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import type { Logger } from '../../../telemetry/logger.ts';
 import { QUIET_MILLIS } from '../../../telemetry/repeated-warnings.ts';
@@ -28,8 +30,10 @@ export class ClientTable {
   readonly #holders = new Map<string, { readonly key: string; readonly until: number }>();
   readonly #clock: Clock;
   readonly #logger: Logger;
+  readonly #open: () => readonly OpenCall[];
 
-  constructor(clock: Clock, logger: Logger) {
+  constructor(clock: Clock, logger: Logger, open: () => readonly OpenCall[]) {
+    this.#open = open;
     this.#clock = clock;
     this.#logger = logger;
     this.#failures = new RecentFailures(clock, (key, failures, total) => {
@@ -49,17 +53,15 @@ export class ClientTable {
 
   /** Counts a conflict or a refusal. That of a forwarded call counts only at the leader. */
   failed(owner: CallOwner, error: unknown): void {
-    const holder = error instanceof SharedLimitError ? this.#holderOf(error) : '';
-    if (isStoreError(error)) this.#failures.add(() => holder || keyOf(owner), error);
+    if (!isStoreError(error)) return;
+    if (error.is('OVERLOADED') && error.details.isOwn !== true) this.turnedAway(error);
+    else this.#failures.add(() => keyOf(owner), error);
   }
 
-  /** Counts and logs a call that got no slot. Its headers are not read. */
-  turnedAway(connection: CallConnection | undefined, error: SharedLimitError): void {
-    if (connection === undefined) return;
-    const key =
-      this.#connections.get(connection)?.key ??
-      keyOf({ user: '', address: connection.socket.remoteAddress ?? '', library: '' });
-    this.#failures.add(() => this.#holderOf(error) || key, error);
+  /** Counts a shared limit's refusal for its holder, or for nobody if the holder is unknown. */
+  turnedAway(error: StoreError<'OVERLOADED'>): void {
+    const holder = this.#holderOf(error);
+    if (holder !== '') this.#failures.add(() => holder, error);
   }
 
   /** Lists the worst clients. `open` are the live calls. */
@@ -94,19 +96,21 @@ export class ClientTable {
   }
 
   /** Finds and logs the client that holds the most of the limit, and so causes its refusals. */
-  #holderOf({ details: { queue }, message: reason, shares }: SharedLimitError): string {
+  #holderOf(error: StoreError<'OVERLOADED'>): string {
+    const queue = error.details.queue + (error.details.group ?? '');
     const now = this.#clock.monotonicMillis();
     const known = this.#holders.get(queue);
     if (known !== undefined && now < known.until) return known.key;
     const sums = new Map<string, number>();
-    for (const [owner, held] of shares()) {
+    for (const [owner, held] of error instanceof SharedLimitError ? error.shares(this.#open()) : []) {
       const key = owner === undefined ? '' : keyOf(owner);
       sums.set(key, (sums.get(key) ?? 0) + held);
     }
     const key = mostFrequent(sums);
     this.#holders.set(queue, { key, until: now + QUIET_MILLIS });
-    const message = `refused a call at a shared limit, of which ${key === '' ? 'no' : 'this'} client holds the most`;
-    this.#logger.warn(message, { ...(key !== '' && ownerOf(key)), held: sums.get(key), reason });
+    dropOldest(this.#holders, LISTED_MAX);
+    const message = `refused a call at a shared limit, of which ${key === '' ? 'no known' : 'this'} client holds the most`;
+    this.#logger.warn(message, { ...(key !== '' && ownerOf(key)), held: sums.get(key), reason: error.message });
     return key;
   }
 }

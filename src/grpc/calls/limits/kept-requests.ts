@@ -61,7 +61,8 @@ export class KeptRequests {
       if (this.#budget.waiting === 0 || now - since < IDLE_MILLIS) return;
       if (call.isHeldBack) continue;
       const message = `the memory for requests (${limit} bytes) is full and this call has held part of it for too long; try again later`;
-      call.refuse(new StoreError('OVERLOADED', message, { queue: 'memory for requests, in bytes', limit }));
+      const details = { queue: 'memory for requests, in bytes', limit, isOwn: true };
+      call.refuse(new StoreError('OVERLOADED', message, details));
     }
   }
 }

@@ -249,10 +249,10 @@ export class RequestIntake {
     arrival.reserved = 0;
   }
 
-  #refuse(stream: FollowedStream, call: IntakeCall, why: string): void {
+  #refuse(stream: FollowedStream, call: IntakeCall, why: string, isOwn = false): void {
     const { limit } = this.#budget;
     const message = `the memory for requests (${limit} bytes) is full and ${why}; nothing was done, try again later`;
-    call.refuse(new StoreError('OVERLOADED', message, { queue: 'memory for requests, in bytes', limit }));
+    call.refuse(new StoreError('OVERLOADED', message, { queue: 'memory for requests, in bytes', limit, isOwn }));
     this.#stop(stream);
   }
 
@@ -307,7 +307,7 @@ export class RequestIntake {
     if (arrival.reserved === 0) return;
     arrival.sweeps += 1;
     if (arrival.sweeps < SLOW_SWEEPS) return;
-    if (arrival.recentBytes < SLOW_BYTES) this.#refuse(stream, call, 'this request arrives too slowly');
+    if (arrival.recentBytes < SLOW_BYTES) this.#refuse(stream, call, 'this request arrives too slowly', true);
     else arrival.recentBytes = arrival.sweeps = 0;
   }
 }

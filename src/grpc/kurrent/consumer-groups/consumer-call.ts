@@ -132,6 +132,7 @@ class ConsumerCall extends ConsumingCall {
       return await this.join(name, (this.header(CONNECTION_NAME) ?? '').slice(0, NAME_LENGTH_MAX));
     } catch (error) {
       const isFull = isStoreError(error) && error.is('OVERLOADED') && error.details.queue === CONSUMERS_QUEUE;
+      if (isFull) this.countFailure(error);
       throw isFull ? tooManySubscribers(target) : error;
     }
   }

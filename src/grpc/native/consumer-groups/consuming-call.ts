@@ -58,7 +58,7 @@ export abstract class ConsumingCall extends RequestStreamCall {
     };
     this.signal.addEventListener('abort', leave, { once: true });
     this.consumer = consumer;
-    consumer.user = this.admitted?.caller?.user ?? '';
+    consumer.owner = this;
     void deliver();
     if (this.#halfClosed) this.#leave(consumer);
     return !this.#halfClosed;

@@ -15,6 +15,7 @@
 import type { CompiledQuery } from '../../../domain/query/compiled-query.ts';
 import { EVERY_EVENT } from '../../../domain/query/query.ts';
 import { isStoreError, StoreError } from '../../../domain/errors.ts';
+import { SharedLimitError, sharesOf } from '../../../domain/shared-limit.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { ConcurrencyLimit } from '../../../lib/flow/concurrency-limit.ts';
 import type { WorkSlices } from '../../../lib/flow/work-slices.ts';
@@ -23,6 +24,7 @@ import type { StoreReads } from '../../../ports/store-reads.ts';
 import { matchesQuery } from '../../../record/stored-append.ts';
 import type { StoredAppend } from '../../../record/stored-append.ts';
 import { queryAdvice } from '../../search/index-advice.ts';
+import { heldAppends } from '../abort-watch.ts';
 import { SEARCHES_MAX } from './condition-progress.ts';
 import type { ConditionProgress } from './condition-progress.ts';
 import type { PendingAppend } from '../pending-append.ts';
@@ -230,5 +232,7 @@ function overtaken(): StoreError<'OVERLOADED'> {
 
 function overloaded(unit: string, limit: number, advice: string | undefined): StoreError<'OVERLOADED'> {
   const message = `too many append conditions are being evaluated: the server takes ${limit} ${unit}; nothing was done, try again later${advice === undefined ? '' : `. ${advice}`}`;
-  return new StoreError('OVERLOADED', message, { queue: `appends with a condition, in ${unit}`, limit });
+  const isHere = ({ condition, queue, decided }: PendingAppend) => condition !== null && queue === null && !decided;
+  const shares = sharesOf(limit, (call) => heldAppends(call, unit, isHere));
+  return new SharedLimitError(message, { queue: `appends with a condition, in ${unit}`, limit }, shares);
 }

@@ -1,15 +1,18 @@
 // The counts of clients, and their line in the log.
+import { EventEmitter } from 'node:events';
 import { expect, it } from 'vitest';
 import { StoreError } from '../../../../src/domain/errors.ts';
 import { SharedLimitError } from '../../../../src/domain/shared-limit.ts';
 import { ClientTable } from '../../../../src/grpc/calls/clients/client-table.ts';
+import { UserLimits } from '../../../../src/security/user-limits.ts';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
 
 function scene() {
   const clock = new ManualClock();
   const lines: unknown[] = [];
-  const table = new ClientTable(clock, { ...silentLogger, warn: (_, fields) => void lines.push(fields) });
+  const logger = { ...silentLogger, warn: (_: string, fields: unknown) => void lines.push(fields) };
+  const table = new ClientTable(clock, logger, () => []);
   const conflict = (user: string, streamId: string, times = 1) => {
     const error = new StoreError('WRONG_EXPECTED_VERSION', '', { streamId, expected: '1', actualRevision: 2 });
     for (let n = 0; n < times; n++) table.failed({ user, address: '::ffff:10.0.0.7', library: '' }, error);
@@ -68,8 +71,29 @@ it('looks for the holder every ten seconds, and names none if jobs hold the most
   expect(lines).toEqual([{ held: 3, reason: 'full' }]);
   clock.advance(1);
   table.failed(owner('victim'), heldBy({ holder: 5 }));
-  expect(clients()).toMatchObject([
-    { user: 'victim', refusals: 2 },
-    { user: 'holder', refusals: 1 },
-  ]);
+  expect(clients()).toMatchObject([{ user: 'holder', refusals: 1 }]);
+});
+
+it('blames nobody for a limit whose holder is unknown, but logs the limit', () => {
+  const { clock, lines, table, clients } = scene();
+  const error = new StoreError('OVERLOADED', 'full', { queue: 'trials', limit: 4 });
+  for (let n = 0; n < 1000; n++) table.failed(owner('victim'), error);
+  clock.advance(60_000);
+  expect(clients()).toEqual([]);
+  expect(lines).toEqual([{ reason: 'full' }]);
+});
+
+it("counts a user's own limit against that user", () => {
+  const { clock, lines, table, clients } = scene();
+  const settings = { calls: 1, connections: null, appendsPerSecond: null, appendBytesPerSecond: null };
+  const limits = new UserLimits(settings, clock);
+  const connection = new EventEmitter();
+  limits.enter('ann', connection);
+  try {
+    limits.enter('ann', connection);
+  } catch (error) {
+    table.failed(owner('ann'), error);
+  }
+  expect(clients()).toMatchObject([{ user: 'ann', refusals: 1 }]);
+  expect(lines).toEqual([]);
 });

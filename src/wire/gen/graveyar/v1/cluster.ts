@@ -663,7 +663,7 @@ export interface ConnectedClient {
   conflicts: number;
   /**
    * The requests of that time that were invalid, not allowed, or beyond a limit. The refusals by a
-   * limit of open calls, reads, searches or subscriptions count for the client that holds the most.
+   * limit that all clients share count for the client that holds the most of it, if that is known.
    */
   refusals: number;
   /** The most frequent stream of both. Empty if they name none. */

@@ -54,8 +54,8 @@ export function openFront(
     access?.audit.refused({ caller: null, address, method: 'TLS handshake', target, forwarded: false, client: null });
   };
   const warnings = new RepeatedWarnings(logger, clock);
-  const closed: ClosedConnection = (address, reason) => {
-    warnings.warn(reason, 'closed the connection of a client', { address, reason });
+  const closed: ClosedConnection = (address, reason, holder) => {
+    warnings.warn(reason, 'closed the connection of a client', { address, reason, ...holder });
   };
   const shared = { clock, tls: source ?? null, handshakeRefused, closed, ...handlers };
   if (workers === null) {

@@ -14,7 +14,7 @@ import type { BoundAddress } from './listen.ts';
  * A callback for each connection that the server closes. `reason` does not name the connection,
  * so the log can use it to suppress repeated warnings.
  */
-export type ClosedConnection = (address: string, reason: string) => void;
+export type ClosedConnection = (address: string, reason: string, holder?: ConnectionSlots['holder']) => void;
 
 export interface ConnectionGateOptions {
   /** Maximum number of open connections. */
@@ -78,7 +78,8 @@ export class ConnectionGate {
     this.#closed = closed;
     const noRoom = (remote?: RemoteEnd): void => {
       refused();
-      closed(remote?.remoteAddress ?? '', `the server takes ${max} connections, and fewer from one address`);
+      const reason = `the server takes ${max} connections, and fewer from one address`;
+      closed(remote?.remoteAddress ?? '', reason, this.#slots.holder);
     };
     this.#slots = new ConnectionSlots(max, noRoom);
     this.#accepted = accepted;

@@ -50,6 +50,14 @@ export class ConnectionSlots {
     return this.#sockets.keys();
   }
 
+  /** The address that has the most connections, and their number. */
+  get holder(): { readonly holder: string; readonly held: number } {
+    let most = { holder: '', held: 0 };
+    for (const { address, count } of this.#byAddress.values())
+      if (count > most.held) most = { holder: address, held: count };
+    return most;
+  }
+
   /** Connections that have a slot. */
   get count(): number {
     return this.#sockets.size;

@@ -1,5 +1,6 @@
 // A refusal by a limit that all clients share counts for its holder, and the log names the holder.
 import { once } from 'node:events';
+import { connect } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { kurrentMethods } from '../../../src/grpc/kurrent/methods.ts';
 import { ByteBudget } from '../../../src/lib/flow/byte-budget.ts';
@@ -178,4 +179,12 @@ it.each<[string, string, (stream: string) => Fields]>([
     ['holder of b', 1],
   ]);
   expect(lines).toMatchObject([{ library: 'holder of a' }, { library: 'holder of b' }]);
+});
+
+// Only Linux has more than one loopback address by default.
+it.runIf(process.platform === 'linux')('names the address with the most connections when it refuses one', async () => {
+  const { service, call, lines } = await start({ connectionsMax: 1 });
+  await call('holder', 'ListStreams', {}).stream.end().toArray();
+  await once(connect({ port: service.port, host: '127.0.0.1', localAddress: '127.0.0.2' }).resume(), 'close');
+  expect(lines).toMatchObject([{ holder: '127.0.0.1', held: 1 }]);
 });

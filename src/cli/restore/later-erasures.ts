@@ -25,7 +25,8 @@ export async function* erasureWarning(events: AsyncIterable<RecordedEvent>): Asy
     const { requestedBy = '', beganAt = createdAt, projection } = parseObject(origin) ?? {};
     // The store erases snapshots and outdated states by itself.
     if (erasure === null || projection !== undefined || handlerNameIn(erasure.streamId) !== null) continue;
-    const request = `reason ${JSON.stringify(erasure.reason)}, requested by ${JSON.stringify(requestedBy)}`;
+    const requester = requestedBy === '' ? 'no requester' : `requested by ${JSON.stringify(requestedBy)}`;
+    const request = `reason ${JSON.stringify(erasure.reason)}, ${requester}`;
     if (last === undefined) yield `warning: ${DANGER}; after the import, repeat these erasures:`;
     const key = JSON.stringify([request, beganAt]);
     if (key !== last) yield `  ${formatEventTime(createdAt)}  ${request}`;

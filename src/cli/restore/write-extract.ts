@@ -33,7 +33,6 @@ import type { Terminal } from '../terminal.ts';
 import { erasureWarning } from './later-erasures.ts';
 
 interface Options extends ExtractOptions {
-  readonly as: string | undefined;
   readonly oldAcls: boolean;
 }
 
@@ -136,8 +135,8 @@ class Output {
   }
 
   async *#laterErasures(): AsyncGenerator<RecordedEvent> {
-    const { moment, ancestors } = this.#extract;
-    for (const { archive, position } of [{ archive: this.#archive, position: moment.position }, ...ancestors]) {
+    const { moment, relatives } = this.#extract;
+    for (const { archive, position } of [{ archive: this.#archive, position: moment.position }, ...relatives]) {
       const erasures = eventsIn(ownRecords(archive, position)([ERASURES_STREAM]));
       for await (const event of erasures) if (event.createdAt >= moment.time) yield event;
     }
@@ -155,7 +154,12 @@ class Output {
 
   #hasLost(stream: ExtractedStream, { isLost, lacking, unerased }: Loss): boolean {
     const { streamId, past, now, erasedBelow } = stream;
-    if (lacking > 0) this.#about('warning', stream, `has lost ${counted(lacking, 'event')} that the archive lacks`);
+    if (lacking > 0)
+      this.#about(
+        'warning',
+        stream,
+        `has lost ${counted(lacking, 'event or copy', 'events or copies')} that the archive lacks`,
+      );
     if (erasedBelow > past.retention.forgottenBelow) this.#about('note', stream, 'was erased, which is not undone');
     if (isLost && unerased > 0) this.#about('warning', stream, UNERASED);
     if (isLost) return true;

@@ -16,16 +16,16 @@ export interface UndoMark {
 
 const FORMAT = /^(\w{8})-(\w{4})-8\w{3}-8\w{3}-(\w{12})$/;
 
-/** `revision` is that of the metadata event. It keeps the marks of a stream apart. */
-export function undoMarkId({ since, from }: UndoMark, revision: number): string {
-  const digits = (value: number, length: number): string => value.toString(16).padStart(length, '0').slice(-length);
-  const id = `${digits(since, 12)}8${digits(revision >>> 12, 3)}8${digits(revision, 3)}${digits(from, 12)}`;
+/** The mark takes six digits of a random UUID, or the store could take it for a repetition. */
+export function undoMarkId({ since, from }: UndoMark, random: string): string {
+  const digits = (value: number): string => value.toString(16).padStart(12, '0').slice(-12);
+  const id = `${digits(since)}8${random.slice(0, 3)}8${random.slice(3, 6)}${digits(from)}`;
   return id.replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-');
 }
 
-/** Returns the mark of a metadata event, or null. An application's id is no plausible mark. */
-export function undoMarkOf({ id, position, revision }: RecordedEvent): UndoMark | null {
+/** Returns the mark of a metadata event, or null. An application's id has no plausible position. */
+export function undoMarkOf({ id, position }: RecordedEvent): UndoMark | null {
   const [, high = '', low = '', last = ''] = FORMAT.exec(id) ?? [];
-  const mark = { since: parseInt(high + low, 16), from: parseInt(last, 16) };
-  return mark.since <= position && id === undoMarkId(mark, revision) ? mark : null;
+  const since = parseInt(high + low, 16);
+  return since <= position ? { since, from: parseInt(last, 16) } : null;
 }

@@ -7,7 +7,7 @@
  * - A stream counts as rebuilt only after a read has shown it whole.
  * - The erasures since the extract, or since an earlier fork, are looked up before the first append,
  *   and after the last.
- * - A stream carries an undo's mark before it is deleted or gets a copy.
+ * - All streams carry an undo's mark before the first is deleted or gets a copy.
  */
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
@@ -46,7 +46,7 @@ const ERASED = 'has an erasure that is newer than the extract; repeat both comma
 const ERASED_MEANWHILE = 'was erased during the import, which may have missed copies; repeat that erasure';
 const REASON = 'the original of this copy was erased';
 const FORKED =
-  'has changed after the fork, in one of the two lineages; run "graveyar backup retire" to carry erasures over, extract it by name with --as, and import that without --rebuild';
+  "has changed in one of the two lineages; if this store's own archive lacks its events, back the store up, extract the stream from the earlier lineage with --as, and import that without --rebuild";
 
 export class Rebuild {
   readonly #client: GraveyarClient;
@@ -89,6 +89,10 @@ export class Rebuild {
 
   /** Carries the plans out. A stream for which that fails gets a problem. */
   async run(stored: (copy: FileEvent, place: Stored) => void): Promise<void> {
+    await this.#forEach(this.#file.streams.values(), async (stream) => {
+      if (stream.plan !== undefined) await this.#begin(stream);
+      return undefined;
+    });
     const writer = new OrderedWriter<Copy>(this.#client, {
       interrupted: this.#interrupted,
       select: (batch) => Promise.resolve(batch),
@@ -117,12 +121,9 @@ export class Rebuild {
     });
     for (let [done, at] = [0, 0]; at < batch.length; done += AT_ONCE) {
       const streams = starts.slice(done, done + AT_ONCE).map(({ found }) => found);
-      const revisions = new Map<string, number>();
-      await this.#forEach(streams, async (stream) => void revisions.set(stream.stream, await this.#begin(stream)));
       await this.#forEach(streams.filter(isSound), async (stream) => {
         const { deletes, after } = defined(stream.plan, 'a plan');
-        const metadataEventId = markOf(stream, defined(revisions.get(stream.stream), 'a revision') + 1);
-        const options = { expectedVersion: after, store: this.#store, metadataEventId };
+        const options = { expectedVersion: after, store: this.#store, metadataEventId: markOf(stream) };
         if (deletes) await this.#client.deleteStream(stream.stream, options);
         return undefined;
       });
@@ -132,33 +133,34 @@ export class Rebuild {
     }
   }
 
-  /** Sets the old limits, and resolves with the revision of the metadata. A present ACL stays. */
-  async #begin(stream: FileStream): Promise<number> {
+  /** Sets the old limits, and leaves the mark. A present ACL stays. */
+  async #begin(stream: FileStream): Promise<void> {
     const { metadata, revision } = await this.#client.streamMetadata(stream.stream);
     const { acl, custom, truncateBefore } = metadata;
     const old = parseExactJson(stream.metadata) as StreamMetadata;
     const wanted = { ...old, ...(acl && { acl }), ...(custom && { custom }) };
     const isSame = isDeepStrictEqual({ ...wanted, truncateBefore }, { ...metadata, truncateBefore });
-    const last = revision ?? -1;
-    // The deletion leaves the mark, or an interrupted import has left it.
-    if (isSame && (stream.plan?.deletes === true || stream.hasReadable === true)) return last;
-    const id = markOf(stream, last + 1);
-    const options = { expectedVersion: revision ?? 'no-stream', store: this.#store, id } as const;
-    const written = await this.#client.setStreamMetadata(stream.stream, wanted, options).catch((error: unknown) => {
+    // An interrupted import has left the mark before its first copy.
+    if (isSame && stream.plan?.deletes === false && stream.hasReadable === true) return;
+    const options = { expectedVersion: revision ?? 'no-stream', store: this.#store, id: markOf(stream) } as const;
+    await this.#client.setStreamMetadata(stream.stream, wanted, options).catch((error: unknown) => {
       // The mark alone is not worth a refusal.
-      if (isSame && error instanceof PermissionDeniedError) return last;
-      throw error;
+      if (!isSame || !(error instanceof PermissionDeniedError)) throw error;
     });
-    // An ACL that has returned may refuse the appends.
-    if (acl === undefined && old.acl !== undefined) await this.#checkRights(stream, false);
-    return written;
+    if (acl !== undefined || old.acl === undefined) return;
+    // An ACL that has returned may refuse the rest.
+    await examineStream(this.#client, this.#file, stream);
+    await this.#checkRights(stream, false);
   }
 
   async #limitChanges({ stream, metadata: text }: FileStream): Promise<string[]> {
     const [{ metadata }, old] = [await this.#client.streamMetadata(stream), parseExactJson(text) as StreamMetadata];
-    return FIELD_NAMES.filter((name) => METADATA_FIELDS[name].isExported && metadata[name] !== old[name]).map(
-      (name) => `${name} changes from ${metadata[name] ?? 'none'} to ${old[name] ?? 'none'}`,
-    );
+    const changed = FIELD_NAMES.filter((name) => METADATA_FIELDS[name].isExported && metadata[name] !== old[name]);
+    const acl = metadata.acl === undefined && old.acl !== undefined ? ['the old ACL returns, and may refuse you,'] : [];
+    return [
+      ...changed.map((name) => `${name} changes from ${metadata[name] ?? 'none'} to ${old[name] ?? 'none'}`),
+      ...acl,
+    ];
   }
 
   async #finish(stream: FileStream): Promise<string | undefined> {
@@ -218,7 +220,7 @@ export class Rebuild {
   #leave(stream: string, problem: string): void {
     const found = this.#stream(stream);
     // No new extract of the earlier lineage would know more.
-    const isForked = this.#end < found.end && (problem === CHANGED || problem === ERASED);
+    const isForked = this.#store.lineage !== found.lineage && (problem === CHANGED || problem === ERASED);
     this.#file.streams.set(stream, { problem: isForked ? FORKED : problem, ...found });
   }
 
@@ -228,8 +230,8 @@ export class Rebuild {
 }
 
 /** A file of a release before 0.8.0 does not say how far back it reaches. */
-function markOf({ end, since = end, firstRevision }: FileStream, revision: number): string {
-  return undoMarkId({ since, from: firstRevision }, revision);
+function markOf({ end, since = end, firstRevision }: FileStream): string {
+  return undoMarkId({ since, from: firstRevision }, randomUUID());
 }
 
 function unlessWrongVersion(error: unknown): void {

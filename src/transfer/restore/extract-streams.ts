@@ -42,6 +42,8 @@ export interface ExtractOptions {
   readonly moment: WantedRestorePoint;
   /** Asks for the streams that have lost events between the moment and `now`, in microseconds. */
   readonly undo?: { readonly now: number } | undefined;
+  /** Another name for the only stream. */
+  readonly as?: string | undefined;
   /** Gets the position that a pass has reached. If it throws, the extract ends. */
   readonly onProgress?: (position: number) => void;
 }
@@ -74,8 +76,8 @@ export class Extract {
   readonly moment: RestorePoint;
   /** The extract knows nothing from this position on. */
   readonly end: number;
-  /** The archives of the ancestors whose erasures an undo keeps, and the positions of the forks. */
-  readonly ancestors: { readonly archive: Archive; readonly position: number }[] = [];
+  /** The archives of other lineages whose erasures an undo keeps, and the positions of the forks. */
+  readonly relatives: { readonly archive: Archive; readonly position: number }[] = [];
   readonly #archive: Archive;
   readonly #options: ExtractOptions;
   readonly #database = scratchDatabase('CREATE TABLE hashes (hash INTEGER PRIMARY KEY)');
@@ -117,7 +119,7 @@ export class Extract {
       }
     }
     if (undo === undefined) return;
-    await this.#followAncestors();
+    await this.#followRelatives();
     this.#findLosses(undo.now);
   }
 
@@ -160,16 +162,21 @@ export class Extract {
     }
   }
 
-  /** A standby may have been promoted before an erasure reached it. */
-  async #followAncestors(): Promise<void> {
+  /**
+   * A standby may have been promoted before an erasure reached it. The erasures of a descendant are
+   * left to the rebuild, because that lineage may be a trial copy; a renamed stream has no rebuild.
+   */
+  async #followRelatives(): Promise<void> {
     const { target, key, manifest } = this.#archive;
-    if (manifest.ancestors.length === 0) return;
-    const names = manifest.ancestors.map(({ lineage }) => lineage);
-    const { archives } = await openLineages(target, { lineage: manifest.lineage, key }, names);
-    for (const { lineage, position } of manifest.ancestors) {
-      const archive = archives.find((one) => one.manifest.lineage === lineage && !one.isLocked);
-      if (archive === undefined) continue;
-      this.ancestors.push({ archive, position });
+    const forkOf = ({ ancestors }: typeof manifest, { lineage }: typeof manifest): number | undefined =>
+      ancestors.find((one) => one.lineage === lineage)?.position;
+    const isRenamed = this.#options.as !== undefined;
+    if (manifest.ancestors.length === 0 && !isRenamed) return;
+    for (const archive of (await openLineages(target, { lineage: null, key })).archives) {
+      const position =
+        forkOf(manifest, archive.manifest) ?? (isRenamed ? forkOf(archive.manifest, manifest) : undefined);
+      if (position === undefined || archive.isLocked) continue;
+      this.relatives.push({ archive, position });
       for await (const erasure of erasuresFrom(archive, position)) this.#lost?.addErasure(erasure, position);
     }
   }

@@ -24,7 +24,7 @@ async function forked() {
   // The parent is so far ahead that the fork's next events have positions that the parent has used.
   await old.append('visits', 'x'.repeat(20));
   const letters = () => Promise.all(['deleted', 's', 't'].map(fork.lettersOf));
-  return { old, fork, since, letters, extractOld: () => old.extract('--lineage', lineage) };
+  return { old, fork, since, lineage, letters, extractOld: () => old.extract('--lineage', lineage) };
 }
 
 it("takes the parent's file, and keeps the erasures of both lineages", async () => {
@@ -46,7 +46,7 @@ it('names a way out for a stream that got events in only one lineage', async () 
   for (const stream of 'st') await fork.append(stream, 'f');
   const { code, stderr } = await fork.rebuild((await extractOld()).stdout);
   expect(code).toBe(9);
-  expect(stderr.match(/(?<=stream ").(?=" has changed after the fork.*--as)/g)).toEqual(['s', 't']);
+  expect(stderr.match(/(?<=stream ").(?=" has changed in one of the two lineages.*--as)/g)).toEqual(['s', 't']);
   expect(await letters()).toEqual(['abcd', 'cdf', 'cdf']);
 });
 
@@ -63,4 +63,16 @@ it("keeps the parent's later erasures in an extract of the fork's own archive", 
   expect(stderr).toContain("before this store's fork, extract them with --lineage");
   await fork.rebuild(stdout);
   expect(await letters()).toEqual(['abcd', 'abcd', '-bcdf']);
+});
+
+it("keeps the fork's erasures in a stream of the parent that gets another name", async () => {
+  const { old, fork, lineage, extractOld } = await forked();
+  await fork.append('s', 'e');
+  await fork.client.eraseEvents('s', [1, 4], { reason: 'in the fork' });
+  await old.append('s', 'f');
+  await extractOld();
+  const { stdout, stderr } = await fork.extractSince(0, 's', '--as', 'other', '--lineage', lineage);
+  expect(stderr).toContain('"in the fork"');
+  await fork.run(['import', '-'], stdout);
+  expect(await fork.lettersOf('other')).toBe('a-cdf');
 });

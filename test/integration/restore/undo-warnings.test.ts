@@ -99,7 +99,7 @@ it('names the states that a projection loses or doubles, and the readers of its 
 });
 
 it('lists all names as JSON, and deletes only a few streams ahead of their copies', async () => {
-  const { client, append, mark, extract, rebuild, lettersOf } = await undoScene();
+  const { client, append, mark, end, extract, extractSince, rebuild, lettersOf } = await undoScene();
   const streams = Array.from({ length: 70 }, (_, n) => `s-${n}`);
   for (const stream of streams) await append(stream, 'ab');
   await mark();
@@ -110,8 +110,22 @@ it('lists all names as JSON, and deletes only a few streams ahead of their copie
   expect(JSON.parse(stdout)).toMatchObject({ warnings: [{ names: expect.arrayContaining(streams) as unknown }] });
   await meddling(0, kill, () => rebuild(file));
   expect([await lettersOf('s-63'), await lettersOf('s-64')]).toEqual(['', 'b']);
-  await rebuild(file);
+  // A later time still finds the streams that the interrupted import had not reached.
+  await rebuild((await extractSince(await end())).stdout);
   expect(new Set(await Promise.all(streams.map(lettersOf)))).toEqual(new Set(['ab']));
+});
+
+it('names an ACL that returns, and deletes no stream that this ACL hides from the user', async () => {
+  const { client, append, mark, extract, run, lettersOf } = await undoScene({ isSecured: true });
+  await client.setStreamMetadata('s', { acl: { read: ['ann'] } });
+  await append('s', 'ab');
+  await mark();
+  await client.setStreamMetadata('s', { truncateBefore: 1 });
+  await client.access.setRole('r', [{ actions: ['read', 'append', 'delete', 'metadata'], streams: '*' }]);
+  await client.access.setUser('u', { password: PASSWORD, roles: ['r'] });
+  const { stderr } = await run(['import', '-', '--rebuild'], (await extract()).stdout, 'u');
+  expect(stderr).toMatch(/the old ACL returns.*: "s"\n.*"s" needs another user/s);
+  expect(await lettersOf('s')).toBe('b');
 });
 
 it('offers no seek to a consumer group that never got the originals', async () => {

@@ -20,7 +20,7 @@ export interface VerifyOptions {
   readonly connect: (memberAddress?: string) => GraveyarClient;
   /** The events per second. */
   readonly rate: number;
-  readonly maxPauseMillis: number;
+  readonly pauseMillisMax: number;
   /** How long a verdict waits for members, subscribers and unanswered appends. */
   readonly readBackMillis: number;
   /** Gets each violation at once. */
@@ -92,8 +92,8 @@ export class Run {
       const pause = this.#millis - Math.max(since, this.#servedAt);
       const longest = track === 'new-clients' ? 'longestNewClientPauseMillis' : 'longestPauseMillis';
       counts[longest] = Math.max(counts[longest], pause);
-      if (pause <= this.options.maxPauseMillis) continue;
-      const problem = `has waited longer than ${describeDuration(this.options.maxPauseMillis)}: ${this.lastFailure}`;
+      if (pause <= this.options.pauseMillisMax) continue;
+      const problem = `has waited longer than ${describeDuration(this.options.pauseMillisMax)}: ${this.lastFailure}`;
       this.violate('pause', track, { revision: links[track].count, problem });
     }
     return this.#millis;

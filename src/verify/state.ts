@@ -55,6 +55,7 @@ export interface RunState {
   savedAtMicros?: number;
 }
 
+/** Returns a run with a new name, and without events. */
 export function newState(addresses: string): RunState {
   const links = Object.fromEntries(TRACKS.map((track) => [track, EMPTY])) as RunState['links'];
   return { run: randomBytes(6).toString('hex'), addresses, links, counts: { ...NO_COUNTS }, violations: [] };

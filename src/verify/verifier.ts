@@ -19,8 +19,8 @@ import { Writers } from './writers.ts';
 export interface Report extends Counts {
   readonly verdict: 'passed' | 'violated' | 'undecided';
   readonly streamPrefix: string;
-  /** False: the user lacks the right to read all streams. */
-  readonly areConditionsChecked: boolean;
+  /** A condition needs the right to read all streams. */
+  readonly conditionCheck: 'checked' | 'not checked';
   /** The members that have answered the read-back. */
   readonly readBackFrom: readonly string[];
   readonly violations: readonly Violation[];
@@ -99,7 +99,7 @@ export class Verifier {
       verdict: violations.length > 0 ? 'violated' : undecided.length > 0 ? 'undecided' : 'passed',
       streamPrefix: streamOf(run, ''),
       ...(Object.fromEntries(Object.entries(counts).map(([key, count]) => [key, Math.round(count)])) as Counts),
-      areConditionsChecked: counts.conditions > 0,
+      conditionCheck: counts.conditions > 0 ? 'checked' : 'not checked',
       readBackFrom: readBackFrom.map(({ name }) => name).sort(),
       violations: [...violations],
       undecided,

@@ -1,6 +1,6 @@
 /**
- * The product's verifier as the client of an end-to-end run. After each phase, it reads every member
- * back. Pauses are only reported, because some phases stop the store on purpose.
+ * The product's verifier as the client of an end-to-end run. After each phase, it reads every
+ * member back. Pauses are only reported, because some phases stop the store on purpose.
  */
 import { GraveyarClient } from '../../src/client/index.ts';
 import type { ClientOptions, GraveyarError } from '../../src/client/index.ts';
@@ -12,7 +12,7 @@ import { Verifier } from '../../src/verify/verifier.ts';
 import type { Appended } from '../support/client/appending-client.ts';
 import type { Verdict } from '../support/client/ledger.ts';
 
-const LIMITS = { rate: 200, maxPauseMillis: Infinity, readBackMillis: 120_000 };
+const LIMITS = { rate: 200, pauseMillisMax: Infinity, readBackMillis: 120_000 };
 const DEADLINE_MILLIS = 4_000;
 
 /** It has the methods of the AppendingClient. */

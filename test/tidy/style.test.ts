@@ -5,7 +5,7 @@ import { findAll, productSources, sources } from './sources.ts';
 
 /** `max…` names that Kubernetes, RocksDB, Azure, Node, the public API or the flags define. */
 const FOREIGN_NAMES = new Set([
-  ...['maxAge', 'maxAgeSeconds', 'maxClockStep', 'maxCount', 'maxSkew', 'maxSurge', 'maxUnavailable'],
+  ...['maxAge', 'maxAgeSeconds', 'maxClockStep', 'maxCount', 'maxPause', 'maxSkew', 'maxSurge', 'maxUnavailable'],
   ...['maxPageSize', 'maxRetryRequests', 'maxTries'],
   ...['maxBackgroundJobs', 'maxConnections', 'maxOpenFiles', 'maxWriteBufferNumber'],
   ...['maxAppendSize', 'maxSize', 'maxCheckpointCount', 'maxCheckPointCount', 'maxRetryCount', 'maxSubscriberCount'],

@@ -75,6 +75,7 @@ const WALL_CLOCK_READERS = new Set([
   'operator/controller/reconciler.ts',
   'operator/declared/report-result.ts',
   'operator/declared/user-reconciler.ts',
+  'src/verify/saved-runs.ts',
   'operator/kubernetes/checked-clock.ts',
   'operator/kubernetes/event-recorder.ts',
   'operator/kubernetes/lease-election.ts',

@@ -1,6 +1,7 @@
 /**
  * Finds the consumer groups, webhooks and server projections that get the events of a rebuild
- * again, and what that does to the states of the projections. It asks with the user's rights, so it names only what the user may see.
+ * again, and what that does to the states of the projections. It asks with the user's rights, so
+ * it names only what the user may see.
  */
 import { GraveyarError } from '../../client/index.ts';
 import type { ConsumerGroup, GraveyarClient } from '../../client/index.ts';
@@ -89,7 +90,7 @@ export class RepeatingReaders {
     }
   }
 
-  /** Finds the readers of the output that the projections will repeat, and the readers of theirs. */
+  /** Names the readers of the output that projections will repeat, also through others. */
   async followOutput(): Promise<void> {
     const repeating = new Map(this.#readers.flatMap((one) => (one.firstOriginal ? [[one, one.firstOriginal]] : [])));
     for (const [author, first] of repeating) {

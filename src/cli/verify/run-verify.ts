@@ -1,21 +1,32 @@
 /**
- * Runs `graveyar verify` once, and prints the report.
+ * Opens the state and the connections of `graveyar verify`, runs it, and prints the report.
  */
 import { GraveyarClient } from '../../client/index.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure, stopIfInterrupted } from '../../exit/failure.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { onAbort } from '../../lib/flow/abort.ts';
+import type { HostPort } from '../../net/host-port.ts';
 import { SavedRuns } from '../../verify/saved-runs.ts';
 import { StateFile } from '../../verify/state.ts';
 import type { RunState } from '../../verify/state.ts';
 import { addressesOf, withClient } from '../server-address.ts';
+import type { ServerFlags } from '../server-address.ts';
 import { StatusLine } from '../status-line.ts';
 import { warningsTo, write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { serveVerdicts } from './serve-verdicts.ts';
-import type { VerifyFlags } from './verify-command.ts';
 import { progressText, reportText, violationText } from './verify-text.ts';
+
+export interface VerifyFlags extends ServerFlags {
+  readonly duration: number;
+  readonly rate: number;
+  readonly maxPause: number;
+  readonly readBackTimeout: number;
+  readonly state: string;
+  readonly listen?: HostPort;
+  readonly json?: boolean;
+}
 
 const SQLITE_BUSY = 5;
 /** Calls are repeated anyway, and a long one would overrun the deadline of the verdict. */
@@ -39,7 +50,7 @@ export async function runVerify(flags: VerifyFlags, terminal: Terminal): Promise
         connect: (member) =>
           new GraveyarClient(member ?? addresses, { ...options, ...(member && { discover: false }) }),
         rate: flags.rate,
-        maxPauseMillis: flags.maxPause,
+        pauseMillisMax: flags.maxPause,
         readBackMillis: flags.readBackTimeout,
         onViolation: (violation) => warn(violationText(violation)),
       },

@@ -14,7 +14,6 @@ import type { HostPort } from '../../net/host-port.ts';
 import type { SavedRuns } from '../../verify/saved-runs.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
-import type { VerifyFlags } from './verify-command.ts';
 import { reportText } from './verify-text.ts';
 
 const CODES = { passed: 200, violated: 409, undecided: 503 };
@@ -25,7 +24,7 @@ const TURN_MILLIS = 100;
 export async function serveVerdicts(
   runs: SavedRuns,
   place: HostPort,
-  flags: VerifyFlags,
+  flags: { readonly duration: number; readonly json?: boolean },
   terminal: Terminal,
 ): Promise<void> {
   const { clock, stdout, interrupted } = terminal;
@@ -62,7 +61,7 @@ export async function serveVerdicts(
       await (flags.json === true ? writeJson(stdout, report) : write(stdout, reportText(report)));
       if (requests.length > 0) continue;
       since = clock.monotonicMillis();
-      // New streams keep the read-back short. The writers stop for that, so all members must be there.
+      // New streams keep the read-back short. The writers stop meanwhile, so no member may be away.
       if (report.undecided.length === 0) await runs.rotate();
     }
   } catch (error) {

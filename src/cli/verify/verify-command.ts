@@ -6,18 +6,8 @@ import type { Command } from 'commander';
 import { parseHostPort } from '../../net/host-port.ts';
 import type { HostPort } from '../../net/host-port.ts';
 import { addServerFlags, durationArgument } from '../server-address.ts';
-import type { ServerFlags } from '../server-address.ts';
 import type { Terminal } from '../terminal.ts';
-
-export interface VerifyFlags extends ServerFlags {
-  readonly duration: number;
-  readonly rate: number;
-  readonly maxPause: number;
-  readonly readBackTimeout: number;
-  readonly state: string;
-  readonly listen?: HostPort;
-  readonly json?: boolean;
-}
+import type { VerifyFlags } from './run-verify.ts';
 
 const RATE_MAX = 10_000;
 const HELP = `

@@ -7,11 +7,13 @@ import type { Report } from '../../verify/verifier.ts';
 
 const seconds = (millis: number): string => `${(millis / 1000).toFixed(1)} s`;
 
+/** Returns one line, without a newline. */
 export function violationText({ check, stream, revision, member, problem }: Violation): string {
   const at = member === null ? 'a member that the SDK has chosen' : `member ${JSON.stringify(member)}`;
   return `${check}: revision ${revision} of ${stream}, at ${at}, ${problem}`;
 }
 
+/** Returns the counts that the status line shows. */
 export function progressText(report: Report): string {
   const { acknowledged, leaderChanges, watchedMillis, longestPauseMillis, violations } = report;
   const seen = [counted(acknowledged, 'event'), counted(leaderChanges, 'change of leader', 'changes of leader')];
@@ -19,9 +21,11 @@ export function progressText(report: Report): string {
   return `${seconds(watchedMillis)}, ${seen.join(', ')}, ${found}`;
 }
 
+/** Returns the verdict, the counts and the findings, with a newline at the end. */
 export function reportText(report: Report): string {
   const { verdict, violations, undecided, readBackFrom, leaderChanges, unwatchedMillis } = report;
-  const conditions = report.areConditionsChecked ? report.conditions : 'not checked, which needs the right "read" on *';
+  const conditions =
+    report.conditionCheck === 'checked' ? report.conditions : 'not checked, which needs the right "read" on *';
   const isOnlySlow = violations.length > 0 && violations.every(({ check }) => check === 'pause');
   const rows = {
     'acknowledged events': report.acknowledged,

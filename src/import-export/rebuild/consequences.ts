@@ -83,7 +83,7 @@ export function blankWarning(count: number): string {
   return `warning: ${counted(count, 'erased event returns', 'erased events return')} blank; ${cause}`;
 }
 
-/** Names the other streams that have got an event with a tag after the original of a copy had it. */
+/** Names the other streams that have used a tag of a copy after its original. */
 export async function warnOfOrder(
   client: GraveyarClient,
   file: RebuildFile,

@@ -5,8 +5,8 @@
  * Invariants:
  * - Every write expects a version. A stream that refuses one gets no further event, and is named.
  * - A stream counts as rebuilt only after a read has shown it whole.
- * - The erasures since the extract, or since an earlier fork, are looked up before the first append,
- *   and after the last.
+ * - The erasures since the extract, or since an earlier fork, are looked up before the first
+ *   append, and after the last.
  * - All streams carry an undo's mark before the first is deleted or gets a copy.
  */
 import { randomUUID } from 'node:crypto';

@@ -2,7 +2,7 @@
  * Finds the mistakes and the earlier undos in the metadata events of a stream. Pure.
  *
  * Invariant: what an undo has returned is never lost again by a later undo. So an undo that ends
- * after the moment, or never, passes on how far back it has reached, and the limits that it has set.
+ * after the moment, or never, passes on how far back it has reached, and its limits.
  */
 import type { RecordedEvent } from '../../domain/event.ts';
 import { decodeRetention, visibleFrom } from '../../domain/removal/retention.ts';

@@ -76,7 +76,7 @@ export class Extract {
   readonly moment: RestorePoint;
   /** The extract knows nothing from this position on. */
   readonly end: number;
-  /** The archives of other lineages whose erasures an undo keeps, and the positions of the forks. */
+  /** The archives of other lineages whose erasures an undo keeps, and where they have forked. */
   readonly relatives: { readonly archive: Archive; readonly position: number }[] = [];
   readonly #archive: Archive;
   readonly #options: ExtractOptions;

@@ -54,7 +54,7 @@ const SQL = {
   erase: `UPDATE events AS one
     SET erased = 1, copy = (SELECT copy ${BY_ID} AND id = one.id AND revision >= ?2 AND createdAt >= ?3)
     WHERE stream = ?1 AND id IN (SELECT id ${OWN} AND erased)`,
-  // This is the last deletion after which the stream got all its earlier events without another one.
+  // This finds the last deletion after which all earlier events returned before the next one.
   lastWhole: `SELECT max(below) AS value FROM (SELECT below, lead(below, 1, 1e18) OVER (ORDER BY below) AS next
     ${DELETIONS}) WHERE below <= (SELECT max(revision) ${OWN} GROUP BY id ORDER BY 1 LIMIT 1)
     AND NOT EXISTS (SELECT id ${OWN} AND revision < below EXCEPT SELECT id ${OWN} AND revision BETWEEN below AND next - 1)`,

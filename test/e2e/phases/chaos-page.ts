@@ -21,7 +21,7 @@ export async function followChaosPage(cluster: TestCluster, shell: UserShell): P
   const verdicts = reports.map(({ verdict, readBackFrom }) => `${verdict} ${readBackFrom.length}`);
   assert.deepEqual(verdicts, Array(4).fill('passed 3'));
   const last = reports.at(-1) ?? assert.fail();
-  assert.deepEqual([last.leaderChanges >= 3, last.areConditionsChecked], [true, false]);
+  assert.deepEqual([last.leaderChanges >= 3, last.conditionCheck], [true, 'not checked']);
 
   await shell.type('kubectl -n stores delete pod -l graveyar.dev/verifier-of=my-store');
   await cluster.until('a verdict of the new verifier', async () => {

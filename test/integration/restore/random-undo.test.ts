@@ -1,4 +1,4 @@
-// Random removals are undone several times, from random points in time, and also by imports that are
+// Random removals are undone several times, from random points in time, also by imports that are
 // killed or disturbed. After an undo from before the first mistake, the streams must equal their
 // twins, which have had the same appends and erasures, but no mistake.
 import { randomUUID } from 'node:crypto';
@@ -84,7 +84,7 @@ it.each(seedsFor(runs(8)))('streams equal those without the mistakes (TEST_SEED=
     return { file, isDisturbed: disturbances > 0 };
   }
 
-  /** Each stream has its newest events once and in order, and all since then that fit its limits. */
+  /** Each stream has its newest events once and in order, with all that fit its limits. */
   async function expectWhole(since: number) {
     const wanted = new Set(moments.slice(since).flatMap(({ ids }) => ids));
     for (const [at, stream] of STREAMS.entries()) {

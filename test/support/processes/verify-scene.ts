@@ -1,5 +1,5 @@
 /**
- * Runs `graveyar verify` in the process of the test, with a state directory that ends with the test.
+ * Runs `graveyar verify` in the process of the test, with a temporary state directory.
  */
 import { onTestFinished } from 'vitest';
 import { systemClock } from '../../../src/lib/clock.ts';

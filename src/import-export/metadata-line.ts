@@ -44,6 +44,7 @@ export interface RebuildFacts extends StoreIdentity {
   readonly hasHoles?: boolean;
   /** The position from which the file undoes removals. Files before 0.8.0 end here. */
   readonly since?: number;
+  readonly completesUndo?: boolean;
   readonly isWrittenSince?: boolean;
   readonly isOrderUnsure?: boolean;
 }

@@ -197,6 +197,7 @@ class Output {
       events: loss.events,
       hasHoles: loss.lacking > 0,
       since: this.#extract.moment.position,
+      completesUndo: loss.completesUndo,
       isWrittenSince: loss.isWrittenSince,
       isOrderUnsure: loss.isOrderUnsure,
     };

@@ -26,6 +26,7 @@ const OF_STREAMS: readonly (readonly [applies: (stream: FileStream) => boolean |
     ({ hasReadable }) => hasReadable,
     'while a stream is rebuilt, conditions and queries miss its readable events too, so pause every writer whose condition may match events of',
   ],
+  [({ completesUndo }) => completesUndo, 'this completes an undo that was interrupted before that time, for'],
   [({ isWrittenSince }) => isWrittenSince, 'events that were decided on a wrong state after the mistake stay in'],
   [
     (stream) => stream.plan?.deletes === true && lacksOlder(stream),

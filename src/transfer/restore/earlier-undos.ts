@@ -49,12 +49,22 @@ export function followUndos({ past, now, undos }: StreamHistory, event: Recorded
     undos.from = Math.min(undos.from ?? Infinity, mark.from);
     if (mark.since >= (undos.since ?? moment)) return;
     undos.since = mark.since;
-    past.retention = { ...past.retention, maxCount: retention.maxCount, maxAge: retention.maxAge };
-    past.metadata = { data, position, createdAt };
+    adoptLimits(past, { retention, metadata: { data, position, createdAt } });
   } else {
     const before = visibleFrom(now.retention, now.lastRevision, createdAt);
     if (retention.removedBelow > before.revision || hasLowerLimit(retention, now.retention)) undos.mistakeAt ??= next;
   }
+}
+
+/** Takes a known id right after a deletion. An undo without marks may have raised the limits. */
+export function followUnmarkedCopy({ past, now, undos }: StreamHistory): void {
+  const isRaised = hasLowerLimit(past.retention, now.retention) && !hasLowerLimit(now.retention, past.retention);
+  if (undos.from === undefined && isRaised) adoptLimits(past, now);
+}
+
+function adoptLimits(past: StreamState, { retention, metadata }: Omit<StreamState, 'lastRevision'>): void {
+  past.retention = { ...past.retention, maxCount: retention.maxCount, maxAge: retention.maxAge };
+  past.metadata = metadata;
 }
 
 /** Returns whether the maximum count or age of `one` is below that of `other`. */

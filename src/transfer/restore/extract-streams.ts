@@ -29,7 +29,7 @@ import { assertOneHistory } from '../backup/overlaps.ts';
 import { erasuresFrom, pendingErasures, storedItems } from '../backup/read-archive.ts';
 import { currentAt, resolveRestorePoint } from '../backup/restore-points.ts';
 import type { RestorePoint } from '../backup/restore-points.ts';
-import { followUndos } from './earlier-undos.ts';
+import { followUndos, followUnmarkedCopy } from './earlier-undos.ts';
 import type { StreamHistory } from './earlier-undos.ts';
 import { LostEvents } from './lost-events.ts';
 import type { Loss } from './lost-events.ts';
@@ -210,7 +210,11 @@ export class Extract {
       now.lastRevision = item.firstRevision + item.count - 1;
       this.#span.from = Math.min(this.#span.from, item.firstPosition);
       if (isPast || this.#lost !== null) this.#span.to = item.firstPosition + item.count;
-      if (item instanceof StoredRecord) this.#lost?.add(eventsOf(item));
+      if (item instanceof StoredRecord && this.#lost !== null) {
+        const followsDeletion = !isPast && item.firstRevision === now.retention.forgottenBelow;
+        if (followsDeletion && this.#lost.knows(item.streamId, item.eventId(0))) followUnmarkedCopy(stream);
+        this.#lost.add(eventsOf(item));
+      }
     } else if (item instanceof StoredRecord && item.isSystem) {
       const event = item.event(item.count - 1);
       const { data, metadata, position, createdAt } = event;

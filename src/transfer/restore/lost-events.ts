@@ -27,6 +27,8 @@ export interface Loss {
   readonly lacking: number;
   /** The copies that have content although an earlier event with their id is erased. */
   readonly unerased: number;
+  /** Whether it completes an undo that was not finished at the moment, nor later. */
+  readonly completesUndo: boolean;
   /** Whether originals were appended while the stream lacked events. */
   readonly isWrittenSince: boolean;
   /** Whether some originals may be copies of an interrupted undo, which belong further ahead. */
@@ -59,7 +61,8 @@ const SQL = {
     ${DELETIONS}) WHERE below <= (SELECT max(revision) ${OWN} GROUP BY id ORDER BY 1 LIMIT 1)
     AND NOT EXISTS (SELECT id ${OWN} AND revision < below EXCEPT SELECT id ${OWN} AND revision BETWEEN below AND next - 1)`,
   beginsOlder: `SELECT below > (SELECT min(revision) ${OWN}) AS value ${DELETIONS}
-    AND below = (SELECT min(revision) ${BY_ID} AND id = (SELECT id ${OWN} AND revision = ?2))`,
+    AND below = (SELECT min(revision) ${BY_ID} AND id = (SELECT id ${OWN} AND revision = ?2))
+    AND (?3 OR (SELECT isKnown ${OWN} AND revision = below))`,
   dropCopies: `DELETE ${OWN} AND revision NOT IN (SELECT min(revision) ${OWN} GROUP BY id)`,
   knownLate: `SELECT 1 AS value ${OWN} AND isKnown AND revision > (SELECT min(revision) ${OWN} AND NOT isKnown)`,
   count: `SELECT count(*) AS value ${OWN} AND revision >= ?2`,
@@ -99,6 +102,11 @@ export class LostEvents {
     }
   }
 
+  /** Returns whether the stream has had an event with this id. */
+  knows(streamId: string, id: string): boolean {
+    return this.#value('earlier', Buffer.from(streamId), id) !== null;
+  }
+
   /** Takes a deletion of the events below this revision. */
   addDeletion(streamId: string, below: number): void {
     this.#sql.addDeletion.run(Buffer.from(streamId), below);
@@ -119,13 +127,15 @@ export class LostEvents {
     const countFrom = (revision: number): number => this.#value('count', key, revision) ?? 0;
     const firstLater = Math.max(past.lastRevision + 1, erasedBelow, now.retention.skippedBelow ?? 0);
     const lacking = now.lastRevision + 1 - firstLater - countFrom(firstLater);
-    const unfinished = this.#unfinishedUndo(key, stream);
+    const hasGaps = countFrom(0) <= now.lastRevision;
+    const unfinished = this.#unfinishedUndo(key, stream, past.lastRevision);
+    const completesUndo = this.#unfinishedUndo(key, stream, now.lastRevision) !== undefined;
     const returned = Math.min(undos.from ?? Infinity, unfinished?.from ?? Infinity);
     this.#sql.trim.run(key, erasedBelow, from.revision, from.createdAt, returned);
     const unerased = this.#value('unerased', key) ?? 0;
     const readable = visibleFrom(now.retention, now.lastRevision, Math.min(...times));
     this.#sql.erase.run(key, readable.revision, readable.createdAt);
-    const isReordered = this.#followLastWhole(key);
+    const isReordered = this.#followLastWhole(key, hasGaps);
     this.#sql.dropCopies.run(key);
     const { maxAge, maxCount } = past.retention;
     const isLost = times.some((time) => {
@@ -137,7 +147,7 @@ export class LostEvents {
     const lacksReturned = Math.max(returned, erasedBelow) < (this.#value('first', key) ?? 0);
     const isOrderUnsure = !isReordered && (lacksReturned || this.#value('knownLate', key) !== null);
     const isWrittenSince = countFrom(unfinished?.firstCopy ?? undos.mistakeAt ?? Infinity) > 0 && !isReordered;
-    return { isLost, events: countFrom(0), lacking, unerased, isWrittenSince, isOrderUnsure };
+    return { isLost, events: countFrom(0), lacking, unerased, completesUndo, isWrittenSince, isOrderUnsure };
   }
 
   /** Returns those of the events that {@link of} has counted. */
@@ -151,20 +161,20 @@ export class LostEvents {
     });
   }
 
-  /** Returns the undo that had begun, but not ended, at the moment. */
-  #unfinishedUndo(key: Buffer, { past, undos: { begun } }: StreamHistory): typeof begun {
+  /** Returns the undo that had begun at the moment, unless it has ended by this revision. */
+  #unfinishedUndo(key: Buffer, { undos: { begun } }: StreamHistory, revision: number): typeof begun {
     if (begun === undefined) return undefined;
-    return this.#value('isUnfinished', key, begun.from, begun.firstCopy, past.lastRevision) === 1 ? begun : undefined;
+    return this.#value('isUnfinished', key, begun.from, begun.firstCopy, revision) === 1 ? begun : undefined;
   }
 
   /**
    * An undo may have returned events without originals here, because releases before 0.8.0 leave no
    * mark, and archives are pruned. If its copies are complete, they have the right order, so this
-   * drops all earlier events.
+   * drops all earlier events. In an archive without gaps, only a known id can begin such copies.
    */
-  #followLastWhole(key: Buffer): boolean {
+  #followLastWhole(key: Buffer, hasGaps: boolean): boolean {
     const below = this.#value('lastWhole', key);
-    if (below === null || this.#value('beginsOlder', key, below) !== 1) return false;
+    if (below === null || this.#value('beginsOlder', key, below, Number(hasGaps)) !== 1) return false;
     this.#sql.trim.run(key, below, 0, 0, 0);
     return true;
   }

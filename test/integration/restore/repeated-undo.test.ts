@@ -66,12 +66,37 @@ describe('a time inside an earlier mistake', () => {
   });
 });
 
+describe('after an undo without marks', () => {
+  it('keeps the limit that this undo has raised', async () => {
+    const { client, file, inside, rebuild, undoSince, lettersOf } = await mistaken();
+    await unmarked(() => rebuild(file));
+    await client.deleteStream('s');
+    await undoSince(inside);
+    expect([await lettersOf('s'), (await client.streamMetadata('s')).metadata]).toEqual(['abcde', { maxCount: 50 }]);
+  });
+
+  it('a time before the mistake mends a wrong order', async () => {
+    const { client, append, mark, end, extract, extractSince, rebuild, undo, lettersOf } = await undoScene();
+    await append('s', 'abc');
+    await mark();
+    await client.deleteStream('s');
+    await append('s', 'd');
+    const [inside, { stdout: file }] = [await end(), await extract()];
+    await unmarked(() => meddling(3, kill, () => rebuild(file)));
+    expect((await rebuild((await extractSince(inside)).stdout)).stderr).toContain(
+      'extract from before the first mistake',
+    );
+    await undo();
+    expect(await lettersOf('s')).toBe('abcd');
+  });
+});
+
 describe('a time after an undo', () => {
   it.each([0, 2])('completes it, if it was interrupted after %i copies', async (copies) => {
     const { file, end, rebuild, append, undoSince, lettersOf } = await mistaken();
     await meddling(copies, kill, () => rebuild(file));
     await append('s', 'f');
-    expect((await undoSince(await end())).stderr).toMatch(/decided on a wrong state.*"s"/);
+    expect((await undoSince(await end())).stderr).toMatch(/interrupted before that time.*"s".*wrong state.*"s"/s);
     expect(await lettersOf('s')).toBe('abcdef');
   });
 

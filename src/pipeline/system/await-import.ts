@@ -31,8 +31,10 @@ export const END_OF_IMPORT: Append = {
 
 /**
  * Whether the append gets the time of the event before it. The record of a move always does,
- * because it lies between imported events.
+ * because it lies between imported events. The output of a server projection is the store's own
+ * too. It is stored together with a checkpoint, in a system stream that no application can write.
  */
 export function keepsTime({ streams }: Append, awaitsImport: boolean): boolean {
-  return streams.every((part) => (awaitsImport ? isSystemStream(subjectOfPart(part)) : isMoveStream(part.streamId)));
+  if (awaitsImport) return streams.some((part) => isSystemStream(subjectOfPart(part)));
+  return streams.every((part) => isMoveStream(part.streamId));
 }

@@ -10,6 +10,7 @@ import { systemClock } from '../../../src/lib/clock.ts';
 import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { importInto } from '../../support/client/import-into.ts';
 import { eventId, part, transaction } from '../../support/events.ts';
+import { eventually } from '../../support/eventually.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
 import { runs, TEST_SEED } from '../../support/runs.ts';
@@ -323,4 +324,27 @@ it('says when a failed import has not set the ACLs of its streams', async () => 
   const input = lines.map((line) => JSON.stringify(line)).join('\n');
   expect((await importInto(await serviceOfTest(), input, '--keep-times')).stderr).toContain('may lack their ACLs');
   expect((await importInto(await serviceOfTest(), input)).stderr).not.toContain('ACLs');
+});
+
+it('continues with kept times after a server projection has written and reset its output', async () => {
+  const target = await startSecured({}, {}, { awaitsImport: true });
+  const admin = target.as();
+  const run = (...dates: string[]) => {
+    const args = ['import', '-', '--keep-times', '--address', target.address, '--username', ADMIN.username];
+    return runInProcess(args, [Buffer.from(dated(...dates))], { GRAVEYAR_PASSWORD: ADMIN.password });
+  };
+  const copies = async (): Promise<string[]> => {
+    const events = await admin.readAll().toArray();
+    return events.filter(({ streamId }) => streamId === 'copies').map(({ id }) => id);
+  };
+  await run('2020-01-01');
+  const script = "fromStream('s').when({ $init: () => ({}), t() { emit('copies', 'copied', {}) } }).outputState()";
+  await admin.serverProjections.create('copier', script, { emit: true });
+  await eventually('the output', async () => (await copies()).length === 1);
+  const [first = ''] = await copies();
+  await admin.serverProjections.reset('copier');
+  await eventually('the new output', async () => (await copies()).some((id) => id !== first));
+  expect(await run('2020-01-01', '2020-01-02')).toMatchObject({ code: 0 });
+  await admin.append('s', [{ type: 'new' }]);
+  expect((await run('2020-01-01', '2020-01-02', '2020-01-03')).stderr).toContain('before the newest event');
 });

@@ -50,7 +50,7 @@ async function ifEmpty(client: GraveyarClient, event: RecordedEvent, options: Re
 /** Returns null for any other kind of line. Throws {@link EventLineError}. */
 export function parseEmptyStream(line: string): EmptyStream | null {
   if (!line.includes('"nextRevision"')) return null;
-  const { stream, nextRevision, deleted, ...others } = parseObject(line) ?? {};
+  const { stream, nextRevision, deleted = false, ...others } = parseObject(line) ?? {};
   if (typeof stream !== 'string' || typeof deleted !== 'boolean' || Object.keys(others).length > 0) return null;
   return { stream, nextRevision: checkRevision(nextRevision, 'nextRevision', 1), deleted };
 }

@@ -61,7 +61,10 @@ const NAMES = ['stream', 'type'];
 /** An export writes these fields, but an import of a table ignores them. */
 const IGNORED = ['revision', 'position', 'linkTarget'];
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
+/** Released imports have derived ids from these spellings, so they must not count as UUIDs. */
+const OTHER_UUID = /^(\\x|0x|\{|urn:uuid:)?[\da-f]{8}(-?[\da-f]{4}){3}-?[\da-f]{12}\}?$/i;
 const BYTEA = /^\\x[\da-f]*$/i;
+const HEX = /^(?:\\x|0x)?([\da-f]*)$/i;
 
 /** The flags that make the input a table, as text for a message. */
 export const TABLE_FLAGS = '--column, --data-from or --ignore-other-columns';
@@ -91,6 +94,10 @@ export class Columns {
   hasJsonInText = false;
   /** Whether a stream id or a type looks like JSON. */
   hasJsonAsName = false;
+  /** Whether an id was a UUID in a spelling that is read as text. */
+  hasOtherUuids = false;
+  /** By field of a payload: whether all its values were integers. */
+  readonly hasOnlyIntegers = new Map<string, boolean>();
   /** Whether the header is that of the web page's CSV. */
   isSavedResults = false;
   /** By field: the name of its column. */
@@ -229,7 +236,9 @@ export class Columns {
     const text = raw.startsWith('"') ? (JSON.parse(raw) as string) : raw;
     if (NAMES.includes(field)) this.#checkName(field, raw);
     if (field === 'id') {
-      members.set(field, quoted(UUID.test(text) ? text : derivedId(`id\n${members.get('stream') ?? ''}\n${text}`)));
+      const isUuid = UUID.test(text);
+      this.hasOtherUuids ||= !isUuid && OTHER_UUID.test(text);
+      members.set(field, quoted(isUuid ? text : derivedId(`id\n${members.get('stream') ?? ''}\n${text}`)));
     } else if (field === 'tags') members.set(field, tagsOf(text));
     else if (field === 'stream' && text !== '') members.set(field, quoted(this.streamPrefix + text));
     else if (field === 'erased') members.set(field, String(/^t(rue)?$/i.test(text)));
@@ -240,6 +249,7 @@ export class Columns {
   #addPayload(members: Map<string, string>, field: string, text: string, json: string): void {
     const [form, value] = payloadOf(field, text, json);
     this.hasJsonInText ||= field === partOf(field) && text !== json && parseObject(text) !== null;
+    if (this.hasOnlyIntegers.get(field) !== false) this.hasOnlyIntegers.set(field, /^\d+$/.test(text));
     if (members.has(form)) throw new EventLineError(`two columns have a value for "${partOf(field)}"`);
     members.set(form, quoted(value));
     if (field === 'data') members.set('contentType', '"application/json"');
@@ -282,9 +292,10 @@ function payloadOf(field: string, text: string, json: string): readonly [form: s
   // PostgreSQL breaks base64 into lines.
   if (field.endsWith('Base64')) return [field, text.replaceAll(/\r?\n/g, '')];
   if (field.endsWith('Hex')) {
-    if (BYTEA.test(text) && text.length % 2 === 0)
-      return [`${part}Base64`, Buffer.from(text.slice(2), 'hex').toString('base64')];
-    const problem = `"${field}" must be \\x and pairs of hexadecimal digits, as PostgreSQL writes bytea`;
+    const [, digits] = HEX.exec(text) ?? [];
+    if (digits !== undefined && digits.length % 2 === 0)
+      return [`${part}Base64`, Buffer.from(digits, 'hex').toString('base64')];
+    const problem = `"${field}" must be pairs of hexadecimal digits, which may follow \\x or 0x`;
     if (BYTEA.test(unescapeCopy(text))) throw new GarbledLineError(`${problem}; ${DOUBLED_BACKSLASHES}`);
     throw new EventLineError(problem);
   }

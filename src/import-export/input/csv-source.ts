@@ -24,6 +24,8 @@ const QUOTES = 'a value with a quote must be enclosed in quotes, and its own quo
 const MAY_BE_CUT =
   'the last row has no line end; if the input was cut off, its last value is incomplete, and a second import does not correct it';
 const TRIM = '--trim removes the spaces around cells';
+const MYSQL =
+  'may come from MySQL or MariaDB, whose NULL is read as text, and whose \\0 before digits as another byte; if so, export json_object(…) with --batch --raw';
 const PADDED = /^[ \t]|[ \t]$/;
 const QUOTE = 0x22;
 const END_OF_COPY = '\\.';
@@ -104,6 +106,11 @@ export async function* readTable(
   if (endsWithinRow) yield { lines: [], bytesRead, note: MAY_BE_CUT };
 }
 
+/** PostgreSQL writes NULL as `\N`, and never writes an octal escape. */
+function isLikeMysql(row: Row, text: string): boolean {
+  return row.includes('NULL') || /\\0[0-7]/.test(text.replaceAll('\\\\', ''));
+}
+
 class Table {
   readonly #options: InputOptions;
   readonly #mayBeCopy: boolean;
@@ -112,6 +119,7 @@ class Table {
   #header: readonly string[] | null = null;
   readonly #totals = new TotalsRow();
   #paddedAt: number | null = null;
+  #mysqlAt: number | null = null;
   /** The rows in which a cell without quotes has spaces around it. */
   readonly padded = new WeakSet<Row>();
   /** The line on which the next row begins. */
@@ -132,6 +140,7 @@ class Table {
       const again = 'rows that are already imported are not corrected, and may be appended again';
       yield `names or values keep the spaces around them, as in line ${this.#paddedAt}; ${TRIM}, but ${again}`;
     }
+    if (this.#mysqlAt !== null) yield `line ${this.#mysqlAt} ${MYSQL}`;
     const { line } = this.#totals;
     if (line !== null) yield `line ${line} looks like a row of totals, but is read as an event`;
   }
@@ -150,6 +159,7 @@ class Table {
       this.line += all.split('\n').length;
       if (/^[ \t]*$/.test(all) || all === END_OF_COPY) return '';
       if (this.padded.has(row)) this.#paddedAt ??= line;
+      if (this.#options.format === 'copy-text' && isLikeMysql(row, all)) this.#mysqlAt ??= line;
       if (this.#header !== null) this.#totals.take(row, line);
       try {
         return this.#convert(row.map(this.#decode));

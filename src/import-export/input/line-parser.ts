@@ -39,6 +39,9 @@ const JSON_IN_TEXT =
 const FOR_TABLES = `for the rows of a table, use ${TABLE_FLAGS}`;
 const JSON_AS_NAME =
   'a stream id or type is a piece of JSON, which no erasure removes; --column stream=COLUMN.KEY takes one key of an object';
+const OTHER_UUIDS =
+  'some ids look like UUIDs, but get new ones, because only the form 3f2b8c1e-5a47-4d09-9c3e-71b0d6a4e852 is kept; convert the column before the first import, because other ids would append the events again';
+const LARGE_OBJECTS = 'if they are the numbers of large objects in PostgreSQL, export lo_get(COLUMN) instead';
 
 export class LineParser {
   readonly #ids: LineIds;
@@ -73,6 +76,10 @@ export class LineParser {
     const notes = ignored === '' ? [] : [`these columns are ignored: ${ignored}`];
     if (this.#columns.hasJsonInText) notes.push(JSON_IN_TEXT);
     if (this.#columns.hasJsonAsName) notes.push(JSON_AS_NAME);
+    if (this.#columns.hasOtherUuids) notes.push(OTHER_UUIDS);
+    for (const [field, hasOnlyIntegers] of this.#columns.hasOnlyIntegers) {
+      if (hasOnlyIntegers) notes.push(`all values of "${field}" are integers; ${LARGE_OBJECTS}`);
+    }
     for (const { column, isUsed } of this.#columns.tagColumns) {
       if (!isUsed && this.#hasEvents) notes.push(`--tag-column: no row has a value in "${column}"`);
     }

@@ -34,6 +34,7 @@ import { isTemporary, OrderedWriter, StoreReplaced } from './ordered-writer.ts';
 import type { ImportedEvent } from './ordered-writer.ts';
 import { newestTime, probe, probeEach } from './probes.ts';
 import { failureAt, Refusals } from './refusals.ts';
+import { OrderError, RepeatError, StreamOrder } from './stream-order.ts';
 
 export interface ImportOptions {
   readonly parser: LineParser;
@@ -41,6 +42,7 @@ export interface ImportOptions {
   readonly reread: Reread | null;
   readonly keepTimes: boolean;
   readonly keepRevisions: boolean;
+  readonly ignoreRevisions: boolean;
   readonly originalTimes: boolean;
   readonly dryRun: boolean;
   readonly clock: Clock;
@@ -100,6 +102,7 @@ class Import {
   readonly #times: EventTimes;
   readonly #links: FileLinks;
   readonly #revisions: KeptRevisions | null;
+  readonly #order: StreamOrder;
   readonly #empty: { readonly number: number; readonly line: EmptyStream }[] = [];
   readonly #erased = new ErasedFlags();
   readonly #acls: EarlyAcls;
@@ -127,6 +130,7 @@ class Import {
     this.#times = new EventTimes(options.clock);
     this.#links = new FileLinks(client);
     this.#revisions = options.keepRevisions ? new KeptRevisions(client, options.dryRun) : null;
+    this.#order = new StreamOrder(options.keepRevisions || options.parser.mapsRevision);
     this.#writer = new OrderedWriter<Line>(client, {
       interrupted: options.interrupted,
       select: (lines) => this.#select(lines),
@@ -153,6 +157,7 @@ class Import {
       throw dryRun ? error : this.#explained(error);
     } finally {
       this.#acls.close();
+      this.#order.database.close();
     }
     return {
       ...this.#done,
@@ -173,14 +178,18 @@ class Import {
           if (this.#revisions !== null && !('nextRevision' in parsed)) await this.#revisions.take(parsed);
           line = this.#take(parsed, batch.lines[at] ?? '');
           if ('metadata' in parsed) await this.#acls.take(parsed);
+          if ('event' in parsed && line !== null) this.#checkOrder(parsed);
         } catch (error) {
           if (!(error instanceof EventLineError)) throw error;
-          this.#refuse(parser.number, error);
+          if (line !== null && !(await this.#isStored(line, error))) line = null;
+          if (line === null) this.#refuse(parser.number, error);
         }
         if (line !== null) await this.#writer.write(line);
         if (this.#window.events < WINDOW_EVENTS && this.#window.characters < WINDOW_CHARACTERS) continue;
         this.#window = { events: 0, characters: 0 };
         this.#ids.clear();
+        // From here on, only the store can tell that a line repeats the id of an earlier one.
+        await this.#writer.drain();
         // Metadata gets the current time, so with kept times it must wait for the last event.
         if (!keepTimes) await this.#setMetadata();
       }
@@ -194,14 +203,15 @@ class Import {
   /** Imports the lines before a failure. If that fails too, the error about them comes first. */
   async #stopAt(error: unknown): Promise<void> {
     const { keepTimes, dryRun, interrupted } = this.#options;
-    if (isCausedBy(error, GarbledLineError) && !dryRun) this.#writer.discard();
+    const spoilsEarlierLines = isCausedBy(error, GarbledLineError) || isCausedBy(error, OrderError);
+    if (spoilsEarlierLines && !dryRun) this.#writer.discard();
     await this.#writer.drain();
     if (!(error instanceof CommandFailure) || interrupted.aborted) throw error;
     if (dryRun) {
       this.#refusals.add(`${error.message}\nthe rest of the input cannot be checked`);
       return;
     }
-    if (!keepTimes && !isCausedBy(error, GarbledLineError)) await this.#setMetadata();
+    if (!keepTimes && !spoilsEarlierLines) await this.#setMetadata();
     throw error;
   }
 
@@ -232,16 +242,30 @@ class Import {
       if (originalTimes) event = withOriginalTime(event, time);
       if (keepTimes) createdAt = this.#times.next(time, parser.place(number));
     } else if (parsed.createdAt !== undefined) this.#notes.say(TIMES_IGNORED);
-    const { revision, linkTarget } = parsed;
+    const { linkTarget } = parsed;
+    const revision = parsed.isRow ? undefined : parsed.revision;
     const needsText = parsed.isDerived && this.#firstRelease.mayExist;
-    const firstRevision = this.#revisions === null ? undefined : revision;
+    const firstRevision = this.#revisions === null ? undefined : parsed.revision;
     return { stream, event, createdAt, firstRevision, revision, linkTarget, number, text: needsText ? text : null };
   }
 
+  #checkOrder({ stream, revision = NaN }: ParsedEvent): void {
+    const { parser, ignoreRevisions } = this.#options;
+    const warning = ignoreRevisions || !Number.isSafeInteger(revision) ? null : this.#order.take(stream, revision);
+    if (warning !== null) this.#notes.say(`${parser.place(parser.number)}: ${warning}`);
+  }
+
+  /** Whether a line is out of order only because it repeats an event, as exports that overlap do. */
+  async #isStored({ stream, event, firstRevision }: Line, error: EventLineError): Promise<boolean> {
+    const { exists, revision } = await probe(this.#client, stream, [event.id]);
+    return firstRevision === undefined ? exists && error instanceof RepeatError : revision === firstRevision;
+  }
+
   /** Throws if an earlier line has the id for another event, which the store would skip. */
-  #isRepeated({ stream, event }: ParsedEvent, number: number): boolean {
+  #isRepeated({ stream, event, revision }: ParsedEvent, number: number): boolean {
     const { id, type, contentType, tags, data, metadata } = event;
-    const checksum = crc32([type, contentType, crc32(data), crc32(metadata), ...tags].join('\0'));
+    const version = this.#order.isStrict ? revision : '';
+    const checksum = crc32([version, type, contentType, crc32(data), crc32(metadata), ...tags].join('\0'));
     const earlier = this.#ids.get(id + stream);
     if (earlier === undefined) this.#ids.set(id + stream, { number, checksum });
     else if (earlier.checksum === checksum) this.#count(true);
@@ -332,6 +356,8 @@ class Import {
     let advice = `; ${AGAIN}${this.#hasDerivedIds ? UNCHANGED : ''}`;
     if (isCausedBy(error, GarbledLineError))
       advice = '; their text may be garbled, so delete their streams or start with a new store';
+    if (isCausedBy(error, OrderError))
+      advice = '; if they are out of order, delete their streams or start with a new store';
     if (events === 0 || isCausedBy(error, NeedsNewStore) || message.includes(SAVED_RESULTS)) advice = '';
     const stored = `${counted(events, 'event is', 'events are')} in the store${advice}`;
     const changes = events === 0 ? [] : describeChanges(this.#times.changes, false);

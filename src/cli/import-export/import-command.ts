@@ -33,7 +33,7 @@ const COLUMN_FLAGS = [
   'addStreamPrefix',
   'tagColumn',
 ];
-const FILE_FLAGS = [...COLUMN_FLAGS, 'name', 'format', 'array', 'trim', 'timeZone', 'timeFormat'];
+const FILE_FLAGS = [...COLUMN_FLAGS, 'name', 'format', 'array', 'trim', 'timeZone', 'timeFormat', 'ignoreRevisions'];
 
 const HELP = `
 The file has one JSON object per line, or is a JSON array of them. It may be compressed with gzip:
@@ -139,6 +139,7 @@ function addInputFlags(command: Command): Command {
       listArgument,
     )
     .option('--ignore-other-columns', 'leave out the columns of a table that are not mapped to a field')
+    .addOption(new Option('--ignore-revisions', 'do not check the order by "revision"').conflicts('keepRevisions'))
     .option('--allow-short-rows', 'accept CSV rows that leave out their last cells')
     .addOption(
       new Option('--data-from <columns>', 'make the data a JSON object of the unmapped columns, or of the whole row')

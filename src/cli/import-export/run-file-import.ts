@@ -57,7 +57,7 @@ export function runFileImport(
     const onProgress = (events: number, read: number): void =>
       progress.update(events, bytes === null ? null : read / bytes);
     const options = { parser, keepTimes, keepRevisions, originalTimes, dryRun, clock, onProgress, interrupted };
-    return importEvents(batches, client, { ...options, reread });
+    return importEvents(batches, client, { ...options, reread, ignoreRevisions: flags.ignoreRevisions === true });
   });
 }
 

@@ -31,6 +31,7 @@ export interface ColumnFlags {
   /** Each mapping is `field=column`. */
   readonly column?: readonly string[];
   readonly ignoreOtherColumns?: boolean;
+  readonly ignoreRevisions?: boolean;
   readonly allowShortRows?: boolean;
   readonly dataFrom?: 'others' | 'row';
   /** The type of all events, for a table without such a column. */
@@ -48,6 +49,7 @@ interface Location {
 /** Where a row has its fields. */
 interface Layout {
   readonly fields: ReadonlyMap<string, Location>;
+  readonly revision: Location | undefined;
   /** The tag columns that the row has. */
   readonly tags: ReadonlyMap<TagColumn, Location>;
   /** The indexes of the columns that a field takes as a whole. */
@@ -55,10 +57,10 @@ interface Layout {
 }
 
 const PAYLOADS = ['data', 'metadata'].flatMap((name) => [name, `${name}Text`, `${name}Base64`, `${name}Hex`]);
-const FIELDS = ['stream', 'type', 'id', 'createdAt', ...PAYLOADS, 'contentType', 'tags', 'erased'];
+const FIELDS = ['stream', 'type', 'id', 'createdAt', ...PAYLOADS, 'contentType', 'tags', 'erased', 'revision'];
 /** Every event needs these fields, and no erasure removes them. */
 const NAMES = ['stream', 'type'];
-/** An export writes these fields, but an import of a table ignores them. */
+/** An export writes these columns, so a table may have them although no field takes them. */
 const IGNORED = ['revision', 'position', 'linkTarget'];
 const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 /** Released imports have derived ids from these spellings, so they must not count as UUIDs. */
@@ -88,6 +90,10 @@ export class Columns {
   readonly allowsShortRows: boolean;
   readonly streamPrefix: string;
   readonly tagColumns: readonly TagColumn[];
+  /** Whether the user has said which column has the revisions. */
+  readonly mapsRevision: boolean;
+  /** The revision of the last row. It is no part of the line, because that would change the ids. */
+  revision: number | undefined;
   /** The columns that were left out, as text for a message. */
   ignored = '';
   /** Whether a payload was a JSON string that itself holds a JSON object. */
@@ -128,6 +134,7 @@ export class Columns {
       }
       this.#mapped.set(field, column);
     }
+    this.mapsRevision = this.#mapped.has('revision');
   }
 
   /** Checks the header of CSV. Throws EventLineError, with `hint` if a column is missing. */
@@ -143,6 +150,8 @@ export class Columns {
     const key = names.join('\0');
     if (this.#last?.key === key) return this.#last;
     const fields = this.#fieldsOf(names, hint);
+    const revision = fields.get('revision');
+    fields.delete('revision');
     const tags = new Map<TagColumn, Location>();
     for (const one of this.tagColumns) {
       const location = locationOf(names, one.column);
@@ -150,7 +159,7 @@ export class Columns {
     }
     const locations = [...fields.values(), ...tags.values()];
     const taken = wholeColumns([...fields.values()]);
-    const stored = wholeColumns(locations);
+    const stored = wholeColumns(locations.concat(revision ?? []));
     const { keepsAll } = this;
     const used = keepsAll ? names : locations.map(({ at }) => names[at] ?? '');
     const twice = used.find((name) => names.indexOf(name) !== names.lastIndexOf(name));
@@ -160,7 +169,7 @@ export class Columns {
       throw new EventLineError(`no field takes ${others.map(quoted).join(', ')}; use ${TABLE_FLAGS}`);
     }
     if (others.length > 0) this.ignored = others.map(quoted).join(', ');
-    this.#last = { key, fields, tags, taken };
+    this.#last = { key, fields, revision, tags, taken };
     return this.#last;
   }
 
@@ -182,7 +191,8 @@ export class Columns {
     if (!isText) parseLineObject(row);
     const { dataFrom, type } = this.#flags;
     const cells = rawChildren(row, Infinity);
-    const { fields, tags, taken } = this.#layoutOf(cells.map(([name]) => JSON.parse(name ?? '') as string));
+    const { fields, revision, tags, taken } = this.#layoutOf(cells.map(([name]) => JSON.parse(name ?? '') as string));
+    this.revision = revision && this.#revisionOf(cells[revision.at]?.[1] ?? 'null', revision);
     const members = new Map<string, string>(type === undefined ? [] : [['type', quoted(type)]]);
     if (dataFrom !== undefined) {
       const kept = cells.filter(([, raw], at) => (dataFrom === 'row' || !taken.has(at)) && !(isText && isEmpty(raw)));
@@ -203,14 +213,24 @@ export class Columns {
     return `{${Array.from(members, ([field, value]) => `"${field}":${value}`).join(',')}}`;
   }
 
+  #revisionOf(cell: string, { path = '' }: Location): number | undefined {
+    if (this.#flags.ignoreRevisions === true || isEmpty(cell)) return undefined;
+    const raw = nestedValue(cell, path);
+    const [, digits] = /^"? *(-?\d{1,15}) *"?$/.exec(raw) ?? [];
+    if (digits !== undefined) return Number(digits);
+    if (this.mapsRevision && !isEmpty(raw))
+      throw new EventLineError('"revision" must be an integer of at most 15 digits');
+    return undefined;
+  }
+
   #isSetByFlag(field: string): boolean {
     const { dataFrom, type } = this.#flags;
     return field === 'type' ? type !== undefined : partOf(field) === 'data' && dataFrom !== undefined;
   }
 
-  #fieldsOf(names: readonly string[], hint: string): Layout['fields'] {
+  #fieldsOf(names: readonly string[], hint: string): Map<string, Location> {
     const find = (name: string): number => indexOf(names, name);
-    const taken = [...this.#mapped.values()].map(find);
+    const taken = [...this.#mapped].flatMap(([field, column]) => (field === 'revision' ? [] : find(column)));
     const filled = [...this.#mapped.keys()].map(partOf);
     if (this.tagColumns.some(({ column }) => column.toLowerCase() === 'tags')) filled.push('tags');
     // In a file that was not made for us, a column such as "id" or "tags" has its own meaning.

@@ -26,6 +26,8 @@ import type { TimeFormat } from './time-format.ts';
 export interface ParsedEvent extends EventLine {
   /** Whether the line has no id of its own. */
   readonly isDerived: boolean;
+  /** Whether the line is a row of a table. Its revision then says nothing about its links. */
+  readonly isRow: boolean;
 }
 
 /** Concurrent writers leave times that go back by this much without a change of the clocks. */
@@ -60,11 +62,14 @@ export class LineParser {
   #doubledAt: number | null | false = null;
   /** The number of the last line, from 1. */
   number = 0;
+  /** Whether the user has said which column has the revisions. */
+  readonly mapsRevision: boolean;
 
   /** `name`: the name of the source, from which ids are derived. */
   constructor(name: string, { columns, format, timeFormat }: InputOptions, zone: TimeZone | null) {
     this.#ids = new LineIds(name);
     this.#columns = columns;
+    this.mapsRevision = columns.mapsRevision;
     this.#zone = zone;
     this.#timeFormat = timeFormat;
     if (format !== undefined) this.#doubledAt = false;
@@ -119,11 +124,13 @@ export class LineParser {
     try {
       const metadata = parseMetadataLine(text, this.#idOfLine) ?? (cells === undefined ? parseEmptyStream(text) : null);
       if (metadata !== null) return { ...metadata, stream: streamPrefix + metadata.stream };
-      const line = cells === undefined ? text : this.#columns.toLine(text, cells === 'text');
-      const { stream, event, createdAt, revision, position, linkTarget } = parseEventLine(line, this.#idOfLine);
+      const isRow = cells !== undefined;
+      const parsed = parseEventLine(isRow ? this.#columns.toLine(text, cells === 'text') : text, this.#idOfLine);
+      const { stream, event, createdAt, position, linkTarget } = parsed;
+      const { revision } = isRow ? this.#columns : parsed;
       if (streamPrefix !== '' && event.type === LINK_TYPE) throw new EventLineError(LINK_WITH_PREFIX);
       this.#hasEvents = true;
-      return { stream, event, createdAt, revision, position, linkTarget, isDerived: this.#isDerived };
+      return { stream, event, createdAt, revision, position, linkTarget, isDerived: this.#isDerived, isRow };
     } catch (error) {
       throw error instanceof EventLineError ? this.#explained(error, text) : error;
     }

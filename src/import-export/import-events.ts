@@ -3,15 +3,18 @@
  *
  * Invariants:
  * - A line that is invalid or refused stops the import. No event of a later line is in the store.
- * - An import can be repeated, because the store skips the events whose ids it has.
+ * - An import can be repeated, because the store skips the events whose ids it has. A line is
+ *   refused if the event with its id can be read, and has other content.
  * - Memory does not grow with the number of events.
  */
 import { crc32 } from 'node:zlib';
 import { StreamNotFoundError, StreamTombstonedError } from '../client/index.ts';
 import type { GraveyarClient } from '../client/index.ts';
+import { LINK_TYPE } from '../domain/query/derived-stream.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure, describeFailure, stopIfInterrupted } from '../exit/failure.ts';
 import type { Clock } from '../lib/clock.ts';
+import { ScratchMap } from '../lib/scratch.ts';
 import { counted } from '../lib/text/quantities.ts';
 import { EarlyAcls } from './early-acls.ts';
 import type { Reread } from './early-acls.ts';
@@ -28,11 +31,13 @@ import { GarbledLineError } from './input/copy-text.ts';
 import type { LineParser, ParsedEvent } from './input/line-parser.ts';
 import type { LineBatch } from './input/line-source.ts';
 import { KeptRevisions } from './kept-revisions.ts';
+import { compareKnown, idFilter } from './known-ids.ts';
 import { FileLinks } from './links/file-links.ts';
 import type { MetadataLine } from './metadata-line.ts';
 import { isTemporary, OrderedWriter, StoreReplaced } from './ordered-writer.ts';
 import type { ImportedEvent } from './ordered-writer.ts';
 import { newestTime, probe, probeEach } from './probes.ts';
+import type { ProbeResult } from './probes.ts';
 import { failureAt, Refusals } from './refusals.ts';
 import { OrderError, RepeatError, StreamOrder } from './stream-order.ts';
 
@@ -56,6 +61,8 @@ export interface ImportResult extends TimeChanges {
   readonly events: number;
   /** Events that already existed. */
   readonly duplicates: number;
+  /** The duplicates of a file that are erased, removed or unreadable, and so may differ. */
+  readonly notCompared?: number;
   /** The number of refusals in a dry run. */
   readonly refused: number;
   /** The messages of the first refusals. */
@@ -63,15 +70,17 @@ export interface ImportResult extends TimeChanges {
   readonly notes: readonly string[];
 }
 
-interface Line extends ImportedEvent, Pick<ParsedEvent, 'revision' | 'linkTarget'> {
+interface Line extends ImportedEvent, Pick<ParsedEvent, 'revision' | 'linkTarget' | 'isDerived'> {
   readonly number: number;
   /** The text of a line without an id, while the import looks for ids of the first release. */
   readonly text: string | null;
 }
 
+type IdLine = Readonly<Record<'number' | 'checksum', number>>;
+
 /**
- * To bound memory, the input is handled in windows of at most this many events. Repeated ids are
- * detected within a window, and only its last metadata of each stream is set.
+ * To bound memory, the input is handled in windows of at most this many events. The lines of a
+ * window are compared with each other, and only its last metadata of each stream is set.
  */
 const WINDOW_EVENTS = 200_000;
 const WINDOW_CHARACTERS = 64 * 1024 * 1024;
@@ -80,6 +89,9 @@ const UNCHANGED = ", if the file's name and the imported lines stay exactly as t
 const TIMES_IGNORED =
   'the times in the file are ignored, and the events get the time of the import; see --keep-times and --original-times';
 const EMPTY_IGNORED = 'the empty streams in the file are ignored; see --keep-revisions';
+const NOT_COMPARED = 'not compared with the file, because of erasures, removals or a missing right to read';
+const NOT_ERASED = 'some events are erased in the file, but keep their content here until you erase them';
+const OTHER_EVENT = 'give a new event its own id; for a corrected event, delete the line, or start with a new store';
 const FORGOTTEN =
   'its stream has forgotten the ids of removed events, so the import could repeat them; if the events are new, run `graveyar stream set --no-forget-removed-ids` on the stream first';
 
@@ -109,13 +121,17 @@ class Import {
   readonly #forgotten: ForgottenIds;
   readonly #firstRelease: FirstReleaseIds;
   readonly #notes = new StreamNotes();
-  readonly #done = { events: 0, duplicates: 0 };
+  readonly #done = { events: 0, duplicates: 0, notCompared: 0 };
   readonly #refusals = new Refusals();
   /** By stream: its last metadata. Earlier limits must not remove the events of later lines. */
   readonly #metadata = new Map<string, { readonly number: number; readonly line: MetadataLine }>();
   /** By id and stream: the lines of the window that bring their own id. */
-  readonly #ids = new Map<string, { readonly number: number; readonly checksum: number }>();
+  readonly #ids = new Map<string, IdLine>();
+  /** A dry run stores nothing, so it keeps the earlier windows' ids and the streams with events. */
+  readonly #dry: { readonly ids: ScratchMap<IdLine>; readonly streams: ScratchMap<true> } | undefined;
   #window = { events: 0, characters: 0 };
+  readonly #compared = new WeakSet<Line>();
+  #mayExist: ((line: Line) => boolean) | undefined;
   #bytesRead = 0;
   #hasDerivedIds = false;
   /** The time of the store's newest event before the import, if the times are kept. */
@@ -131,15 +147,14 @@ class Import {
     this.#links = new FileLinks(client);
     this.#revisions = options.keepRevisions ? new KeptRevisions(client, options.dryRun) : null;
     this.#order = new StreamOrder(options.keepRevisions || options.parser.mapsRevision);
+    const { database } = this.#order;
+    if (options.dryRun)
+      this.#dry = { ids: new ScratchMap(database, 'ids'), streams: new ScratchMap(database, 'streams') };
     this.#writer = new OrderedWriter<Line>(client, {
       interrupted: options.interrupted,
       select: (lines) => this.#select(lines),
       ...(options.keepRevisions ? {} : { divide: (lines: readonly Line[]) => this.#links.translate(lines) }),
-      stored: (line, { revision, duplicate }) => {
-        if ('erased' in line.event) this.#erased.note(line.stream, revision);
-        this.#links.stored(line, revision);
-        this.#count(duplicate);
-      },
+      stored: (line, { revision, duplicate }) => this.#stored(line, revision, duplicate),
       refused: ({ number }, cause) => this.#failureAt(number, cause),
     });
   }
@@ -159,6 +174,9 @@ class Import {
       this.#acls.close();
       this.#order.database.close();
     }
+    const { notCompared } = this.#done;
+    if (notCompared > 0)
+      this.#notes.say(`${counted(notCompared, 'existing event was', 'existing events were')} ${NOT_COMPARED}`);
     return {
       ...this.#done,
       ...this.#refusals.summary,
@@ -168,7 +186,7 @@ class Import {
   }
 
   async #read(source: AsyncIterable<LineBatch>): Promise<void> {
-    const { parser, keepTimes, onProgress, interrupted } = this.#options;
+    const { parser, onProgress, interrupted } = this.#options;
     for await (const batch of source) {
       for (const at of batch.lines.keys()) {
         let line: Line | null = null;
@@ -185,19 +203,24 @@ class Import {
           if (line === null) this.#refuse(parser.number, error);
         }
         if (line !== null) await this.#writer.write(line);
-        if (this.#window.events < WINDOW_EVENTS && this.#window.characters < WINDOW_CHARACTERS) continue;
-        this.#window = { events: 0, characters: 0 };
-        this.#ids.clear();
-        // From here on, only the store can tell that a line repeats the id of an earlier one.
-        await this.#writer.drain();
-        // Metadata gets the current time, so with kept times it must wait for the last event.
-        if (!keepTimes) await this.#setMetadata();
+        if (this.#window.events >= WINDOW_EVENTS || this.#window.characters >= WINDOW_CHARACTERS)
+          await this.#endWindow();
       }
       if (batch.note !== undefined) this.#notes.say(batch.note);
       this.#bytesRead = batch.bytesRead;
       onProgress(this.#done.events, batch.bytesRead);
       stopIfInterrupted(interrupted);
     }
+  }
+
+  async #endWindow(): Promise<void> {
+    this.#window = { events: 0, characters: 0 };
+    for (const [key, earlier] of this.#ids) this.#dry?.ids.set(key, earlier);
+    this.#ids.clear();
+    // From here on, only the store can tell that a line repeats the id of an earlier one.
+    await this.#writer.drain();
+    // Metadata gets the current time, so with kept times it must wait for the last event.
+    if (!this.#options.keepTimes) await this.#setMetadata();
   }
 
   /** Imports the lines before a failure. If that fails too, the error about them comes first. */
@@ -242,11 +265,11 @@ class Import {
       if (originalTimes) event = withOriginalTime(event, time);
       if (keepTimes) createdAt = this.#times.next(time, parser.place(number));
     } else if (parsed.createdAt !== undefined) this.#notes.say(TIMES_IGNORED);
-    const { linkTarget } = parsed;
+    const { linkTarget, isDerived } = parsed;
     const revision = parsed.isRow ? undefined : parsed.revision;
-    const needsText = parsed.isDerived && this.#firstRelease.mayExist;
+    const kept = isDerived && this.#firstRelease.mayExist ? text : null;
     const firstRevision = this.#revisions === null ? undefined : parsed.revision;
-    return { stream, event, createdAt, firstRevision, revision, linkTarget, number, text: needsText ? text : null };
+    return { stream, event, createdAt, firstRevision, revision, linkTarget, number, isDerived, text: kept };
   }
 
   #checkOrder({ stream, revision = NaN }: ParsedEvent): void {
@@ -255,7 +278,7 @@ class Import {
     if (warning !== null) this.#notes.say(`${parser.place(parser.number)}: ${warning}`);
   }
 
-  /** Whether a line is out of order only because it repeats an event, as exports that overlap do. */
+  /** Whether a line is out of order only because it repeats an event, as joined exports may. */
   async #isStored({ stream, event, firstRevision }: Line, error: EventLineError): Promise<boolean> {
     const { exists, revision } = await probe(this.#client, stream, [event.id]);
     return firstRevision === undefined ? exists && error instanceof RepeatError : revision === firstRevision;
@@ -266,7 +289,7 @@ class Import {
     const { id, type, contentType, tags, data, metadata } = event;
     const version = this.#order.isStrict ? revision : '';
     const checksum = crc32([version, type, contentType, crc32(data), crc32(metadata), ...tags].join('\0'));
-    const earlier = this.#ids.get(id + stream);
+    const earlier = this.#ids.get(id + stream) ?? this.#dry?.ids.get(id + stream);
     if (earlier === undefined) this.#ids.set(id + stream, { number, checksum });
     else if (earlier.checksum === checksum) this.#count(true);
     else {
@@ -281,17 +304,54 @@ class Import {
     stopIfInterrupted(interrupted);
     this.#acls.begin(batch);
     const lines = keepTimes ? batch : await this.#firstRelease.withoutImported(batch, () => this.#count(true));
+    const own = lines.filter(({ isDerived }) => !isDerived);
+    const asked = dryRun ? lines : own.filter((this.#mayExist ??= await idFilter(this.#client)));
+    const answers = await probeEach(this.#client, asked);
+    await this.#checkKnown(asked, answers);
     if (keepTimes) await this.#checkTimes(lines);
     else if (this.#revisions === null) await this.#checkForgotten(lines);
     const denied = await this.#acls.set(lines.map(({ stream }) => stream));
     for (const [stream, cause] of denied)
       this.#refuse(lines.find((line) => line.stream === stream)?.number ?? 0, cause);
-    if (!dryRun) return lines;
-    for (const [at, { exists, refusal }] of (await probeEach(this.#client, lines)).entries()) {
-      if (refusal === undefined) this.#count(exists);
+    if (!dryRun) return asked.length < lines.length ? lines : this.#withoutKnown(lines, answers);
+    for (const [at, { exists, refusal }] of answers.entries()) {
+      if (refusal === undefined) this.#count(exists, lines[at]);
       else this.#refuse(lines[at]?.number ?? 0, refusal);
     }
+    for (const stream of new Set(lines.map((line) => line.stream))) this.#dry?.streams.set(stream, true);
     return [];
+  }
+
+  /** Saves the store a second search. It still gets the last line, to notice if it was replaced. */
+  #withoutKnown(lines: readonly Line[], answers: readonly ProbeResult[]): readonly Line[] {
+    for (const [at, line] of lines.entries()) {
+      const revision = answers[at]?.revision;
+      if (revision === undefined || line.event.type === LINK_TYPE || answers[at + 1]?.exists !== true)
+        return lines.slice(at);
+      this.#stored(line, revision, true);
+    }
+    return [];
+  }
+
+  #stored(line: Line, revision: number, duplicate: boolean): void {
+    if ('erased' in line.event) this.#erased.note(line.stream, revision);
+    this.#links.stored(line, revision);
+    this.#count(duplicate, line);
+  }
+
+  /** Refuses each line whose id the store has for another event, or at another kept revision. */
+  async #checkKnown(lines: readonly Line[], answers: readonly ProbeResult[]): Promise<void> {
+    const compared = await compareKnown(this.#client, lines, answers);
+    for (const [at, line] of lines.entries()) {
+      const revision = answers[at]?.revision;
+      if (revision === undefined) continue;
+      const field = revision === (line.firstRevision ?? revision) ? compared.get(line) : 'revision';
+      if (field === 'erased') this.#notes.say(NOT_ERASED);
+      else if (field !== undefined) this.#compared.add(line);
+      if (field === null || !this.#compared.has(line)) continue;
+      const problem = `revision ${revision} of stream "${line.stream}" has the same "id", but differs in "${field}"`;
+      this.#refuse(line.number, new EventLineError(`${problem}; ${OTHER_EVENT}`));
+    }
   }
 
   async #checkForgotten(lines: readonly Line[]): Promise<void> {
@@ -320,9 +380,7 @@ class Import {
       stopIfInterrupted(this.#options.interrupted);
       if ('metadata' in line && this.#acls.isReplaced(line.stream)) continue;
       const applying =
-        'metadata' in line
-          ? applyMetadata(this.#client, line, this.#options.dryRun)
-          : this.#revisions?.leaveEmpty(line);
+        'metadata' in line ? applyMetadata(this.#client, line, this.#dry?.streams) : this.#revisions?.leaveEmpty(line);
       await applying?.catch((error: unknown) => {
         if (isTemporary(error)) throw error;
         this.#refuse(number, error);
@@ -331,9 +389,10 @@ class Import {
     this.#metadata.clear();
   }
 
-  #count(duplicate: boolean): void {
+  #count(duplicate: boolean, line?: Line): void {
     this.#done.events += 1;
     if (duplicate) this.#done.duplicates += 1;
+    if (duplicate && line?.isDerived === false && !this.#compared.has(line)) this.#done.notCompared += 1;
     this.#options.onProgress(this.#done.events, this.#bytesRead);
   }
 
@@ -358,8 +417,9 @@ class Import {
       advice = '; their text may be garbled, so delete their streams or start with a new store';
     if (isCausedBy(error, OrderError))
       advice = '; if they are out of order, delete their streams or start with a new store';
-    if (events === 0 || isCausedBy(error, NeedsNewStore) || message.includes(SAVED_RESULTS)) advice = '';
-    const stored = `${counted(events, 'event is', 'events are')} in the store${advice}`;
+    if (isCausedBy(error, NeedsNewStore) || message.includes(SAVED_RESULTS)) advice = '';
+    const some = `${counted(events, 'event of the file is', 'events of the file are')} in the store${advice}`;
+    const stored = events === 0 ? 'this run has imported no event' : some;
     const changes = events === 0 ? [] : describeChanges(this.#times.changes, false);
     const isOpen = events > 0 && [...this.#metadata.values()].some(({ line }) => line.metadata.acl !== undefined);
     const open = isOpen ? ['the imported streams may lack their ACLs until the import is complete'] : [];
@@ -373,7 +433,7 @@ function isCausedBy(error: unknown, kind: new (message: string) => Error): boole
 }
 
 /** Sets the metadata of a line. Idempotent. A tombstone never destroys events of this store. */
-async function applyMetadata(client: GraveyarClient, line: MetadataLine, isDryRun: boolean): Promise<void> {
+async function applyMetadata(client: GraveyarClient, line: MetadataLine, dry?: ScratchMap<true>): Promise<void> {
   const { stream, id, metadata, tombstone } = line;
   if (tombstone) {
     const found = await client
@@ -381,7 +441,7 @@ async function applyMetadata(client: GraveyarClient, line: MetadataLine, isDryRu
       .toArray()
       .catch((error: unknown) => error);
     if (found instanceof StreamTombstonedError) return;
-    if (Array.isArray(found)) {
+    if (Array.isArray(found) || dry?.get(stream) === true) {
       const advice = 'to close it, use `graveyar stream delete --tombstone`; to keep it, delete the line';
       throw new CommandFailure(
         `stream "${stream}" is tombstoned in the file, but exists here; ${advice}`,
@@ -390,7 +450,7 @@ async function applyMetadata(client: GraveyarClient, line: MetadataLine, isDryRu
     }
     if (!(found instanceof StreamNotFoundError)) throw found;
   }
-  if (isDryRun) {
+  if (dry !== undefined) {
     const { refusal } = await probe(client, stream, [id]);
     if (refusal instanceof StreamTombstonedError) throw refusal;
     return;

@@ -8,6 +8,7 @@
 import { PermissionDeniedError, WrongExpectedVersionError } from '../client/index.ts';
 import type { GraveyarClient } from '../client/index.ts';
 import { limits } from '../domain/limits.ts';
+import { forEachConcurrently, mapConcurrently } from '../lib/flow/for-each-concurrently.ts';
 import { isTemporary } from './ordered-writer.ts';
 import { readNewest } from './read-streams.ts';
 
@@ -42,35 +43,35 @@ export async function probe(client: GraveyarClient, stream: string, ids: readonl
   }
 }
 
-/** Probes for each event, in order. The answers need not have revisions. */
+/** Probes for each event, in order. */
 export async function probeEach(client: GraveyarClient, events: readonly Sought[]): Promise<readonly ProbeResult[]> {
-  const answers: ProbeResult[] = [];
-  while (answers.length < events.length) {
-    const next = events.slice(answers.length, answers.length + limits.streamsPerTransaction);
-    const common = await probeTogether(client, next);
-    answers.push(
-      ...(await Promise.all(next.map(async ({ stream, event }) => common ?? probe(client, stream, [event.id])))),
-    );
-  }
-  return answers;
+  const streams = [...Map.groupBy(events, ({ stream }) => stream)];
+  const groups: (typeof streams)[] = [];
+  while (streams.length > 0) groups.push(streams.splice(0, limits.streamsPerTransaction));
+  const found = new Map<Sought, ProbeResult>();
+  await forEachConcurrently(groups, (group) => probeTogether(client, group, found));
+  return mapConcurrently(events, async (one) => found.get(one) ?? probe(client, one.stream, [one.event.id]));
 }
 
-/** One transaction answers for all events if all are new, or all exist. Otherwise returns null. */
-async function probeTogether(client: GraveyarClient, events: readonly Sought[]): Promise<ProbeResult | null> {
-  const parts = Array.from(
-    Map.groupBy(events, ({ stream }) => stream),
-    ([streamId, own]) => ({
-      streamId,
-      events: own.map(({ event }) => ({ id: event.id, type: 'probe' })),
-      expectedVersion: Number.MAX_SAFE_INTEGER,
-    }),
-  );
+/** One transaction adds answers for all events to `found`, if all are new or all exist. */
+async function probeTogether(
+  client: GraveyarClient,
+  streams: readonly (readonly [string, readonly Sought[]])[],
+  found: Map<Sought, ProbeResult>,
+): Promise<void> {
+  const parts = streams.map(([streamId, own]) => ({
+    streamId,
+    events: own.map(({ event }) => ({ id: event.id, type: 'probe' })),
+    expectedVersion: Number.MAX_SAFE_INTEGER,
+  }));
   try {
-    await client.transaction(parts);
-    return { exists: true };
+    for (const [at, { firstRevision }] of (await client.transaction(parts)).entries()) {
+      streams[at]?.[1].forEach((one, n) => found.set(one, { exists: true, revision: firstRevision + n }));
+    }
   } catch (error) {
     if (isTemporary(error)) throw error;
-    return error instanceof WrongExpectedVersionError ? { exists: false } : null;
+    if (!(error instanceof WrongExpectedVersionError)) return;
+    for (const one of streams.flatMap(([, own]) => own)) found.set(one, { exists: false });
   }
 }
 

@@ -82,7 +82,7 @@ describe('the order', () => {
     await target.client().deleteStream('closed', { tombstone: true });
     const lines: object[] = mixed(1100);
     const { stderr } = await importInto(target, fileOf(lines.toSpliced(777, 0, bad)));
-    expect(stderr).toMatch(/line 778: .*\n777 events are in the store; .*twice, if the file's name/);
+    expect(stderr).toMatch(/line 778: .*\n777 events of the file are in the store; .*twice, if the file's name/);
     expect((await importInto(target, fileOf(lines), '--dry-run')).stdout).toContain('1,100 valid events, 777 of them');
     expect(await numbers(target.client())).toEqual(upTo(777));
     expect((await importInto(target, fileOf(lines))).stdout).toContain('777 of them already existed');
@@ -109,7 +109,7 @@ describe('the order', () => {
     );
     const args = ['import', '-', '--address', target.address];
     const { stderr } = await runInProcess(args, [Buffer.from(fileOf(mixed(6)))], {}, undefined, stop.signal);
-    expect(stderr).toContain('interrupted\n2 events are in the store');
+    expect(stderr).toContain('interrupted\n2 events of the file are in the store');
     expect(await numbers(target.client())).toEqual([0, 1]);
   });
 
@@ -255,13 +255,13 @@ describe('a table', () => {
     [/columns are ignored: "payload"/, 'stream,type,payload\ns,t,1', '--ignore-other-columns'],
     [/line 1: two columns are named "type"/, 'stream,type,type\ns,t,u'],
     [/line 4: the row has 1 column/, 'stream,type,dataText\r\ns,t,"a\r\nb"\r\n(1 row)'],
-    [/line 3: not valid CSV.*\n1 event is/, 'stream,type\ns,t\ns,"t'],
+    [/line 3: not valid CSV.*\n1 event of the file is/, 'stream,type\ns,t\ns,"t'],
     [/line 2: not valid UTF-8/, Buffer.from('stream,type\nü,t', 'latin1')],
     [/line 2: .*dataHex/, 'stream,type,data\ns,t,\\x00'],
     [/line 2: .*--time-zone/, 'stream,type,createdat\ns,t,2020-01-01 10:00:00', '--keep-times'],
     [/line 2: .*--format copy-text/, 'stream\ttype\tdataText\ns\tt\ta\\nb'],
-    [/line 2: .*--format copy-text\n0 events are in the store\n/, DOUBLED],
-    [/line 2: .*--format copy-text\n0 events are in the store\n/, DOUBLED, '--ignore-other-columns'],
+    [/line 2: .*--format copy-text\nthis run has imported no event\n/, DOUBLED],
+    [/line 2: .*--format copy-text\nthis run has imported no event\n/, DOUBLED, '--ignore-other-columns'],
     [/note: .*line 1: .*--format copy-text/, fileOf([{ data: 'a\\nb' }])],
     [/line 2: the row has 4 columns/, 'stream,type,dataText\ns,t,a\\,', '--format', 'copy-text'],
     [/"BST" is not a zone/, '', '--time-zone', 'BST'],
@@ -348,3 +348,26 @@ it('continues with kept times after a server projection has written and reset it
   await admin.append('s', [{ type: 'new' }]);
   expect((await run('2020-01-01', '2020-01-02', '2020-01-03')).stderr).toContain('before the newest event');
 });
+
+describe.each([[['--keep-times']], [['--dry-run']]])(
+  'with %j, a line that is far from the first one with its id',
+  (flags) => {
+    const line = { id: eventId(1), revision: 0, data: 1, createdAt: '2020-01-01T00:00:00Z' };
+    // An import compares the lines of 64 MiB with each other. The spaces only fill that window.
+    const filler = upTo(64).map((n) => `${fileOf([{ ...line, stream: `f${n}` }])}${' '.repeat(2 ** 20)}\n`);
+    const run = async (last: object) => {
+      const chunks = [`${fileOf([line])}\n`, ...filler, fileOf([last])].map((text) => Buffer.from(text));
+      const { address } = await serviceOfTest();
+      return runInProcess(['import', '-', '--address', address, '--keep-revisions', '--json', ...flags], chunks);
+    };
+
+    it('is skipped if it is equal', async () => {
+      expect(JSON.parse((await run(line)).stdout)).toMatchObject({ events: 66, duplicates: 1, notCompared: 0 });
+    });
+
+    it('is refused if it differs', async () => {
+      const { stdout, stderr } = await run({ ...line, data: 2 });
+      expect(stdout + stderr).toMatch(/line 66: .*the same \\?"id/);
+    });
+  },
+);

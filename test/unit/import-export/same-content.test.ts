@@ -1,3 +1,4 @@
+// What counts as a difference between the event of a line and a stored event.
 import { describe, expect, it } from 'vitest';
 import { withoutContent } from '../../../src/domain/event.ts';
 import type { ProposedEvent, RecordedEvent } from '../../../src/domain/event.ts';

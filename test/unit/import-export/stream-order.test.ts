@@ -1,3 +1,4 @@
+// The check of revisions gives the same answers from memory and from its temporary file.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { StreamOrder } from '../../../src/import-export/stream-order.ts';

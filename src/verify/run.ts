@@ -33,7 +33,7 @@ const RETRY_MILLIS = 200;
 /** The run looks at its clock every second, so a longer step means that the process was frozen. */
 const FROZEN_MILLIS = 3_000;
 const VIOLATIONS_MAX = 50;
-/** Before the first acknowledgement, these codes mean that the verifier is set up wrongly. */
+/** These codes mean that the verifier is set up wrongly, so the wait is no pause of the store. */
 const SETUP_CODES = ['UNAUTHENTICATED', 'PERMISSION_DENIED', 'INVALID_ARGUMENT'];
 
 export class Run {
@@ -46,11 +46,12 @@ export class Run {
   lastFailure = 'the store has not answered';
   readonly #closed = new AbortController();
   /** The appends that wait for an answer, and since when. */
-  readonly #waiting = new Set<{ readonly track: Track; readonly since: number }>();
+  readonly #waiting = new Set<{ readonly track: Track; readonly since: number; isRefused: boolean }>();
   #lookedAt: number;
   #millis = 0;
-  /** A pause can begin only when the store has acknowledged something. */
-  #servedAt: number;
+  /** Pauses count only for a store that has acknowledged something, or it may not exist. */
+  #hasServed: boolean;
+  #pausesSince = 0;
   #isSetUp = false;
 
   constructor(state: RunState, options: VerifyOptions) {
@@ -58,7 +59,7 @@ export class Run {
     this.options = options;
     this.client = options.connect();
     this.#lookedAt = options.clock.monotonicMillis();
-    this.#servedAt = Object.values(state.links).some(({ count }) => count > 0) ? 0 : Infinity;
+    this.#hasServed = Object.values(state.links).some(({ count }) => count > 0);
     setMaxListeners(0, this.signal);
   }
 
@@ -88,8 +89,12 @@ export class Run {
     this.#lookedAt += step;
     counts[step > FROZEN_MILLIS ? 'unwatchedMillis' : 'watchedMillis'] += step;
     if (step <= FROZEN_MILLIS) this.#millis += step;
-    for (const { track, since } of this.#waiting) {
-      const pause = this.#millis - Math.max(since, this.#servedAt);
+    for (const { track, since, isRefused } of this.#hasServed ? this.#waiting : []) {
+      const pause = this.#millis - Math.max(since, this.#pausesSince);
+      if (isRefused) {
+        counts.longestRefusalMillis = Math.max(counts.longestRefusalMillis, pause);
+        continue;
+      }
       const longest = track === 'new-clients' ? 'longestNewClientPauseMillis' : 'longestPauseMillis';
       counts[longest] = Math.max(counts[longest], pause);
       if (pause <= this.options.pauseMillisMax) continue;
@@ -101,23 +106,24 @@ export class Run {
 
   /** Lets the pauses that go on begin now. */
   resetPauses(): void {
-    this.#servedAt = Math.max(this.#servedAt, this.now());
+    this.#pausesSince = this.now();
   }
 
   /** Repeats an append until it succeeds, or fails with one of the codes, which it then returns. */
   async untilAnswered<T>(track: Track, codes: readonly string[], call: () => Promise<T>): Promise<T | GraveyarError> {
-    const waiting = { track, since: this.now() };
+    const waiting = { track, since: this.now(), isRefused: false };
     this.#waiting.add(waiting);
     try {
       for (;;) {
         const answer = await call().catch(asFailure);
         if (!(answer instanceof GraveyarError)) {
-          this.#servedAt = Math.min(this.#servedAt, this.now());
+          this.#hasServed = true;
           this.#isSetUp = true;
           return answer;
         }
         if (codes.includes(answer.code)) return answer;
-        if (!this.#isSetUp && SETUP_CODES.includes(answer.code)) throw answer;
+        waiting.isRefused = SETUP_CODES.includes(answer.code);
+        if (waiting.isRefused && !this.#isSetUp) throw answer;
         this.signal.throwIfAborted();
         this.lastFailure = answer.message;
         this.options.onRetry?.(answer);

@@ -7,7 +7,7 @@
 import type { GraveyarClient } from '../client/index.ts';
 import type { VerifyOptions } from './run.ts';
 import { newState, streamOf } from './state.ts';
-import type { RunState, StateFile } from './state.ts';
+import type { RunState, StateFile, Violation } from './state.ts';
 import { deleteStreams, Verifier } from './verifier.ts';
 import type { Report } from './verifier.ts';
 
@@ -57,7 +57,7 @@ export class SavedRuns implements Disposable {
     this.verifier.close();
     this.#hasEnded = true;
     if (verdict === 'undecided' && state.counts.acknowledged > 0) {
-      this.#save({ ...state, counts: { ...state.counts, watchedMillis: 0 } });
+      this.#save({ ...state, counts: { ...state.counts, watchedMillis: 0, longestRefusalMillis: 0 } });
       return;
     }
     if (verdict === 'passed') {
@@ -80,7 +80,11 @@ export class SavedRuns implements Disposable {
 
   #begin(state: RunState): Verifier {
     this.#save(state);
-    const verifier = new Verifier(state, this.#options, () => this.#save(state));
+    const onViolation = (violation: Violation): void => {
+      this.#save(state);
+      this.#options.onViolation?.(violation);
+    };
+    const verifier = new Verifier(state, { ...this.#options, onViolation }, () => this.#save(state));
     if (state.passedRun !== undefined)
       verifier.run.spawn(this.#delete(state.passedRun).then(() => delete state.passedRun));
     return verifier;

@@ -36,6 +36,8 @@ export const NO_COUNTS = {
   leaderChanges: 0,
   longestPauseMillis: 0,
   longestNewClientPauseMillis: 0,
+  /** The longest time for which the store has refused the verifier's user. */
+  longestRefusalMillis: 0,
   watchedMillis: 0,
   /** The time in which the verifier was dead or frozen. */
   unwatchedMillis: 0,

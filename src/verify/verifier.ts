@@ -87,6 +87,8 @@ export class Verifier {
       return behind.slice(0, 1).map(({ obstacle }) => obstacle);
     });
     run.signal.throwIfAborted();
+    const isRefused = run.state.counts.longestRefusalMillis > run.options.pauseMillisMax;
+    if (isRefused) late.push(`the store has refused this user for longer than a pause may last: ${run.lastFailure}`);
     const open = run.isBroken ? unread : [...(unchecked.length > 0 ? unchecked : unanswered), ...unread, ...late];
     return this.report(open, [...done]);
   }
@@ -113,7 +115,8 @@ export class Verifier {
 
   #unchecked(acknowledgedBefore: number): string[] {
     const { acknowledged, races, conditions, newClients, linearizableReads } = this.run.state.counts;
-    if (acknowledged <= acknowledgedBefore) return [`no append was acknowledged: ${this.run.lastFailure}`];
+    if (acknowledged <= acknowledgedBefore)
+      return [`no ${acknowledged > 0 ? 'further ' : ''}append was acknowledged: ${this.run.lastFailure}`];
     const appends = [races, newClients, this.#writers.mayNotClaim ? 1 : conditions];
     if (appends.includes(0)) return [`a race or a new client got no answer: ${this.run.lastFailure}`];
     return linearizableReads === 0 ? ['no other member has answered a linearizable read'] : [];

@@ -52,7 +52,7 @@ export class Writers {
     const run = this.#run;
     for (let due = 0; ;) {
       // Short rests let a slow writer stop soon.
-      while (!this.#isStopping && run.now() < due) await run.rest(Math.min(due - run.now(), 100));
+      while (!this.#isStopping && run.now() < due) await run.rest(Math.min(Math.max(due - run.now(), 0), 100));
       if ((this.#isStopping && due > 0) || run.isBroken) return;
       const began = run.now();
       const result = await round();

@@ -12,6 +12,7 @@ import { delay } from '../../lib/clock.ts';
 import { onAbort } from '../../lib/flow/abort.ts';
 import type { HostPort } from '../../net/host-port.ts';
 import type { SavedRuns } from '../../verify/saved-runs.ts';
+import type { Report } from '../../verify/verifier.ts';
 import { write, writeJson } from '../terminal.ts';
 import type { Terminal } from '../terminal.ts';
 import { reportText } from './verify-text.ts';
@@ -47,6 +48,12 @@ export async function serveVerdicts(
       throw listenFailure(error, '--listen', place.host, place.port);
     },
   );
+  const judge = async (starts: boolean): Promise<Report> => {
+    if (starts) runs.startExperiment();
+    const report = await runs.verifier.judge();
+    await (flags.json === true ? writeJson(stdout, report) : write(stdout, reportText(report)));
+    return report;
+  };
   onAbort(interrupted, () => runs.verifier.close());
   try {
     for (let since = clock.monotonicMillis(); ;) {
@@ -54,11 +61,12 @@ export async function serveVerdicts(
       runs.verifier.run.signal.throwIfAborted();
       const requests = [...waiting];
       if (requests.length === 0 && clock.monotonicMillis() - since < flags.duration) continue;
-      if (requests.some(([, starts]) => starts)) runs.startExperiment();
-      const report = await runs.verifier.judge();
+      const starts = requests.some(([, isStart]) => isStart);
+      let report = await judge(starts);
+      // What the first read-back finds was lost before the experiment.
+      if (starts && runs.verifier.run.isBroken) report = await judge(true);
       for (const [response] of requests) answer(response, CODES[report.verdict], report);
       for (const [response] of requests) waiting.delete(response);
-      await (flags.json === true ? writeJson(stdout, report) : write(stdout, reportText(report)));
       if (requests.length > 0) continue;
       since = clock.monotonicMillis();
       // New streams keep the read-back short. The writers stop meanwhile, so no member may be away.

@@ -26,7 +26,8 @@ export function reportText(report: Report): string {
   const { verdict, violations, undecided, readBackFrom, leaderChanges, unwatchedMillis } = report;
   const conditions =
     report.conditionCheck === 'checked' ? report.conditions : 'not checked, which needs the right "read" on *';
-  const isOnlySlow = violations.length > 0 && violations.every(({ check }) => check === 'pause');
+  const isOnlySlow =
+    violations.length > 0 && undecided.length === 0 && violations.every(({ check }) => check === 'pause');
   const rows = {
     'acknowledged events': report.acknowledged,
     'read back from': readBackFrom.join(', ') || 'no member',

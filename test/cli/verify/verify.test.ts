@@ -1,8 +1,10 @@
 // `graveyar verify` against one server: its verdicts, its state and its routes.
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, rmSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
 import { describe, expect, it } from 'vitest';
 import type { GraveyarClient } from '../../../src/client/index.ts';
+import { StateFile } from '../../../src/verify/state.ts';
+import type { RunState } from '../../../src/verify/state.ts';
 import type { Report } from '../../../src/verify/verifier.ts';
 import { startLocal } from '../../support/cluster/local-servers.ts';
 import type { LocalServer } from '../../support/cluster/local-servers.ts';
@@ -30,6 +32,14 @@ async function progress(client: GraveyarClient): Promise<string> {
   const before = (await newest())?.lastRevision ?? 0;
   await eventually('ten appends', async () => ((await newest())?.lastRevision ?? 0) >= before + 10);
   return (await newest())?.streamId ?? '';
+}
+
+/** Reads a copy of the state, because the verifier has locked its file. */
+function savedIn(directory: string): RunState | null {
+  if (!existsSync(`${directory}/state.db`)) return null;
+  cpSync(`${directory}/state.db`, `${directory}/copy/state.db`);
+  using file = new StateFile(`${directory}/copy`);
+  return file.load();
 }
 
 describe('a run', () => {
@@ -82,6 +92,26 @@ describe('a run', () => {
       expect.stringMatching(/^violated: a pause was too long, but no loss was found/),
     ]);
     expect(await streamsOf(client)).not.toEqual([]);
+  });
+
+  it('counts the wait for the first acknowledgement as a pause', async () => {
+    const { server, verify } = await scene();
+    await server.stop();
+    const running = verify(...SHORT, '--max-pause', '1500ms');
+    await eventually('a wait of two seconds', () => (savedIn(verify.path)?.counts.watchedMillis ?? 0) > 2000);
+    await server.start();
+    expect(outcomeOf(await running.ended)).toMatchObject({ code: 13, violations: [{ check: 'pause' }] });
+  });
+
+  it('does not blame the store for refusing a revoked token', async () => {
+    const { server } = await scene((one) => ({ authentication: 'true', adminPasswordFile: one.file('p', PASSWORD) }));
+    const client = server.client({ credentials: { username: 'admin', password: PASSWORD } });
+    const { id, secret } = await client.access.createToken('admin');
+    const verify = await verifierOf(server.address, { GRAVEYAR_TOKEN: secret });
+    const running = verify(...LONG, '--max-pause', '5s', '--read-back-timeout', '6s');
+    await progress(client);
+    await client.access.revokeToken(id);
+    expect(outcomeOf(await running.signal('SIGINT'))).toMatchObject({ code: 14, violations: [] });
   });
 
   it('reports a store that was set back while the verifier was away', async () => {
@@ -171,18 +201,25 @@ describe('--listen', () => {
   }
 
   it('keeps a violation over a restart, but not into the next experiment', async () => {
-    const { client, running, start, ask, up } = await listening();
+    const { client, verify, running, start, ask, up } = await listening();
     expect(await ask('verdict')).toMatchObject({ status: 200, verdict: 'passed' });
     const stream = await progress(client);
     await client.setStreamMetadata(stream, { truncateBefore: 1 });
     expect(await ask('status')).toMatchObject({ status: 200 });
     expect(await ask('verdict')).toMatchObject({ status: 409, violations: [{ stream, revision: 0 }] });
+    expect(savedIn(verify.path)?.violations).toHaveLength(1);
     expect(await running.signal('SIGTERM')).toMatchObject({ code: 0 });
     start();
     await up();
     expect([(await ask('status')).status, (await ask('other')).status]).toEqual([409, 404]);
     for (const path of ['start', 'status', 'verdict']) expect(await ask(path)).toMatchObject({ status: 200 });
     expect(await streamsOf(client)).toContain(stream);
+  });
+
+  it('begins an experiment although its first read-back finds an earlier loss', async () => {
+    const { client, ask } = await listening();
+    await client.setStreamMetadata(await progress(client), { truncateBefore: 1 });
+    expect(await ask('start')).toMatchObject({ status: 200 });
   });
 
   it('gives no verdict without a fresh read-back', async () => {

@@ -21,6 +21,8 @@ import type { FileImportFlags } from './run-file-import.ts';
 interface ImportFlags extends StoreImportFlags, FileImportFlags {
   readonly from?: string;
   readonly rebuild?: boolean;
+  readonly verify?: boolean;
+  readonly allStreams?: boolean;
   readonly json?: boolean;
 }
 
@@ -57,6 +59,8 @@ An invalid line stops the import, and no later line is imported. Correct or dele
 store skips the events whose ids it has. A line without "id" gets one derived from the name of the file, the line's place
 in its stream, and its text. If one of these changes, also by a flag such as --trim or --tag-column, the event is appended
 again. Use --name to give a renamed file its original name, or to name standard input.
+
+--verify lists missing, changed, misplaced and additional events, and fails if it finds any, or may not read a stream.
 
 --from copies a running KurrentDB or EventStoreDB instead: events with their ids, times, revisions and positions, metadata,
 and the scripts of projections, which arrive stopped. --take-over also brings users, persistent subscriptions and the states
@@ -106,10 +110,19 @@ export function addImportCommand(program: Command, terminal: Terminal): void {
     .option('--original-times', 'add the time of each event in the source to its metadata, as "originalCreatedAt"');
   addInputFlags(command)
     .option('--dry-run', 'write nothing, and report what would be refused or changed')
+    .addOption(
+      new Option(
+        '--verify',
+        'write nothing, and compare the file with the store; pass the flags of its import',
+      ).conflicts(['from', 'rebuild', 'dryRun']),
+    )
+    .option('--all-streams', 'with --verify: also list the streams that the file lacks')
     .option('--json', 'print the result as JSON')
     .addHelpText('after', HELP);
   addServerFlags(command).action((file: string | undefined, flags: ImportFlags) => {
     const { from, eventsOnly, exclude, follow, takeOver } = flags;
+    if (flags.allStreams === true && flags.verify !== true)
+      throw new CommandFailure('--all-streams needs --verify', EXIT.usage);
     if (file === undefined && from !== undefined) return importFromStore(from, flags, terminal);
     if (file !== undefined && (from ?? eventsOnly ?? exclude ?? follow ?? takeOver) === undefined)
       return importFile(file, flags, terminal);
@@ -185,6 +198,7 @@ async function importFromStore(from: string, flags: ImportFlags, terminal: Termi
 }
 
 async function importFile(file: string, flags: ImportFlags, terminal: Terminal): Promise<void> {
+  if (flags.verify === true) return (await import('./run-verify.ts')).runVerify(file, flags, terminal);
   if (flags.rebuild === true) return (await import('./run-rebuild.ts')).runRebuild(file, flags, terminal);
   const { runFileImport } = await import('./run-file-import.ts');
   const { notes, ...result } = await runFileImport(file, flags, terminal);

@@ -109,6 +109,7 @@ export const WRITES = lines(`
   append order-7 --type order-placed --id 00000000-0000-4000-8000-000000000175
   append fresh-1 --type paid
   import {directory}/import.ndjson
+  import {directory}/import.ndjson --verify
   stream set order-10 --acl-read ann
   POST /streams/order-11/events {"events":[{"type":"paid"}]}
   POST /transactions {"appends":[{"streamId":"order-12","events":[{"type":"paid"}]}]}

@@ -175,6 +175,8 @@ it('copies a store by export and import, resumed at any point, or directly', { t
           // A stream that no note names is alike in its revisions too.
           const isUnnamed = (_: unknown, at: number): boolean => !notes.includes(`"${STREAMS[at] ?? ''}"`);
           if (detail === 'foreign') return;
+          for (const store of readFileSync(args[0] ?? '').length > 0 ? [target, source] : [])
+            await graveyar(store, 'import', ...args, '--verify');
           const expected = (await answers(client, 'exact')).filter(isUnnamed);
           expect((await answers(copy, 'exact')).filter(isUnnamed)).toEqual(expected);
         });

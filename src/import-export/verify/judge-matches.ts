@@ -1,0 +1,58 @@
+/**
+ * Judges the lines whose ids the store has, in the order of the file. A line gets at most one
+ * finding.
+ */
+import { stopIfInterrupted } from '../../exit/failure.ts';
+import { yieldToEventLoop } from '../../lib/clock.ts';
+import { formatEventTime } from '../../lib/text/event-time.ts';
+import { FIELDS } from './comparison.ts';
+import type { Comparison } from './comparison.ts';
+
+type Numbers = 'line' | 'time' | 'version' | 'isRelinked' | 'position' | 'revision' | 'createdAt' | 'erased';
+type Match = Record<Numbers, number> & Record<'stream' | 'content', string> & { readonly found: string | null };
+
+const MATCHES = `SELECT line, stream, content, max(time, 1) AS time, version, isRelinked, position, revision, createdAt, erased, found
+  FROM lines WHERE position NOTNULL ORDER BY key`;
+const REORDERED = `SELECT stream, min(line) AS line FROM (
+    SELECT stream, line, revision < lag(revision) OVER (PARTITION BY stream ORDER BY key) AS goesBack
+    FROM lines WHERE position NOTNULL
+  ) WHERE goesBack GROUP BY stream`;
+
+/** Counts each such line as passed or failed. Call it when all streams have been read. */
+export async function judgeMatches(comparison: Comparison): Promise<void> {
+  const { parser, keepTimes, keepRevisions, clock, interrupted } = comparison.options;
+  const newest = Number(comparison.sql('SELECT max(max(time), 1) AS time FROM lines').get()?.['time']);
+  let previous = { line: 0, position: -1, createdAt: 0 };
+  let [count, goesBack] = [0, false];
+  for (const match of comparison.sql(MATCHES).iterate() as Iterable<Match>) {
+    const { stream, line, revision, position, createdAt, time } = match;
+    const place = { stream, line, revision };
+    const field = keepRevisions && match.version !== revision ? 'revision' : changedField(match);
+    const isRetimed = keepTimes && time !== createdAt;
+    // An import raises a time to that of the event before, which the file may lack by now.
+    const mayBeRaised = createdAt <= newest && (createdAt === previous.createdAt || position !== previous.position + 1);
+    if (field !== null && field !== 'link') comparison.fail('changed', place, `"${field}" differs`);
+    else if (position < previous.position)
+      comparison.fail('outOfOrder', place, `the store has it before ${parser.place(previous.line)}`);
+    else if (isRetimed && !(time < createdAt ? mayBeRaised : time > clock.nowMicros()))
+      comparison.fail('changed', place, `the stored time is ${formatEventTime(createdAt)}`);
+    else {
+      comparison.passed[match.erased === 1 ? 'erased' : field === null ? 'equal' : 'relinked'] += 1;
+      comparison.passed.retimed += Number(isRetimed);
+    }
+    [goesBack, previous] = [goesBack || position < previous.position, match];
+    // The progress and Ctrl-C need the event loop.
+    if (++count % 10_000 === 0) await yieldToEventLoop().then(() => stopIfInterrupted(interrupted));
+  }
+  for (const place of goesBack ? (comparison.sql(REORDERED).iterate() as Iterable<Match>) : [])
+    comparison.fail('reorderedStreams', place, 'from here on, the stream itself has another order');
+}
+
+/** Returns the field that differs, or `link` if the import may have renumbered a link. */
+function changedField({ content, found, isRelinked, erased }: Match): string | null {
+  if (found === null) return null;
+  const [own, stored] = [JSON.parse(content) as string[], JSON.parse(found) as string[]];
+  const fields = (erased === 1 ? ['type'] : FIELDS).filter((_, at) => own[at] !== stored[at]);
+  const [wanted, given] = [own, stored].map(([, data]) => data?.replace(/^\d+@/, '@'));
+  return isRelinked === 1 && fields.join() === 'data' && wanted === given ? 'link' : (fields[0] ?? null);
+}

@@ -1,0 +1,82 @@
+/**
+ * Judges the lines of a stream that have no stored event, and those about the stream itself.
+ *
+ * Invariant: an absent event passes only if the stream has lost an event at its place, by an
+ * erasure or under a maximum age or count. What was only deleted or truncated is missing.
+ */
+import type { StreamMetadata } from '../../client/index.ts';
+import { metadataMessage } from '../../client/stream-metadata.ts';
+import { isNotice } from '../../domain/removal/removal-notice.ts';
+import type { NoticeData } from '../../domain/removal/removal-notice.ts';
+import { parseExactJson } from '../../lib/text/exact-json.ts';
+import type { MetadataLine } from '../metadata-line.ts';
+import { readEdge } from '../read-streams.ts';
+import { NOTICES } from '../rebuild/shared-history.ts';
+import type { Comparison } from './comparison.ts';
+
+type Unmatched = Record<'id' | 'content', string> & Record<'line' | 'version' | 'firstMatch', number>;
+
+const UNMATCHED = `SELECT line, id, content, version,
+    (SELECT ifnull(min(line), 1e99) FROM lines WHERE stream = $stream AND position NOTNULL) AS firstMatch
+  FROM lines WHERE stream = $stream AND position ISNULL ORDER BY key`;
+const ERASED = "SELECT 1 FROM removals WHERE stream = ? AND kind = 'erased' AND ? BETWEEN first AND last";
+
+/** Rejects if the user may not read the stream, or its metadata. */
+export async function judgeRest(comparison: Comparison, stream: string): Promise<void> {
+  const { client, limits, keepRevisions } = comparison.options;
+  const { state, event } = await readEdge(client, stream, { ...limits, direction: 'forwards' });
+  await (comparison.removals ??= loadRemovals(comparison));
+  const begin = event?.revision ?? (await nextRevisionOf(comparison, stream, state));
+  const metadata = state === 'tombstoned' ? null : await metadataOf(comparison, stream, begin);
+  const { maxCount, maxAgeSeconds } = { ...metadata };
+  const expires = state === 'found' && (maxCount ?? maxAgeSeconds) !== undefined;
+  let index = 0;
+  for (const row of comparison.sql(UNMATCHED).iterate({ stream }) as Iterable<Unmatched>) {
+    const { line, id, content } = row;
+    const place = { stream, line };
+    if (id === 'metadata') {
+      const own = parseExactJson(content) as MetadataLine;
+      if (textOf(own.tombstone ? null : own.metadata) !== textOf(metadata))
+        comparison.fail('changed', place, 'its metadata differs');
+    } else if (id === 'empty') {
+      if (event === null && row.version !== begin) comparison.fail('changed', place, `its next revision is ${begin}`);
+    } else {
+      const revision = keepRevisions ? row.version : index++;
+      if (revision >= begin || line > row.firstMatch) comparison.fail('missing', place, 'the store lacks the event');
+      else if (comparison.sql(ERASED).get(stream, revision) !== undefined) comparison.passed.erased += 1;
+      else if (expires) comparison.passed.expired += 1;
+      else comparison.fail('missing', place, 'the stream was deleted or truncated here');
+    }
+  }
+}
+
+/** Reads the metadata only if it matters, because that may need another right. */
+async function metadataOf(comparison: Comparison, stream: string, begin: number): Promise<StreamMetadata> {
+  const { client, limits } = comparison.options;
+  const line = comparison.sql("SELECT 1 FROM lines WHERE stream = ? AND id = 'metadata'").get(stream);
+  return begin === 0 && line === undefined ? {} : (await client.streamMetadata(stream, limits)).metadata;
+}
+
+async function loadRemovals(comparison: Comparison): Promise<void> {
+  const { client, limits } = comparison.options;
+  const insert = comparison.sql('INSERT OR IGNORE INTO removals VALUES (?, ?, ?, ?)');
+  for await (const event of client.readAll({ ...NOTICES, ...limits })) {
+    if (!isNotice(event)) continue;
+    const { streamId, kind, ranges } = JSON.parse(event.text()) as NoticeData;
+    for (const range of ranges) insert.run(streamId, kind, ...range);
+  }
+}
+
+/** Returns the next revision of a stream that has no visible event. */
+async function nextRevisionOf(comparison: Comparison, stream: string, state: string): Promise<number> {
+  const { client, limits } = comparison.options;
+  if (state !== 'found')
+    return Number(comparison.sql('SELECT max(last) + 1 AS next FROM removals WHERE stream = ?').get(stream)?.['next']);
+  const [listed] = (await client.listStreamsPage({ ...limits, prefix: stream, pageSize: 1 })).streams;
+  return listed?.streamId === stream ? listed.lastRevision + 1 : 0;
+}
+
+/** Null stands for a tombstone. No file has a truncation, so that is left out. */
+function textOf(metadata: StreamMetadata | null): string {
+  return JSON.stringify(metadata && metadataMessage({ forgetRemovedIds: false, ...metadata, truncateBefore: 0 }));
+}

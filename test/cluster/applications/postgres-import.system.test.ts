@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { GraveyarClient } from '../../../src/client/index.ts';
 import { importInto } from '../../support/client/import-into.ts';
+import { eventually } from '../../support/eventually.ts';
 import { serviceOfTest } from '../../support/grpc/service-of-test.ts';
 import { startCluster } from '../../support/processes/cluster-processes.ts';
 import { runInProcess } from '../../support/processes/in-process.ts';
@@ -19,23 +20,15 @@ const PAGE =
   readFileSync(new URL('../../../docs/operating/copying.md', import.meta.url), 'utf8')
     .split(/^## /m)
     .find((section) => section.startsWith('Move from PostgreSQL\n')) ?? '';
-/** Each table has a quarter of one history. The rows are stored in another order. */
+/** The rows are stored in another order. */
 const TABLES = String.raw`
   create table history as select n, md5((n * n % 11)::text)::uuid as stream, 'tÿpe;' || n % 3 as type,
     gen_random_uuid() as id, timestamptz '2020-01-01Z' + n * interval '1 day 1 microsecond' as time,
     case when n % 7 > 0 then (E'{"n":\r\n' || 9007199254740993 + n || ',"t":"a\nb \"😀 \\"}')::json end as data,
     jsonb_build_object('dotnetType', 'T') as metadata from generate_series(0, 199) n order by md5(n::text);
   create table events as select 9007199254740993 + n as id, stream as stream_id, type as event_type, data as payload,
-    metadata, time at time zone 'UTC' as created_at, sha256(uuid_send(id)) as bytes, E'a\n\t"\\N' as remark
-    from history where n / 50 = 0;
-  create table emt_messages as select n as global_position, stream::text as stream_id, type as message_type,
-    id::text as message_id, data as message_data, metadata as message_metadata, time as created, 'E' as message_kind,
-    n / 50 <> 1 as is_archived from history;
-  create table mt_events as select n as seq_id, id, stream as stream_id, data, time as timestamp, false as is_archived,
-    case when n / 50 = 2 then type else 'tombstone' end as type, 'T' as mt_dotnet_type from history;
-  create schema message_store;
-  create table message_store.messages as select n as global_position, id, time at time zone 'UTC' as time,
-    stream::text as stream_name, type, data, metadata from history where n / 50 = 3`;
+    metadata, time at time zone 'UTC' as created_at, sha256(uuid_send(id)) as bytes, E'a\n\t"\\N' as remark,
+    n as version from history order by md5(n::text)`;
 
 const directory = await temporaryDirectory();
 chmodSync(directory.path, 0o755);
@@ -70,11 +63,10 @@ it('moves every row, also through a failover, and the history can be read and re
   onTestFinished(() => cluster.stop());
   const GRAVEYAR_ADDRESS = cluster.nodes.map(({ address }) => address).join();
   const variables = { GRAVEYAR_ADDRESS, GRAVEYAR_USERNAME: ADMIN.username, GRAVEYAR_PASSWORD: ADMIN.password };
-  for (const [, commands = ''] of PAGE.matchAll(/```sh\n([^`]*)```/g)) await shell(commands, variables);
+  const [, commands = ''] = /```sh\n([^`]*)```/.exec(PAGE) ?? [];
+  expect(await shell(commands, variables)).toContain('200 events equal\nfound no difference');
   const client = cluster.client();
   expect(await contentOf(client)).toEqual(history);
-  const ids = await Array.fromAsync(client.readAll(), ({ id }) => [id]);
-  expect(ids.slice(50)).toEqual(await rowsOf('select id from history where n >= 50 order by n'));
 
   const leader = await cluster.leader();
   const createdAt = '2021-01-01T00:00:00Z';
@@ -88,6 +80,8 @@ it('moves every row, also through a failover, and the history can be read and re
   expect(await runInProcess(['import', '-', '--keep-times'], input(), variables)).toMatchObject({ code: 0 });
   const later = await client.readAll({ from: new Date(createdAt) }).toArray();
   expect(later.map((event) => Number(event.text()))).toEqual(numbers);
+  const verified = await runInProcess(['import', '-', '--keep-times', '--verify', '--all-streams'], input(), variables);
+  expect(verified.stdout).toContain('3,000 events equal\n  6 streams only in the store');
 
   const before = Date.now() - 60_000;
   await client.append('live', [{ type: 't' }]);
@@ -111,6 +105,21 @@ it('moves every row, also through a failover, and the history can be read and re
   expect(await contentOf(reader)).toEqual(history.slice(0, 10));
 });
 
+it('finds the highest row number only after the open transactions have ended', async () => {
+  const [, command = ''] = /^ +(psql .*lock table.*)$/m.exec(PAGE) ?? [];
+  const writers = poolOf(postgres.address, 1);
+  onTestFinished(() => writers.end());
+  await pool.query('create schema switch; create table switch.events (id int); insert into switch.events values (2)');
+  await writers.query('begin; insert into switch.events values (1), (3)');
+  const highest = shell(command, { PGOPTIONS: '-c search_path=switch' });
+  await eventually(
+    'the command to wait',
+    async () => (await rowsOf('select from pg_locks where not granted')).length > 0,
+  );
+  await writers.query('commit');
+  expect(await highest).toBe('3\n');
+});
+
 it('reads every format of the page exactly, with text and binary columns too', async () => {
   const formats = Array.from(PAGE.matchAll(/^\| `(psql.*?)` *\| *(?:`(.*)`)?/gm), (match) => match.slice(1));
   expect(formats).toHaveLength(5);
@@ -126,7 +135,7 @@ it('reads every format of the page exactly, with text and binary columns too', a
       expect(code, `${command}: ${stderr}`).toBe(0);
       return target.client();
     };
-    expect(await contentOf(await imported('data=payload'))).toEqual(history.slice(0, 50));
+    expect(await contentOf(await imported('data=payload'))).toEqual(history);
     const events = await (await imported('dataText=remark', 'metadataHex=bytes')).readAll().toArray();
     const expected = await rowsOf('select remark, bytes from events order by id');
     expect(events.map((event) => [event.text(), Buffer.from(event.metadata)])).toEqual(expected);

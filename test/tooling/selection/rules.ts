@@ -77,6 +77,7 @@ export const SUITES: readonly Suite[] = [
   },
   { paths: ['.github/', '.ci/'], tests: ['package/release', 'tooling/scripts/'] },
   { paths: ['docs/', 'README.md'], tests: ['docs/'] },
+  { paths: ['docs/operating/copying.md'], tests: ['cluster/applications/postgres-import'] },
   {
     paths: ['docs/applications/example', 'docs/operating/compose/'],
     tests: ['package/client', 'package/compose', 'chaos/example-application'],

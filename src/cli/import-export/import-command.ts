@@ -42,12 +42,12 @@ The file has one JSON object per line, or is a JSON array of them. It may be com
   {"stream":"orders-1","type":"order-placed","data":{"total":10},"id":"…","tags":["vip"],"metadata":{"user":"ann"}}
 "stream" and "type" are required. "data" is JSON and is stored exactly as written; use "dataText" for text or "dataBase64"
 for any other bytes. "metadata" has the same three forms. "contentType" defaults to the type of the form. "revision",
-"position" and "createdAt", which export writes, are ignored unless a flag keeps them. A line with "streamMetadata" sets
-the retention, access control and custom metadata of its stream; with "tombstone":true, it closes the stream for good.
-An exported link gets the revision that its event has in this store.
+"position" and "createdAt", which export writes, are kept only with a flag, but "revision" must not go back within a stream.
+A line with "streamMetadata" sets the retention, access control and custom metadata of its stream; with "tombstone":true,
+it closes the stream for good. An exported link gets the revision that its event has in this store.
 
 The file may also be a table: CSV with a header, or the output of PostgreSQL's row_to_json or json_agg. --column says which
-column holds a field. "dataHex" and "metadataHex" take a bytea column. Ids that are numbers or text become stable UUIDs.
+column holds a field. "dataHex" and "metadataHex" take bytea or hex digits. Ids that are numbers or text become stable UUIDs.
 
 The events are appended in the order of the file. --keep-times also keeps their "createdAt". Event times never go back, so
 the store must have no newer event: with authentication or an archive, start a new store with --await-import. An event that

@@ -3,7 +3,7 @@
  *
  * Invariant: the last list of members stays valid while the store does not answer.
  */
-import { GraveyarError } from '../client/index.ts';
+import { GraveyarError, PermissionDeniedError } from '../client/index.ts';
 import type { ClusterMember } from '../client/index.ts';
 import type { StoreIdentity } from '../domain/store-identity.ts';
 import { readNewest, Subscriber } from './readers.ts';
@@ -14,6 +14,7 @@ import type { Track } from './state.ts';
 
 /** One member at one address. */
 export interface Member extends Source {
+  readonly id: number;
   readonly name: string;
   readonly subscriber: Subscriber;
   readonly removed: AbortController;
@@ -52,13 +53,14 @@ export class Members {
     signal.throwIfAborted();
     // A single server need not know the address by which it is reached.
     const addressOf = ({ clientAddress }: ClusterMember) => (listed.length === 1 ? undefined : clientAddress);
-    const wanted = new Map(listed.map((member) => [`${member.name} ${addressOf(member)}`, member]));
+    const wanted = new Map(listed.map((member) => [`${member.id} ${addressOf(member)}`, member]));
     for (const key of this.#members.keys()) if (!wanted.has(key)) this.#remove(key);
     for (const [key, member] of wanted) {
       if (addressOf(member) === '') return `member ${JSON.stringify(member.name)} has no address for clients yet`;
-      const known = this.#members.get(key) ?? this.#add(key, member.name, addressOf(member), read.store ?? undefined);
+      const known = this.#members.get(key) ?? this.#add(key, member, addressOf(member), read.store ?? undefined);
       known.store = read.store ?? known.store;
     }
+    if (new Set(listed.map(addressOf)).size < listed.length) return 'several members have the same address';
     return listed.length === 0 ? 'the store lists no member' : null;
   }
 
@@ -73,15 +75,31 @@ export class Members {
     run.spawn(read.finally(() => (member.isReading = false)));
   }
 
+  /** Returns false if a proxy has led the member's client elsewhere. That needs `cluster-read`. */
+  async answersItself({ id, client }: Member): Promise<boolean> {
+    if (this.#members.size === 1) return true;
+    try {
+      return (await client.cluster.status({ signal: this.#run.signal })).memberId === id;
+    } catch (error) {
+      if (error instanceof PermissionDeniedError) return true;
+      throw error;
+    }
+  }
+
   close(): void {
     for (const key of this.#members.keys()) this.#remove(key);
   }
 
-  #add(key: string, name: string, address: string | undefined, store: StoreIdentity | undefined): Member {
+  #add(
+    key: string,
+    { id, name }: ClusterMember,
+    address: string | undefined,
+    store: StoreIdentity | undefined,
+  ): Member {
     const [client, removed] = [this.#run.options.connect(address), new AbortController()];
     const source = (): Source => this.#members.get(key) ?? { client, name, store };
     const subscriber = new Subscriber(this.#run, source, 'plain-1', removed.signal);
-    const member = { client, name, store, subscriber, removed, isReading: false };
+    const member = { id, client, name, store, subscriber, removed, isReading: false };
     this.#members.set(key, member);
     return member;
   }

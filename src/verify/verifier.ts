@@ -127,12 +127,15 @@ export class Verifier {
     const unlisted = await this.#members.refresh();
     const isFinal = this.#hasEnded && !this.run.isBroken;
     const reads = this.#members.all.map(async (member) => {
+      const unread = `member ${JSON.stringify(member.name)} was not read back`;
       try {
-        if (!done.has(member)) for (const track of TRACKS) await readBack(this.run, member, track, isFinal);
+        if (done.has(member)) return null;
+        for (const track of TRACKS) await readBack(this.run, member, track, isFinal);
+        if (!(await this.#members.answersItself(member))) return `${unread}: its address leads to another member`;
         done.add(member);
         return null;
       } catch (error) {
-        return `member ${JSON.stringify(member.name)} was not read back: ${asFailure(error).message}`;
+        return `${unread}: ${asFailure(error).message}`;
       }
     });
     return [unlisted, ...(await Promise.all(reads))].filter((reason) => reason !== null);

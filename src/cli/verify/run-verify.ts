@@ -58,6 +58,10 @@ export async function runVerify(flags: VerifyFlags, terminal: Terminal): Promise
     await (flags.listen === undefined
       ? runOnce(runs, flags, terminal)
       : serveVerdicts(runs, flags.listen, flags, terminal));
+  }).catch((error: unknown) => {
+    // After a failed save, the last save fails too, and hides the first error.
+    const { suppressed: cause = error } = error as { suppressed?: unknown };
+    throw (cause as { code?: unknown }).code === 'ERR_SQLITE_ERROR' ? stateFailure(flags.state, cause) : error;
   });
 }
 
@@ -74,11 +78,14 @@ function openState(directory: string, addresses: string): [StateFile, RunState |
     );
   } catch (cause) {
     file?.[Symbol.dispose]();
-    if (cause instanceof CommandFailure) throw cause;
-    const isLocked = (cause as { errcode?: unknown }).errcode === SQLITE_BUSY;
-    const problem = isLocked ? 'is in use by another verifier' : `cannot be used: ${errorMessage(cause)}`;
-    throw new CommandFailure(`--state: ${directory} ${problem}`, isLocked ? EXIT.locked : EXIT.disk, { cause });
+    throw cause instanceof CommandFailure ? cause : stateFailure(directory, cause);
   }
+}
+
+function stateFailure(directory: string, cause: unknown): CommandFailure {
+  const isLocked = (cause as { errcode?: unknown }).errcode === SQLITE_BUSY;
+  const problem = isLocked ? 'is in use by another verifier' : `cannot be used: ${errorMessage(cause)}`;
+  return new CommandFailure(`--state: ${directory} ${problem}`, isLocked ? EXIT.locked : EXIT.disk, { cause });
 }
 
 async function runOnce(runs: SavedRuns, { duration, json }: VerifyFlags, terminal: Terminal): Promise<void> {

@@ -17,7 +17,7 @@ the command is killed, or the run is undecided, the same command continues the r
 
 Exit codes: 0 passed, 13 violated, 14 undecided. Only a run that has passed deletes its streams.
 
-The user needs read, append and delete on graveyar-verify-*, and read on * for the check of conditions.
+The user needs read, append and delete on graveyar-verify-*, cluster-read, and read on * for the check of conditions.
 To check the files of an archive, use "graveyar backup verify".
 
 Example:

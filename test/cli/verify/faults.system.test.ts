@@ -1,5 +1,8 @@
 // `graveyar verify` against real members: it passes honest ones, and names each planted fault.
+import { once } from 'node:events';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { nth } from '../../support/nth.ts';
@@ -39,7 +42,7 @@ it.each([
   expect([code, violations[0]?.check]).toEqual([13, check]);
 });
 
-it('counts a failover, waits for the dead member, and names a member that serves an old copy', async () => {
+it('counts a failover, takes no stand-in for a dead member, and names one with an old copy', async () => {
   const { path, cluster, progress } = await scene(3);
   const old = await cluster.leader();
   const verify = await verifierOf(cluster.nodes.flatMap((node) => (node === old ? [] : node.address)).join());
@@ -51,6 +54,18 @@ it('counts a failover, waits for the dead member, and names a member that serves
   expect(away).toMatchObject({ code: 14, violations: [] });
   expect(away.undecided.join()).toContain(`member "${old.name}" was not read back`);
   expect(away.leaderChanges).toBeGreaterThan(0);
+
+  const balancer = createServer((socket) => {
+    const [host = '', port] = nth(
+      cluster.nodes.filter((node) => node !== old),
+      0,
+    ).address.split(':');
+    pipeline(socket, connect(Number(port), host), socket, () => undefined);
+  });
+  await once(balancer.listen(Number(old.address.split(':')[1]), '127.0.0.1'), 'listening');
+  const misled = outcomeOf(await verify(...FLAGS, '--duration', '1ms', '--read-back-timeout', '5s').ended);
+  await once(balancer.close(), 'close');
+  expect([misled.code, misled.undecided.join()]).toEqual([14, expect.stringContaining('leads to another member')]);
 
   const dataDirectory = join(path, 'copy');
   const fork = ['cluster', 'fork', old.dataDirectory, '--into', dataDirectory, '--name', 'copy', '--drop-snapshot'];

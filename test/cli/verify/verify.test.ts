@@ -1,7 +1,7 @@
 // `graveyar verify` against one server: its verdicts, its state and its routes.
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { GraveyarClient } from '../../../src/client/index.ts';
 import { StateFile } from '../../../src/verify/state.ts';
 import type { RunState } from '../../../src/verify/state.ts';
@@ -166,6 +166,17 @@ describe('the state', () => {
     const report = outcomeOf(await verify(...SHORT).ended);
     expect(report).toMatchObject({ code: 0, streamPrefix: stream.replace('plain-1', '') });
     expect([report.acknowledged >= length, report.unwatchedMillis > 0]).toEqual([true, true]);
+  });
+
+  it('ends the run with its cause when it cannot be saved', async () => {
+    const { client, verify } = await scene();
+    const running = verify(...LONG);
+    await progress(client);
+    const save = vi.spyOn(StateFile.prototype, 'save').mockImplementation(() => {
+      throw Object.assign(new Error('disk I/O error'), { code: 'ERR_SQLITE_ERROR' });
+    });
+    const { code, stderr } = await running.ended.finally(() => save.mockRestore());
+    expect([code, stderr]).toEqual([6, expect.stringContaining('cannot be used: disk I/O error')]);
   });
 
   it('belongs to one process and one store, and is not replaced when it is damaged', async () => {

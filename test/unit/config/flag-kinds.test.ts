@@ -23,7 +23,7 @@ const LISTS = names(`
 `);
 const ONLY_ONCE = /^(parked|replay|discard):(stream|type|reason)$/;
 const ONE_VALUE = names(`
-  removed-since removed-since-position
+  removed-since removed-since-position listen max-pause read-back-timeout state
   append:id append:type delete:id erase:id drill:lineage extract:lineage restore:lineage retire:lineage
   batch headers-file overlap receiver-ca requests secret-file url webhook webhook-key-file
   export:archive export:lineage import:type data-from delay within
@@ -68,7 +68,7 @@ function classOf(command: string, flag: string): string {
 /** Gives the flag twice, and tells whether its parser kept both values. */
 function behaviourOf(option: Option): string {
   if (option.parseArg === undefined) return option.variadic ? 'list' : 'one value';
-  const samples = [['1', '3'], ['1s', '3s'], ['1MiB', '3MiB'], ['a=b', 'c=d'], option.argChoices ?? []];
+  const samples = [['1', '3'], ['1s', '3s'], ['1MiB', '3MiB'], ['a=b', 'c=d'], ['a:1', 'b:2'], option.argChoices ?? []];
   for (const [first = '', second = ''] of samples) {
     try {
       const value = option.parseArg<unknown>(second, option.parseArg<unknown>(first, option.defaultValue));

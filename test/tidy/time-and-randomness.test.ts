@@ -15,6 +15,7 @@ const WALL_CLOCK_READERS = new Set([
   // An import reports the times that are in the future.
   'src/import-export/event-times.ts',
   'src/import-export/verify/judge-matches.ts',
+  'src/import-export/verify/judge-rest.ts',
   // The lag of a read model is the age of an event.
   'src/client/read-models/read-model.ts',
   // A cached state also ages while the machine is suspended.

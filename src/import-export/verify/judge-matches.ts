@@ -5,6 +5,7 @@
 import { stopIfInterrupted } from '../../exit/failure.ts';
 import { yieldToEventLoop } from '../../lib/clock.ts';
 import { formatEventTime } from '../../lib/text/event-time.ts';
+import { readNewest } from '../read-streams.ts';
 import { FIELDS } from './comparison.ts';
 import type { Comparison } from './comparison.ts';
 
@@ -20,7 +21,7 @@ const REORDERED = `SELECT stream, min(line) AS line FROM (
 
 /** Counts each such line as passed or failed. Call it when all streams have been read. */
 export async function judgeMatches(comparison: Comparison): Promise<void> {
-  const { parser, keepTimes, keepRevisions, clock, interrupted } = comparison.options;
+  const { parser, keepTimes, keepRevisions, interrupted } = comparison.options;
   const newest = Number(comparison.sql('SELECT max(max(time), 1) AS time FROM lines').get()?.['time']);
   let previous = { line: 0, position: -1, createdAt: 0 };
   let [count, goesBack] = [0, false];
@@ -29,13 +30,11 @@ export async function judgeMatches(comparison: Comparison): Promise<void> {
     const place = { stream, line, revision };
     const field = keepRevisions && match.version !== revision ? 'revision' : changedField(match);
     const isRetimed = keepTimes && time !== createdAt;
-    // An import raises a time to that of the event before, which the file may lack by now.
-    const mayBeRaised = createdAt <= newest && (createdAt === previous.createdAt || position !== previous.position + 1);
+    const isWrongTime = isRetimed && !(await isImportsTime(comparison, match, previous.createdAt, newest));
     if (field !== null && field !== 'link') comparison.fail('changed', place, `"${field}" differs`);
     else if (position < previous.position)
       comparison.fail('outOfOrder', place, `the store has it before ${parser.place(previous.line)}`);
-    else if (isRetimed && !(time < createdAt ? mayBeRaised : time > clock.nowMicros()))
-      comparison.fail('changed', place, `the stored time is ${formatEventTime(createdAt)}`);
+    else if (isWrongTime) comparison.fail('changed', place, `the stored time is ${formatEventTime(createdAt)}`);
     else {
       comparison.passed[match.erased === 1 ? 'erased' : field === null ? 'equal' : 'relinked'] += 1;
       comparison.passed.retimed += Number(isRetimed);
@@ -46,6 +45,22 @@ export async function judgeMatches(comparison: Comparison): Promise<void> {
   }
   for (const place of goesBack ? (comparison.sql(REORDERED).iterate() as Iterable<Match>) : [])
     comparison.fail('reorderedStreams', place, 'from here on, the stream itself has another order');
+}
+
+/** An import lowers a future time, and raises a time to that of the event before. */
+async function isImportsTime(
+  { options }: Comparison,
+  match: Match,
+  previous: number,
+  newest: number,
+): Promise<boolean> {
+  const { position, createdAt, time } = match;
+  if (time > createdAt) return time > options.clock.nowMicros();
+  if (createdAt > newest || position === 0) return false;
+  if (createdAt === previous) return true;
+  // The file may lack that event by now, and it may be removed or hidden here.
+  const before = await readNewest(options.client, { ...options.limits, from: position - 1, includeSystem: true });
+  return before?.position !== position - 1 || before.createdAt === createdAt;
 }
 
 /** Returns the field that differs, or `link` if the import may have renumbered a link. */

@@ -10,15 +10,17 @@ import { isNotice } from '../../domain/removal/removal-notice.ts';
 import type { NoticeData } from '../../domain/removal/removal-notice.ts';
 import { parseExactJson } from '../../lib/text/exact-json.ts';
 import type { MetadataLine } from '../metadata-line.ts';
+import { probeEach } from '../probes.ts';
 import { readEdge } from '../read-streams.ts';
 import { NOTICES } from '../rebuild/shared-history.ts';
 import type { Comparison } from './comparison.ts';
 
-type Unmatched = Record<'id' | 'content', string> & Record<'line' | 'version' | 'firstMatch', number>;
+type Unmatched = Record<'id' | 'content', string> & Record<'line' | 'time' | 'version' | 'firstMatch', number>;
 
-const UNMATCHED = `SELECT line, id, content, version,
+const UNMATCHED = `SELECT line, id, content, time, version,
     (SELECT ifnull(min(line), 1e99) FROM lines WHERE stream = $stream AND position NOTNULL) AS firstMatch
   FROM lines WHERE stream = $stream AND position ISNULL ORDER BY key`;
+const IDS_PER_PROBE = 1000;
 const ERASED = "SELECT 1 FROM removals WHERE stream = ? AND kind = 'erased' AND ? BETWEEN first AND last";
 
 /** Rejects if the user may not read the stream, or its metadata. */
@@ -28,8 +30,8 @@ export async function judgeRest(comparison: Comparison, stream: string): Promise
   await (comparison.removals ??= loadRemovals(comparison));
   const begin = event?.revision ?? (await nextRevisionOf(comparison, stream, state));
   const metadata = state === 'tombstoned' ? null : await metadataOf(comparison, stream, begin);
-  const { maxCount, maxAgeSeconds } = { ...metadata };
-  const expires = state === 'found' && (maxCount ?? maxAgeSeconds) !== undefined;
+  const mayHaveExpired = state === 'found' ? await expiryOf(comparison, stream, metadata ?? {}) : () => false;
+  const expired: Unmatched[] = [];
   let index = 0;
   for (const row of comparison.sql(UNMATCHED).iterate({ stream }) as Iterable<Unmatched>) {
     const { line, id, content } = row;
@@ -44,9 +46,39 @@ export async function judgeRest(comparison: Comparison, stream: string): Promise
       const revision = keepRevisions ? row.version : index++;
       if (revision >= begin || line > row.firstMatch) comparison.fail('missing', place, 'the store lacks the event');
       else if (comparison.sql(ERASED).get(stream, revision) !== undefined) comparison.passed.erased += 1;
-      else if (expires) comparison.passed.expired += 1;
+      else if (mayHaveExpired(revision, row.time)) expired.push(row);
       else comparison.fail('missing', place, 'the stream was deleted or truncated here');
     }
+    if (expired.length === IDS_PER_PROBE) await judgeExpired(comparison, stream, expired.splice(0), metadata);
+  }
+  await judgeExpired(comparison, stream, expired, metadata);
+}
+
+/** Returns a test of whether the limits explain that an event of this revision and time is gone. */
+async function expiryOf(comparison: Comparison, stream: string, metadata: StreamMetadata) {
+  const { client, limits, clock, keepTimes } = comparison.options;
+  const { maxCount, maxAgeSeconds, truncateBefore = 0 } = metadata;
+  const last = maxCount === undefined ? null : (await readEdge(client, stream, limits)).event;
+  const keptFrom = last === null ? 0 : last.revision + 1 - (maxCount ?? 0);
+  return (revision: number, time: number): boolean => {
+    if (revision < keptFrom || maxAgeSeconds === undefined) return revision < keptFrom;
+    return keepTimes ? time < clock.nowMicros() - maxAgeSeconds * 1e6 : revision >= truncateBefore;
+  };
+}
+
+/** A stream remembers the ids of its expired events, and tells a user who may append. */
+async function judgeExpired(
+  comparison: Comparison,
+  stream: string,
+  rows: readonly Unmatched[],
+  metadata: StreamMetadata | null,
+): Promise<void> {
+  const asked = metadata?.forgetRemovedIds === true ? [] : rows.map(({ id }) => ({ stream, event: { id } }));
+  const answers = await probeEach(comparison.options.client, asked);
+  for (const [at, { line }] of rows.entries()) {
+    const { exists = true, refusal } = answers[at] ?? {};
+    if (exists || refusal !== undefined) comparison.passed.expired += 1;
+    else comparison.fail('missing', { stream, line }, 'the stream has lost events, but does not know this one');
   }
 }
 

@@ -111,6 +111,23 @@ describe.each([
     expect(await verify(target, onDays([1, 2, 3]), '--keep-times')).toEqual({ code: 1, expired: 2, missing: 1 });
   });
 
+  it('takes no truncated or unknown event for expired, whatever the limits', async () => {
+    const target = await storeWith(events('a1 a2 b3 b4 c5 c6'));
+    await target.client().setStreamMetadata('a', { maxAgeSeconds: 9000, truncateBefore: 1 });
+    await target.client().setStreamMetadata('b', { truncateBefore: 1 });
+    await target.client().setStreamMetadata('b', { maxCount: 2 });
+    await target.client().setStreamMetadata('c', { maxCount: 1 });
+    expect(await verify(target, events('a1 a2 b3 b4 c9 c6'))).toEqual({ code: 1, equal: 3, missing: 3 });
+  });
+
+  it('excuses the time of a first line only if the event before has that time', async () => {
+    const target = await storeWith(onDays([1, 3, 2, 5]), '--keep-times');
+    const flags = ['--keep-times', '--json', '--verify'];
+    const changedIn = async (lines: Line[]) => summaryOf(await importInto(target, textOf(lines), ...flags));
+    expect(await changedIn(onDays([1, 3, 2, 5]).slice(2))).not.toHaveProperty('changed');
+    expect(await changedIn(onDays([1, 2, 2, 5]).slice(1))).toMatchObject({ changed: 1 });
+  });
+
   it('misses the events that were deleted or truncated', async () => {
     const file = events('a1 b2 c3 c4');
     const target = await storeWith(file);

@@ -89,7 +89,8 @@ const UNCHANGED = ", if the file's name and the imported lines stay exactly as t
 const TIMES_IGNORED =
   'the times in the file are ignored, and the events get the time of the import; see --keep-times and --original-times';
 const EMPTY_IGNORED = 'the empty streams in the file are ignored; see --keep-revisions';
-const NOT_COMPARED = 'not compared with the file, because of erasures, removals or a missing right to read';
+const NOT_COMPARED =
+  'not compared with the file, because of erasures, removals, a missing right to read, or another writer at the same time; --verify compares again';
 const NOT_ERASED = 'some events are erased in the file, but keep their content here until you erase them';
 const OTHER_EVENT = 'give a new event its own id; for a corrected event, delete the line, or start with a new store';
 const FORGOTTEN =

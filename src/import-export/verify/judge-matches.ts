@@ -22,7 +22,8 @@ const REORDERED = `SELECT stream, min(line) AS line FROM (
 /** Counts each such line as passed or failed. Call it when all streams have been read. */
 export async function judgeMatches(comparison: Comparison): Promise<void> {
   const { parser, keepTimes, keepRevisions, interrupted } = comparison.options;
-  const newest = Number(comparison.sql('SELECT max(max(time), 1) AS time FROM lines').get()?.['time']);
+  // Until a line has kept its time, a time beyond the file's is that of an import without the flag.
+  let newest = Number(comparison.sql('SELECT max(max(time), 1) AS time FROM lines').get()?.['time']);
   let previous = { line: 0, position: -1, createdAt: 0 };
   let [count, goesBack] = [0, false];
   for (const match of comparison.sql(MATCHES).iterate() as Iterable<Match>) {
@@ -31,6 +32,7 @@ export async function judgeMatches(comparison: Comparison): Promise<void> {
     const field = keepRevisions && match.version !== revision ? 'revision' : changedField(match);
     const isRetimed = keepTimes && time !== createdAt;
     const isWrongTime = isRetimed && !(await isImportsTime(comparison, match, previous.createdAt, newest));
+    if (!isRetimed) newest = Infinity;
     if (field !== null && field !== 'link') comparison.fail('changed', place, `"${field}" differs`);
     else if (position < previous.position)
       comparison.fail('outOfOrder', place, `the store has it before ${parser.place(previous.line)}`);

@@ -61,8 +61,9 @@ async function expiryOf(comparison: Comparison, stream: string, metadata: Stream
   const last = maxCount === undefined ? null : (await readEdge(client, stream, limits)).event;
   const keptFrom = last === null ? 0 : last.revision + 1 - (maxCount ?? 0);
   return (revision: number, time: number): boolean => {
-    if (revision < keptFrom || maxAgeSeconds === undefined) return revision < keptFrom;
-    return keepTimes ? time < clock.nowMicros() - maxAgeSeconds * 1e6 : revision >= truncateBefore;
+    const isOld = keepTimes && time < clock.nowMicros() - (maxAgeSeconds ?? Infinity) * 1e6;
+    // The limit may have been lower, so only a truncation that the metadata shows rules that out.
+    return revision < keptFrom || isOld || ((maxCount ?? maxAgeSeconds) !== undefined && revision >= truncateBefore);
   };
 }
 

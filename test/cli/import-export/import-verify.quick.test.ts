@@ -114,10 +114,22 @@ describe.each([
   it('takes no truncated or unknown event for expired, whatever the limits', async () => {
     const target = await storeWith(events('a1 a2 b3 b4 c5 c6'));
     await target.client().setStreamMetadata('a', { maxAgeSeconds: 9000, truncateBefore: 1 });
-    await target.client().setStreamMetadata('b', { truncateBefore: 1 });
-    await target.client().setStreamMetadata('b', { maxCount: 2 });
+    await target.client().setStreamMetadata('b', { maxCount: 2, truncateBefore: 1 });
     await target.client().setStreamMetadata('c', { maxCount: 1 });
     expect(await verify(target, events('a1 a2 b3 b4 c9 c6'))).toEqual({ code: 1, equal: 3, missing: 3 });
+  });
+
+  it('counts what an earlier, lower limit has removed', async () => {
+    const target = await storeWith(events('a1 a2 a3 a4'));
+    for (const maxCount of [2, 3]) await target.client().setStreamMetadata('a', { maxCount });
+    expect(await verify(target, events('a1 a2 a3 a4'))).toEqual({ code: 0, equal: 2, expired: 2 });
+  });
+
+  it('accepts a time that was raised beyond all times that the file still has', async () => {
+    const file = onDays([1, 3, 2]).map((line, n) => (n === 1 ? { ...line, stream: 'gone' } : line));
+    const target = await storeWith(file, '--keep-times');
+    await target.client().deleteStream('gone');
+    expect(await verify(target, file.toSpliced(1, 1), '--keep-times')).toEqual({ code: 0, equal: 2, retimed: 1 });
   });
 
   it('excuses the time of a first line only if the event before has that time', async () => {

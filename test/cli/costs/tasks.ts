@@ -110,6 +110,7 @@ export const WRITES = lines(`
   append fresh-1 --type paid
   import {directory}/import.ndjson
   import {directory}/import.ndjson --verify
+  verify --duration 1ms --rate 4 --max-pause 1h --state {directory}/verifier -> passed
   stream set order-10 --acl-read ann
   POST /streams/order-11/events {"events":[{"type":"paid"}]}
   POST /transactions {"appends":[{"streamId":"order-12","events":[{"type":"paid"}]}]}

@@ -396,5 +396,6 @@ it('an extract counts the later events that were reclaimed before they were arch
   const history = new History().append('a').append('a').append('a').delete('a').forget(1);
   const options = { names: ['a'], moment: { position: 1 }, undo: { now: 0 } };
   const [stream] = (await extractStreams(await archived(new Map(), history), options)).streams();
-  expect(stream?.loss).toEqual({ isLost: true, events: 2, lacking: 1, unerased: 0 });
+  const findings = { completesUndo: false, isWrittenSince: false, isOrderUnsure: false };
+  expect(stream?.loss).toEqual({ isLost: true, events: 2, lacking: 1, unerased: 0, ...findings });
 });

@@ -55,8 +55,8 @@ export interface ExtractedStream extends StreamHistory {
   loss?: Loss;
 }
 
-/** An undo that was interrupted this long before the moment is found without its stream's name. */
-const INTERRUPTED_MICROS = 86_400_000_000;
+/** The search for an interrupted undo ends at so many files that have metadata, but no mark. */
+const UNMARKED_FILES_MAX = 8;
 
 /** Finds the streams. Close the result. Rejects with BackupError. */
 export async function extractStreams(archive: Archive, options: ExtractOptions): Promise<Extract> {
@@ -151,15 +151,28 @@ export class Extract {
 
   /** Only a change of its metadata can make a stream lose more than its limits remove. */
   async #selectChanged(): Promise<void> {
-    const { position, time } = this.moment;
-    const isWanted = (file: RecordFile): boolean => mayHaveMetadata(file) && file.lastTime >= time - INTERRUPTED_MICROS;
-    for await (const items of this.#pass(0, this.end, isWanted)) {
+    const { position } = this.moment;
+    await this.#selectIn(position, this.end);
+    let unmarked = 0;
+    for (const { file, from, to } of this.#archive.links.toReversed()) {
+      if (from >= position || !mayHaveMetadata(file) || (await this.#selectIn(from, Math.min(to, position)))) continue;
+      if (++unmarked === UNMARKED_FILES_MAX) return;
+    }
+  }
+
+  /** Before the moment, only the mark of an undo selects. Returns whether it has seen a mark. */
+  async #selectIn(from: number, to: number): Promise<boolean> {
+    let hasMark = false;
+    for await (const items of this.#pass(from, to, mayHaveMetadata)) {
       for (const record of recordsIn(items)) {
         const subject = subjectOf(record.streamId);
-        if (subject === null || !this.#hasPrefix(subject)) continue;
-        if (record.firstPosition >= position || undoMarkOf(record.event(0)) !== null) this.#select(subject);
+        if (subject === null) continue;
+        const isMark = undoMarkOf(record.event(0)) !== null;
+        hasMark ||= isMark;
+        if ((isMark || record.firstPosition >= this.moment.position) && this.#hasPrefix(subject)) this.#select(subject);
       }
     }
+    return hasMark;
   }
 
   /**

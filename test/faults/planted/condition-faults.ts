@@ -47,6 +47,6 @@ export const CONDITION_FAULTS: readonly PlantedFault[] = [
     find: 'if (versionHolds(expected, lastRevision, exists)) return null;',
     replace:
       "if (versionHolds(expected, lastRevision, exists) || (exists && expected.kind === 'revision')) return null;",
-    caughtBy: { file: 'cli/verify/verify.test.ts', test: 'passes an honest store' },
+    caughtBy: { file: 'cli/verify/verify.test.ts', test: 'tells a long pause from a loss' },
   },
 ];

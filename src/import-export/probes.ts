@@ -17,6 +17,9 @@ interface Sought {
   readonly event: { readonly id: string };
 }
 
+/** Callers ask for this many ids at a time, which fit into one append. */
+export const IDS_PER_PROBE = 1000;
+
 /** What the store says to an append. */
 export interface ProbeResult {
   /** Whether the stream has any of the ids. */

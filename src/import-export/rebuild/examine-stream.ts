@@ -10,7 +10,7 @@ import { hasContent } from '../../domain/event.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { extend } from '../erased-flags.ts';
 import type { Range } from '../erased-flags.ts';
-import { probe } from '../probes.ts';
+import { IDS_PER_PROBE, probe } from '../probes.ts';
 import { digestOf } from './rebuild-file.ts';
 import type { FileStream, RebuildFile } from './rebuild-file.ts';
 
@@ -37,7 +37,6 @@ interface Readable {
 }
 
 export const CHANGED = 'has changed since the extract; pause its writers, and repeat both commands';
-const IDS_PER_PROBE = 1000;
 
 /** Rejects as a read of the stream does. */
 export async function examineStream(client: GraveyarClient, file: RebuildFile, stream: FileStream): Promise<Finding> {

@@ -10,7 +10,7 @@ import { isNotice } from '../../domain/removal/removal-notice.ts';
 import type { NoticeData } from '../../domain/removal/removal-notice.ts';
 import { parseExactJson } from '../../lib/text/exact-json.ts';
 import type { MetadataLine } from '../metadata-line.ts';
-import { probeEach } from '../probes.ts';
+import { IDS_PER_PROBE, probeEach } from '../probes.ts';
 import { readEdge } from '../read-streams.ts';
 import { NOTICES } from '../rebuild/shared-history.ts';
 import type { Comparison } from './comparison.ts';
@@ -20,7 +20,6 @@ type Unmatched = Record<'id' | 'content', string> & Record<'line' | 'time' | 've
 const UNMATCHED = `SELECT line, id, content, time, version,
     (SELECT ifnull(min(line), 1e99) FROM lines WHERE stream = $stream AND position NOTNULL) AS firstMatch
   FROM lines WHERE stream = $stream AND position ISNULL ORDER BY key`;
-const IDS_PER_PROBE = 1000;
 const ERASED = "SELECT 1 FROM removals WHERE stream = ? AND kind = 'erased' AND ? BETWEEN first AND last";
 
 /** Rejects if the user may not read the stream, or its metadata. */

@@ -9,11 +9,11 @@ import { DEFINITIONS } from '../../domain/server-projection.ts';
 import { validateUserStreamId } from '../../domain/validate/validate-text.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
-import { formatEventTime } from '../../lib/text/event-time.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
 import type { WantedRestorePoint } from '../../transfer/restore/restore-store.ts';
 import { addArchiveFlags, withArchive } from '../backup/archive-flags.ts';
 import type { ArchiveFlags } from '../backup/archive-flags.ts';
+import { formatEventTime, relativeTimeOf } from '../events/event-time.ts';
 import { countArgument } from '../server-address.ts';
 import type { Terminal } from '../terminal.ts';
 import { addMomentFlags, MOMENT_HELP, momentOf } from './moment-flags.ts';
@@ -81,8 +81,8 @@ async function extract(names: readonly string[], flags: ExtractFlags, terminal: 
     const undo = undoes ? { now: clock.nowMicros() } : undefined;
     const prefixes = takesAll ? [''] : streamPrefix;
     const moment = momentIn(archive);
-    const given = (removedSince ?? flags.at)?.trim();
-    if (moment !== null && 'time' in moment && given?.toLowerCase().endsWith('ago') === true) {
+    const given = (removedSince ?? flags.at ?? '').trim();
+    if (moment !== null && 'time' in moment && relativeTimeOf(given, moment.time) !== null) {
       const resolved = `${JSON.stringify(given)} is ${formatEventTime(moment.time)}`;
       terminal.stderr.write(`note: ${resolved}; if you repeat the command, give that time\n`);
     }

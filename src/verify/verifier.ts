@@ -30,6 +30,7 @@ export interface Report extends Counts {
 
 const TICK_MILLIS = 1_000;
 const MEMBERS_MILLIS = 500;
+const LAST_ANSWERS_MILLIS = 10_000;
 
 export class Verifier {
   readonly run: Run;
@@ -66,17 +67,20 @@ export class Verifier {
   async judge({ ends = false } = {}): Promise<Report> {
     const { run } = this;
     const deadline = run.now() + run.options.readBackMillis;
-    const until = async (obstacles: () => Promise<string[]> | string[]): Promise<string[]> => {
+    // One violation decides the run, so nothing is worth a long wait after it.
+    const until = async (obstacles: () => Promise<string[]> | string[], isMoot = () => run.isBroken) => {
       let found = await obstacles();
-      // One violation decides the run, so nothing is worth a long wait after it.
-      for (; found.length > 0 && run.now() < deadline && !run.isBroken; found = await obstacles()) await run.rest();
+      for (; found.length > 0 && run.now() < deadline && !isMoot(); found = await obstacles()) await run.rest();
       return found;
     };
     const before = run.state.counts.acknowledged;
     const unchecked = await until(() => this.#unchecked(ends ? 0 : before));
     if (ends) this.#writers.stop();
-    const unanswered = await until(() =>
-      ends && !this.#hasEnded ? [`an append is unanswered: ${run.lastFailure}`] : [],
+    // A reader can see the effect of a violation before the answer to an append names its cause.
+    const answersDue = run.now() + LAST_ANSWERS_MILLIS;
+    const unanswered = await until(
+      () => (ends && !this.#hasEnded ? [`an append is unanswered: ${run.lastFailure}`] : []),
+      () => run.isBroken && run.now() > answersDue,
     );
     const links = { ...run.state.links };
     const done = new Set<Member>();

@@ -39,7 +39,9 @@ it.each([
   const { cluster } = await scene(count, { NODE_OPTIONS: plant, PLANTED_FAULT: fault });
   const verify = await verifierOf(cluster.nodes.map(({ address }) => address).join());
   const { code, violations } = outcomeOf(await verify(...FLAGS, '--duration', '1min', '--rate', '1000').ended);
-  expect([code, violations[0]?.check]).toEqual([13, check]);
+  // A subscriber may see the second winner of a race before the writers do.
+  const first = violations.find((one) => check !== 'race' || one.check !== 'subscription');
+  expect([code, first?.check]).toEqual([13, check]);
 });
 
 it('counts a failover, takes no stand-in for a dead member, and names one with an old copy', async () => {

@@ -1,10 +1,12 @@
 // `graveyar verify` against one server: its verdicts, its state and its routes.
 import { cpSync, existsSync, rmSync } from 'node:fs';
 import { DatabaseSync } from 'node:sqlite';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { GraveyarClient } from '../../../src/client/index.ts';
-import { StateFile } from '../../../src/verify/state.ts';
+import { systemClock } from '../../../src/lib/clock.ts';
+import { newState, StateFile } from '../../../src/verify/state.ts';
 import type { RunState } from '../../../src/verify/state.ts';
+import { Verifier } from '../../../src/verify/verifier.ts';
 import type { Report } from '../../../src/verify/verifier.ts';
 import { startLocal } from '../../support/cluster/local-servers.ts';
 import type { LocalServer } from '../../support/cluster/local-servers.ts';
@@ -63,6 +65,35 @@ describe('a run', () => {
     const { code, stdout, stderr } = await verify('--duration', '100ms', '--max-pause', '1h').ended;
     expect([code, stdout]).toEqual([0, expect.stringContaining('not checked')]);
     expect(stderr).toMatch(/the streams graveyar-verify-\w+-\* stay: .*"delete"/);
+  });
+
+  it('names a race that both appends have won, even if a subscriber sees it before their answers', async () => {
+    const { server } = await scene();
+    const answers = Promise.withResolvers<null>();
+    const connect = () => {
+      const client = server.client();
+      const append = client.append.bind(client);
+      client.append = async (stream, events, options) => {
+        if (!stream.endsWith('-race')) return append(stream, events, options);
+        const result = await append(stream, events);
+        await answers.promise;
+        return result;
+      };
+      return client;
+    };
+    const limits = { rate: 100, pauseMillisMax: 3_600_000, readBackMillis: 3_600_000 };
+    const verifier = new Verifier(newState(server.address), { clock: systemClock, connect, ...limits });
+    onTestFinished(() => verifier.close());
+    await eventually('the violation', () => verifier.run.isBroken);
+    const rest = verifier.run.rest.bind(verifier.run);
+    // The answers come only after the verdict has begun to wait, or has been given.
+    const judged = verifier.judge({ ends: true });
+    const waited = new Promise<void>((resolve) => {
+      verifier.run.rest = (millis) => rest(millis).then(resolve);
+    });
+    await Promise.race([judged, waited]);
+    answers.resolve(null);
+    expect((await judged).violations.map(({ check }) => check)).toContain('race');
   });
 
   it('is undecided without an acknowledgement, or without a read-back, and then goes on', async () => {

@@ -16,6 +16,7 @@ import { connectFailure, deadlinePassed } from './connect-failure.ts';
 import { ClusterCheck } from './members/cluster-check.ts';
 import { MemberDiscovery } from './members/discovery.ts';
 import type { DiscoveryOutcome } from './members/discovery.ts';
+import { ReadyReaders } from './members/ready-readers.ts';
 import { errorFromCall } from '../error-from-status.ts';
 import {
   DeadlineExceededError,
@@ -81,6 +82,7 @@ export class RpcCaller {
   readonly #endpoints: Endpoints;
   readonly #discovery: MemberDiscovery | null;
   readonly #check: ClusterCheck;
+  readonly #readers: ReadyReaders;
   readonly #appends: SharedAppends;
   readonly #loads: SharedLoads;
 
@@ -90,6 +92,9 @@ export class RpcCaller {
     const listsMembers = endpoints.discovers || endpoints.needsClusterId;
     this.#discovery = listsMembers ? new MemberDiscovery(settings.clock, (member) => this.#learn(member)) : null;
     this.#check = new ClusterCheck(endpoints);
+    this.#readers = new ReadyReaders(endpoints, settings.clock, (member) =>
+      this.#connected(member, Infinity, undefined),
+    );
     this.#appends = new SharedAppends(settings.clock);
     this.#loads = new SharedLoads(settings.clock);
   }
@@ -143,6 +148,11 @@ export class RpcCaller {
       const given = this.#authorizationFor(connection, deadline, signal, retries?.doubt);
       const authorization = given instanceof Promise ? await given : given;
       try {
+        if (route === 'read' && this.#readers.isDoubtful(connection)) {
+          await this.#connected(connection, deadline, signal);
+          // The next round chooses the member that is ready.
+          if ((await this.#readers.find(connection, deadline, signal)) !== connection) continue;
+        }
         const client = this.#check.ready(connection, purpose) ?? (await this.#connected(connection, deadline, signal));
         signal?.throwIfAborted();
         const answer = await attempt(client, request, deadline, authorization);
@@ -163,7 +173,7 @@ export class RpcCaller {
 
   #next(purpose: CallPurpose, retries: CallRetries | null): Connection {
     try {
-      return this.#endpoints.next(purpose);
+      return purpose === 'read' ? this.reader() : this.#endpoints.next(purpose);
     } catch (error) {
       throw afterDoubt(error as Error, retries?.doubt ?? null);
     }
@@ -171,7 +181,7 @@ export class RpcCaller {
 
   /** Returns the connection to the member that gets the next read. */
   reader(): Connection {
-    return this.#endpoints.next('read');
+    return this.#readers.choose(this.#endpoints.next('read'));
   }
 
   /**
@@ -182,7 +192,7 @@ export class RpcCaller {
   async load(connection: Connection, attempt: LoadAttempt): Promise<LoadedResponse> {
     const { signal } = attempt;
     const client = this.#check.ready(connection, 'read');
-    if (client === null || !this.#loads.isShared(client, attempt)) return null;
+    if (client === null || this.#readers.isDoubtful(connection) || !this.#loads.isShared(client, attempt)) return null;
     const given = this.#authorizationFor(connection, Infinity, signal);
     const authorization = given instanceof Promise ? await given : given;
     signal?.throwIfAborted();
@@ -213,8 +223,12 @@ export class RpcCaller {
     checkOptions(options, 'options');
     const { signal, deadlineMillis } = options;
     signal?.throwIfAborted();
-    const connection = this.#endpoints.next('read', chosen);
+    let connection = this.#endpoints.next('read', chosen ?? this.reader());
     const deadline = deadlineMillis === undefined ? Infinity : this.#now() + deadlineMillis;
+    if (this.#readers.isDoubtful(connection)) {
+      await this.#connectedOrFailed(connection, deadline, signal);
+      connection = await this.#readers.find(connection, deadline, signal);
+    }
     const authorization = await this.#authorizationFor(connection, deadline, signal);
     const client =
       this.#check.ready(connection, 'read') ?? (await this.#connectedOrFailed(connection, deadline, signal));
@@ -302,6 +316,8 @@ export class RpcCaller {
   /** Converts a failure into the caller's error, and chooses the next endpoint. */
   #failed(connection: Connection, error: unknown): Error {
     const failure = errorFromCall(error);
+    if (failure instanceof UnavailableError || failure instanceof DeadlineExceededError)
+      this.#readers.doubt(connection);
     this.#check.namedLeader = failure instanceof NotLeaderError ? failure.endpoint : null;
     const reason = connectFailure(error);
     if (reason !== null) return this.#endpoints.unreachable(connection, reason, failure);

@@ -138,6 +138,22 @@ export class Endpoints {
     return [...this.#addresses, ...this.#discovered.keys()].every((other) => other === address);
   }
 
+  /** The other members that reads do not avoid now, beginning with the configured ones. */
+  otherReaders({ address }: Connection): Connection[] {
+    const others = [...this.#addresses, ...this.#learned].filter((one) => one !== address && !this.#isAvoided(one));
+    return others.map((other) => this.#connection(other));
+  }
+
+  /** Makes reads avoid the member for a while. */
+  avoid({ address }: Connection): void {
+    const now = this.#clock.monotonicMillis();
+    const last = this.#avoided.get(address);
+    if (last !== undefined && now < last.until) return;
+    const isLasting = last !== undefined && now < last.until + AVOID_MILLIS_MAX;
+    const millis = isLasting ? Math.min(2 * last.millis, AVOID_MILLIS_MAX) : AVOID_MILLIS;
+    this.#avoided.set(address, { until: now + millis, millis });
+  }
+
   /** Whether there is another address, and some member has answered before. */
   hasDetour(connection: Connection): boolean {
     return this.#reachability.everReached && !this.isOnly(connection);
@@ -220,7 +236,7 @@ export class Endpoints {
     if (error.message.endsWith(': connect again')) return;
     const { address } = connection;
     const now = this.#clock.monotonicMillis();
-    if (isNoReader(error)) this.#avoid(address, now);
+    if (isNoReader(error)) this.avoid(connection);
     if (error instanceof UnavailableError && error.code === 'NOT_SERVING') this.#rebalance(connection, now);
     if (!(error instanceof UnavailableError) || address !== this.#current) return;
     const named = error instanceof NotLeaderError ? error.endpoint : null;
@@ -265,12 +281,8 @@ export class Endpoints {
     return connection;
   }
 
-  #avoid(address: string, now: number): void {
-    const last = this.#avoided.get(address);
-    if (last !== undefined && now < last.until) return;
-    const isLasting = last !== undefined && now < last.until + AVOID_MILLIS_MAX;
-    const millis = isLasting ? Math.min(2 * last.millis, AVOID_MILLIS_MAX) : AVOID_MILLIS;
-    this.#avoided.set(address, { until: now + millis, millis });
+  #isAvoided(address: string): boolean {
+    return (this.#avoided.get(address)?.until ?? -Infinity) > this.#clock.monotonicMillis();
   }
 
   /** A single address may be a balancer's, which leads only a new connection to a ready member. */
@@ -282,15 +294,13 @@ export class Endpoints {
   }
 
   #reader(): string {
-    const now = this.#clock.monotonicMillis();
-    const isUsable = (address: string): boolean => (this.#avoided.get(address)?.until ?? -Infinity) <= now;
     for (let tried = 0; tried < this.#addresses.length; tried++) {
       const address = this.#turnOf(this.#addresses);
-      if (isUsable(address)) return address;
+      if (!this.#isAvoided(address)) return address;
     }
     // All configured addresses failed recently.
     const learned = this.#learned;
-    const usable = learned.filter(isUsable);
+    const usable = learned.filter((address) => !this.#isAvoided(address));
     return this.#turnOf([...(usable.length > 0 ? usable : learned), ...this.#addresses]);
   }
 

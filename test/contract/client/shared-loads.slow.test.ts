@@ -1,7 +1,7 @@
 // Concurrent short reads share a call to the server, but behave like calls of their own.
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import type { ServerDuplexStream, ServerWritableStream, ServiceError } from '@grpc/grpc-js';
-import { describe, expect, it, onTestFinished } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { DeadlineExceededError, GraveyarClient } from '../../../src/client/index.ts';
 import type { ClientOptions, ReadStreamOptions } from '../../../src/client/index.ts';
 import { LOAD_SILENCE_MILLIS, UNSHARED_MILLIS } from '../../../src/client/read/shared-loads.ts';
@@ -87,9 +87,16 @@ describe('reads that are made together', () => {
       members.map(({ address }) => address),
       { discover: false, clock },
     );
+    // A member gets its first read only after its health check.
+    await eventually('a shared call at each member', async () => {
+      await client.readStream('s-0').toArray();
+      return members.every(({ calls }) => calls.includes('LoadUnordered'));
+    });
+    const before = members.map(({ calls }) => [...calls]);
+    const loads = members.map(({ pipeline }) => vi.spyOn(pipeline, 'loadStream'));
     for (let n = 0; n < 10; n++) await client.readStream('s-0').toArray();
-    const each = ['ReadStream', 'ReadStream', 'LoadUnordered'];
-    expect(members.map(({ calls }) => calls)).toEqual([each, each]);
+    expect(loads.map(({ mock }) => mock.calls.length)).toEqual([5, 5]);
+    expect(members.map(({ calls }) => calls)).toEqual(before);
   });
 
   it('leave a long stream to a call of its own', async () => {

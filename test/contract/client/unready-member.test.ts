@@ -1,0 +1,93 @@
+// Reads go around a member that is catching up, and wait for it if no other member could answer.
+import { Server, ServerCredentials, status } from '@grpc/grpc-js';
+import type { sendUnaryData } from '@grpc/grpc-js';
+import { promisify } from 'node:util';
+import { expect, it, onTestFinished } from 'vitest';
+import { GraveyarClient } from '../../../src/client/index.ts';
+import { EventStoreService } from '../../../src/wire/gen/graveyar/v1/event_store.ts';
+import {
+  HealthCheckResponse_ServingStatus as Serving,
+  HealthService,
+} from '../../../src/wire/gen/grpc/health/v1/health.ts';
+import { eventually } from '../../support/eventually.ts';
+
+/** A member whose reads wait until it has caught up, as those of a real one do. */
+async function startMember(state: 'ready' | 'catching up' | 'without health checks', port = 0) {
+  const caughtUp = Promise.withResolvers<null>();
+  let isReady = false;
+  const catchUp = () => {
+    isReady = true;
+    caughtUp.resolve(null);
+  };
+  if (state !== 'catching up') catchUp();
+  const seen = { reads: 0, checks: 0 };
+  const server = new Server();
+  server.addService(HealthService, {
+    check: (_: unknown, answer: sendUnaryData<unknown>) => {
+      seen.checks += 1;
+      if (state === 'without health checks') answer({ code: status.UNIMPLEMENTED });
+      else answer(null, { status: isReady ? Serving.SERVING : Serving.NOT_SERVING });
+    },
+  });
+  server.addService(EventStoreService, {
+    readAll: (call: { end(): void }) => {
+      seen.reads += 1;
+      void caughtUp.promise.then(() => call.end());
+    },
+  });
+  const bound = await promisify(server.bindAsync.bind(server))(`127.0.0.1:${port}`, ServerCredentials.createInsecure());
+  const stop = () => server.forceShutdown();
+  onTestFinished(stop);
+  return { address: `127.0.0.1:${bound}`, port: bound, seen, catchUp, stop };
+}
+
+function readerOf(...members: { address: string }[]) {
+  const addresses = members.map(({ address }) => address);
+  const client = new GraveyarClient(addresses, { discover: false });
+  onTestFinished(() => client.close());
+  return async () => (await client.readAll().toArray()).length === 0;
+}
+
+it('sends the first reads of a client past the members that are catching up', async () => {
+  const [a, b, c] = [await startMember('catching up'), await startMember('catching up'), await startMember('ready')];
+  await Promise.all(Array.from({ length: 6 }, readerOf(a, b, c)));
+  expect([a, b, c].map(({ seen }) => seen.reads)).toEqual([0, 0, 6]);
+});
+
+it('gives a restarted member reads again only when it has caught up', async () => {
+  const [old, other] = [await startMember('ready'), await startMember('ready')];
+  const read = readerOf(old, other);
+  await eventually('a read at each member', async () => (await read()) && old.seen.reads * other.seen.reads > 0);
+  old.stop();
+  const restarted = await startMember('catching up', old.port);
+  await eventually('a health check', async () => (await read()) && restarted.seen.checks > 0);
+  await Promise.all([read(), read()]);
+  expect(restarted.seen.reads).toBe(0);
+  restarted.catchUp();
+  await eventually('a read at that member', async () => (await read()) && restarted.seen.reads > 0);
+});
+
+it.each([1, 2, 3])('lets a read wait if all %i members are catching up', async (count) => {
+  const members = await Promise.all(Array.from({ length: count }, () => startMember('catching up')));
+  const reading = readerOf(...members)();
+  await eventually('the read', () => members.some(({ seen }) => seen.reads > 0));
+  for (const member of members) member.catchUp();
+  expect(await reading).toBe(true);
+  expect(members.map(({ seen }) => seen.checks)).toEqual(members.map(() => (count === 1 ? 0 : 1)));
+});
+
+it('leaves a read with a member that is not ready, if the other is down', async () => {
+  const [unready, down] = [await startMember('catching up'), await startMember('ready')];
+  down.stop();
+  const reading = readerOf(unready, down)();
+  await eventually('the read', () => unready.seen.reads > 0);
+  unready.catchUp();
+  expect(await reading).toBe(true);
+});
+
+it('asks once for each connection, and reads through a proxy that passes no health checks', async () => {
+  const [a, b] = [await startMember('without health checks'), await startMember('ready')];
+  const read = readerOf(a, b);
+  await eventually('five reads at each', async () => (await read()) && Math.min(a.seen.reads, b.seen.reads) >= 5);
+  expect([a.seen.checks, b.seen.checks]).toEqual([1, 1]);
+});

@@ -38,15 +38,22 @@ export class MessageBuffer {
 
   /** Begins a message of this length. */
   begin(length: number): this {
-    const needed = this.#at + PREFIX_BYTES + length;
-    if (needed > this.#bytes.length) {
-      const larger = Buffer.allocUnsafe(Math.max(needed, this.#expected, 2 * this.#bytes.length));
-      this.#bytes.copy(larger, 0, 0, this.#at);
-      this.#bytes = larger;
-    }
+    this.#grow(this.#at + PREFIX_BYTES + length);
     this.#bytes[this.#at] = 0;
     this.#at = this.#bytes.writeUInt32BE(length, this.#at + 1);
     return this;
+  }
+
+  /** Drops the content and keeps its memory, for a part of a message of at most this length. */
+  reuse(lengthMax: number): this {
+    this.#at = 0;
+    this.#grow(lengthMax);
+    return this;
+  }
+
+  /** The memory, whose first {@link length} bytes are the content. */
+  get memory(): Uint8Array {
+    return this.#bytes;
   }
 
   /** Writes a tag, and the value or the length of its field. */
@@ -79,5 +86,12 @@ export class MessageBuffer {
     this.#bytes = EMPTY;
     this.#at = 0;
     return taken;
+  }
+
+  #grow(needed: number): void {
+    if (needed <= this.#bytes.length) return;
+    const larger = Buffer.allocUnsafe(Math.max(needed, this.#expected, 2 * this.#bytes.length));
+    this.#bytes.copy(larger, 0, 0, this.#at);
+    this.#bytes = larger;
   }
 }

@@ -9,12 +9,10 @@ import { fieldLength } from '../../../lib/protobuf/write-fields.ts';
 import { varintLength } from '../../../lib/varint.ts';
 import * as stored from '../../../lib/protobuf/event-fields.ts';
 import { readEvent, readSourcePosition } from '../../../record/read-event.ts';
-import { readUtf8 } from '../../../record/utf8.ts';
-import { varintTag, delimitedTag } from '../message-buffer.ts';
-import type { MessageBuffer } from '../message-buffer.ts';
+import { MessageBuffer, varintTag, delimitedTag } from '../message-buffer.ts';
 import type { Positions } from '../values/position.ts';
 import { ticks } from '../values/ticks.ts';
-import { linkMetadata } from './links.ts';
+import { writeLinkMetadata } from './links.ts';
 import { shownMetadata } from './metadata-event.ts';
 
 /** How a client wants events. */
@@ -77,6 +75,8 @@ export class EventCopier {
   readonly #replacements = new Array<Uint8Array>(FIELDS).fill(NO_BYTES);
   /** The message UUID.Structured. */
   readonly #bits = new Uint8Array(22);
+  readonly #linkData = new MessageBuffer();
+  readonly #linkMetadata = new MessageBuffer();
   #view = { name: '', bytes: NO_BYTES };
   /** What {@link measure} has found. */
   readonly #measured = { length: 0, id: 0, commit: 0, prepare: 0, contentType: JSON_ENTRY };
@@ -114,14 +114,22 @@ export class EventCopier {
 
   /** Turns the event into a link to it. The id stays, so that consumers may acknowledge either. */
   showAsLinkIn(view: string, positions: Positions): void {
-    const streamId = this.#text(stored.STREAM_ID);
-    const metadata = linkMetadata(view, this.#text(stored.ID), streamId, this.#content(stored.METADATA));
-    if (!this.isLink) this.#replace(stored.DATA, Buffer.from(`${this.#value(stored.REVISION)}@${streamId}`));
+    const streamId = this.#content(stored.STREAM_ID);
+    const metadata = this.#linkMetadata;
+    writeLinkMetadata(view, this.#content(stored.ID), streamId, this.#content(stored.METADATA), metadata);
+    if (!this.isLink) {
+      const revision = `${this.#value(stored.REVISION)}@`;
+      const data = this.#linkData
+        .reuse(revision.length + streamId.length)
+        .ascii(revision)
+        .copy(streamId);
+      this.#replace(stored.DATA, data.memory, data.length);
+    }
     if (view !== this.#view.name) this.#view = { name: view, bytes: Buffer.from(view) };
     this.#replace(stored.STREAM_ID, this.#view.bytes);
     this.#replace(stored.TYPE, LINK_BYTES);
     this.#replace(stored.CONTENT_TYPE, NO_BYTES);
-    this.#replace(stored.METADATA, Buffer.from(metadata));
+    this.#replace(stored.METADATA, metadata.memory, metadata.length);
     this.#values[stored.REVISION >> 3] = positions.numbering(view).write(this.#value(stored.POSITION));
   }
 
@@ -180,10 +188,10 @@ export class EventCopier {
     this.#replace(stored.REVISION, LAST_REVISION);
   }
 
-  #replace(tag: number, content: Uint8Array): void {
+  #replace(tag: number, content: Uint8Array, length = content.length): void {
     this.#replacements[tag >> 3] = content;
     this.#starts[tag >> 3] = REPLACED;
-    this.#values[tag >> 3] = content.length;
+    this.#values[tag >> 3] = length;
   }
 
   #isReplaced(tag: number): boolean {
@@ -199,17 +207,14 @@ export class EventCopier {
   }
 
   #content(tag: number): Uint8Array {
-    return this.#wire.subarray(this.#start(tag), this.#start(tag) + this.#value(tag));
-  }
-
-  #text(tag: number): string {
-    return readUtf8(this.#wire, this.#start(tag), this.#start(tag) + this.#value(tag));
+    const length = this.#value(tag);
+    return length === 0 ? NO_BYTES : this.#wire.subarray(this.#start(tag), this.#start(tag) + length);
   }
 
   /** Writes the stored field `tag` under the number `field`. */
   #move(tag: number, field: number, out: MessageBuffer): void {
     out.field(delimitedTag(field), this.#value(tag));
-    if (this.#isReplaced(tag)) out.copy(this.#replacements[tag >> 3] ?? NO_BYTES);
+    if (this.#isReplaced(tag)) out.copy(this.#replacements[tag >> 3] ?? NO_BYTES, 0, this.#value(tag));
     else out.copy(this.#wire, this.#start(tag), this.#start(tag) + this.#value(tag));
   }
 

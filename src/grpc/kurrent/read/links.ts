@@ -10,10 +10,15 @@ import { FieldCursor } from '../../../lib/field-cursor.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import type { CallerPipeline, EventBatch, ReadConsistency } from '../../../pipeline/event-pipeline.ts';
 import { asBuffer, readUtf8 } from '../../../record/utf8.ts';
+import type { MessageBuffer } from '../message-buffer.ts';
 
 /** A number of 64 bits has a sign and 19 digits, and `@` follows it. */
 const NUMBER_BYTES_MAX = 21;
 const CORRELATION_BYTES = Buffer.from(CORRELATION_ID);
+const LINK_SYNTAX_BYTES = '{"$o":"","$causedBy":""}'.length;
+const SPACE = 0x20;
+const QUOTE = 0x22;
+const BACKSLASH = 0x5c;
 
 /** After other errors, the event may exist, and a consumer must not skip it. */
 const UNREACHABLE = new Set([
@@ -30,12 +35,33 @@ export function isResolvable(data: Uint8Array): boolean {
 }
 
 /**
- * Returns the metadata that KurrentDB gives the link to an event in a view. It lacks the members
- * `$v`, `$c` and `$p`, by which KurrentDB's own projections resume.
+ * Fills `out` with the metadata that KurrentDB gives the link to an event in a view. It lacks the
+ * members `$v`, `$c` and `$p`, by which KurrentDB's own projections resume. It works on bytes,
+ * because making strings would take a sixth of the time of a read.
  */
-export function linkMetadata(view: string, id: string, streamId: string, metadata: Uint8Array): string {
-  const origin = view.startsWith(CATEGORY_PREFIX) ? `"$o":${JSON.stringify(streamId)},` : '';
-  return `{${origin}"$causedBy":"${id}"${metadata.length === 0 ? '' : correlationMember(asBuffer(metadata))}}`;
+export function writeLinkMetadata(
+  view: string,
+  id: Uint8Array,
+  streamId: Uint8Array,
+  metadata: Uint8Array,
+  out: MessageBuffer,
+): void {
+  const correlation = metadata.length === 0 ? null : Buffer.from(correlationMember(asBuffer(metadata)));
+  const origin = view.startsWith(CATEGORY_PREFIX) ? escaped(streamId) : null;
+  out.reuse(LINK_SYNTAX_BYTES + id.length + (origin?.length ?? 0) + (correlation?.length ?? 0)).ascii('{');
+  if (origin !== null) out.ascii('"$o":"').copy(origin).ascii('",');
+  out.ascii('"$causedBy":"').copy(id).ascii('"');
+  if (correlation !== null) out.copy(correlation);
+  out.ascii('}');
+}
+
+/** Returns UTF-8 text as it stands between the quotes of a JSON string. */
+function escaped(text: Uint8Array): Uint8Array {
+  for (const byte of text) {
+    if (byte < SPACE || byte === QUOTE || byte === BACKSLASH)
+      return Buffer.from(JSON.stringify(asBuffer(text).toString()).slice(1, -1));
+  }
+  return text;
 }
 
 function correlationMember(metadata: Buffer): string {

@@ -10,8 +10,10 @@ import { eventLength, writeEvent } from '../../../../src/record/write-event.ts';
 import { ReadResp as Delivery } from '../../../../src/wire/gen/bigint/kurrent/v1/persistentsubscriptions.ts';
 import { ReadResp } from '../../../../src/wire/gen/bigint/kurrent/v1/streams.ts';
 
+// ASCII has the characters that JSON escapes.
 const name = fc
-  .string({ minLength: 1, maxLength: 60, size: 'max', unit: 'binary' })
+  .constantFrom('binary', 'binary-ascii')
+  .chain((unit) => fc.string({ minLength: 1, maxLength: 60, size: 'max', unit }))
   .filter((text) => !text.startsWith('$'));
 const bytes = fc.uint8Array({ maxLength: 200, size: 'max' });
 const number = fc.oneof(fc.nat(200), fc.integer({ min: 0, max: 2 ** 52 }));

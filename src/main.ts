@@ -8,13 +8,12 @@ import { loadProgram } from './cli/start/load-program.ts';
 import { ensureRecentNode } from './cli/start/required-node.ts';
 import { EXIT } from './exit/exit-code.ts';
 import { keepProcessAlive, systemClock } from './lib/clock.ts';
-import { exitDespiteLeaks } from './lib/leaked-handles.ts';
 
 await ensureRecentNode();
 // Before the program is loaded: restarting after that takes several times as long.
 if (process.argv[2] === 'serve') (await import('./server/resources/start-settings.ts')).restartWithSettings(null);
 // Before there are signal handlers: a signal in the meantime ends the process.
-const { runProgram } = await loadProgram(process.argv[2]);
+const { exitDespiteLeaks, runProgram } = await loadProgram(process.argv[2]);
 
 const interrupted = new AbortController();
 const interrupt = (signal: NodeJS.Signals): void => {

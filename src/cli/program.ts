@@ -13,6 +13,8 @@ import { withGuardedOutput } from './guarded-output.ts';
 import { warningsTo } from './terminal.ts';
 import type { Terminal } from './terminal.ts';
 
+export { exitDespiteLeaks } from '../lib/leaked-handles.ts';
+
 type AddCommand = (program: Command, terminal: Terminal) => void;
 
 /**

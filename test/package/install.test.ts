@@ -1,9 +1,14 @@
 // The package as users install it into empty folders, on each Node that it supports.
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { BUNDLED_COMMANDS } from '../../src/cli/start/load-program.ts';
+import { GraveyarClient } from '../../src/client/index.ts';
+import { BUNDLES } from '../../src/cli/start/load-program.ts';
+import { BUILD } from '../../src/lib/build-info.ts';
 import { startFaultProxy } from '../support/backup/fault-proxy.ts';
+import { S3_ENVIRONMENT } from '../support/backup/s3-server.ts';
+import { eventually } from '../support/eventually.ts';
+import { freePorts } from '../support/processes/free-ports.ts';
 import { startServerProcess } from '../support/processes/server-process.ts';
 import type { ServerProcess } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -27,6 +32,14 @@ for await (const { event } of client.deliveries('mail')) {
 client.close();
 `;
 
+const TRACE_LISTEN = `
+const { prototype } = require('node:net').Server, { listen } = prototype;
+prototype.listen = function (...args) {
+  console.error(new Error().stack);
+  return listen.apply(this, args);
+};
+`;
+
 const scratch = await temporaryDirectory();
 let sources: Awaited<ReturnType<typeof makeSources>>;
 let application: string;
@@ -48,10 +61,11 @@ async function install(name: string, source: string, place: 'local' | 'global', 
   return join(folder, place === 'global' ? 'bin' : 'node_modules/.bin', 'graveyar');
 }
 
-async function serve(main: string, env: Environment): Promise<ServerProcess> {
+async function serve(main: string, env: Environment, ...flags: string[]): Promise<ServerProcess> {
   servers += 1;
   const server = await startServerProcess({
     main,
+    flags,
     dataDirectory: join(scratch.path, `data-${servers}`),
     // Drops this process's Node from the command line, so that the one on the PATH starts it.
     wrapper: ['sh', '-c', 'exec "$@"'],
@@ -94,8 +108,58 @@ describe('installed from the tarball', () => {
     expect(await server.exited).toEqual({ code: 0, signal: null });
   });
 
-  it.each(BUNDLED_COMMANDS)('runs the command %s from its bundle', async (name) => {
+  it.each(Object.values(BUNDLES).flat())('runs the command %s from its bundle', async (name) => {
     expect(await run(application, shellWith(NEWEST), command, name, '--help')).toContain(`Usage: graveyar ${name}`);
+  });
+
+  it("finds the threads, the process and the files beside the server's bundle", async () => {
+    const archive = join(scratch.path, 'archive');
+    const server = await serve(command, shellWith(NEWEST), '--workers', '1', '--archive-to', archive);
+    using client = new GraveyarClient(server.address);
+    await client.append('s', [{ type: 't' }]);
+    await client.serverProjections.create('p', "fromStream('s').when({ $any: () => ({ seen: true }) })");
+    expect(await client.serverProjections.state('p', { atLeast: 'end' })).toMatchObject({ state: { seen: true } });
+    await eventually('the archive', () => existsSync(archive) && readdirSync(archive).length > 0);
+    expect(await (await fetch(`${server.metricsUrl}/api/v1/streams/s/events`)).text()).toContain('"type":"t"');
+    expect(server.log.find(({ message }) => message === 'serving')).toMatchObject({ version: BUILD.version });
+    expect(server.log.filter(({ level }) => ['error', 'none'].includes(level))).toEqual([]);
+  });
+
+  it.each(['s3', 'azure'])("loads the library for %s into the server's bundle", async (scheme) => {
+    const proxy = await startFaultProxy('');
+    onTestFinished(() => proxy.stop());
+    const asked = new Promise<string>((resolve) => (proxy.fault = (_, path) => (resolve(path), 'refuse')));
+    const env = { ...shellWith(NEWEST), ...S3_ENVIRONMENT, AZURE_STORAGE_KEY: 'a2V5' };
+    await serve(command, env, '--archive-to', `${scheme}://shop/backups?endpoint=${proxy.endpoint}`);
+    expect(await asked).toContain('backups');
+  });
+
+  it("loads the CQL driver into the server's bundle", async () => {
+    const [closed, own] = await freePorts(2);
+    const database = `127.0.0.1:${closed}`;
+    const flags = [
+      '--storage',
+      'cql',
+      '--cql-contact-points',
+      database,
+      '--cql-keyspace',
+      'k',
+      '--cql-datacenter',
+      'd',
+    ];
+    await expect(serve(command, shellWith(NEWEST), '--port', String(own), ...flags)).rejects.toThrow(
+      `ECONNREFUSED ${database}`,
+    );
+  });
+
+  it.each([
+    ['', /at (async )?startMonitoring \(/],
+    ['--enable-source-maps', /src\/server\/start-server\.ts:\d+/],
+  ])("names the source in a stack trace of the server's bundle %s", async (flag, frame) => {
+    const hook = join(scratch.path, 'trace-listen.cjs');
+    writeFileSync(hook, TRACE_LISTEN);
+    const server = await serve(command, { ...shellWith(NEWEST), NODE_OPTIONS: `${flag} --require "${hook}"` });
+    expect(server.log.map(({ message }) => message).join('\n')).toMatch(frame);
   });
 
   it('leaves no server behind when the command is killed on Node 20', async () => {

@@ -1,21 +1,25 @@
 /**
- * Loads the program. Most of the time of a short command would go into finding and compiling
- * hundreds of modules, so an installed package has the everyday commands in a bundle.
+ * Loads the program. Most of the time of a start would go into finding and compiling hundreds of
+ * modules, so an installed package has the server and the everyday commands in bundles.
+ *
+ * Invariant: a bundle has its own copy of each module, so `main.ts` shares no state with the
+ * program except through the program's exports.
  *
  * Node 20.19 also loads this file, so the file must import nothing that needs a newer Node.
  */
 import type * as Program from '../program.ts';
 
-/** The commands in the bundle. They only call a server, and need no file beside their source. */
-export const BUNDLED_COMMANDS: readonly string[] = ['append', 'read', 'tail', 'streams', 'stream', 'groups', 'consume'];
-
-/** The bundle's folder. It is as deep as `src/lib`, where `build-info.ts` expects to be. */
-export const BUNDLE_FOLDER = 'src/bundle';
+/** The commands of each bundle, by its folder below `dist`. */
+export const BUNDLES: Readonly<Record<string, readonly string[]>> = {
+  'bundles/client': ['append', 'read', 'tail', 'streams', 'stream', 'groups', 'consume'],
+  'bundles/server': ['serve'],
+};
 
 /** Returns a program that can run the command with this name. */
 export function loadProgram(command = ''): Promise<typeof Program> {
-  if (import.meta.filename.endsWith('.ts') || !BUNDLED_COMMANDS.includes(command)) return import('../program.ts');
-  const folder = `../../../${BUNDLE_FOLDER}`;
+  const bundle = Object.keys(BUNDLES).find((name) => BUNDLES[name]?.includes(command));
+  if (import.meta.filename.endsWith('.ts') || bundle === undefined) return import('../program.ts');
+  const folder = `../../../${bundle}`;
   // Compiled code is kept beside its source, so nobody can change the one without the right to
   // change the other. Where the package is read-only, Node goes on without a cache.
   process.getBuiltinModule('node:module').enableCompileCache(`${import.meta.dirname}/${folder}/compiled`);

@@ -94,8 +94,8 @@ export class MetricsRegistry {
         .toLowerCase();
     let metric = this.#read.get(name);
     if (metric === undefined) {
-      const Type = name.endsWith('_total') ? Counter : Gauge;
-      metric = new Type({ name, help: `${Type.name} ${rawName} of the store.`, registers: [this.registry] });
+      const [Type, kind] = name.endsWith('_total') ? [Counter, 'Counter'] : [Gauge, 'Gauge'];
+      metric = new Type({ name, help: `${kind} ${rawName} of the store.`, registers: [this.registry] });
       this.#read.set(name, metric);
     }
     // A counter cannot be set.

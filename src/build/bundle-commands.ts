@@ -86,6 +86,7 @@ for (const [folder, commands] of Object.entries(BUNDLES)) {
     platform: 'node',
     format: 'esm',
     minifyWhitespace: true,
+    minifySyntax: true,
     lineLimit: 120,
     legalComments: 'none',
     sourcemap: true,

@@ -8,6 +8,7 @@
 import { execFileSync } from 'node:child_process';
 import { chmodSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { availableMemory } from '../../../src/server/resources/memory-plan.ts';
 import { startServerProcess } from '../../support/processes/server-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { ROOT } from '../../tooling/source-tree.ts';
@@ -29,8 +30,10 @@ async function serverMillis(main: string, isFirst: boolean): Promise<number> {
   const { path, remove } = await temporaryDirectory();
   chmodSync(path, 0o777);
   const spawn = isFirst ? { ...NOBODY, env: NO_CACHE } : { env: {} };
+  // As in a container, the limit is all memory that the server sees. A lower one costs a restart.
+  const flags = ['--memory-limit', String(availableMemory())];
   const started = performance.now();
-  const server = await startServerProcess({ dataDirectory: join(path, 'data'), main, spawn });
+  const server = await startServerProcess({ dataDirectory: join(path, 'data'), main, flags, spawn });
   const millis = Math.round(performance.now() - started);
   await server.stop().finally(remove);
   return millis;

@@ -126,6 +126,7 @@ export class GraveyarClient {
    * `addresses` is the `host:port` of one or more members, in an array or separated by commas; a
    * connection string such as `graveyar://user:password@a,b,c?tls=true`; or `{ connectionDirectory
    * }`. `overrides` take precedence over the last two.
+   * @example using client = new GraveyarClient('127.0.0.1:4000');
    */
   constructor(addresses: string | readonly string[] | ConnectionDirectory, overrides: ClientOptions = {}) {
     const { addresses: list, options } = isConnectionDirectory(addresses)
@@ -159,6 +160,7 @@ export class GraveyarClient {
   /**
    * A view of this client whose events are of the union `E`, and narrow on `type`. `Old` are the
    * events that `upcast` converts. Throws InvalidArgumentError for invalid options.
+   * @example const carts = client.typed<{ type: 'item-added'; data: { sku: string } }>();
    */
   typed<E extends JsonEvent<E>, Old extends DomainEvent = never>(
     options: NoInfer<TypedOptions<E, Old>> = {},
@@ -181,6 +183,7 @@ export class GraveyarClient {
   /**
    * Like {@link typed}, for events that all have a schema. Their types are inferred: appends take
    * the input of a schema, and reads return its output.
+   * @example const carts = client.typedBy({ 'item-added': z.object({ sku: z.string() }) });
    */
   typedBy<Schemas extends Readonly<Record<keyof Schemas, Schema>>, Old extends DomainEvent = never>(
     schemas: Schemas,
@@ -197,6 +200,7 @@ export class GraveyarClient {
    * Appends events to one stream, atomically and durably. Retries automatically where that is safe.
    * Missing event ids are generated before the first attempt, so retries never duplicate events.
    * Concurrent appends are independent of each other, although they share a call to the server.
+   * @example await client.append('cart-1', [{ type: 'item-added', data: { sku: 'tea' } }]);
    */
   append(streamId: string, events: readonly NewEvent[], options: AppendOptions = {}): Promise<AppendResult> {
     const span = this.#caller.settings.traces.startAppend('append', streamId);
@@ -211,7 +215,12 @@ export class GraveyarClient {
     return span?.endWith(result) ?? result;
   }
 
-  /** Appends to several streams atomically. Returns one result for each part, in order. */
+  /**
+   * Appends to several streams atomically. Returns one result for each part, in order.
+   * @example
+   * const debit = { streamId: 'account-1', events: [{ type: 'debited' }] };
+   * await client.transaction([debit, { streamId: 'account-2', events: [{ type: 'credited' }] }]);
+   */
   transaction(parts: readonly TransactionPart[], options: TransactionOptions = {}): Promise<readonly AppendResult[]> {
     const span = this.#caller.settings.traces.startAppend('transaction');
     const request = (): Uint8Array => {
@@ -240,12 +249,16 @@ export class GraveyarClient {
   /**
    * Reads one stream. The iteration rejects with {@link StreamNotFoundError} when the stream has no
    * events. Concurrent reads are independent of each other, although short ones share a call.
+   * @example for await (const event of client.readStream('cart-1')) console.log(event.json());
    */
   readStream(streamId: string, options: ReadStreamOptions = {}): EventStream {
     return new EventStream(this.#caller, streamRead(streamId, options), options, streamId);
   }
 
-  /** Reads the whole store, with an optional filter. */
+  /**
+   * Reads the whole store, with an optional filter.
+   * @example const newest = await client.readAll({ direction: 'backwards', limit: 10 }).toArray();
+   */
   readAll(options: ReadAllOptions = {}): EventStream {
     this.#queries.ofFilter(options);
     return new EventStream(this.#caller, allRead(options, this.#warnOnce), options);
@@ -266,6 +279,7 @@ export class GraveyarClient {
   /**
    * Yields existing events, then new ones as they are appended, until the signal is aborted or the
    * iteration ends.
+   * @example for await (const event of client.subscribe({ stream: 'cart-1' })) console.log(event);
    */
   subscribe(target: SubscriptionTarget, options: SubscribeOptions = {}): Subscription {
     this.#queries.ofFilter(target);
@@ -275,6 +289,7 @@ export class GraveyarClient {
   /**
    * Handles the events of a consumer group, as one of its consumers. Each event is handled at least
    * once. Await `finished` of the result.
+   * @example await client.consume('mailer', (event) => console.log(event.type)).finished;
    */
   consume(group: string, handler: Handler, options: ConsumeOptions = {}): Worker {
     return new Worker(this.#caller, group, handler, options);
@@ -341,6 +356,7 @@ export class GraveyarClient {
    * Replaces a stream's metadata. Events that it removes become invisible at once and never come
    * back. `expectedVersion` refers to the metadata: pass the `revision` from
    * {@link streamMetadata}. Resolves with the new revision.
+   * @example await client.setStreamMetadata('sensor-8', { maxCount: 1000 });
    */
   async setStreamMetadata(
     streamId: string,
@@ -358,6 +374,7 @@ export class GraveyarClient {
    * Deletes a stream. Its next append creates it again; with `tombstone`, it is gone permanently.
    * Deleting a deleted stream succeeds. Resolves with the position from which reads no longer see
    * the stream.
+   * @example await client.deleteStream('cart-1', { expectedVersion: 3 });
    */
   async deleteStream(streamId: string, options: DeleteOptions = {}): Promise<number> {
     const request = () => deleteStreamRequest(streamId, options);
@@ -369,6 +386,7 @@ export class GraveyarClient {
    * Data, metadata, content type and tags are gone for every reader once it resolves; id, type,
    * place and time stay. Resolves with the position of the erasure: {@link untilErased} waits until
    * the content is also gone from every disk.
+   * @example await client.eraseEvents('person-8', [0, 2], { reason: 'request 13' });
    */
   async eraseEvents(streamId: string, revisions: readonly Revisions[] | 'all', options: EraseOptions): Promise<number> {
     const request = () => eraseEventsRequest(streamId, revisions, options);
@@ -384,6 +402,7 @@ export class GraveyarClient {
   /**
    * Erases the events with a tag or a value, and the removed events of their streams. A prefix
    * erases whole streams, deleted ones too. The call is not atomic: if it fails, repeat it.
+   * @example await client.eraseMatching({ tag: 'person:8' }, { reason: 'request 15', wait: true });
    */
   async eraseMatching(selector: EraseSelector, options: EraseMatchingOptions): Promise<ErasedMatches> {
     const left = timeLeft(this.#caller.settings.clock, options, 'the erasure');

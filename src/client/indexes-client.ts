@@ -34,7 +34,10 @@ export class IndexesClient {
     return { ...list, indexes: list.indexes.map(indexStatusOf) };
   }
 
-  /** Creates an index. Rejects with InvalidArgumentError if a different index has the name. */
+  /**
+   * Creates an index. Rejects with InvalidArgumentError if a different index has the name.
+   * @example await client.indexes.create('customer', { data: 'customer.id' });
+   */
   async create(name: string, field: IndexedField, options: CallOptions = {}): Promise<void> {
     checkKeys(field, ['data', 'metadata', 'types'], 'field');
     const { data, metadata, types } = field;

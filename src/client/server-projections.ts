@@ -91,6 +91,7 @@ export class ServerProjectionsClient {
   /**
    * Creates a projection from JavaScript or TypeScript. It begins with the first event, and runs
    * with the caller's rights. Rejects with the code PROJECTION_EXISTS when its name is taken.
+   * @example await client.serverProjections.create('totals', await readFile('totals.js', 'utf8'));
    */
   async create(name: string, script: string, options: NewServerProjection = {}): Promise<void> {
     const emit = checkBoolean(options.emit ?? false, 'emit');

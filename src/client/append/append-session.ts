@@ -112,6 +112,13 @@ export class AppendSession {
    * Appends to a stream, after all earlier appends of this session. Rejects like
    * {@link GraveyarClient.append}. The session does not retry an append that the server refused as
    * overload (OverloadedError), because the server may have accepted later ones already.
+   * @example
+   * const session = client.session();
+   * for (let click = 0; click < 1000; click += 1) {
+   *   await session.ready();
+   *   session.append('clicks-1', [{ type: 'clicked' }]).catch(console.error);
+   * }
+   * await session.close();
    */
   append(streamId: string, events: readonly NewEvent[], options: SessionAppendOptions = {}): Promise<AppendResult> {
     if (this.#closed) return Promise.reject(new GraveyarError('CLOSED', 'the session is closed', false));

@@ -89,6 +89,7 @@ export class CommandHandler<State, Command, E extends DomainEvent> {
    * again. Rejects with what the decider throws, and with the last conflict after `attemptsMax`.
    * After DeadlineExceededError, UnavailableError or an abort, the command may have been applied:
    * repeat it with the same `commandId`.
+   * @example await checkouts.handle('cart-1', 'check-out', { commandId: 'request-7' });
    */
   async handle(
     target: string | QueryTarget,

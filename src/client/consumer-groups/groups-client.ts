@@ -33,7 +33,12 @@ export class GroupsClient {
     this.#queries = queries;
   }
 
-  /** Creates a consumer group. Rejects with GroupExistsError when its name is taken. */
+  /**
+   * Creates a consumer group. Rejects with GroupExistsError when its name is taken.
+   * @example
+   * const filter = { kind: 'stream-prefix', prefix: 'cart-' } as const;
+   * await client.groups.create('mailer', { filter });
+   */
   async create(name: string, group: NewGroup = {}, options: CallOptions = {}): Promise<void> {
     const request = creationMessage(name, group);
     this.#queries.ofFilter(group);

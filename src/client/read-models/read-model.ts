@@ -84,6 +84,10 @@ export class ReadModel {
    * outages of the store and the database. When the signal is aborted, it commits the current batch
    * and resolves. Rejects with PROJECTION_FAILED at a bad event, with PROJECTION_CONFLICT, with
    * lasting errors of the database, and with the errors that end a subscription.
+   * @example
+   * const stopping = new AbortController();
+   * process.once('SIGTERM', () => stopping.abort());
+   * await products.run({ signal: stopping.signal });
    */
   async run(options: RunOptions = {}): Promise<void> {
     checkKeys(options, ['signal', 'untilCaughtUp'], 'options');
@@ -134,6 +138,9 @@ export class ReadModel {
    * and with StoreChangedError if the read model has events that a restore has lost.
    * It also waits for a position that the store has not reached yet.
    * Null, the position of a command that found and caused no events, is always reached.
+   * @example
+   * const { lastPosition } = await carts.append('cart-1', [{ type: 'checked-out' }]);
+   * await products.until(lastPosition);
    */
   async until(position: number | null, options: CallOptions = {}): Promise<void> {
     if (position === null) return;

@@ -43,7 +43,12 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
     this.#codec = codec;
   }
 
-  /** Appends events to one stream, atomically and durably. */
+  /**
+   * Appends events to one stream, atomically and durably.
+   * @example
+   * const added = { type: 'item-added', data: { sku: 'tea' } } as const;
+   * await carts.append('cart-1', [added], { expectedVersion: 'no-stream' });
+   */
   async append(
     streamId: string,
     events: readonly NewTypedEvent<Input>[],
@@ -52,7 +57,14 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
     return this.#parts.client.append(streamId, this.#encodeAll(events, 'events'), options);
   }
 
-  /** Appends to several streams atomically. Returns one result for each part, in order. */
+  /**
+   * Appends to several streams atomically. Returns one result for each part, in order.
+   * @example
+   * await carts.transaction([
+   *   { streamId: 'cart-1', events: [{ type: 'checked-out' }], expectedVersion: 0 },
+   *   { streamId: 'cart-2', events: [{ type: 'item-added', data: { sku: 'tea' } }] },
+   * ]);
+   */
   async transaction(
     parts: readonly TypedPart<Input>[],
     options: TransactionOptions = {},
@@ -65,22 +77,46 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
     return this.#parts.client.transaction(encoded, options);
   }
 
-  /** Reads one stream. The iteration rejects with StreamNotFoundError when it does not exist. */
+  /**
+   * Reads one stream. The iteration rejects with StreamNotFoundError when it does not exist.
+   * @example
+   * for await (const event of carts.readStream('cart-1')) {
+   *   if (event.type === 'item-added') console.log(event.revision, event.data.sku);
+   * }
+   */
   readStream(streamId: string, options: ReadStreamOptions = {}): TypedEventStream<E> {
     return new TypedEventStream(this.#parts.client.readStream(streamId, options), this.#codec);
   }
 
-  /** Reads the whole store. Without a filter, that includes events whose types are not in `E`. */
+  /**
+   * Reads the whole store. Without a filter, that includes events whose types are not in `E`.
+   * @example
+   * const filter = { kind: 'stream-prefix', prefix: 'cart-' } as const;
+   * for await (const event of carts.readAll({ filter })) console.log(event.position, event.type);
+   */
   readAll(options: ReadAllOptions = {}): TypedEventStream<E> {
     return new TypedEventStream(this.#parts.client.readAll(options), this.#codec);
   }
 
-  /** Yields existing events, then new ones as they are appended. */
+  /**
+   * Yields existing events, then new ones as they are appended.
+   * @example
+   * for await (const event of carts.subscribe({ stream: 'cart-1', after: 'end' })) {
+   *   if (event.type === 'checked-out') break;
+   * }
+   */
   subscribe(target: SubscriptionTarget, options: SubscribeOptions = {}): TypedSubscription<E> {
     return new TypedSubscription(this.#parts.client.subscribe(target, options), this.#codec);
   }
 
-  /** Handles the events of a consumer group. An unreadable event counts as a handler that threw. */
+  /**
+   * Handles the events of a consumer group. An unreadable event counts as a handler that threw.
+   * @example
+   * const worker = carts.consume('mailer', (event) => {
+   *   if (event.type === 'checked-out') console.log(event.streamId);
+   * });
+   * await worker.finished;
+   */
   consume(
     group: string,
     handler: (event: TypedEvent<E>, delivery: Delivery) => unknown,
@@ -91,7 +127,16 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
     return this.#parts.client.consume(group, typeof handler === 'function' ? decoding : handler, options);
   }
 
-  /** Runs the commands of a decider. Throws InvalidArgumentError for invalid arguments. */
+  /**
+   * Runs the commands of a decider. Throws InvalidArgumentError for invalid arguments.
+   * @example
+   * const checkouts = carts.commandHandler({
+   *   initialState: () => ({ isOpen: true }),
+   *   evolve: (cart, event) => (event.type === 'checked-out' ? { isOpen: false } : cart),
+   *   decide: (_command: 'check-out', cart) => (cart.isOpen ? [{ type: 'checked-out' }] : []),
+   * });
+   * await checkouts.handle('cart-1', 'check-out', { commandId: 'request-7' });
+   */
   commandHandler<State, Command>(
     decider: Decider<State, Command, E, Input>,
     options: CommandHandlerOptions = {},
@@ -99,7 +144,21 @@ export class TypedClient<E extends DomainEvent, Input extends DomainEvent = E> {
     return new CommandHandler(this.#parts, new DeciderRunner(decider, this.#codec, this.#parts.warn), options);
   }
 
-  /** Keeps a read model up to date. Throws InvalidArgumentError for invalid options. */
+  /**
+   * Keeps a read model up to date. Throws InvalidArgumentError for invalid options.
+   * @example
+   * const products = carts.readModel({
+   *   name: 'products',
+   *   version: 1,
+   *   database: memoryDatabase(new Set<string>()),
+   *   filter: { kind: 'stream-prefix', prefix: 'cart-' },
+   *   reset: (skus) => skus.clear(),
+   *   handle(event, skus) {
+   *     if (event.type === 'item-added') skus.add(event.data.sku);
+   *   },
+   * });
+   * await products.run({ untilCaughtUp: true });
+   */
   readModel<Tx>(options: ReadModelOptions<E, Tx>): ReadModel {
     return new ReadModel(
       this.#parts,

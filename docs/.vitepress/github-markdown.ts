@@ -1,0 +1,55 @@
+/**
+ * Makes VitePress read Markdown that is written for GitHub, so that no page has to know the site.
+ */
+import { posix } from 'node:path';
+import { slug } from 'github-slugger';
+import type { MarkdownEnv, MarkdownOptions, MarkdownRenderer } from 'vitepress';
+
+/** Comments, and the tags that pages may use. Other text in angle brackets is a placeholder. */
+const HTML = /^(<!--[^]*?-->|<br ?\/?>|<a id="[^"]*"><\/a>|<\/?(kbd|sub|sup)>)/;
+
+/** `tree` is the URL of the repository's root folder, with a slash at its end. */
+export function githubMarkdown(tree: string): MarkdownOptions {
+  return {
+    html: false,
+    attrs: { disable: true },
+    anchor: { slugify: (heading) => slug(heading) },
+    config(markdown) {
+      allowSomeHtml(markdown);
+      escapeBraces(markdown);
+      redirectLinks(markdown, tree);
+    },
+  };
+}
+
+function allowSomeHtml(markdown: MarkdownRenderer): void {
+  markdown.inline.ruler.before('html_inline', 'allowed_html', (state, silent) => {
+    const [html] = HTML.exec(state.src.slice(state.pos)) ?? [];
+    if (html === undefined) return false;
+    if (!silent) state.push('html_inline', '', 0).content = html;
+    state.pos += html.length;
+    return true;
+  });
+}
+
+/** Vue would evaluate `{{ … }}`. VitePress protects only blocks of code from that. */
+function escapeBraces({ renderer: { rules } }: MarkdownRenderer): void {
+  for (const name of ['text', 'code_inline', 'code_block']) {
+    const render = rules[name];
+    if (render !== undefined) rules[name] = (...args) => render(...args).replaceAll('{{', '&#123;&#123;');
+  }
+}
+
+/** Links to pages of the manual stay in the site. Links to all other files go to the repository. */
+function redirectLinks(markdown: MarkdownRenderer, tree: string): void {
+  markdown.core.ruler.push('redirect_links', ({ tokens, env }) => {
+    const links = tokens.flatMap(({ children }) => children ?? []).filter(({ type }) => type === 'link_open');
+    for (const link of links) {
+      const href = link.attrGet('href') ?? '';
+      if (href.startsWith('#') || URL.canParse(href)) continue;
+      const target = posix.resolve('/docs', posix.dirname((env as MarkdownEnv).relativePath), href);
+      const [, page] = /^\/docs(\/[^#]+\.md(#.*)?)$/.exec(target) ?? [];
+      link.attrSet('href', page?.replace(/^\/README\.md/, '/index.md') ?? tree + target.slice(1));
+    }
+  });
+}

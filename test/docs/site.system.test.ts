@@ -1,0 +1,167 @@
+// `npm run site` in a copy of the checkout, and its site in Chromium, under a base path.
+import { once } from 'node:events';
+import { appendFileSync, cpSync, existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { extname, join, posix } from 'node:path';
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { readText } from '../../src/build/checkout.ts';
+import { REPOSITORY, run, userShell } from '../package/sources.ts';
+import { launchBrowser } from '../support/page/browser.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { listFiles, ROOT } from '../tooling/source-tree.ts';
+import { anchors, localLinks } from './markdown.ts';
+
+const BASE = '/events/';
+const TREE = `${REPOSITORY}/blob/v1/`;
+const TYPES: Readonly<Record<string, string>> = {
+  '.html': 'text/html',
+  '.js': 'text/javascript',
+  '.css': 'text/css',
+  '.svg': 'image/svg+xml',
+};
+/** What GitHub shows as it is written, and VitePress by default does not. */
+const SAMPLE = `<!-- A comment. -->
+
+# Sample
+
+<PLACEHOLDER> and <name> stay, as do {{ 1 + 1 }} and \`{{ .Values }}\` {.class}
+
+## 1. \`--to-time\` & a_b
+
+A quagga links to [the index](README.md), [this page](../docs/sample.md#1---to-time--a_b) and [a folder](../proto).
+`;
+
+const scratch = await temporaryDirectory();
+const checkout = join(scratch.path, 'Jürgens clone');
+const built = join(checkout, 'docs/.vitepress/dist');
+const served = join(scratch.path, 'served');
+const shell = userShell(process.versions.node, scratch.path);
+const pages = listFiles().filter((path) => /^docs\/.*\.md$/.test(path));
+
+const pathOf = (page: string): string => page.replace(/^docs\/(README.md$)?/, '').replace(/\.md$/, '.html');
+const buildSite = (...flags: string[]): Promise<string> => run(checkout, shell, 'npm', 'run', 'site', '--', ...flags);
+
+/** Serves files as GitHub Pages does. */
+const server = createServer(({ url = '' }, response) => {
+  const path = join(served, url.replace(/\/$/, '/index.html'));
+  if (!existsSync(path)) response.writeHead(404).end();
+  else response.setHeader('content-type', TYPES[extname(path)] ?? 'application/octet-stream').end(readFileSync(path));
+});
+let site: string;
+let browser: Browser | undefined;
+
+beforeAll(async () => {
+  for (const path of listFiles()) cpSync(join(ROOT, path), join(checkout, path));
+  symlinkSync(join(ROOT, 'node_modules'), join(checkout, 'node_modules'));
+  writeFileSync(join(checkout, 'docs/sample.md'), SAMPLE);
+  await buildSite('--repository', REPOSITORY, '--ref', 'v1', '--base', BASE);
+  cpSync(built, join(served, BASE), { recursive: true });
+});
+beforeAll(async () => {
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  site = `http://127.0.0.1:${(server.address() as AddressInfo).port}${BASE}`;
+  browser = await launchBrowser();
+});
+afterAll(async () => {
+  await browser?.close();
+  server.close();
+  await scratch.remove();
+});
+
+/** Opens a page. The test fails after any error, missing file or request that leaves the site. */
+async function visit(path: string, options: BrowserContextOptions = {}): Promise<Page> {
+  const page = await (browser as Browser).newPage(options);
+  const problems: string[] = [];
+  page.setDefaultTimeout(60_000);
+  page.on('pageerror', ({ message }) => problems.push(message));
+  page.on('console', (message) => message.type() === 'error' && problems.push(message.text()));
+  page.on('request', (request) => request.url().startsWith(site) || problems.push(request.url()));
+  onTestFinished(async () => {
+    await page.close();
+    expect(problems).toEqual([]);
+  });
+  await page.goto(site + path);
+  return page;
+}
+
+function attributes(page: Page, selector: string, name: string): Promise<string[]> {
+  return page.evaluate(`[...document.querySelectorAll('${selector}')].map((node) => node.getAttribute('${name}'))`);
+}
+
+it('has sources that pass the lint and the type check', async () => {
+  const flags = ['--type-check', '--type-aware', '--config', 'docs/.vitepress/lint.json', 'docs/.vitepress'];
+  expect(await run(checkout, shell, join(ROOT, 'node_modules/.bin/oxlint'), ...flags)).toMatch(/ on [1-9]\d* files/);
+});
+
+it('lists each page in its navigation, under the sections of the index', async () => {
+  const page = await visit('');
+  const listed = await attributes(page, '.VPSidebar a', 'href');
+  expect(listed).toEqual(expect.arrayContaining(pages.map(pathOf).flatMap((path) => (path ? [BASE + path] : []))));
+  const sections = readText('docs/README.md').match(/(?<=^## ).*/gm) ?? [];
+  expect(await page.locator('.level-0 > .item .text').allInnerTexts()).toEqual([...sections, 'SDK reference']);
+});
+
+it('has the anchors, links and images of each page, within the width of a phone', async () => {
+  const page = await visit('', { viewport: { width: 360, height: 740 } });
+  for (const path of pages) {
+    await page.goto(site + pathOf(path));
+    const text = readText(path);
+    expect(await attributes(page, 'main :is(h1, h2, h3, h4, h5, h6)', 'id'), path).toEqual([...anchors(text)]);
+    const outside = localLinks(text)
+      .map((link) => (link.startsWith('#') ? path : posix.join(posix.dirname(path), link)))
+      .filter((target) => !/^docs\/.*\.(md|svg|png)(#|$)/.test(target));
+    const links = await attributes(page, `main a[href^="${TREE}"]`, 'href');
+    expect(new Set(links), path).toEqual(new Set(outside.map((target) => TREE + target)));
+    expect(await page.evaluate('[...document.images].filter((i) => !i.naturalWidth || !i.alt).length'), path).toBe(0);
+    expect(await page.evaluate('document.documentElement.scrollWidth'), path).toBe(360);
+  }
+});
+
+it('shows placeholders and braces as they are written, and follows links as GitHub does', async () => {
+  const page = await visit('sample.html');
+  const text = await page.locator('main').innerText();
+  expect(text).toContain('<PLACEHOLDER> and <name> stay, as do {{ 1 + 1 }} and {{ .Values }} {.class}');
+  expect(text).not.toContain('comment');
+  const links = [BASE, `${BASE}sample.html#1---to-time--a_b`, `${TREE}proto`];
+  expect(await attributes(page, 'main p a', 'href')).toEqual(links);
+});
+
+it.each([
+  ['quagga', 'sample.html#1---to-time--a_b'],
+  ['listStreamsPage', 'reference/sdk/graveyar-client/classes/GraveyarClient.html#liststreamspage'],
+])('finds "%s", and opens its section', async (word, path) => {
+  const page = await visit('');
+  // The button is in the HTML before its script runs. The script also gives this switch its title.
+  await page.getByTitle('Switch to dark theme').first().waitFor();
+  await page.getByRole('button', { name: 'Search' }).click();
+  await page.getByRole('searchbox').fill(word);
+  await page.locator(`a.result[href="${BASE}${path}"]`).click();
+  await page.waitForURL(site + path);
+  await expect.poll(() => page.locator('main').innerText()).toContain(word);
+});
+
+it('has a reference of the SDK with its examples, and without its internals', async () => {
+  const page = await visit('reference/sdk/graveyar-client/classes/GraveyarClient.html');
+  expect(await page.locator('main pre').allInnerTexts()).toContainEqual(expect.stringContaining('client.append('));
+  expect(await page.locator('main').innerText()).not.toContain('BACKDATES');
+  await page.goto(`${site}reference/sdk/graveyar-client/unexported/`);
+  const names = await page.locator('main li').allInnerTexts();
+  expect(names).toContain('RunOptions');
+  expect(names).not.toContain('RpcCaller');
+});
+
+it('refuses to build without a repository, or with a base that is no path', async () => {
+  const start = (...flags: string[]) => run(checkout, shell, process.execPath, 'docs/.vitepress/build.ts', ...flags);
+  await expect(start()).rejects.toThrow("required option '--repository");
+  await expect(start('--repository', 'team/events')).rejects.toThrow('--repository must be like');
+  await expect(start('--repository', REPOSITORY, '--base', 'events')).rejects.toThrow('--base must be a path');
+});
+
+it('fails the build for a link to a missing page, heading or file of the repository', async () => {
+  appendFileSync(join(checkout, 'docs/sample.md'), '\n[a](gone.md) [b](README.md#gone) [c](../src/gone.ts)\n');
+  const dead = ['/gone.html', '/#gone', `${REPOSITORY}/blob/HEAD/src/gone.ts`].map((link) => `/sample.html: ${link}`);
+  await expect(buildSite('--repository', REPOSITORY)).rejects.toThrow(`or file:\n${dead.join('\n')}\n`);
+  expect(existsSync(built)).toBe(false);
+});

@@ -1,6 +1,6 @@
 // The scripts say what they would run, and refuse a run that cannot work before its first test.
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
+import { chownSync, cpSync, mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -64,12 +64,14 @@ it.each([
   mkdirSync(bin, { recursive: true });
   cpSync(join(ROOT, '.ci'), join(clone.path, '.ci'), { recursive: true });
   const npm = `case "$*" in
-    test) echo '${quick}'; exit ${code} ;;
+    test) [ -O . ] || exit 9; echo '${quick}'; exit ${code} ;;
     'run test:selected') printf 'selected\\n2 passed, 0 failed\\n' ;;
   esac`;
   for (const [name, text] of Object.entries({ npm, node: '' })) {
     writeFileSync(join(bin, name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
   }
+  // On GitHub, root works in a clone of another user. Git would refuse a copy with that owner.
+  if (process.getuid?.() === 0) chownSync(clone.path, 1001, 1001);
   const env = { PATH: `${bin}${delimiter}${process.env['PATH'] ?? ''}`, TEST_SEED: '1' };
   const { status, stdout } = spawnSync('bash', ['.ci/run'], { cwd: clone.path, env, encoding: 'utf8' });
   expect(stdout).toMatch(end);

@@ -25,9 +25,9 @@ const ADD_INDEXES = `select group_concat(
 const DROP_INDEXES = `select group_concat(printf('drop index main."%w";', name), '')
   from sqlite_schema where type = 'index' and name glob 'graveyar_rowids_*'`;
 
-const FULL_TEXT_TABLES = `select json_group_array(json_array(name, sql)) from sqlite_schema
-  where lower(sql) glob '*using*fts[345][^a-z]*'
-    and name in (select name from pragma_table_list where schema = 'main' and type = 'virtual')`;
+const VIRTUAL_TABLES = `select json_group_array(json_array(name, sql)) from sqlite_schema
+  where name in (select name from pragma_table_list where schema = 'main' and type = 'virtual')`;
+const QUOTED_OR_COMMENT = /'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|--[^\n]*|\/\*.*?\*\//gsu;
 /** SQLITE_IOERR, SQLITE_FULL and SQLITE_CANTOPEN. */
 const FILE_CODES = [10, 13, 14];
 const NEEDS_DIRECTORY =
@@ -39,7 +39,9 @@ const NEEDS_DIRECTORY =
  * external content, of which the application may have indexed only a part.
  */
 export function clearFullText(connection: SqliteConnection, warn?: (cause: string) => void): void {
-  for (const [name, sql] of JSON.parse(valueOf(connection, FULL_TEXT_TABLES)) as [string, string][]) {
+  for (const [name, definition] of JSON.parse(valueOf(connection, VIRTUAL_TABLES)) as [string, string][]) {
+    const sql = withoutFreeText(definition);
+    if (!/\busing\W+fts[345]\b/iu.test(sql)) continue;
     const table = (suffix = ''): string => `"${name.replaceAll('"', '""')}${suffix}"`;
     const secure = `select count(*) from main.${table('_config')} where k = 'secure-delete' and v = 1`;
     const hasMarkers = /using\W+fts5/iu.test(sql) && !/contentless_delete\s*=\W*1/iu.test(sql);
@@ -51,6 +53,11 @@ export function clearFullText(connection: SqliteConnection, warn?: (cause: strin
       warn?.(`the FTS5 table ${table()} has no content of its own, and so may keep erased words: ${advice}`);
     }
   }
+}
+
+/** Removes comments, and quoted text of more than a word. Both may hide or imitate an option. */
+function withoutFreeText(sql: string): string {
+  return sql.replaceAll(QUOTED_OR_COMMENT, (text) => (/^['"`[]\w*.$/u.test(text) ? text : ' '));
 }
 
 /** Rewrites the file, and keeps all row ids. It must run outside a transaction. */

@@ -1,6 +1,6 @@
 // A read model in SQLite leaves no erased text in any of its files.
 import { DatabaseSync } from 'node:sqlite';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { sqliteDatabase } from '../../../src/client/index.ts';
 import type { ReadModelDatabase } from '../../../src/client/index.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -87,6 +87,33 @@ it.each([
   if (warns) expect(warnings).toEqual([expect.stringMatching(/"words".*secure-delete/)]);
   else expect([await filesWith(path, ['secret']), warnings]).toEqual([[], []]);
   expect(db.prepare("select rowid as id from words where words match 'w2999public'").all()).toEqual([{ id: 3000 }]);
+});
+
+it.each([
+  ['words using fts5(text, -- only the public ones\n content = notes)', false],
+  ["words using fts5(text, /* it's empty */ content = '')", false],
+  ['words using fts5(text, tokenize = "unicode61 tokenchars \'--\'", content = notes)', false],
+  ['words using /* the newer one */ "fts5"(text)', true],
+  ['words using fts5(text /* , content = notes, contentless_delete = 1 */)', true],
+  ['words using fts5(text, "a, content = b")', true],
+])('reads the options of a full-text table as SQLite does: %s', async (definition, hasContent) => {
+  const { client, db, model, warnings } = await guests();
+  db.exec(`create table notes (text); insert into notes values ('private'); create virtual table ${definition}`);
+  if (!hasContent) db.exec("insert into words (words, rank) values ('secure-delete', 1)");
+  const exec = vi.spyOn(db, 'exec');
+  await client.eraseStream('ann', WHY);
+  await model().run(ONCE);
+  expect(warnings).toEqual([]);
+  expect(exec).toHaveBeenCalledWith(expect.stringContaining(hasContent ? "('rebuild')" : "('optimize')"));
+  expect(db.prepare("select rowid from words('private')").all()).toEqual([]);
+});
+
+it('takes no other virtual table for a full-text index', async () => {
+  const { client, db, model, warnings } = await guests();
+  db.exec('create virtual table places using rtree(id, /* not using fts5 */ west, east)');
+  await client.eraseStream('ann', WHY);
+  await model().run(ONCE);
+  expect(warnings).toEqual([]);
 });
 
 it('names the temporary directory if a vacuum finds none', async () => {

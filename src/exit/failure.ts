@@ -79,6 +79,9 @@ const ADDRESS_ERRORS: Readonly<Record<string, string>> = {
   EAI_AGAIN: 'cannot be resolved at the moment',
 };
 
+/** SQLITE_IOERR, SQLITE_FULL and SQLITE_CANTOPEN. */
+const SQLITE_FILE_CODES = [10, 13, 14];
+
 /** Returns the message and the exit code for any error. */
 export function describeFailure(error: unknown): Failure {
   if (error instanceof SettingsError) {
@@ -88,7 +91,9 @@ export function describeFailure(error: unknown): Failure {
   if (error instanceof PlatformError) return { lines: [error.message], exitCode: EXIT.failed };
   if (error instanceof StoreError) return storeFailure(error as StoreError);
   if (!(error instanceof Error)) return { lines: [`unexpected error: ${String(error)}`], exitCode: EXIT.internal };
-  const { code } = error as { code?: unknown };
+  const { code, errcode = 0 } = error as { code?: unknown; errcode?: number };
+  // Only the errors of `lib/scratch.ts` get here. Whoever opens a named database explains its own.
+  if (code === 'ERR_SQLITE_ERROR' && SQLITE_FILE_CODES.includes(errcode % 256)) return scratchFailure(error);
   const known = typeof code === 'string' ? CLIENT_EXIT_CODES[code] : undefined;
   if (known !== undefined) return { lines: [error.message], exitCode: known };
   // An error of the SDK that this version does not know, for example because the server lacks a
@@ -106,6 +111,11 @@ export function listenFailure(error: unknown, what: string, host: string, port: 
   const reason = typeof code === 'string' ? ADDRESS_ERRORS[code] : undefined;
   if (reason === undefined) return error;
   return new CommandFailure(`${what}: ${printHostPort({ host, port })} ${reason}`, EXIT.address, { cause: error });
+}
+
+function scratchFailure({ message }: Error): Failure {
+  const advice = 'make room there, or set SQLITE_TMPDIR to another directory (default: TMPDIR, or else /var/tmp)';
+  return { lines: [`cannot keep working data in the temporary directory: ${message}; ${advice}`], exitCode: EXIT.disk };
 }
 
 function storeFailure(error: StoreError): Failure {

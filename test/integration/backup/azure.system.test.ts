@@ -102,19 +102,30 @@ describe('an erasure', () => {
     return warnings.join();
   }
 
-  it('removes snapshots too, and warns of soft delete', async () => {
+  it('removes snapshots too, and needs only the token of a container to find no old copies', async () => {
     expect(await warningsWith(AZURE_ENVIRONMENT)).toBe('');
-    await azurite.service.setProperties({ deleteRetentionPolicy: { enabled: true, days: 7 } });
-    onTestFinished(async () => {
-      await azurite.service.setProperties({ deleteRetentionPolicy: { enabled: false } });
-    });
-    expect(await warningsWith(AZURE_ENVIRONMENT)).toContain('has soft delete for 7 days');
+    expect(await warningsWith(await sas('rwdl'))).toBe('');
   });
 
-  it('warns of versions, and of what the token of a container cannot see', async () => {
-    const version = page('<Blob><Name>a</Name><VersionId>2026-01-01T00:00:00Z</VersionId><Properties/></Blob>');
-    proxy.fault = (_, path) => (path.includes('include=versions') ? version : null);
-    expect(await warningsWith(await sas('rwdl'))).toMatch(/cannot tell .* soft delete.*the blobs have versions/);
+  // The emulator keeps neither deleted blobs nor versions, and its soft delete is off.
+  it.each([
+    ['deleted', '<Deleted>true</Deleted>', /^soft delete/],
+    ['snapshots', '<Deleted>true</Deleted><Snapshot>2026-01-01T00:00:00Z</Snapshot>', /^soft delete/],
+    ['versions', '<VersionId>2026-01-01T00:00:00Z</VersionId>', /^the blobs have versions/],
+    ['deleted', '<Deleted>true</Deleted><VersionId>2026-01-01T00:00:00Z</VersionId>', /soft delete.*have versions/],
+  ])('warns of what a later page of a listing with %s has: %s', async (include, facts, warning) => {
+    const last = page(`<Blob><Name>a</Name>${facts}<Properties/></Blob>`);
+    proxy.fault = (_, path) => {
+      if (!new RegExp(`include=[^&]*${include}`).test(path)) return null;
+      return path.includes('marker=') ? last : page('', 'next');
+    };
+    expect(await warningsWith(AZURE_ENVIRONMENT)).toMatch(warning);
+  });
+
+  it('warns if it cannot look for old copies', async () => {
+    const refusal: ScriptedAnswer = [400, '<Error><Message>not here</Message></Error>', 'InvalidQueryParameterValue'];
+    proxy.fault = (_, path) => (path.includes('include=') ? refusal : null);
+    expect(await warningsWith(AZURE_ENVIRONMENT)).toMatch(/^cannot tell .* soft delete or versioning .*not here/);
   });
 });
 

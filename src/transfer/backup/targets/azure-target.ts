@@ -5,7 +5,6 @@
 import { hash } from 'node:crypto';
 import type { Agent } from 'node:http';
 import type { ContainerClient } from '@azure/storage-blob';
-import { counted } from '../../../lib/text/quantities.ts';
 import { BackupError } from '../backup-error.ts';
 import { azureAccount } from './azure-account.ts';
 import type { AzureAccount } from './azure-account.ts';
@@ -26,8 +25,7 @@ export function azureTarget(place: AzureLocation, options: TargetOptions): Backu
   const { prefix } = place;
   const account = azureAccount(place, options.environment);
   const { agent, through } = agentFor(account.endpoint, options.environment);
-  const service = connect(place.account, account, agent, options);
-  const container = service.getContainerClient(place.container);
+  const container = connect(place.account, account, agent, options).getContainerClient(place.container);
   const ask = azureRequests(urlOf(place) + through, account.source, options);
   return {
     url: urlOf(place),
@@ -45,7 +43,7 @@ export function azureTarget(place: AzureLocation, options: TargetOptions): Backu
     },
     remove: (path) => ask(`remove ${path} from`, 0, (signal) => remove(container, prefix + path, signal)),
     sweep: () => Promise.resolve(),
-    oldVersions: () => oldVersions(place, service, ask),
+    oldVersions: () => oldVersions(place, container, ask),
     close: () => agent.destroy(),
   };
 }
@@ -145,31 +143,25 @@ async function list(container: ContainerClient, ask: Ask, prefix: string): Promi
   return { files, folders: [...folders] };
 }
 
-/** Only Azure's management API tells whether versioning is on, but a listing shows its versions. */
-async function oldVersions(place: AzureLocation, service: BlobServiceClient, ask: Ask): Promise<string | null> {
-  const { account, container, prefix } = place;
-  const softDelete = async (): Promise<string | null> => {
-    const settings = await ask('read the settings of', 0, (abortSignal) => service.getProperties({ abortSignal }));
-    const { enabled = false, days = 0 } = settings.deleteRetentionPolicy ?? {};
-    return enabled ? `the account ${account} has soft delete for ${counted(days, 'day')}` : null;
-  };
-  const versions = async (): Promise<string | null> => {
-    const client = service.getContainerClient(container);
-    const pages = pagesOf(ask, (abortSignal) => client.listBlobsFlat({ prefix, includeVersions: true, abortSignal }));
-    for await (const { segment } of pages) {
-      if (segment.blobItems.some(({ versionId }) => versionId !== undefined)) return 'the blobs have versions';
+/**
+ * Looks for the old copies themselves. The account's settings need more rights, and do not tell:
+ * deleted blobs stay recoverable after soft delete is turned off.
+ */
+async function oldVersions(place: AzureLocation, container: ContainerClient, ask: Ask): Promise<string | null> {
+  // Soft delete keeps an overwritten blob as a deleted snapshot.
+  const options = { prefix: place.prefix, includeDeleted: true, includeSnapshots: true, includeVersions: true };
+  try {
+    for await (const page of pagesOf(ask, (abortSignal) => container.listBlobsFlat({ ...options, abortSignal }))) {
+      const blobs = page.segment.blobItems;
+      const found: string[] = [];
+      if (blobs.some(({ deleted }) => deleted)) found.push('soft delete keeps removed blobs, even if it is off now');
+      if (blobs.some(({ versionId }) => versionId !== undefined)) found.push('the blobs have versions');
+      if (found.length > 0) return `${found.join(', and ')}: in the account ${place.account}, ${OLD_VERSIONS}`;
     }
     return null;
-  };
-  const warnings = Object.entries({ 'soft delete': softDelete, versioning: versions }).map(async ([what, find]) => {
-    try {
-      const found = await find();
-      return found === null ? [] : `${found}: ${OLD_VERSIONS}`;
-    } catch (error) {
-      if (!(error instanceof BackupError)) throw error;
-      const why = error.code === 'PERMISSION_DENIED' ? 'the credentials may not see that' : error.message;
-      return `cannot tell whether the account ${account} has ${what} (${why}); if so, ${OLD_VERSIONS}`;
-    }
-  });
-  return (await Promise.all(warnings)).flat().join('; ') || null;
+  } catch (error) {
+    if (!(error instanceof BackupError)) throw error;
+    const question = `whether the account ${place.account} has soft delete or versioning`;
+    return `cannot tell ${question} (${error.message}); if so, ${OLD_VERSIONS}`;
+  }
 }

@@ -43,8 +43,6 @@ jobs:
       - name: Publish both packages, unless npm has them already
         env:
           PUBLISH_TO_NPM: ${{ vars.PUBLISH_TO_NPM }}
-          # npm can trust a workflow only for a package that exists, so the first release needs a token.
-          NPM_TOKEN: ${{ secrets.NPM_TOKEN }}
           # npm refuses the provenance of a private repository.
           PROVENANCE: ${{ !github.event.repository.private }}
         run: |
@@ -54,8 +52,6 @@ jobs:
           fi
           sha256sum --check SHA256SUMS
           version=${GITHUB_REF_NAME#v}
-          registry=$(npm config get registry)
-          [[ -z $NPM_TOKEN ]] || npm config set "${registry#*:}:_authToken=\${NPM_TOKEN}"
           # Prints nothing if the package or the version is unknown, and fails for any other error.
           view() { npm view --prefer-online "$@" 2>error.log || grep --quiet E404 error.log || ! cat error.log >&2; }
           for name in graveyar-client graveyar_db; do

@@ -29,10 +29,9 @@ const shell = {
 const workflow = parse(readText('.github/workflows/publish.yml')) as { jobs: { npm: { steps: { run: string }[] } } };
 const release = join(home, 'release');
 let registry: Daemon;
-let token = '';
 
 function publish(variables: Record<string, string> = {}, folder = release): Promise<string> {
-  const given = { GITHUB_REF_NAME: `v${BUILD.version}`, PUBLISH_TO_NPM: 'true', NPM_TOKEN: token, PROVENANCE: 'false' };
+  const given = { GITHUB_REF_NAME: `v${BUILD.version}`, PUBLISH_TO_NPM: 'true', PROVENANCE: 'false' };
   return run(folder, { ...shell, ...given, ...variables }, 'bash', '-ec', workflow.jobs.npm.steps.at(-1)?.run ?? '');
 }
 
@@ -62,13 +61,15 @@ beforeAll(async () => {
   await registry.start(() => Promise.resolve(registry.logTail().includes('http address')));
   const [body, headers] = ['{"name":"test","password":"made-up"}', { 'content-type': 'application/json' }];
   const user = await fetch(`http://${address}/-/user/org.couchdb.user:test`, { method: 'PUT', body, headers });
-  ({ token } = (await user.json()) as { token: string });
+  const { token } = (await user.json()) as { token: string };
+  // This stands in for the token that npm gives a trusted publisher.
+  writeFileSync(shell.npm_config_userconfig, `//${address}/:_authToken=${token}\n`);
 }, 1_200_000);
 afterAll(() => registry.stop().then(remove));
 
 it('publishes nothing until that is set up, and then the very files, once', async () => {
   expect(await publish({ PUBLISH_TO_NPM: '' })).toMatch(/^::notice::/);
-  await expect(publish({ NPM_TOKEN: '' })).rejects.toThrow('ENEEDAUTH');
+  await expect(publish({ npm_config_userconfig: join(home, 'nobody') })).rejects.toThrow('ENEEDAUTH');
   expect(await publish()).toContain(`+ graveyar_db@${BUILD.version}`);
   expect((await publish()).match(/already/g)).toHaveLength(2);
   for (const name of NAMES) {

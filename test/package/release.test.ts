@@ -64,6 +64,10 @@ it('is refused before the build if a flag is wrong, Helm is missing, or the vers
   await expect(release(dirname(await helmProgram()))).rejects.toThrow('the version is not 9.0.0 in charts/');
 });
 
+it('publishes without a stored token, which npm accepts only with a second factor', () => {
+  expect(readFileSync(join(ROOT, '.github/workflows/publish.yml'), 'utf8')).not.toContain('secrets.');
+});
+
 it('has workflows that actionlint accepts', async () => {
   const workflows = join(ROOT, '.github/workflows');
   const actionlint = join(await condaPrograms('actionlint'), 'actionlint');

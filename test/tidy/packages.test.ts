@@ -5,7 +5,11 @@ import { describe, expect, it } from 'vitest';
 import { OPTIONAL_PEERS } from '../../src/build/client-package/entry-points.ts';
 import { isProjectFile, operatorSources, productSources, ROOT, sources } from './sources.ts';
 
-const manifest = JSON.parse(readFileSync(`${ROOT}/package.json`, 'utf8')) as Record<string, Record<string, string>>;
+type Manifest = Record<string, Record<string, string>>;
+
+const manifestIn = (folder: string): Manifest =>
+  JSON.parse(readFileSync(`${ROOT}/${folder}/package.json`, 'utf8')) as Manifest;
+const manifest = manifestIn('.');
 const allPackages = { ...manifest['dependencies'], ...manifest['devDependencies'] };
 /** Files that run only in a checkout, or are bundled. */
 const NEVER_INSTALLED = /^(test\/|src\/build\/|src\/web\/(page\/|build-page\.ts))/;
@@ -36,7 +40,12 @@ describe('packages', () => {
   });
 
   it('are pinned to exact versions', () => {
-    expect(Object.entries(allPackages).filter(([, version]) => !/^\d+\.\d+\.\d+$/.test(version))).toEqual([]);
+    const versions = Object.entries(allPackages).flatMap(([name, version]) =>
+      version.startsWith('file:')
+        ? Object.entries(manifestIn(version.slice('file:'.length))['optionalDependencies'] ?? {})
+        : [[name, version] as const],
+    );
+    expect(versions.filter(([, version]) => !/^\d+\.\d+\.\d+$/.test(version))).toEqual([]);
   });
 });
 

@@ -13,7 +13,7 @@ import { startServerProcess } from '../support/processes/server-process.ts';
 import type { ServerProcess } from '../support/processes/server-process.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { ROOT } from '../tooling/source-tree.ts';
-import { makeSources, run, userShell, VERSIONS } from './sources.ts';
+import { makeSources, npm12Shell, run, userShell, VERSIONS } from './sources.ts';
 import type { Environment } from './sources.ts';
 
 const [OLDEST, MIDDLE, NEWEST] = VERSIONS;
@@ -49,10 +49,16 @@ let servers = 0;
 const shellWith = (version: string): Environment => userShell(version, scratch.path);
 
 /** Installs into a new folder, and returns the path of the command. */
-async function install(name: string, source: string, place: 'local' | 'global', env: Environment): Promise<string> {
+async function install(
+  name: string,
+  source: string,
+  place: 'local' | 'global',
+  env: Environment,
+  ...more: string[]
+): Promise<string> {
   const folder = join(scratch.path, name);
   mkdirSync(folder);
-  const flags = ['--prefix', folder];
+  const flags = ['--prefix', folder, ...more];
   if (place === 'global') flags.push('--global');
   // This turns a warning about the version of Node into an error. An install from git is exempt,
   // because it first installs the tools of the build.
@@ -219,6 +225,29 @@ it.each(OTHER_INSTALLS)('installed from %s (%s), the command works on Node %s', 
   const env = shellWith(version);
   const main = await install(`${source}-${place}`, sources[source], place, env);
   await appendAndRead(main, env, await serve(main, env));
+});
+
+describe('npm 12', () => {
+  it('packs and installs both packages, which work together', async () => {
+    const env = await npm12Shell(scratch.path);
+    const folder = join(scratch.path, 'npm-12');
+    mkdirSync(folder);
+    expect(await run(folder, env, 'npm', '--version')).toMatch(/^12\./);
+    await run(sources.checkout, env, 'npm', 'pack', '--pack-destination', folder);
+    await run(sources.checkout, env, 'npm', 'pack', './dist/client', '--pack-destination', folder);
+    const tarballs = ['graveyar_db', 'graveyar-client'].map((name) => `./${name}-${BUILD.version}.tgz`);
+    await run(folder, env, 'npm', 'install', '--prefix', folder, ...tarballs);
+    const server = await serve(join(folder, 'node_modules/.bin/graveyar'), env);
+    writeFileSync(join(folder, 'main.mjs'), APPLICATION.replace('graveyar_db', 'graveyar-client'));
+    expect(await run(folder, env, 'node', 'main.mjs', server.address)).toBe(`${NEWEST}\nadded\n`);
+  });
+
+  it("installs the server from git, with the manual's flag", async () => {
+    const env = await npm12Shell(scratch.path);
+    const [flag = ''] = /--allow-git=\w+/.exec(readFileSync(join(ROOT, 'docs/start.md'), 'utf8')) ?? [];
+    const main = await install('git-npm-12', sources.git, 'global', env, flag);
+    await appendAndRead(main, env, await serve(main, env));
+  });
 });
 
 it.each(['ci', 'install'])('npm %s in a checkout builds nothing', async (npmCommand) => {

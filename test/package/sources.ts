@@ -12,6 +12,7 @@ import { BUILD } from '../../src/lib/build-info.ts';
 import { cleanEnvironment } from '../support/processes/server-process.ts';
 import { helmProgram } from '../tooling/kubernetes/binaries.ts';
 import { cacheDirectory, createOnce } from '../tooling/kubernetes/go-programs.ts';
+import { npmProgram } from '../tooling/npm-programs.ts';
 import { listFiles, ROOT } from '../tooling/source-tree.ts';
 
 /** The versions of Node that the packages support. */
@@ -41,6 +42,12 @@ export function userShell(version: string, scratch: string): Environment {
   // With `prefer-offline`, npm would mix cached and fresh lists of versions. A fresh package can
   // then need a version that the cached list of its dependency lacks.
   return { ...Object.fromEntries(inherited), ...own, npm_config_audit: 'false' };
+}
+
+/** The same on the newest Node, with npm 12 in place of the npm 11 that Node 24 brings. */
+export async function npm12Shell(scratch: string): Promise<Environment> {
+  const shell = userShell(process.versions.node, scratch);
+  return { ...shell, PATH: [join(await npmProgram('npm'), '../.bin'), shell['PATH']].join(delimiter) };
 }
 
 /** What a release is made from. It has nothing of `test`. */
@@ -87,8 +94,11 @@ export async function releaseFiles(): Promise<ReleaseFiles> {
   };
 }
 
-/** Returns the server's tarball, and a repository in `scratch`, as arguments of `npm install`. */
-export async function makeSources(scratch: string, env: Environment): Promise<{ tarball: string; git: string }> {
+/** The server's tarball and a repository, as `npm install` takes them, and the latter's path. */
+type Sources = Readonly<Record<'tarball' | 'git' | 'checkout', string>>;
+
+/** Makes the repository in `scratch`. */
+export async function makeSources(scratch: string, env: Environment): Promise<Sources> {
   const { server: tarball, dist } = await releaseFiles();
   const checkout = join(scratch, 'checkout');
   copySources(checkout);
@@ -106,5 +116,5 @@ export async function makeSources(scratch: string, env: Environment): Promise<{ 
   for (const args of [['init'], ['add', '--all'], [...author, 'commit', '--quiet', '--message', 'test']]) {
     await run(checkout, env, 'git', ...args);
   }
-  return { tarball, git: `git+file://${checkout}` };
+  return { tarball, git: `git+file://${checkout}`, checkout };
 }

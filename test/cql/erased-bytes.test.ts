@@ -1,5 +1,5 @@
 // Erases events on a real database, and searches all its rows. If the test has started the
-// database, it follows docs/applications/deleting.md, and searches all files too. The keyspace is
+// database, it follows docs/operating/cql.md, and searches all files too. The keyspace is
 // of the release 0e67bb42, whose server runs at first.
 import { randomBytes } from 'node:crypto';
 import { expect, it, onTestFinished } from 'vitest';

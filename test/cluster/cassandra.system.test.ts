@@ -138,7 +138,7 @@ describe('graveyar cql check', () => {
 
 readContract('Cassandra', () => leaderAndFollower(databaseTables(session, randomUUID())));
 readContract('Cassandra, read like ScyllaDB', () => {
-  const likeScylla = Object.assign(session.withOwnQueues(), { canDescend: () => Promise.resolve(false) });
+  const likeScylla = Object.assign(session.withOwnQueues(), { mergesSoundly: () => Promise.resolve(false) });
   return leaderAndFollower(databaseTables(likeScylla, randomUUID()));
 });
 

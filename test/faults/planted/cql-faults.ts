@@ -157,8 +157,8 @@ export const CQL_FAULTS: readonly PlantedFault[] = [
   {
     name: 'scylla-descends-at-majority',
     mistake: 'a majority of ScyllaDB is asked for rows in descending order',
-    find: 'range.reverse && !(await session.canDescend())',
-    replace: 'false',
+    find: 'if (range.reverse) return readLastRows(session, range);',
+    replace: 'if (range.reverse) return readInOrder(session, queryOf(range));',
     caughtBy: { file: 'integration/cql/differing-replicas.test.ts', test: 'random reads backwards' },
   },
   {

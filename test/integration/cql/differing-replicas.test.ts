@@ -1,6 +1,7 @@
 // Reads are right on a ScyllaDB whose replicas differ. The fixtures have answers of a real one.
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
+import { PAGE_ROWS_MAX } from '../../../src/storage/cql/driver/cql-connection.ts';
 import { databaseMailbox } from '../../../src/storage/cql/driver/database-mailbox.ts';
 import { databaseTables } from '../../../src/storage/cql/driver/database-tables.ts';
 import { liveKeys, readReplicas } from '../../support/cql/differing-replicas.ts';
@@ -25,6 +26,10 @@ const replicaOf = (rows: number[] = [], deleted: [number, number][] = []): Repli
   rows: new Set(rows),
   deleted: new Set(deleted),
 });
+/** The first replica has missed the deletion of all its rows. */
+const missedDeletion = (kept: number) => [replicaOf(upTo(kept)), replicaOf([], [[0, kept - 1]])];
+/** Moreover, the second replica has missed the next row. */
+const missedInTurn = (kept: number) => [replicaOf(upTo(kept + 1)), replicaOf([], [[0, kept - 1]])];
 
 const scylla = new ModelledScylla();
 const session = await scylla.connect();
@@ -60,6 +65,23 @@ describe('the model', () => {
       return read(-1, 3);
     });
     expect(answers).toEqual(nextPage.answers.map(({ pages }) => pages));
+  });
+
+  const ascending = { selects: () => true, descends: false, pageItems: Infinity };
+
+  it('takes the static row for the one row that was asked for, as ScyllaDB did', () => {
+    const read = (limit: number) => readReplicas(missedInTurn(2), { ...ascending, limit, hasStaticRow: true });
+    expect(read(1)).toEqual({ keys: [] });
+    expect(read(2)).toEqual({ keys: [], after: 1 });
+  });
+
+  it.each([
+    [30, 15],
+    [100, 85],
+  ])('passes %i deleted rows in %i extra rounds, as ScyllaDB did', (kept, expected) => {
+    let rounds = 0;
+    readReplicas(missedDeletion(kept), { ...ascending, limit: 16, onExtraRound: () => (rounds += 1) });
+    expect(rounds).toBe(expected);
   });
 });
 
@@ -135,4 +157,36 @@ it.each([
   expect(await log.positions(0, { from: 0, to: 3000, limit: 1, reverse: true })).toEqual([last]);
   expect(Math.max(...scylla.answers)).toBeLessThanOrEqual(101);
   expect(scylla.answers.length).toBeLessThan(answers);
+});
+
+it.each([1, 2, 16])(
+  'finds a row of the log behind 300 rows that one replica has kept, with limit %i',
+  async (limit) => {
+    Object.assign(scylla, { majority: () => missedInTurn(300), pageItems: Infinity, extraRounds: 0 });
+    expect(await log.positions(0, { from: 0, to: 400, limit, reverse: false })).toEqual([300]);
+    expect(scylla.extraRounds).toBeLessThan(50);
+  },
+);
+
+describe.each(['forwards', 'backwards'])('a scan %s', (direction) => {
+  it.each([
+    [300, 'stale'],
+    [300, 'current'],
+    [PAGE_ROWS_MAX + 300, 'current'],
+  ])('passes %i deleted rows in few rounds if the nearest replica is %s', async (kept, nearest) => {
+    const majority = () => (nearest === 'stale' ? missedDeletion(kept) : missedDeletion(kept).reverse());
+    Object.assign(scylla, { majority, pageItems: Infinity, extraRounds: 0, answers: [] });
+    const scan = { limit: 16, reverse: direction === 'backwards', keysOnly: false };
+    expect(await state.scan({ part: rowKey(0), gte: rowKey(0), lt: null }, scan)).toEqual([]);
+    expect(scylla.extraRounds).toBeLessThan(50);
+    expect(scylla.answers.length).toBeLessThan(5);
+  });
+
+  it('gets no more rows than it needs from replicas that agree', async () => {
+    const majority = () => [replicaOf(upTo(3000)), replicaOf(upTo(3000))];
+    Object.assign(scylla, { majority, pageItems: Infinity, answers: [] });
+    const scan = { limit: 16, reverse: direction === 'backwards', keysOnly: false };
+    await state.scan({ part: rowKey(0), gte: rowKey(0), lt: null }, scan);
+    expect(scylla.answers).toEqual([16]);
+  });
 });

@@ -1,7 +1,7 @@
 /**
- * A model of how ScyllaDB reads one partition whose replicas differ, with its two faults. It gives
- * the answers that ScyllaDB 6.2.3 gave in `integration/cql/fixtures`. Keys are small numbers, and a
- * deletion is newer than every row.
+ * A model of how ScyllaDB reads one partition whose replicas differ, with its four faults. It gives
+ * the answers that ScyllaDB 6.2.3 gave in `integration/cql/fixtures`, and takes the rounds that
+ * 2025.1.14 took. Keys are small numbers, and a deletion is newer than every row.
  */
 import { nth } from '../nth.ts';
 
@@ -17,6 +17,9 @@ export interface ModelQuery {
   readonly limit: number;
   /** A replica ends its page after this many rows and tombstones. Null: paging is off. */
   readonly pageItems: number | null;
+  readonly hasStaticRow?: boolean;
+  /** Called whenever the coordinator asks the replicas again. */
+  readonly onExtraRound?: () => void;
 }
 
 export interface ModelPage {
@@ -48,9 +51,11 @@ export function readReplicas(replicas: readonly Replica[], query: ModelQuery): M
   const stopped = replies.filter(({ last }) => last !== undefined);
   // The first fault: in a descending read, it cuts the merged rows at the wrong end.
   const highest = Math.min(...stopped.flatMap(({ rows }) => (descends ? [...rows].slice(0, 1) : [])));
-  if (pageItems === null) {
+  // An empty page is sent only if a live row was cut off, or the static row counts as live.
+  const isDead = merged.length === 0 && query.hasStaticRow !== true && stopped.some(({ rows }) => rows.size > 0);
+  if (pageItems === null || isDead) {
     if (merged.some((key) => key > highest)) throw Object.assign(new Error('read timeout'), { code: 0x1200 });
-    return { keys: inOrder(liveKeys(replicas).filter(selects)).slice(0, limit) };
+    return { keys: descends ? inOrder(liveKeys(replicas).filter(selects)).slice(0, limit) : inRounds(replicas, query) };
   }
   for (const { rows, deleted } of replicas) {
     for (const key of merged) rows.add(key);
@@ -64,6 +69,21 @@ export function readReplicas(replicas: readonly Replica[], query: ModelQuery): M
   // The second fault: a shortened page keeps the deleted ranges behind its end, and goes on there.
   const ranges = replies.flatMap(({ deleted }) => [...deleted]).filter(([from, to]) => from < to);
   return { keys, after: Math.max(end, ...ranges.map(([, to]) => to)) };
+}
+
+/** Asks the replicas for more and more rows, until an ascending answer is complete. */
+function inRounds(replicas: readonly Replica[], query: ModelQuery): number[] {
+  const { limit, hasStaticRow = false, onExtraRound } = query;
+  for (let asked = limit; ; onExtraRound?.()) {
+    const replies = replicas.map((replica) => replyOf(replica, { ...query, limit: asked }, Infinity));
+    const end = Math.min(...replies.flatMap(({ last }) => last ?? []));
+    const keys = liveKeys(replies).slice(0, limit);
+    // The third fault: the static row counts as a row if no other is live.
+    const live = Math.max(liveKeys(replies).length, Number(hasStaticRow));
+    if (end === Infinity || (live >= limit && keys.every((key) => key <= end))) return keys;
+    // The fourth fault: without a live row, each round asks for only one more row.
+    asked = live === 0 ? asked + 1 : Math.max(asked, Math.floor(asked ** 2 / live)) + 1;
+  }
 }
 
 function replyOf(replica: Replica, { selects, descends, limit }: ModelQuery, pageItems: number): Reply {

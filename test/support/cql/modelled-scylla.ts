@@ -1,6 +1,6 @@
 /**
  * Puts the model of `differing-replicas.ts` behind our real connection, in place of the driver's
- * network. Every table has the same one partition.
+ * network. Every table has the same one partition, which has a static row in the table `log`.
  */
 import { Client, types } from 'cassandra-driver';
 import type { QueryOptions } from 'cassandra-driver';
@@ -22,6 +22,8 @@ export class ModelledScylla {
   pageItems = Infinity;
   /** The number of rows in each answer of a majority. */
   readonly answers: number[] = [];
+  /** How often a coordinator has asked the replicas again. */
+  extraRounds = 0;
 
   /** From now on, all connections of the process reach this model. */
   connect(): Promise<CqlConnection> {
@@ -50,6 +52,8 @@ export class ModelledScylla {
       descends,
       limit: left,
       pageItems: fetchSize === 0 || query.includes('id = ?') ? null : Math.min(fetchSize, this.pageItems),
+      hasStaticRow: query.includes('FROM log'),
+      onExtraRound: () => (this.extraRounds += 1),
     });
     if (!isOne) this.answers.push(page.keys.length);
     const next = page.after === undefined ? null : `${page.after} ${left - page.keys.length}`;

@@ -6,8 +6,8 @@ import { registerHooks } from 'node:module';
 
 const CONNECTION = new URL('../../../src/storage/cql/driver/cql-connection.ts', import.meta.url).href;
 const CHANGE = `
-  if (!('canDescend' in CqlConnection.prototype)) throw new Error('read-like-scylla.ts is out of date');
-  CqlConnection.prototype.canDescend = () => Promise.resolve(false);`;
+  if (!('mergesSoundly' in CqlConnection.prototype)) throw new Error('read-like-scylla.ts is out of date');
+  CqlConnection.prototype.mergesSoundly = () => Promise.resolve(false);`;
 
 registerHooks({
   load(url, context, next) {

@@ -83,7 +83,7 @@ export class CqlConnection {
     write: new ConcurrencyLimit(STATEMENTS_AT_ONCE),
     swap: new ConcurrencyLimit(STATEMENTS_AT_ONCE),
   };
-  #canDescend: boolean | undefined;
+  #mergesSoundly: boolean | undefined;
 
   private constructor(client: Client, options: CqlConnectionOptions, failed: FailedNodes) {
     this.#failed = failed;
@@ -127,18 +127,21 @@ export class CqlConnection {
     return (await this.#run('read', () => this.#client.execute(query, params, options))).rows ?? [];
   }
 
-  /** The first page of a query. The rows of one replica may be out of date. */
-  async readPage({ query, params }: Statement, asksOneReplica = false): Promise<RowPage> {
+  /**
+   * The first page of a query, of at most `fetchSize` rows; 0 turns paging off. The rows of one
+   * replica may be out of date.
+   */
+  async readPage({ query, params }: Statement, fetchSize: number, asksOneReplica = false): Promise<RowPage> {
     const { one, localOne } = types.consistencies;
     const replicas = asksOneReplica ? { consistency: this.consistency === 'quorum' ? one : localOne } : {};
-    const options = { prepare: true, isIdempotent: true, fetchSize: PAGE_ROWS_MAX, ...replicas };
+    const options = { prepare: true, isIdempotent: true, fetchSize, ...replicas };
     const { rows = [], pageState } = await this.#run('read', () => this.#client.execute(query, params, options));
     return { rows, isCut: typeof pageState === 'string' };
   }
 
-  /** Whether the database merges differing replicas correctly in a descending read. */
-  async canDescend(): Promise<boolean> {
-    return (this.#canDescend ??= !(await isScylla(this)));
+  /** Whether range reads are right and quick while replicas differ. See `read-range.ts`. */
+  async mergesSoundly(): Promise<boolean> {
+    return (this.#mergesSoundly ??= !(await isScylla(this)));
   }
 
   /** The first page of a query of one partition, after completing its conditional writes. */

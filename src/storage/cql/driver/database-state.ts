@@ -49,7 +49,8 @@ export function databaseState(session: CqlConnection, store: string, layout: Lay
     async scan({ part, gte, lt }, { limit, reverse, keysOnly }) {
       const partition = { query: 'state WHERE store = ? AND part = ?', params: [store, asBuffer(part)] };
       const range = { partition, key: 'row', gte: asBuffer(gte), lt: lt === null ? null : asBuffer(lt) };
-      const rows = await readRange(session, { ...range, columns: keysOnly ? 'row' : 'row, value', limit, reverse });
+      const columns = keysOnly ? 'row' : 'row, value';
+      const rows = await readRange(session, { ...range, columns, limit, reverse, canStall: true });
       return rows.map((row): FoundRow => {
         return { row: bytesIn(row, 'row') ?? EMPTY, value: keysOnly ? EMPTY : (bytesIn(row, 'value') ?? EMPTY) };
       });

@@ -138,6 +138,7 @@ it('init takes enforced tablets, and fails if they have no conditional writes', 
   const { code, stderr } = await scylla.run(...INIT);
   expect(code).toBe(EXIT.failed);
   expect(stderr).toContain('use ScyllaDB 2025.4 or later, or a new keyspace without tablets');
+  expect(stderr).toMatch(/tablets_mode_for_new_keyspaces is not "enforced".*another --cql-keyspace/);
   scylla.hasLwtOnTablets = true;
   expect(await scylla.run(...INIT)).toMatchObject({ code: 0 });
 });

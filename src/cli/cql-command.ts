@@ -31,7 +31,9 @@ export function addCqlCommand(program: Command, terminal: Terminal): void {
     .addHelpText('after', HELP);
   const init = cql
     .command('init')
-    .description('create the tables of a store in a keyspace, and check the database; run it once');
+    .description(
+      'create the tables of a store in a keyspace, and check the database; run it again after the repair that follows a change of replication',
+    );
   addSettings(init);
   init.option(
     '--create-keyspace <replicas>',
@@ -82,16 +84,24 @@ async function initialise(flags: CqlFlags, terminal: Terminal): Promise<void> {
     if (flags.resetConsistency === true) await forgetConsistency(session);
   });
   await write(terminal.stdout, `the keyspace ${cqlKeyspace ?? ''} has the tables of a store\n`);
-  await checkTables(settings, terminal);
+  await checkTables(settings, terminal, true);
 }
 
-async function checkTables(settings: Settings, terminal: Terminal): Promise<void> {
+async function checkTables(settings: Settings, terminal: Terminal, isRepaired = false): Promise<void> {
   const { useDatabase } = await import('../server/connect-database.ts');
   const { checkDatabase } = await import('../storage/cql/driver/check-database.ts');
   const { checkConsistency } = await import('../storage/cql/driver/agreed-consistency.ts');
+  const { acceptReplication, followReplication } = await import('../storage/cql/driver/replication.ts');
   await useDatabase(settings, undefined, async (session) => {
     const { warnings } = await checkDatabase(session, settings.cqlAcceptUnsynced);
     for (const warning of warnings) warningsTo(terminal)(warning);
+    if (isRepaired && (await acceptReplication(session))) {
+      warningsTo(terminal)(
+        'servers now trust the new replicas: if the keyspace is not repaired yet, repair it at once',
+      );
+    }
+    const advice = await followReplication(session);
+    if (advice !== null) warningsTo(terminal)(advice);
     await checkConsistency(session);
   });
   const risk = settings.cqlAcceptUnsynced ? `, but ${UNSYNCED.text}` : '';

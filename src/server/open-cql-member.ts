@@ -10,10 +10,13 @@ import { agreeOnConsistency } from '../storage/cql/driver/agreed-consistency.ts'
 import { checkDatabase } from '../storage/cql/driver/check-database.ts';
 import { databaseMailbox } from '../storage/cql/driver/database-mailbox.ts';
 import { databaseTables } from '../storage/cql/driver/database-tables.ts';
+import { followReplication, recordFirstReplication } from '../storage/cql/driver/replication.ts';
+import { UnfitDatabase } from '../storage/cql/driver/unfit-database.ts';
 import { askWithin } from '../storage/cql/until-answered.ts';
 import { asCommandFailure, connectDatabase } from './connect-database.ts';
 import type { Clock } from '../lib/clock.ts';
 import { randomFraction } from '../lib/random.ts';
+import { keepRepeating } from '../telemetry/keep-trying.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import type { MemoryPlan } from './resources/memory-plan.ts';
 
@@ -26,6 +29,8 @@ export const STORE = 'main';
 const LEASE_TIMEOUTS = 4;
 /** The deadline for the startup checks, as a multiple of the database timeout. */
 const CHECK_TIMEOUTS = 6;
+/** For this long after a change of the replication, a server may still trust a majority. */
+const REPLICATION_MILLIS = 500;
 
 /** The process-wide parts that a node uses. */
 interface NodeContext {
@@ -53,8 +58,14 @@ export async function openCqlMember(
     );
     const { schema, warnings } = await ask(() => checkDatabase(session, settings.cqlAcceptUnsynced));
     for (const warning of warnings) logger.warn(warning);
+    await ask(() => recordFirstReplication(session));
+    await ask(() => followReplication(session));
     await ask(() => agreeOnConsistency(session));
-    const node = await openCqlNode(databaseTables(session, STORE, schema), {
+    const tables = databaseTables(session, STORE, schema);
+    // This copies the record to new replicas, which would otherwise let the store be created again.
+    await ask(() => tables.control.read());
+    const closed = new AbortController();
+    const node = await openCqlNode(tables, {
       name: settings.name,
       clientAddress: clientAddressOf(settings),
       clock,
@@ -63,7 +74,16 @@ export async function openCqlMember(
       leaseMillis: LEASE_TIMEOUTS * settings.electionTimeout,
       answerMillis: 2 * settings.cqlTimeout,
       removal,
-      disconnect: () => session.close(),
+      disconnect: () => {
+        closed.abort();
+        return session.close();
+      },
+    });
+    const own = session.withOwnQueues();
+    const task = "confirm the keyspace's replication";
+    void keepRepeating({ task, clock, logger, signal: closed.signal, pauseMillis: REPLICATION_MILLIS }, async () => {
+      const advice = await followReplication(own);
+      if (advice !== null) throw new UnfitDatabase(advice);
     });
     // The lineage keeps the entries of a former store out of the store that replaces it.
     const partition = `${STORE}/audit/${node.admin.status().lineage}`;

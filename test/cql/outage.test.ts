@@ -1,7 +1,6 @@
 // Three replicas, of which one misses writes for good. With TEST_CQL, the shell commands
 // TEST_CQL_STOP and TEST_CQL_START take a node away and bring it back, and wait for that.
-// Otherwise the test starts three Cassandra nodes, and also clears their files after a change of
-// the ring.
+// Otherwise the test starts three Cassandra nodes, and also changes the number of replicas.
 import { exec } from 'node:child_process';
 import { randomBytes, randomUUID } from 'node:crypto';
 import { join } from 'node:path';
@@ -15,7 +14,7 @@ import { filesWith, marker } from '../support/cql/file-markers.ts';
 import { graveyar, serve } from '../support/cql/keyspace-servers.ts';
 import { GIVEN_DATABASE, TestDatabase } from '../support/cql/test-database.ts';
 import { nth } from '../support/nth.ts';
-import { MAIN } from '../support/processes/server-process.ts';
+import { MAIN, runGraveyar } from '../support/processes/server-process.ts';
 import { TEST_SEED } from '../support/runs.ts';
 import { SeededRandom } from '../support/seeded-random.ts';
 
@@ -77,6 +76,39 @@ it(`reads rightly after a node has missed appends and deletions (TEST_SEED=${TES
 });
 
 if (isOwn) {
+  it.each([[[2, 3]], [[3]]])('hides no event while one replica is raised in the steps %j', LONG, async (steps) => {
+    const { name, flags, url } = await database.unusedKeyspace();
+    await graveyar(MAIN, 'cql', 'init', '--create-keyspace', '1', ...flags);
+    const session = await database.connect(name);
+    const warnings = async () =>
+      (await runGraveyar(['cql', 'check', ...flags], { timeoutMillis: LONG.timeout })).stderr;
+    const leader = await serve(MAIN, flags);
+    const streams = Array.from({ length: 60 }, (_, n) => `s-${n}`);
+    await Promise.all(streams.map((stream) => leader.client.append(stream, [{ type: 'placed' }])));
+    const readAtNewServer = async (): Promise<string> => {
+      const server = await serve(MAIN, flags);
+      const reads = streams.map(async (stream) => (await server.client.readStream(stream).toArray()).length);
+      expect(await Promise.all(reads)).toEqual(streams.map(() => 1));
+      await server.stop();
+      return JSON.stringify(server.log);
+    };
+    for (const [step, count] of steps.entries()) {
+      const replication = `{'class': 'NetworkTopologyStrategy', '${database.datacenter}': ${count}}`;
+      await session.define(`ALTER KEYSPACE ${name} WITH replication = ${replication}`);
+      const advice = new RegExp(`to {datacenter1: ${count}}.*full repair`);
+      await expect.poll(() => JSON.stringify(leader.log)).toMatch(advice);
+      expect(await readAtNewServer()).toMatch(advice);
+      expect(await warnings()).toMatch(advice);
+      await leader.client.append(`step-${step}`, [{ type: 'placed' }]);
+      for (const node of database.nodes) await node.nodetool('repair', '--full', '-pr', name);
+      await graveyar(MAIN, 'cql', 'init', ...flags);
+      expect(await warnings()).toBe('');
+    }
+    expect(await readAtNewServer()).not.toContain('full repair');
+    await leader.stop();
+    await graveyar(MAIN, 'check', url);
+  });
+
   it('clears the tables of a former replica only with nodetool cleanup', LONG, async () => {
     const { name, flags } = await database.newKeyspace();
     const everywhere = (...words: string[]) => Promise.all(database.nodes.map((node) => node.nodetool(...words, name)));

@@ -24,6 +24,7 @@ import { copyNoteIn } from '../../storage/cql/copy-claim.ts';
 import { withDatabaseAdvice } from '../../storage/cql/database-damage.ts';
 import { agreeOnConsistency, checkConsistency } from '../../storage/cql/driver/agreed-consistency.ts';
 import { checkDatabase, checkTables } from '../../storage/cql/driver/check-database.ts';
+import { followReplication } from '../../storage/cql/driver/replication.ts';
 import { databaseTables } from '../../storage/cql/driver/database-tables.ts';
 import { askWithin } from '../../storage/cql/until-answered.ts';
 import { fillDirectory } from '../../storage/files/directory/fill-directory.ts';
@@ -95,6 +96,7 @@ export function checkPlace(
   return asking(clock, signal, ({ ask }) =>
     useDatabase(settings, undefined, async (session) => {
       const { schema } = await checkTables(session);
+      await followReplication(session);
       await checkConsistency(session);
       return checkKeyspace(databaseTables(session, STORE, schema), ask, session.keyspace, onProgress);
     }),
@@ -137,6 +139,7 @@ async function asking<T>(
 function useTables<T>(settings: Settings, work: (tables: CqlTables) => Promise<T>): Promise<T> {
   return useDatabase(settings, undefined, async (session) => {
     const { schema } = await checkDatabase(session, settings.cqlAcceptUnsynced);
+    await followReplication(session);
     await agreeOnConsistency(session);
     return work(databaseTables(session, STORE, schema));
   });

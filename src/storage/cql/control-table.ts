@@ -67,4 +67,6 @@ export interface CqlTables {
   readonly log: LogTable;
   readonly state: StateTable;
   readonly control: ControlTable;
+  /** Adapts later reads to the keyspace's replication. New replicas can look like lost data. */
+  readonly followReplication?: () => Promise<unknown>;
 }

@@ -25,7 +25,7 @@ declare module 'cassandra-driver' {
 
   namespace types {
     const consistencies: Readonly<
-      Record<'one' | 'localOne' | 'quorum' | 'localQuorum' | 'serial' | 'localSerial', number>
+      Record<'all' | 'one' | 'localOne' | 'quorum' | 'localQuorum' | 'serial' | 'localSerial', number>
     >;
 
     interface ResultSet {

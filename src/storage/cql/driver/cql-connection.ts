@@ -83,6 +83,8 @@ export class CqlConnection {
     write: new ConcurrencyLimit(STATEMENTS_AT_ONCE),
     swap: new ConcurrencyLimit(STATEMENTS_AT_ONCE),
   };
+  /** Shared with the sessions of {@link withOwnQueues}. */
+  #reads = { askAll: false };
   #mergesSoundly: boolean | undefined;
 
   private constructor(client: Client, options: CqlConnectionOptions, failed: FailedNodes) {
@@ -115,7 +117,14 @@ export class CqlConnection {
 
   /** A session on the same connections whose statements do not queue behind those of this one. */
   withOwnQueues(): CqlConnection {
-    return new CqlConnection(this.#client, this.#options, this.#failed);
+    const session = new CqlConnection(this.#client, this.#options, this.#failed);
+    session.#reads = this.#reads;
+    return session;
+  }
+
+  /** While this is on, reads ask all replicas, and a majority only if that fails. */
+  readFromAllReplicas(isOn: boolean): void {
+    this.#reads.askAll = isOn;
   }
 
   /**
@@ -123,19 +132,23 @@ export class CqlConnection {
    * paging off, with which Cassandra would read several partitions one after another.
    */
   async read(query: string, params: readonly unknown[]): Promise<readonly Row[]> {
-    const options = { prepare: true, isIdempotent: true, fetchSize: 0 };
-    return (await this.#run('read', () => this.#client.execute(query, params, options))).rows ?? [];
+    return (await this.#select({ query, params }, { fetchSize: 0 })).rows ?? [];
+  }
+
+  /** Like {@link read}, but asks all replicas before it finds no row, since new ones are empty. */
+  async readExpected(query: string, params: readonly unknown[]): Promise<readonly Row[]> {
+    const rows = await this.read(query, params);
+    return rows.length > 0 ? rows : ((await this.#select({ query, params }, { fetchSize: 0 }, true)).rows ?? []);
   }
 
   /**
    * The first page of a query, of at most `fetchSize` rows; 0 turns paging off. The rows of one
    * replica may be out of date.
    */
-  async readPage({ query, params }: Statement, fetchSize: number, asksOneReplica = false): Promise<RowPage> {
+  async readPage(statement: Statement, fetchSize: number, asksOneReplica = false): Promise<RowPage> {
     const { one, localOne } = types.consistencies;
     const replicas = asksOneReplica ? { consistency: this.consistency === 'quorum' ? one : localOne } : {};
-    const options = { prepare: true, isIdempotent: true, fetchSize, ...replicas };
-    const { rows = [], pageState } = await this.#run('read', () => this.#client.execute(query, params, options));
+    const { rows = [], pageState } = await this.#select(statement, { fetchSize, ...replicas });
     return { rows, isCut: typeof pageState === 'string' };
   }
 
@@ -146,6 +159,8 @@ export class CqlConnection {
 
   /** The first page of a query of one partition, after completing its conditional writes. */
   async readSerial(query: string, params: readonly unknown[]): Promise<readonly Row[]> {
+    // A serial read cannot ask more than a majority. This read copies the rows to new replicas.
+    if (this.#reads.askAll) await this.read(query, params);
     const { serial, localSerial } = types.consistencies;
     const options = { prepare: true, consistency: this.consistency === 'quorum' ? serial : localSerial };
     return (await this.#run('swap', () => this.#client.execute(query, params, options))).rows ?? [];
@@ -198,6 +213,24 @@ export class CqlConnection {
 
   close(): Promise<void> {
     return this.#client.shutdown();
+  }
+
+  async #select(
+    { query, params }: Statement,
+    own: QueryOptions,
+    asksAll = this.#reads.askAll,
+  ): Promise<types.ResultSet> {
+    const options = { prepare: true, isIdempotent: true, ...own };
+    if (asksAll) {
+      const ofAll = { consistency: types.consistencies.all, ...options };
+      try {
+        return await this.#run('read', () => this.#client.execute(query, params, ofAll));
+      } catch (error) {
+        // One failing node must not stop a store whose keyspace may be repaired already.
+        if (!(error instanceof CqlFailure)) throw error;
+      }
+    }
+    return this.#run('read', () => this.#client.execute(query, params, options));
   }
 
   #send(kind: Kind, statements: readonly Statement[], options: QueryOptions): Promise<types.ResultSet> {

@@ -9,6 +9,7 @@ import { numberIn, textIn } from './columns.ts';
 import { databaseLog } from './database-log.ts';
 import { databaseState } from './database-state.ts';
 import { readNodes } from './read-range.ts';
+import { followReplication } from './replication.ts';
 import { INDEXED_VERSION, SCHEMA_VERSION, schemaVersion } from './schema.ts';
 
 /** How long a node is listed after its last beat, in seconds. */
@@ -27,6 +28,7 @@ export function databaseTables(
     state: databaseState(session, store, LAYOUTS[schema]),
     // A busy leader must not lose its lease.
     control: databaseControl(session.withOwnQueues(), store),
+    followReplication: () => followReplication(session),
   };
 }
 
@@ -39,7 +41,7 @@ function databaseControl(session: CqlConnection, store: string): ControlTable {
   return {
     async read() {
       const query = 'SELECT cluster_id, lineage, epoch, claim, leader FROM control WHERE store = ?';
-      const [row] = await session.read(query, [store]);
+      const [row] = await session.readExpected(query, [store]);
       return row === undefined ? null : recordIn(row);
     },
 

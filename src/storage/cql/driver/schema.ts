@@ -92,8 +92,8 @@ export async function createTables(session: CqlConnection): Promise<void> {
 }
 
 /** Returns the schema whose layout the keyspace has. The tables must exist. */
-export async function layoutSchema(session: Pick<CqlConnection, 'read'>): Promise<Layout['schema']> {
-  const rows = await session.read('SELECT version FROM format WHERE id = 1', []);
+export async function layoutSchema(session: Pick<CqlConnection, 'readExpected'>): Promise<Layout['schema']> {
+  const rows = await session.readExpected('SELECT version FROM format WHERE id = 1', []);
   return rows.length === 0 ? OLDEST_VERSION : SCHEMA_VERSION;
 }
 
@@ -101,10 +101,12 @@ export async function layoutSchema(session: Pick<CqlConnection, 'read'>): Promis
  * The version of the tables; null: there are none. Rejects with STORAGE_FORMAT_TOO_NEW, and with
  * UnfitDatabase if they are older.
  */
-export async function schemaVersion(session: Pick<CqlConnection, 'keyspace' | 'read'>): Promise<number | null> {
+export async function schemaVersion(
+  session: Pick<CqlConnection, 'keyspace' | 'read' | 'readExpected'>,
+): Promise<number | null> {
   const query = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ? AND table_name = 'format'";
   if ((await session.read(query, [session.keyspace])).length === 0) return null;
-  const [row] = await session.read('SELECT version FROM format WHERE id = 0', []);
+  const [row] = await session.readExpected('SELECT version FROM format WHERE id = 0', []);
   const found = row === undefined ? null : numberIn(row, 'version');
   if (found === null || (found >= OLDEST_VERSION && found <= INDEXED_VERSION)) return found;
   const { keyspace } = session;

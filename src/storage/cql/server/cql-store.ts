@@ -286,9 +286,13 @@ export class CqlStore extends StateReads<FollowedState> implements Store {
   /** Reads the end of the log. Rejects if the log lacks events that this node has shown. */
   async #readEnd(): Promise<number> {
     const shown = this.appliedEnd;
-    const end = await this.#follower.readEnd();
-    // The record tells whether the keyspace is empty, or has another store.
-    if (end < shown) await this.#verify();
+    let end = await this.#follower.readEnd();
+    if (end < shown) {
+      await this.#parts.ask(async () => this.#parts.tables.followReplication?.());
+      // The record tells whether the keyspace is empty, or has another store.
+      await this.#verify();
+      end = await this.#follower.readEnd();
+    }
     this.#parts.election.history.checkEnd(shown, end);
     return end;
   }

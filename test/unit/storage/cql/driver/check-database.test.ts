@@ -17,6 +17,7 @@ function check(second: Partial<typeof FIT>, acceptsUnsynced = false): Promise<un
     {
       keyspace: 'shop',
       read: (_, [name]) => Promise.resolve(name === 'scylla_local' ? [] : [FORMAT]),
+      readExpected: () => Promise.resolve([FORMAT]),
       readEach: () => Promise.resolve(new Map(Object.entries({ a: FIT, b: { ...FIT, ...second } }))),
       write: () => Promise.resolve(),
       swap: () => Promise.resolve({ applied: false, row: null }),

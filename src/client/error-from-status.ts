@@ -5,6 +5,7 @@
  */
 import { status as Code } from '@grpc/grpc-js';
 import type { ServiceError } from '@grpc/grpc-js';
+import { withReceivedSubcode } from '../domain/subcode.ts';
 import {
   AppendConditionFailedError,
   BeyondEndError,
@@ -38,14 +39,14 @@ const RESOURCE_EXHAUSTED: number = Code.RESOURCE_EXHAUSTED;
 export function errorFromCall(error: unknown): Error {
   if (!isServiceError(error)) return error instanceof Error ? error : new Error(String(error));
   const info = readErrorInfo(statusOf(error.metadata));
-  if (info !== null) return errorFromInfo(info, error.details, { cause: error });
+  if (info !== null) return withReceivedSubcode(errorFromInfo(info, error.details, { cause: error }), info.subcode);
   return errorFromCode(error.code, error.details, { cause: error });
 }
 
 /** The error of a failed append in a session. `status` is a serialized google.rpc.Status. */
 export function errorFromFailure(failure: { code: number; message: string; status: Uint8Array }): Error {
   const info = readErrorInfo(failure.status);
-  if (info !== null) return errorFromInfo(info, failure.message);
+  if (info !== null) return withReceivedSubcode(errorFromInfo(info, failure.message), info.subcode);
   return errorFromCode(failure.code, failure.message);
 }
 

@@ -10,6 +10,7 @@
  * (src/jobs/consumer-groups/state/checkpoint-stream.ts) by hand.
  */
 import type { StoreIdentity } from './store-identity.ts';
+import { withSubcode } from './subcode.ts';
 import { MiB } from '../lib/sizes.ts';
 
 /** The error codes with the types of their details. */
@@ -184,6 +185,11 @@ export function groupNotFound(group: string): StoreError<'GROUP_NOT_FOUND'> {
 /** The error for a second consumer group with the same name. */
 export function groupExists(group: string): StoreError<'GROUP_EXISTS'> {
   return new StoreError('GROUP_EXISTS', `consumer group "${group}" exists already`, { group });
+}
+
+/** Ends the consumers of a group because of this change. They may connect again at once. */
+export function groupChanged(change: string): StoreError<'NOT_SERVING'> {
+  return withSubcode(notServing(`${change}: connect again`), 'GROUP_CHANGED');
 }
 
 /** Appends are refused because of this member's disk. */

@@ -10,6 +10,7 @@ import type { AppendResult, AppendSession, GraveyarClient } from '../client/inde
 import { hasContent } from '../domain/event.ts';
 import type { ProposedEvent } from '../domain/event.ts';
 import { limits } from '../domain/limits.ts';
+import { hasSubcode } from '../domain/subcode.ts';
 import { EXIT } from '../exit/exit-code.ts';
 import { CommandFailure, stopIfInterrupted } from '../exit/failure.ts';
 import { defined } from '../lib/assert.ts';
@@ -187,8 +188,9 @@ export class OrderedWriter<T extends ImportedEvent> {
     } catch (error) {
       if (!(error instanceof InvalidArgumentError)) throw error;
       if (error.field === 'created_at') {
-        // Released servers tell a time that is too old from one that is ahead only in the text.
-        throw error.message.includes('newest') ? new NeedsNewStore(error.message) : new CommandFailure(error.message);
+        throw hasSubcode(error, 'TIME_BEFORE_NEWEST')
+          ? new NeedsNewStore(error.message)
+          : new CommandFailure(error.message);
       }
       if (error.field !== 'appends[0].created_at') throw error;
     }

@@ -10,6 +10,7 @@
  */
 import { status as Code } from '@grpc/grpc-js';
 import type { ErrorCode, ErrorDetails, StoreError } from '../domain/errors.ts';
+import { subcodeOf } from '../domain/subcode.ts';
 import type { ErrorInfo } from './gen/graveyar/v1/errors.ts';
 import { asBuffer } from './request-reader.ts';
 
@@ -242,9 +243,10 @@ export function isShown(error: StoreError): boolean {
 }
 
 /** Converts an error to its message. Only for errors that {@link isShown}. */
-export function toErrorInfo({ code, retryable, details }: StoreError): ErrorInfo {
+export function toErrorInfo(error: StoreError): ErrorInfo {
+  const { code, retryable, details } = error;
   const { write } = TABLE[code] as Mapping<ErrorCode>;
-  return { code, retryable, details: write(details) };
+  return { code, retryable, subcode: subcodeOf(error), details: write(details) };
 }
 
 /** One of the store's errors, as received. */

@@ -3,6 +3,7 @@
  * after its users. A problem with one resource does not stop the other resources.
  */
 import { DeadlineExceededError, GraveyarError, InvalidArgumentError } from '../../../src/client/errors.ts';
+import { hasSubcode } from '../../../src/domain/subcode.ts';
 import { defined } from '../../../src/lib/assert.ts';
 import type { Clock } from '../../../src/lib/clock.ts';
 import { PROJECTION_KIND } from '../../../src/security/ownership-records.ts';
@@ -24,8 +25,8 @@ import type { Declared, ObjectSyncContext } from './sync-object.ts';
 const ADAPTERS: readonly Adapter[] = [groupAdapter, projectionAdapter, indexAdapter];
 /** After this time, the other objects wait for the next sync, so that they delay no revocation. */
 const TIME_BUDGET_MILLIS = 15_000;
-/** Matches the refusals that blame a webhook's Secret, or the Secret with the server's key. */
-const BLAMES_SECRET = /webhook\.(?:secret|headers|authority)|the server cannot use its/;
+/** Matches the fields whose values come from a webhook's Secret. */
+const SECRET_FIELD = /webhook\.(?:secret|headers|authority)/;
 
 /**
  * Adds to `results`, which has the results of the users. Begins with the object at the index
@@ -121,11 +122,12 @@ function failed(sync: SyncContext, error: unknown): SyncResult {
 }
 
 /** A webhook also depends on Secrets, and on settings that members get only when they restart. */
-function mayPass({ cluster: { metadata, status } }: SyncContext, { field, message }: InvalidArgumentError): boolean {
+function mayPass({ cluster: { metadata, status } }: SyncContext, error: InvalidArgumentError): boolean {
   const ready = status?.conditions?.find(({ type }) => type === 'Ready');
   const isChanging =
     ready !== undefined && (ready.status !== 'True' || ready.observedGeneration !== metadata.generation);
-  return field.includes('webhook') && (isChanging || BLAMES_SECRET.test(message));
+  const blamesSecret = SECRET_FIELD.test(error.field) || hasSubcode(error, 'WEBHOOK_KEY_UNUSABLE');
+  return error.field.includes('webhook') && (isChanging || blamesSecret);
 }
 
 function adapterOf({ kind }: Declared['key']): Adapter | undefined {

@@ -8,6 +8,7 @@ import { setMaxListeners } from 'node:events';
 import { isIP } from 'node:net';
 import type { ChannelOptions } from '@grpc/grpc-js';
 import { limits } from '../../domain/limits.ts';
+import { hasSubcode } from '../../domain/subcode.ts';
 import { defined } from '../../lib/assert.ts';
 import type { Clock } from '../../lib/clock.ts';
 import { parseHostPort } from '../../net/host-port.ts';
@@ -231,9 +232,8 @@ export class Endpoints {
    * Records a failed call and chooses the next address, unless another call has chosen one already.
    */
   failed(connection: Connection, error: Error): void {
-    // A change of a consumer group ends its consumers with these words, in every release. The
-    // member is sound, and a new connection would interrupt the other consumers.
-    if (error.message.endsWith(': connect again')) return;
+    // The member is sound, and a new connection would interrupt the other consumers.
+    if (hasSubcode(error, 'GROUP_CHANGED')) return;
     const { address } = connection;
     const now = this.#clock.monotonicMillis();
     if (isNoReader(error)) this.avoid(connection);

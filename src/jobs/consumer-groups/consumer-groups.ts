@@ -4,7 +4,7 @@
  */
 import { startWarning } from '../../domain/consumer-group.ts';
 import type { GroupSettings, GroupSource, LastCheckpoint, SeekOutcome } from '../../domain/consumer-group.ts';
-import { groupNotFound, isStoreError, notServing } from '../../domain/errors.ts';
+import { groupChanged, groupNotFound, isStoreError, notServing } from '../../domain/errors.ts';
 import type { ErrorCode } from '../../domain/errors.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
@@ -333,7 +333,7 @@ export class ConsumerGroups {
    * NOT_SERVING, and others get the events that they held.
    */
   async dropSubscribers(isSelected: (source: GroupSource) => Promise<boolean>): Promise<void> {
-    const reason = notServing('the persistent subscriptions were restarted: connect again');
+    const reason = groupChanged('the persistent subscriptions were restarted');
     for (const { runner, definition } of (await this.#job.current()).all) {
       if (runner === null || !(await isSelected(definition.source))) continue;
       for (const consumer of runner.consumers) if (consumer.isSubscriber) consumer.leave(true, reason);

@@ -11,7 +11,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { StreamAppend } from '../../domain/append.ts';
 import { groupStreams } from '../../domain/consumer-group.ts';
 import type { GroupSettings, LastCheckpoint } from '../../domain/consumer-group.ts';
-import { groupExists, groupNotFound, notServing, StoreError } from '../../domain/errors.ts';
+import { groupChanged, groupExists, groupNotFound, notServing, StoreError } from '../../domain/errors.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
 import { LEVEL_0_3, LEVEL_0_4, LEVEL_0_5, LEVEL_0_7 } from '../../domain/feature-level.ts';
 import type { Feature } from '../../domain/feature-level.ts';
@@ -157,7 +157,7 @@ export class GroupDirectory implements JobInstance {
         await this.#delete(name);
       }
       await this.#create({ ...definition, id: randomUUID() }, after, importEvent(after, 0));
-      const reason = notServing(`consumer group "${name}" is being imported: connect again`);
+      const reason = groupChanged(`consumer group "${name}" is being imported`);
       await this.get(name).pause(reason, () => storeParkings(this.#parts, definition, parked, this.signal));
     });
   }
@@ -173,7 +173,7 @@ export class GroupDirectory implements JobInstance {
       const first = await this.#planUpdate(group, redefine);
       if (first === null) return;
       if (first.keepsConsumers === true) return this.#append({ kind: 'updated', ...first.update }, []);
-      const reason = notServing(`the settings of consumer group "${name}" have changed: connect again`);
+      const reason = groupChanged(`the settings of consumer group "${name}" have changed`);
       await group.pause(reason, async () => {
         // The consumer group may have made progress before it stopped.
         const plan = await this.#planUpdate(group, redefine);
@@ -206,7 +206,7 @@ export class GroupDirectory implements JobInstance {
       const { outcome } = plan.update.seek;
       if (webhook !== null && (outcome.after ?? -1) < (startsAfter ?? -1)) await checkPush?.(group.definition);
       if (request.isDryRun === true) return outcome;
-      const reason = notServing(`the progress of consumer group "${request.name}" is being set: connect again`);
+      const reason = groupChanged(`the progress of consumer group "${request.name}" is being set`);
       await group.pause(reason, async () => {
         plan = await planSeek(this.#parts, group, request, this.signal);
         await this.#append({ kind: 'updated', ...plan.update }, plan.others);
@@ -256,7 +256,7 @@ export class GroupDirectory implements JobInstance {
     let last: LastCheckpoint | null = null;
     const group = this.#groups.get(name);
     // The deletion may fail. After it, consumers that connect again get GROUP_NOT_FOUND.
-    const reason = notServing(`consumer group "${name}" is being deleted: connect again`);
+    const reason = groupChanged(`consumer group "${name}" is being deleted`);
     await group?.pause(reason, async () => {
       const { checkpoint, parked } = groupStreams(name);
       const hasParked = (await lastEvent(this.#pipeline, parked, this.signal)) !== null;

@@ -4,6 +4,7 @@
  */
 import { isStoreError, notServing } from '../../domain/errors.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
+import { withSubcode } from '../../domain/subcode.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { delay } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
@@ -49,7 +50,9 @@ export class Webhooks implements GroupWebhooks {
   configure(change: WebhookChange, before: StoredWebhook | null, caller: Caller | null): StoredWebhook {
     const { network, keyFile, access, store } = this.#options;
     const keys = readKeys(keyFile);
-    if (typeof keys === 'string') throw invalidArgument('webhook', `the server cannot use its ${keys}`);
+    if (typeof keys === 'string') {
+      throw withSubcode(invalidArgument('webhook', `the server cannot use its ${keys}`), 'WEBHOOK_KEY_UNUSABLE');
+    }
     if (store.identity === null) throw notServing('the store has no cluster yet');
     const webhook = configured(change, before, {
       keys,

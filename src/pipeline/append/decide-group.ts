@@ -8,6 +8,7 @@ import { decide } from '../../domain/decide.ts';
 import { FIRST_LEVEL, levelOf } from '../../domain/feature-level.ts';
 import { notServing, StoreError } from '../../domain/errors.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
+import { withSubcode } from '../../domain/subcode.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { defined } from '../../lib/assert.ts';
 import { MiB } from '../../lib/sizes.ts';
@@ -136,8 +137,10 @@ async function joinAnswers(answers: readonly Answer[]): Promise<Awaited<Answer>>
 /** An import must learn that an event cannot have its time before the event is stored. */
 function refusalOfOtherTime(asked: number, possible: number): StoreError | null {
   if (possible <= asked && asked <= possible + AHEAD_MICROS) return null;
-  const problem = asked < possible ? 'is before the time of the newest event' : "is ahead of the server's clock";
-  return invalidArgument('created_at', `${problem}, ${formatEventTime(possible)}`);
+  const time = formatEventTime(possible);
+  if (asked > possible) return invalidArgument('created_at', `is ahead of the server's clock, ${time}`);
+  const tooOld = invalidArgument('created_at', `is before the time of the newest event, ${time}`);
+  return withSubcode(tooOld, 'TIME_BEFORE_NEWEST');
 }
 
 /** Events with an old time would expire early, or at once, in a stream with a maximum age. */

@@ -659,6 +659,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "RemoveWebhookRequest.name": "The consumer group.",
   "ErrorInfo.code": "The store's error code, for example \"WRONG_EXPECTED_VERSION\". Stable.",
   "ErrorInfo.retryable": "Whether repeating the same request is safe and may succeed.",
+  "ErrorInfo.subcode": "Names the cause, for the few errors whose code is not precise enough for a program, for example \"GROUP_CHANGED\". Stable, but later versions may add others. Not set before 0.8.0.",
   "ErrorInfo.invalidArgument": "INVALID_ARGUMENT.",
   "ErrorInfo.wrongExpectedVersion": "WRONG_EXPECTED_VERSION.",
   "ErrorInfo.eventIdConflict": "EVENT_ID_CONFLICT.",

@@ -6,6 +6,7 @@ import { createPipeline } from '../../../src/pipeline/create-pipeline.ts';
 import { part, transaction } from '../../support/events.ts';
 import { ManualClock } from '../../support/manual-clock.ts';
 import { MemoryStore } from '../../support/store/memory-store.ts';
+import { expectSubcode } from '../../support/subcodes.ts';
 
 const { signal } = new AbortController();
 const at = (createdAt: number, id: number): StreamAppend => ({ ...part('s', [id]), createdAt });
@@ -45,6 +46,7 @@ it('skips the repeated parts of a sequence, and ends it at a part that cannot ha
   expect(results.map(({ duplicate }) => duplicate)).toEqual([false, false, true, false]);
   expect(times).toEqual([5, 7, 7]);
   await expect(append(at(6, 4))).rejects.toThrow('before the time of the newest event');
+  await expectSubcode(append(at(6, 4)), 'TIME_BEFORE_NEWEST');
   await expect(append(at(now + 60_000_001, 4))).rejects.toThrow("ahead of the server's clock");
   expect((await append(at(now + 60_000_000, 4))).times).toEqual([5, 7, 7, now]);
 });

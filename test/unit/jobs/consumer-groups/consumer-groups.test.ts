@@ -6,6 +6,7 @@ import { systemClock, yieldToEventLoop } from '../../../../src/lib/clock.ts';
 import { openGroups } from '../../../support/consumer-groups/groups-in-memory.ts';
 import type { GroupsInMemory } from '../../../support/consumer-groups/groups-in-memory.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
+import { expectSubcode } from '../../../support/subcodes.ts';
 
 /** A consumer that takes one event. Leaves when the test has finished. */
 async function join({ groups }: GroupsInMemory): Promise<GroupConsumer> {
@@ -164,6 +165,13 @@ it('lets its consumers connect again when it could not be deleted', async () => 
     expect(next).rejects.toMatchObject({ code: 'NOT_SERVING' }),
   ]);
   expect(await (await join(subject)).next()).toHaveLength(1);
+});
+
+it('tells clients of every release that a change, and no fault, has ended their consumers', async () => {
+  const subject = await openGroups();
+  await subject.create('g');
+  const next = (await join(subject)).next();
+  await Promise.all([expectSubcode(next, 'GROUP_CHANGED'), subject.groups.delete('g')]);
 });
 
 it('accepts no consumer while it is being deleted', async () => {

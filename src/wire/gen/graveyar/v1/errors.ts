@@ -23,6 +23,13 @@ export interface ErrorInfo {
   code: string;
   /** Whether repeating the same request is safe and may succeed. */
   retryable: boolean;
+  /**
+   * Names the cause, for the few errors whose code is not precise enough for a program, for example
+   * "GROUP_CHANGED". Stable, but later versions may add others. Not set before 0.8.0.
+   */
+  subcode?:
+    | string
+    | undefined;
   /** Details, for codes that have them. */
   details:
     | //
@@ -230,7 +237,7 @@ export interface StoreChanged {
 }
 
 function createBaseErrorInfo(): ErrorInfo {
-  return { code: "", retryable: false, details: undefined };
+  return { code: "", retryable: false, subcode: undefined, details: undefined };
 }
 
 export const ErrorInfo: MessageFns<ErrorInfo> = {
@@ -240,6 +247,9 @@ export const ErrorInfo: MessageFns<ErrorInfo> = {
     }
     if (message.retryable !== false) {
       writer.uint32(16).bool(message.retryable);
+    }
+    if (message.subcode !== undefined) {
+      writer.uint32(98).string(message.subcode);
     }
     switch (message.details?.$case) {
       case "invalidArgument":
@@ -318,6 +328,14 @@ export const ErrorInfo: MessageFns<ErrorInfo> = {
             }
 
             message.retryable = reader.bool();
+            continue;
+          }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.subcode = reader.string();
             continue;
           }
           case 3: {

@@ -11,7 +11,6 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import type { Clock } from '../../src/lib/clock.ts';
-import { errorMessage } from '../../src/lib/error-message.ts';
 import type { Logger } from '../../src/telemetry/logger.ts';
 import { InvalidCluster } from '../api/graveyar-cluster.ts';
 import type { ClusterStatus } from '../api/cluster-status.ts';
@@ -37,6 +36,7 @@ import type { MemberTlsSource } from '../observe/members/member-tls.ts';
 import type { MissingPods } from '../observe/missing-pods.ts';
 import { observeCluster } from '../observe/observe-cluster.ts';
 import { observeCql } from '../observe/observe-cql.ts';
+import { observeFailure } from '../observe/observe-failure.ts';
 import type { OptionalSecrets } from '../observe/optional-secrets.ts';
 import type { Plan, Step, Maintenance } from '../plan/action.ts';
 import { planCql } from '../plan/cql/cql-plan.ts';
@@ -315,7 +315,7 @@ export class Reconciler {
       signal.throwIfAborted();
       observer.acted(kind, 'failed');
       logger.warn('action failed', { cluster: key, action: kind, error });
-      return { action: kind, member: null, message: errorMessage(error) };
+      return observeFailure(kind, error);
     }
     observer.acted(kind, 'done');
     afterAction?.(kind);

@@ -9,6 +9,7 @@
  * A member's *name* (`<cluster>-<number>`) identifies its instance: StatefulSet, pod and volume.
  * Its *id* identifies the data on the volume: an empty volume in the same instance has another id.
  */
+import type { ReportedError } from '../../src/domain/subcode.ts';
 import type { BootstrapSource } from '../api/bootstrap.ts';
 import type { ClusterStatus } from '../api/cluster-status.ts';
 import type { SecurityMode } from '../api/security.ts';
@@ -233,6 +234,7 @@ export interface ConfiguredMember {
   readonly stuck?: string | null;
   /** Why the answering member's last new connection to the member failed, for messages only. */
   readonly connectionError?: string | undefined;
+  readonly connectionErrorSubcode?: string | undefined;
   /**
    * Whether the member responds to the leader and has caught up. Null means that the answering
    * member does not lead.
@@ -317,12 +319,11 @@ export type Answer =
   | MemberAnswer;
 
 /** An action of the last plan that failed. Affects only messages and the order of steps. */
-export interface ObservedFailure {
+export interface ObservedFailure extends ReportedError {
   /** The kind of the action. */
   readonly action: string;
   /** Null means that the action was not about a single member. */
   readonly member: string | null;
-  readonly message: string;
 }
 
 /** An object of a member without its labels: neither its StatefulSet nor the Services find it. */

@@ -58,6 +58,8 @@ export interface ClusterMember {
   readonly stuck?: string | null;
   /** Why the answering member's last new connection to this member failed, for people. */
   readonly connectionError?: string | undefined;
+  /** Names the cause of that failure for programs, if it has a name, such as `HANDSHAKE_FAILED`. */
+  readonly connectionErrorSubcode?: string | undefined;
   /** What is or lately was wrong with the member's clock, such as `jumped ahead by 10 days`. */
   readonly clockProblem?: string | undefined;
   /**

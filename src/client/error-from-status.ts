@@ -31,6 +31,9 @@ import { fromErrorInfo } from '../wire/error-details.ts';
 import type { ErrorInfo } from '../wire/gen/graveyar/v1/errors.ts';
 import { readErrorInfo, statusOf } from '../wire/status.ts';
 
+/** The operator asks the SDK for the subcode of a failed call. */
+export { subcodeOf } from '../domain/subcode.ts';
+
 const DEADLINE_EXCEEDED: number = Code.DEADLINE_EXCEEDED;
 const INTERNAL: number = Code.INTERNAL;
 const RESOURCE_EXHAUSTED: number = Code.RESOURCE_EXHAUSTED;

@@ -226,6 +226,11 @@ export function membershipRefused(reason: string, options?: ErrorOptions): Store
   return new StoreError('MEMBERSHIP_REFUSED', reason, { reason }, options);
 }
 
+/** Refuses a process, which `who` names, because it is a member of the cluster with this id. */
+export function inOtherCluster(who: string, clusterId: string): StoreError<'MEMBERSHIP_REFUSED'> {
+  return withSubcode(membershipRefused(`${who} belongs to another cluster, ${clusterId}`), 'OTHER_CLUSTER');
+}
+
 /** Nothing was done, for this reason. */
 export function notServing(reason: string): StoreError<'NOT_SERVING'> {
   return new StoreError('NOT_SERVING', reason, { reason });

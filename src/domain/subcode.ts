@@ -10,6 +10,10 @@
 const RELEASED_WORDS = {
   /** A change of a consumer group has ended its consumers. The member is sound. */
   GROUP_CHANGED: /: connect again$/,
+  /** A connection to a member has failed at TLS, or because of a certificate. */
+  HANDSHAKE_FAILED: /TLS handshake|certificate/,
+  /** The process that should be added to a cluster is a member of another one. */
+  OTHER_CLUSTER: /another cluster/,
   /** An imported event is older than the newest event of the store. */
   TIME_BEFORE_NEWEST: /newest/,
   /** The server cannot use the key with which it seals the secrets of webhooks. */
@@ -45,6 +49,16 @@ export function subcodeOf(error: unknown): string | undefined {
 
 /** Returns whether the error has this subcode or, if it has none, the released words for it. */
 export function hasSubcode(error: Error, wanted: Subcode): boolean {
-  const subcode = subcodeOf(error);
-  return subcode === undefined ? RELEASED_WORDS[wanted].test(error.message) : subcode === wanted;
+  return reportsSubcode({ message: error.message, subcode: subcodeOf(error) }, wanted);
+}
+
+/** An error as plain data, such as a part of a status. */
+export interface ReportedError {
+  readonly message: string;
+  readonly subcode?: string | undefined;
+}
+
+/** Like {@link hasSubcode}, for a reported error. */
+export function reportsSubcode({ message, subcode }: ReportedError, wanted: Subcode): boolean {
+  return subcode === undefined ? RELEASED_WORDS[wanted].test(message) : subcode === wanted;
 }

@@ -66,6 +66,7 @@ export interface MemberStatus extends MemberInfo {
   readonly stuck?: string | null;
   /** Why the answering member's last new connection to this member failed. */
   readonly connectionError?: string;
+  readonly connectionErrorSubcode?: string | undefined;
   /** What is or lately was wrong with its clock, by its own report; see `CheckedClock`. */
   readonly clockProblem?: string | undefined;
   /** The member's priority for leadership, by its own report. */

@@ -11,6 +11,8 @@ import { failureOf } from '../../src/wire/status.ts';
 /** What releases before 0.8.0 search for in a message. They cannot change, so neither may these. */
 const SOUGHT: Readonly<Record<Subcode, RegExp>> = {
   GROUP_CHANGED: /: connect again$/,
+  HANDSHAKE_FAILED: /TLS handshake|certificate/,
+  OTHER_CLUSTER: /another cluster/,
   TIME_BEFORE_NEWEST: /newest/,
   WEBHOOK_KEY_UNUSABLE: /the server cannot use its/,
 };

@@ -129,18 +129,7 @@ function observedArchive(archive: ArchiveState, { lineage = '', events }: Cluste
 }
 
 function configuredMember(member: ClusterMember): ConfiguredMember {
-  const {
-    id,
-    name,
-    peerAddress,
-    role,
-    outgoing,
-    active,
-    matchIndex,
-    disk,
-    healthy,
-    stuck = null,
-    connectionError,
-  } = member;
-  return { id, name, peerAddress, role, outgoing, active, matchIndex, disk, healthy, stuck, connectionError };
+  const { id, name, peerAddress, role, outgoing, active, matchIndex, disk, healthy, stuck = null } = member;
+  const failure = { connectionError: member.connectionError, connectionErrorSubcode: member.connectionErrorSubcode };
+  return { id, name, peerAddress, role, outgoing, active, matchIndex, disk, healthy, stuck, ...failure };
 }

@@ -5,14 +5,15 @@
  * Invariant: no other subreconciler sees these learners, so a lost standby holds up no repair or
  * update.
  */
+import { reportsSubcode } from '../../../src/domain/subcode.ts';
 import type { ClusterStatus } from '../../api/cluster-status.ts';
 import { memberNumber, podName, PORTS } from '../../resources/names.ts';
 import type { ConditionState, ConditionEntries } from '../action.ts';
 import type { ClusterView } from '../cluster-view.ts';
 import type { Subreconciler } from '../subreconciler.ts';
 import { doStep } from '../subreconciler.ts';
-import type { ConfiguredMember, Observed } from '../observed.ts';
-import { handshakeFailure, isHandshakeError, trustAdvice } from './trust.ts';
+import type { ConfiguredMember, Observed, ObservedFailure } from '../observed.ts';
+import { handshakeFailure, trustAdvice } from './trust.ts';
 
 /** Returns the view without the learners of other sites. */
 export function localView({ resource }: Observed, view: ClusterView | null): ClusterView | null {
@@ -45,15 +46,15 @@ export const reconcileStandby: Subreconciler = ({ observed, view }) => {
   if (host === undefined || learners.length > 0 || !isComplete) return null;
   const step = { kind: 'add-standby', leader, member: host } as const;
   const adding = doStep('ChangingMembers', step, 'AddingStandby', `adding the standby at ${host}`);
-  const failure = observed.lastFailures.find(({ action }) => action === step.kind)?.message;
+  const failure = observed.lastFailures.find(({ action }) => action === step.kind);
   if (failure === undefined) return adding;
-  const message = `${adding.message}: ${failure}. ${addingAdvice(observed, failure)}. To go on without a standby, remove spec.standbyHost`;
+  const message = `${adding.message}: ${failure.message}. ${addingAdvice(observed, failure)}. To go on without a standby, remove spec.standbyHost`;
   return { ...adding, problem: { reason: 'StepFailed', message } };
 };
 
-function addingAdvice(observed: Observed, failure: string): string {
-  if (isHandshakeError(failure)) return `If the sites have different CAs, ${trustAdvice(observed)}`;
-  return failure.includes('another cluster')
+function addingAdvice(observed: Observed, failure: ObservedFailure): string {
+  if (reportsSubcode(failure, 'HANDSHAKE_FAILED')) return `If the sites have different CAs, ${trustAdvice(observed)}`;
+  return reportsSubcode(failure, 'OTHER_CLUSTER')
     ? "The standby may have the last copy of that cluster: to keep its events, promote it. To give them up, delete the standby's volume claim and then its pod"
     : 'Check that the standby runs, and that this site reaches it';
 }

@@ -3,16 +3,12 @@
  * outlast a change of the CA, so both sites look healthy until a member restarts. But members also
  * open a new connection to each other every few seconds, and report why it failed.
  *
- * Invariant: the text of an error only chooses a condition, never a step.
+ * Invariant: an error only chooses a condition, never a step.
  */
+import { reportsSubcode } from '../../../src/domain/subcode.ts';
 import { secretNames } from '../../resources/security.ts';
 import type { ConditionState } from '../action.ts';
 import type { ConfiguredMember, Observed } from '../observed.ts';
-
-/** Returns whether a member's error of a connection is about TLS. */
-export function isHandshakeError(error: string | undefined): boolean {
-  return /TLS handshake|certificate/.test(error ?? '');
-}
 
 /** Returns how to make the sites trust each other. */
 export function trustAdvice({ resource, certificates }: Observed): string {
@@ -27,7 +23,9 @@ export function trustAdvice({ resource, certificates }: Observed): string {
 
 /** Returns the condition Replicating if the handshake with one of these members fails, or null. */
 export function handshakeFailure(observed: Observed, others: readonly ConfiguredMember[]): ConditionState | null {
-  const failed = others.find(({ connectionError }) => isHandshakeError(connectionError));
+  const failed = others.find(({ connectionError: message = '', connectionErrorSubcode: subcode }) =>
+    reportsSubcode({ message, subcode }, 'HANDSHAKE_FAILED'),
+  );
   if (failed === undefined) return null;
   const message = `new connections to ${failed.name} at the other site fail: ${failed.connectionError ?? ''}. If the sites have different CAs, ${trustAdvice(observed)}`;
   return { status: 'False', reason: 'HandshakeFailed', message };

@@ -60,7 +60,7 @@ export function clusterStatus({ driver, reports, quarantine, contacts }: StatusP
       // The last measurement of a member that is gone says nothing about now.
       ...(active === false && { clockProblem: undefined }),
       ...(active === false && reported.disk && { disk: { ...reported.disk, slowSyncMillis: undefined } }),
-      ...(contact?.kind === 'failed' && { connectionError: contact.reason }),
+      ...(contact?.kind === 'failed' && { connectionError: contact.reason, connectionErrorSubcode: contact.subcode }),
       healthy: active && caughtUp === true && reported.quarantine === null && reported.stuck === null,
     };
   });

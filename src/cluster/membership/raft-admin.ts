@@ -6,7 +6,7 @@
  * change survives power loss of the remaining members, so that the disk of a removed member may be
  * deleted. An operation that has already taken effect does nothing. Must not know gRPC.
  */
-import { membershipRefused, notLeader } from '../../domain/errors.ts';
+import { inOtherCluster, membershipRefused, notLeader } from '../../domain/errors.ts';
 import { SEEDING } from '../../domain/stuck-member.ts';
 import { watchStatus } from '../../ports/watch-status.ts';
 import type { RollbackDetector } from '../rollback-detection/rollback-detector.ts';
@@ -134,7 +134,7 @@ export class RaftAdmin implements ClusterAdmin {
     const { introduction, proven } = await this.#parts.discovery.ask(peerAddress, signal);
     const { id, name } = introduction.member;
     if (introduction.clusterId !== null && !proven) {
-      throw membershipRefused(`${name} at ${peerAddress} belongs to another cluster, ${introduction.clusterId}`);
+      throw inOtherCluster(`${name} at ${peerAddress}`, introduction.clusterId);
     }
     if (memberId !== undefined && id !== memberId) {
       throw membershipRefused(`the member at ${peerAddress} is ${name}, member ${id}, not member ${memberId}`);

@@ -3,6 +3,7 @@
  * does not have it yet. Must not know what is sent afterwards.
  */
 import type { Socket } from 'node:net';
+import { withSubcode } from '../../domain/subcode.ts';
 import type { ClusterCredentials } from '../membership/cluster-secrets.ts';
 import type { Peer, TransportSelf } from '../transport.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
@@ -131,7 +132,8 @@ export class Connector {
   async #openSecured(place: HostPort, socket: Socket, tls: TlsSource, signal: AbortSignal): Promise<FrameConnection> {
     const { clock } = this.#options;
     socket.on('error', () => undefined);
-    const expired = (): Error => new Error(`no TLS handshake within ${describeDuration(HANDSHAKE_MILLIS)}`);
+    const expired = (): Error =>
+      withSubcode(new Error(`no TLS handshake within ${describeDuration(HANDSHAKE_MILLIS)}`), 'HANDSHAKE_FAILED');
     const secured = await withDeadline(clock, HANDSHAKE_MILLIS, signal, expired, (either) =>
       secureOutgoing(socket, place.host, tls.current, either),
     );
@@ -153,9 +155,9 @@ function explain(error: unknown): Error {
 /** A TLS server that refuses its client only closes the connection, without giving a reason. */
 function cutOff(cause: unknown, usesTls: boolean): Error {
   const suspicion = usesTls ? 'refuse the certificate of this member' : 'require TLS';
-  return new Error(`the other side closed the connection during the greeting: it may ${suspicion}, see its log`, {
-    cause,
-  });
+  const message = `the other side closed the connection during the greeting: it may ${suspicion}, see its log`;
+  const error = new Error(message, { cause });
+  return usesTls ? withSubcode(error, 'HANDSHAKE_FAILED') : error;
 }
 
 function refused(reason: string): StoreError {

@@ -6,6 +6,7 @@
 import type { Socket } from 'node:net';
 import type { PeerCertificate, TLSSocket } from 'node:tls';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
+import { withSubcode } from '../../domain/subcode.ts';
 import { InvariantViolation } from '../../lib/assert.ts';
 import { ByteBudget } from '../../lib/flow/byte-budget.ts';
 import type { Clock } from '../../lib/clock.ts';
@@ -247,7 +248,7 @@ function checkCluster(secured: TLSSocket, ownAddress: string): void {
 function refuseCertificate(problem: string | null): void {
   if (problem === null) return;
   const reason = `the caller's certificate is refused: ${problem}`;
-  throw new StoreError('MEMBERSHIP_REFUSED', reason, { reason });
+  throw withSubcode(new StoreError('MEMBERSHIP_REFUSED', reason, { reason }), 'HANDSHAKE_FAILED');
 }
 
 function timedOut(): Error {

@@ -17,7 +17,7 @@ const LATE_TIMEOUTS = 3;
 
 /** The outcome of the newest request to a member. */
 export type MemberContact =
-  | { readonly kind: 'failed'; readonly reason: string }
+  | { readonly kind: 'failed'; readonly reason: string; readonly subcode?: string | undefined }
   /** The member has answered, and knows these voters. If it is `one-way`, it does not ask back. */
   | { readonly kind: 'one-way' | 'two-way'; readonly voters: readonly number[] };
 
@@ -63,10 +63,10 @@ export class MemberContacts {
     this.#listener();
   }
 
-  failed(id: number, reason: string): void {
+  failed(id: number, reason: string, subcode?: string): void {
     // A member that was down needs time to ask again after it has come back.
     if (this.#clock.monotonicMillis() > (this.#due.get(id) ?? 0)) this.#due.delete(id);
-    this.#contacts.set(id, { kind: 'failed', reason });
+    this.#contacts.set(id, { kind: 'failed', reason, subcode });
     this.#listener();
   }
 

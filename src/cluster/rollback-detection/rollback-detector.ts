@@ -6,6 +6,7 @@
  * The README.md in this folder explains why this is safe.
  */
 import { isStoreError, StoreError } from '../../domain/errors.ts';
+import { subcodeOf } from '../../domain/subcode.ts';
 import { delay } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { waitAtMost, withAnySignal, withDeadline } from '../../lib/flow/deadline.ts';
@@ -214,7 +215,7 @@ export class RollbackDetector {
       contacts.answered(id, [...answer.voters, ...answer.votersOutgoing]);
       return answer;
     } catch (error) {
-      contacts.failed(id, errorMessage(error));
+      contacts.failed(id, errorMessage(error), subcodeOf(error));
       if (isStoreError(error) && error.is('IDENTITY_CONFLICT')) this.#takeConflict();
       return null;
     }

@@ -51,6 +51,7 @@ export function memberMessage(member: MemberStatus): ClusterMember {
     version,
     stuck: faultOf(member.stuck),
     connectionError: member.connectionError,
+    connectionErrorSubcode: member.connectionErrorSubcode,
     clockProblem: member.clockProblem,
     priority: member.priority,
     snapshot: member.snapshot ?? undefined,

@@ -349,6 +349,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "ClusterMember.reclaimSecondsLeft": "An estimate of the time for reclaim_remaining. Not set unless that work advances.",
   "ClusterMember.connectionError": "Why the answering member's last new connection to it failed, for people. Older connections may still work. Not set after a success, and before 0.6.0.",
   "ClusterMember.clockProblem": "Set while a majority of the voters contradicts its clock, and for 15 minutes after a jump. It is for people, such as \"jumped ahead by 10 days\". Not set before 0.8.0.",
+  "ClusterMember.connectionErrorSubcode": "The subcode of connection_error, as in ErrorInfo, such as \"HANDSHAKE_FAILED\". Not set before 0.8.0.",
   "ReceivedSnapshot.received": "The number of events that the member has.",
   "ReceivedSnapshot.total": "The number of events at the end of the snapshot.",
   "ReceivedSnapshot.secondsLeft": "An estimate of the time until the end. Not set unless the transfer advances.",

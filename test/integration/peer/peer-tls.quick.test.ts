@@ -12,6 +12,7 @@ import { messageOf, startMember, untilConnected } from '../../support/cluster/pe
 import type { RecordedMember } from '../../support/cluster/peer-transports.ts';
 import { connectTo } from '../../support/cluster/stranger.ts';
 import { eventually } from '../../support/eventually.ts';
+import { expectSubcode } from '../../support/subcodes.ts';
 import { testTls } from '../../support/test-certificate.ts';
 
 function member(id: number, tls?: TlsMaterial): Promise<RecordedMember> {
@@ -58,6 +59,16 @@ describe('members with TLS', () => {
     a.transport.setPeers([b.peer]);
     await eventually('the reason', () => a.warnings.some((warning) => warning.includes(reason)));
     expect([b.received, b.connected]).toEqual([[], []]);
+  });
+
+  it.each<[string, TlsMaterial, TlsMaterial]>([
+    ['the caller refuses the certificate', good, elsewhere],
+    ['the other side refuses the certificate', elsewhere, good],
+    ['the other side does not know the authority', otherAuthority, good],
+  ])('tell operators of every release that the handshake has failed if %s', async (_, own, other) => {
+    const [a, b] = [await member(1, own), await member(2, other)];
+    a.transport.setPeers([b.peer]);
+    await expectSubcode(a.transport.describe(2, new AbortController().signal), 'HANDSHAKE_FAILED');
   });
 
   it('do not count it as a refusal when a caller leaves during the handshake', async () => {

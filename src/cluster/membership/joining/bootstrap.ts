@@ -8,7 +8,7 @@
  * they have never voted. A caller that sends a `bootstrap` request must ask only one member, and
  * record which one before it asks.
  */
-import { membershipRefused, StoreError } from '../../../domain/errors.ts';
+import { inOtherCluster, membershipRefused, StoreError } from '../../../domain/errors.ts';
 import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import type { Clock } from '../../../lib/clock.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
@@ -81,7 +81,7 @@ export class Bootstrap {
     const { self, beginning, driver, newClusterId } = this.#parts;
     if (memberId !== self.id) throw membershipRefused(`this is member ${self.id}, not ${memberId}`);
     const own = driver.configuration.clusterId ?? this.#demanded?.clusterId ?? null;
-    if (own !== null && own !== clusterId) throw membershipRefused(`this member belongs to another cluster, ${own}`);
+    if (own !== null && own !== clusterId) throw inOtherCluster('this member', own);
     if (own === null) {
       if (beginning.kind !== 'wait')
         throw membershipRefused('this member was not started to wait for a cluster (--wait-for-cluster)');

@@ -5,7 +5,7 @@
  * Invariant: an invitation adds one member, because adding it and marking the invitation as used is
  * one configuration change. Must not know how members are promoted or removed.
  */
-import { membershipRefused } from '../../../domain/errors.ts';
+import { inOtherCluster, membershipRefused } from '../../../domain/errors.ts';
 import type { ServerClock } from '../../../lib/checked-clock.ts';
 import { ConfChangeType } from '../../../raft/conf-change/conf-change.ts';
 import type { PeerRecords } from '../../rollback-detection/peer-records.ts';
@@ -88,7 +88,7 @@ export class Joining {
     this.#parts.leadership.assertLeading();
     const { configuration } = this.#parts.driver;
     if (clusterId !== null && clusterId !== configuration.clusterId) {
-      throw membershipRefused(`${member.name} at ${member.peerAddress} belongs to another cluster, ${clusterId}`);
+      throw inOtherCluster(`${member.name} at ${member.peerAddress}`, clusterId);
     }
     if (memberIds(configuration.confState).has(member.id)) return this.describe(member, startId, signal);
     if (clusterId !== null)

@@ -4,12 +4,15 @@
  */
 import type { ErrorCode } from '../../../domain/errors.ts';
 import { isStoreError, StoreError } from '../../../domain/errors.ts';
+import { subcodeOf, withReceivedSubcode } from '../../../domain/subcode.ts';
 import { Failure } from '../../../wire/gen/graveyar/raft/v1/peer.ts';
 import { RequestReader } from '../../../wire/request-reader.ts';
 import { FrameError } from './frame.ts';
 
 /** Maximum length of a message, in characters. */
 const MESSAGE_MAX = 1_000;
+/** A received subcode is passed on in the headers of a call, which have little room. */
+const SUBCODE_MAX = 64;
 
 /**
  * The payload of a Failure frame. The message of an unexpected error is not sent: it must have been
@@ -17,7 +20,8 @@ const MESSAGE_MAX = 1_000;
  */
 export function encodeFailure(error: unknown): Uint8Array {
   const { code, message } = isStoreError(error) ? error : withoutCode(error);
-  return Failure.encode({ code, message: message.slice(0, MESSAGE_MAX).toWellFormed() }).finish();
+  const subcode = isStoreError(error) ? subcodeOf(error) : undefined;
+  return Failure.encode({ code, subcode, message: message.slice(0, MESSAGE_MAX).toWellFormed() }).finish();
 }
 
 function withoutCode(error: unknown): { readonly code: ErrorCode; readonly message: string } {
@@ -27,8 +31,8 @@ function withoutCode(error: unknown): { readonly code: ErrorCode; readonly messa
 
 /** Decodes the error that the other side sent. */
 export function decodeFailure(payload: Uint8Array): StoreError {
-  const { code, message } = Failure.decode(new RequestReader(payload));
-  return errorOf(code as ErrorCode, message);
+  const { code, subcode, message } = Failure.decode(new RequestReader(payload));
+  return withReceivedSubcode(errorOf(code as ErrorCode, message), subcode?.slice(0, SUBCODE_MAX));
 }
 
 function errorOf(code: ErrorCode, message: string): StoreError {

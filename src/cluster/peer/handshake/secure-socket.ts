@@ -7,6 +7,7 @@ import type { Socket } from 'node:net';
 import { connect, createServer } from 'node:tls';
 import type { SecureContextOptions, Server, TLSSocket } from 'node:tls';
 import { StoreError } from '../../../domain/errors.ts';
+import { withSubcode } from '../../../domain/subcode.ts';
 import { failedHandshake } from '../../../net/tls/failed-handshake.ts';
 import { MEMBER_TLS_PARAMETERS } from '../../../net/tls/tls-parameters.ts';
 import type { TlsMaterial, TlsSource } from '../../../net/tls/tls-source.ts';
@@ -45,7 +46,7 @@ export function secureOutgoing(
     };
     const failed = (error: Error): void => {
       const reason = `the TLS handshake with the member failed: ${error.message}`;
-      fail(new StoreError('MEMBERSHIP_REFUSED', reason, { reason }, { cause: error }));
+      fail(withSubcode(new StoreError('MEMBERSHIP_REFUSED', reason, { reason }, { cause: error }), 'HANDSHAKE_FAILED'));
     };
     const closed = (): void => {
       failed(new Error('the other side closed the connection'));

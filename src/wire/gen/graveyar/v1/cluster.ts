@@ -156,7 +156,11 @@ export interface ClusterMember {
    * Set while a majority of the voters contradicts its clock, and for 15 minutes after a jump. It is
    * for people, such as "jumped ahead by 10 days". Not set before 0.8.0.
    */
-  clockProblem?: string | undefined;
+  clockProblem?:
+    | string
+    | undefined;
+  /** The subcode of connection_error, as in ErrorInfo, such as "HANDSHAKE_FAILED". Not set before 0.8.0. */
+  connectionErrorSubcode?: string | undefined;
 }
 
 /** The progress of a snapshot. */
@@ -704,6 +708,7 @@ function createBaseClusterMember(): ClusterMember {
     reclaimSecondsLeft: undefined,
     connectionError: undefined,
     clockProblem: undefined,
+    connectionErrorSubcode: undefined,
   };
 }
 
@@ -774,6 +779,9 @@ export const ClusterMember: MessageFns<ClusterMember> = {
     }
     if (message.clockProblem !== undefined) {
       writer.uint32(186).string(message.clockProblem);
+    }
+    if (message.connectionErrorSubcode !== undefined) {
+      writer.uint32(194).string(message.connectionErrorSubcode);
     }
     return writer;
   },
@@ -965,6 +973,14 @@ export const ClusterMember: MessageFns<ClusterMember> = {
             }
 
             message.clockProblem = reader.string();
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.connectionErrorSubcode = reader.string();
             continue;
           }
         }

@@ -180,11 +180,14 @@ describe('the trust between the sites', () => {
   const resource = { standbyHost: FOLLOWS.host };
 
   /** Returns the answer of a member of both sites whose new connections fail. */
-  function failing(name: string, connectionError: string | undefined): MemberAnswer {
+  function failing(name: string, connectionError: string | undefined, connectionErrorSubcode?: string): MemberAnswer {
     const { answers } = observedScene({ members: [member(1), member(0, { role: 'learner' })] });
     const answer = answers.get(name) as MemberAnswer;
     const peerAddress = `${FOLLOWS.host}:4002`;
-    return { ...answer, members: answer.members.map((one) => ({ ...one, peerAddress, connectionError })) };
+    return {
+      ...answer,
+      members: answer.members.map((one) => ({ ...one, peerAddress, connectionError, connectionErrorSubcode })),
+    };
   }
 
   function primary(error: string | undefined, observed: Partial<Observed> = {}): Scene {
@@ -207,16 +210,23 @@ describe('the trust between the sites', () => {
     expect(told(scene, 'Degraded')).toMatch(/^True HandshakeFailed .*signature failure.* to the Secret foo-authority/);
   });
 
+  it('is blamed by the subcode of an error, whatever its words', () => {
+    const answers = failing('foo-1', 'other words', 'HANDSHAKE_FAILED');
+    expect(reasonOf({ members: [member(1, { answers })], resource }, 'Replicating')).toBe('HandshakeFailed');
+  });
+
   it('is not blamed for other errors', () => {
     expect(reasonOf(primary('connection refused'), 'Replicating')).toBe('StandbyCurrent');
   });
 
-  it.each([
+  it.each<[string, string, string?]>([
+    ['other words', 'copy tls.crt', 'HANDSHAKE_FAILED'],
+    ['other words', 'to keep its events, promote it', 'OTHER_CLUSTER'],
     [HANDSHAKE, 'copy tls.crt'],
     ['foo-0 belongs to another cluster, old', 'to keep its events, promote it'],
     ['connection refused', 'Check that the standby runs'],
-  ])('has a remedy for a standby that cannot be added: %s', (message, remedy) => {
-    const lastFailures = [{ action: 'add-standby', member: FOLLOWS.host, message }];
+  ])('has a remedy for a standby that cannot be added: %s', (message, remedy, subcode) => {
+    const lastFailures = [{ action: 'add-standby', member: FOLLOWS.host, message, subcode }];
     const text = told({ members: three, resource, observed: { lastFailures } }, 'Ready');
     expect(text).toContain(remedy);
     expect(text.split(message)).toHaveLength(2);

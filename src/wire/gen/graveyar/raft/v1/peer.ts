@@ -71,6 +71,8 @@ export interface Failure {
   code: string;
   /** Message for people. */
   message: string;
+  /** A subcode of the error (src/domain/subcode.ts). Not set before 0.8.0. */
+  subcode?: string | undefined;
 }
 
 /** The answer to a Hello. */
@@ -456,7 +458,7 @@ export const Hello: MessageFns<Hello> = {
 };
 
 function createBaseFailure(): Failure {
-  return { code: "", message: "" };
+  return { code: "", message: "", subcode: undefined };
 }
 
 export const Failure: MessageFns<Failure> = {
@@ -466,6 +468,9 @@ export const Failure: MessageFns<Failure> = {
     }
     if (message.message !== "") {
       writer.uint32(18).string(message.message);
+    }
+    if (message.subcode !== undefined) {
+      writer.uint32(26).string(message.subcode);
     }
     return writer;
   },
@@ -497,6 +502,14 @@ export const Failure: MessageFns<Failure> = {
             }
 
             message.message = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.subcode = reader.string();
             continue;
           }
         }

@@ -17,7 +17,7 @@ import { blankWarning } from '../../import-export/rebuild/consequences.ts';
 import { printable } from '../../lib/text/printable.ts';
 import { counted } from '../../lib/text/quantities.ts';
 import type { Archive } from '../../transfer/backup/archive.ts';
-import { BackupError } from '../../transfer/backup/backup-error.ts';
+import { MomentInGap } from '../../transfer/backup/backup-error.ts';
 import { currentAt } from '../../transfer/backup/restore-points.ts';
 import { changedLists, commonAcl } from '../../transfer/restore/acl-intersection.ts';
 import { hasLowerLimit } from '../../transfer/restore/earlier-undos.ts';
@@ -61,8 +61,7 @@ export async function writeExtract(archive: Archive, options: Options, terminal:
     extract = await extractStreams(archive, { ...options, onProgress });
     await new Output(archive, extract, options, tell).writeTo(terminal);
   } catch (error) {
-    const isInGap = error instanceof BackupError && error.message.includes('the nearest restorable moments are');
-    if (isInGap && options.undo !== undefined) tell(EARLIER_MOMENT);
+    if (error instanceof MomentInGap && options.undo !== undefined) tell(EARLIER_MOMENT);
     throw error;
   } finally {
     status.dismiss();

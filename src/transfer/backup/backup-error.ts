@@ -35,6 +35,13 @@ export class MissingFile extends BackupError {
   }
 }
 
+/** The wanted moment cannot be restored, but an earlier and a later one can. */
+export class MomentInGap extends BackupError {
+  constructor(message: string) {
+    super('BEYOND_END', message);
+  }
+}
+
 /** An object of an archive is lost or altered. A writer may be able to write it again. */
 export class ArchiveDamage extends BackupError {
   /** The name of the altered object, if the error is about one. */

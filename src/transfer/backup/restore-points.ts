@@ -7,7 +7,7 @@ import { formatEventTime } from '../../lib/text/event-time.ts';
 import { endOf } from '../../ports/record-source.ts';
 import type { PageItem } from '../../record/removed-records.ts';
 import type { Archive } from './archive.ts';
-import { BackupError } from './backup-error.ts';
+import { BackupError, MomentInGap } from './backup-error.ts';
 import { linkAt } from './chain.ts';
 import { gapAt, joinGaps } from './format/gaps.ts';
 import type { Gap } from './format/gaps.ts';
@@ -181,5 +181,8 @@ async function refusal(
   const removed = position === 0 ? 'the store had no events yet' : 'events of that moment were reclaimed or pruned';
   const why = position > archive.end ? 'the archive ends before it' : removed;
   const choice = `the nearest restorable ${nearest.length === 1 ? 'moment is' : 'moments are'} ${nearest.join(' and ')}`;
-  return new BackupError('BEYOND_END', `${what} cannot be restored: ${why}; ${choice}`);
+  const message = `${what} cannot be restored: ${why}; ${choice}`;
+  return before !== undefined && after !== undefined
+    ? new MomentInGap(message)
+    : new BackupError('BEYOND_END', message);
 }

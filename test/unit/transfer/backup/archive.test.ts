@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { RemovedRange } from '../../../../src/record/removed-records.ts';
 import { appendRecords } from '../../../../src/transfer/backup/append-records.ts';
 import type { Archive } from '../../../../src/transfer/backup/archive.ts';
+import { MomentInGap } from '../../../../src/transfer/backup/backup-error.ts';
 import { createBackup } from '../../../../src/transfer/backup/create-backup.ts';
 import type { BackupSource } from '../../../../src/transfer/backup/create-backup.ts';
 import { resolveRestorePoint, restorableWindows } from '../../../../src/transfer/backup/restore-points.ts';
@@ -202,7 +203,9 @@ describe.each([1, 10_000])('moments in files of %i bytes', (fileBytes) => {
       await expect(resolveRestorePoint(archive, wanted)).rejects.toThrow(
         /01\.999999Z \(position 1\) and .*\(position 7\)/,
       );
+      await expect(resolveRestorePoint(archive, wanted)).rejects.toBeInstanceOf(MomentInGap);
     }
+    await expect(resolveRestorePoint(archive, { position: 9 })).rejects.not.toBeInstanceOf(MomentInGap);
   });
 });
 

@@ -26,7 +26,7 @@ import type { TimeChanges } from './event-times.ts';
 import { StreamNotes } from './stream-notes.ts';
 import { FirstReleaseIds } from './first-release-ids.ts';
 import { ForgottenIds } from './forgotten-ids.ts';
-import { SAVED_RESULTS } from './input/columns.ts';
+import { SavedResultsError } from './input/columns.ts';
 import { GarbledLineError } from './input/copy-text.ts';
 import type { LineParser, ParsedEvent } from './input/line-parser.ts';
 import type { LineBatch } from './input/line-source.ts';
@@ -418,7 +418,7 @@ class Import {
       advice = '; their text may be garbled, so delete their streams or start with a new store';
     if (isCausedBy(error, OrderError))
       advice = '; if they are out of order, delete their streams or start with a new store';
-    if (isCausedBy(error, NeedsNewStore) || message.includes(SAVED_RESULTS)) advice = '';
+    if (isCausedBy(error, NeedsNewStore) || isCausedBy(error, SavedResultsError)) advice = '';
     const some = `${counted(events, 'event of the file is', 'events of the file are')} in the store${advice}`;
     const stored = events === 0 ? 'this run has imported no event' : some;
     const changes = events === 0 ? [] : describeChanges(this.#times.changes, false);
@@ -429,7 +429,7 @@ class Import {
 }
 
 /** Whether the error is of this class, or only adds the place in the input to such an error. */
-function isCausedBy(error: unknown, kind: new (message: string) => Error): boolean {
+function isCausedBy(error: unknown, kind: new (...given: never[]) => Error): boolean {
   return error instanceof Error && [error, error.cause].some((one) => one instanceof kind);
 }
 

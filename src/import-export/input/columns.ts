@@ -73,6 +73,13 @@ export const TABLE_FLAGS = '--column, --data-from or --ignore-other-columns';
 export const SAVED_RESULTS =
   'the web page has saved this CSV for spreadsheets, which changes some values; save the search as JSON Lines, and import that';
 
+/** The error for a row of the page's CSV. No repetition of the import can get past that row. */
+export class SavedResultsError extends EventLineError {
+  constructor(cause: EventLineError) {
+    super(`${SAVED_RESULTS} (${cause.message})`, { cause });
+  }
+}
+
 const isEmpty = (raw: string): boolean => raw === 'null' || raw === '""';
 const quoted = (text: string): string => JSON.stringify(text);
 /**
@@ -182,8 +189,7 @@ export class Columns {
     try {
       return read();
     } catch (error) {
-      if (this.isSavedResults && error instanceof EventLineError) error.message = `${SAVED_RESULTS} (${error.message})`;
-      throw error;
+      throw this.isSavedResults && error instanceof EventLineError ? new SavedResultsError(error) : error;
     }
   }
 

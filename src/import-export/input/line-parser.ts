@@ -15,7 +15,7 @@ import type { EmptyStream } from '../empty-streams.ts';
 import { LineIds } from '../line-ids.ts';
 import { parseMetadataLine } from '../metadata-line.ts';
 import type { MetadataLine } from '../metadata-line.ts';
-import { TABLE_FLAGS } from './columns.ts';
+import { SavedResultsError, TABLE_FLAGS } from './columns.ts';
 import type { Columns, InputOptions } from './columns.ts';
 import { DOUBLED_BACKSLASHES, GarbledLineError, unescapeCopy } from './copy-text.ts';
 import type { LineBatch } from './line-source.ts';
@@ -162,7 +162,7 @@ export class LineParser {
     if (members === null && parseObject(unescapeCopy(text)) !== null && !/\\[^bfnrtv]/.test(unpaired(text))) {
       return new GarbledLineError();
     }
-    if (error instanceof GarbledLineError) return error;
+    if (error instanceof GarbledLineError || error instanceof SavedResultsError) return error;
     const parts = error instanceof ForeignLineError ? [error.message, FOR_TABLES] : [error.message];
     const [key] = Object.entries(members ?? {}).find(([, one]) => Array.isArray(one) && one[0] instanceof Object) ?? [];
     if (key !== undefined && this.number === 1) {

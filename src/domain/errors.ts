@@ -77,8 +77,11 @@ export interface ErrorDetails {
    * Nothing was done.
    */
   UNAUTHENTICATED: { reason: string };
-  /** The caller lacks a grant for this action on the target. Nothing was done. */
-  PERMISSION_DENIED: { action: string; target: string };
+  /**
+   * The caller lacks a grant for this action on the target. Nothing was done. `streamId` is set if
+   * the target is one stream, and is not sent.
+   */
+  PERMISSION_DENIED: { action: string; target: string; streamId?: string };
   /** No member of the cluster has this id. */
   MEMBER_NOT_FOUND: { memberId: string };
   /**
@@ -252,10 +255,15 @@ export function unauthenticated(reason: string): StoreError<'UNAUTHENTICATED'> {
   return new StoreError('UNAUTHENTICATED', reason, { reason });
 }
 
-/** `user` may not do this. */
-export function permissionDenied(user: string, action: string, target: string): StoreError<'PERMISSION_DENIED'> {
+/** `user` may not do this. Pass `streamId` if the target is one stream. */
+export function permissionDenied(
+  user: string,
+  action: string,
+  target: string,
+  streamId?: string,
+): StoreError<'PERMISSION_DENIED'> {
   const message = `user "${user}" needs the action "${action}" on ${target}; nothing was done`;
-  return new StoreError('PERMISSION_DENIED', message, { action, target });
+  return new StoreError('PERMISSION_DENIED', message, { action, target, ...(streamId !== undefined && { streamId }) });
 }
 
 /**

@@ -398,7 +398,7 @@ export class AccessControl {
   /** Returns null without authentication, where every owner may do everything. */
   actingFor(owner: Owner): OwnerAccess | null {
     if (!this.required) return null;
-    const refuse = (action: AccessAction, target: string): StoreError => permissionDenied(owner.user, action, target);
+    const refuse: GuardedCaller['refuse'] = (...refused) => permissionDenied(owner.user, ...refused);
     const current = (): Rights => {
       this.#assertFollowing();
       const rights = rightsOfOwner(owner, this.#directory, this.#jwtRules);
@@ -433,7 +433,7 @@ export class AccessControl {
       expiresAt: caller.expiresAt,
       rights: () => callerRights(this.rightsOf(caller), this.#pipeline.move.state),
       spend: (append) => this.#audited(caller, () => this.#limits.append(caller.user, append)),
-      refuse: (action, target) => this.#refuse(caller, call, action, target),
+      refuse: (...refused) => this.#refuse(caller, call, ...refused),
     };
   }
 
@@ -477,11 +477,11 @@ export class AccessControl {
     throw notServing('the credentials of the call are no longer valid; retry with new ones');
   }
 
-  #refuse(caller: Caller, call: CallInfo, action: AccessAction, target: string): ReturnType<typeof permissionDenied> {
+  #refuse(caller: Caller, call: CallInfo, action: AccessAction, target: string, streamId?: string): StoreError {
     const { method, forwarded, client } = call;
     call.isLogged = true;
     this.audit.refused({ caller, address: caller.address, method, target, forwarded, client });
-    const denied = permissionDenied(caller.user, action, target);
+    const denied = permissionDenied(caller.user, action, target, streamId);
     const cause = caller.jwt === undefined ? null : this.#whyNoRole(caller.jwt);
     if (cause === null) return denied;
     return new StoreError(denied.code, `${denied.message}; the JWT maps to no role: ${cause}`, denied.details);

@@ -101,7 +101,7 @@ export class ConsumerGroupGuard {
     await this.#parts.caughtUp();
     const acl = await this.#parts.acls.of(streamId);
     if (!mayTouch(this.#caller.rights(), NEEDS.read, streamId, acl)) {
-      throw this.#caller.refuse('read', `stream "${streamId}"`);
+      throw this.#caller.refuse('read', `stream "${streamId}"`, streamId);
     }
   }
 

@@ -68,8 +68,8 @@ export interface GuardedCaller {
   readonly expiresAt: number;
   /** What it may do now. Throws NOT_SERVING when its credentials are no longer valid. */
   readonly rights: () => Rights;
-  /** Records that the caller was refused this, and returns the error for it. */
-  readonly refuse: (action: AccessAction, target: string) => StoreError;
+  /** Records that the caller was refused this, and returns the error of `permissionDenied`. */
+  readonly refuse: (action: AccessAction, target: string, streamId?: string) => StoreError;
 }
 
 const NONE: ReadonlySet<string> = new Set();
@@ -108,7 +108,10 @@ export class GuardedPipeline implements CallerPipeline {
     if (isOfMove(asked) && !mayImport(rights)) throw this.#caller.refuse('append', 'the record of the move');
     const guard = async (part: StreamAppend): Promise<StreamAppend> => {
       if (!mayJump(part) || (await this.#may(NEEDS.delete, part.streamId))) return part;
-      return { ...part, refuseRemoval: () => this.#caller.refuse('delete', `stream ${JSON.stringify(part.streamId)}`) };
+      const { streamId } = part;
+      const refuseRemoval = (): StoreError =>
+        this.#caller.refuse('delete', `stream ${JSON.stringify(streamId)}`, streamId);
+      return { ...part, refuseRemoval };
     };
     return this.#append(
       { ...asked, importer: rights.user, streams: await Promise.all(asked.streams.map(guard)) },
@@ -372,7 +375,7 @@ export class GuardedPipeline implements CallerPipeline {
 
   #refusal(need: StreamNeed, streamId: string): StoreError {
     const target = `stream ${JSON.stringify(streamId)}`;
-    const denied = this.#caller.refuse(need.action, target);
+    const denied = this.#caller.refuse(need.action, target, streamId);
     const rights = this.#caller.rights();
     if (!mayTouch(rights, need, streamId, null)) return denied;
     // The roles allow it, so another grant would not help.

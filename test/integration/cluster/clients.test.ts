@@ -114,3 +114,17 @@ it('names the stream of appends whose condition fails', async () => {
   const { clients } = await client.cluster.clients();
   expect(clients).toMatchObject([{ conflicts: 1, stream: 'second', cause: 'APPEND_CONDITION_FAILED' }]);
 });
+
+it('names the stream for which a client lacks a grant, as it is written', async () => {
+  const flags = { authentication: 'true' };
+  const server = await startLocal(flags, (one) => ({ adminPasswordFile: one.file('password', PASSWORD) }));
+  await server.ready();
+  const admin = server.client({ credentials: { username: 'admin', password: PASSWORD } });
+  await admin.access.setUser('ann', { password: PASSWORD, roles: ['reader'] });
+  const appending = server
+    .client({ credentials: { username: 'ann', password: PASSWORD } })
+    .append('a"b', [{ type: 't' }]);
+  await expect(appending).rejects.toMatchObject({ code: 'PERMISSION_DENIED' });
+  const { clients } = await admin.cluster.clients();
+  expect(clients.find(({ user }) => user === 'ann')).toMatchObject({ refusals: 1, stream: 'a"b' });
+});

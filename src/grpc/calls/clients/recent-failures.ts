@@ -121,7 +121,6 @@ export function clipped(text: string): string {
 }
 
 function streamOf(error: StoreError): string | undefined {
-  if (error.is('PERMISSION_DENIED')) return /^stream "(.*)"$/su.exec(error.details.target)?.[1];
   return 'streamId' in error.details ? (error.details.streamId ?? undefined) : undefined;
 }
 

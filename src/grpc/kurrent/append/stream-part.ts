@@ -33,7 +33,11 @@ export async function refuseSystemName(
   validateStreamId(streamId, () => field);
   await admitted?.checkStream(NEEDS[need], streamId);
   if (admitted === null || streamId !== '$all') throw invalidArgument(field, reason);
-  throw new StoreError('PERMISSION_DENIED', reason, { action: NEEDS[need].action, target: 'stream "$all"' });
+  throw new StoreError('PERMISSION_DENIED', reason, {
+    action: NEEDS[need].action,
+    target: 'stream "$all"',
+    streamId: '$all',
+  });
 }
 
 /** Returns a rejection if clients cannot append to a stream of this name, and otherwise null. */

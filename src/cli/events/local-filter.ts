@@ -7,7 +7,7 @@ import { readFilterMessage } from '../../client/read/read-requests.ts';
 import type { ReadFilter } from '../../client/read/read-requests.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { compileFilter, matchesFilter } from '../../domain/query/compiled-filter.ts';
-import { findingWarnings } from '../../domain/query/search-findings.ts';
+import type { SearchFindings } from '../../domain/query/search-findings.ts';
 import { toReadFilter } from '../../grpc/native/search-request.ts';
 import { testsOf } from '../../pipeline/search/event-tests.ts';
 import { FieldWatch } from '../../pipeline/search/field-watch.ts';
@@ -18,7 +18,7 @@ import { encodeRecordedEvent } from '../../record/write-event.ts';
 export interface LocalFilter {
   (event: RecordedEvent): boolean;
   /** Only a search has this. After the last event, it says why events may have been missed. */
-  readonly warnings?: (isEmpty: boolean) => string[];
+  readonly findings?: () => SearchFindings | undefined;
 }
 
 /** Returns the test. A null filter matches all events. Throws INVALID_ARGUMENT. */
@@ -35,5 +35,5 @@ export function localFilter(given: ReadFilter | null): LocalFilter {
     const wire = Buffer.concat([encodeRecordedEvent(event), erased]);
     return tests.every(({ matches }) => matches(wire, 0, wire.length) === true);
   };
-  return Object.assign(passes, { warnings: (isEmpty: boolean) => findingWarnings(watch.take(), isEmpty) });
+  return Object.assign(passes, { findings: () => watch.take() });
 }

@@ -5,11 +5,12 @@
  */
 import type { Command } from 'commander';
 import type { FieldCondition, MetadataMatch, ReadFilter, Search } from '../../client/index.ts';
+import type { OnFindings } from '../../client/read/read-requests.ts';
 import { searchWarning } from '../../client/read/search.ts';
 import { listArgument } from '../../config/warnings/flag-warnings.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { parseCondition } from '../../domain/query/parse-condition.ts';
-import { holdsAfterMatches } from '../../domain/query/search-findings.ts';
+import { findingWarnings, skippedWarnings } from '../../domain/query/search-findings.ts';
 import { EXIT } from '../../exit/exit-code.ts';
 import { CommandFailure } from '../../exit/failure.ts';
 import { printable } from '../../lib/text/printable.ts';
@@ -45,6 +46,8 @@ export interface SearchSelection {
 export interface CommandSearch extends SearchSelection {
   /** Pass this to the read. */
   readonly onWarning: (warning: string) => void;
+  /** A search that may continue an earlier one needs this instead of `onWarning`. */
+  readonly onFindings: OnFindings;
   /**
    * Prints the warnings. `isEmpty` says that the search is complete, and has no match.
    * `hadMatches` says that it continues an earlier search, which had some.
@@ -99,15 +102,20 @@ export async function searchOf(
   // This loads parts of the server, which other reads do not need.
   const passes = isLocal ? (await import('./local-filter.ts')).localFilter(selection.filter) : null;
   const warnings = new Set<string>();
+  const skipped = new Set<string>();
+  const onFindings: OnFindings = (findings, isEmpty) => {
+    for (const text of findingWarnings(findings, isEmpty)) warnings.add(text);
+    for (const text of skippedWarnings(findings)) skipped.add(text);
+  };
   return {
     ...(passes
       ? { filter: null, matches: (event) => selection.matches?.(event) !== false && passes(event) }
       : selection),
     onWarning: (text) => void warnings.add(text),
+    onFindings,
     printWarnings: (isEmpty, hadMatches = false) => {
-      for (const text of passes?.warnings?.(isEmpty) ?? warnings) {
-        if (!hadMatches || holdsAfterMatches(text)) warningsTo(terminal)(printable(text));
-      }
+      onFindings(passes?.findings?.(), isEmpty);
+      for (const text of hadMatches ? skipped : warnings) warningsTo(terminal)(printable(text));
     },
   };
 }

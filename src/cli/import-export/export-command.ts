@@ -9,6 +9,8 @@ import type { Writable } from 'node:stream';
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import type { GraveyarClient, ReadFilter, ReadLimits, SearchProgress } from '../../client/index.ts';
+import { ON_FINDINGS } from '../../client/read/read-requests.ts';
+import type { OnFindings } from '../../client/read/read-requests.ts';
 import type { RecordedEvent } from '../../domain/event.ts';
 import { isSystemEvent } from '../../domain/system-events.ts';
 import { parseEventTime } from '../../lib/text/parse-time.ts';
@@ -115,7 +117,7 @@ export function addExportCommand(program: Command, terminal: Terminal): void {
 
 async function runExport(file: string, flags: ExportFlags, terminal: Terminal): Promise<void> {
   if (flags.archive !== undefined) throw new CommandFailure('--archive needs --format parquet', EXIT.usage);
-  const { filter, matches, onWarning, printWarnings } = await searchOf(flags, undefined, terminal);
+  const { filter, matches, onFindings, printWarnings } = await searchOf(flags, undefined, terminal);
   const { keepRevisions = false } = flags;
   if (keepRevisions && filter !== null)
     throw new CommandFailure('--keep-revisions cannot be used with a filter', EXIT.usage);
@@ -159,7 +161,7 @@ async function runExport(file: string, flags: ExportFlags, terminal: Terminal): 
         },
       };
       const { output, from } = await openOutput(file, flags, terminal, resumption);
-      const options = { output, from, last, filter, matches, progress, limits, notes, keepRevisions, onWarning };
+      const options = { output, from, last, filter, matches, progress, limits, notes, keepRevisions, onFindings };
       return writeTo(file, output, terminal, () => copy(client, options));
     });
     const seconds = progress.seconds.toFixed(1);
@@ -205,7 +207,7 @@ interface CopyOptions {
   readonly limits: ReadLimits;
   readonly notes: StreamNotes;
   readonly keepRevisions: boolean;
-  readonly onWarning: (warning: string) => void;
+  readonly onFindings: OnFindings;
 }
 
 /** --timeout limits the time without data, not the whole export. */
@@ -216,7 +218,7 @@ function limitsOf({ timeout }: ExportFlags, { interrupted: signal }: Terminal): 
 async function copy(client: GraveyarClient, options: CopyOptions): Promise<number> {
   const { output, from, last, filter, matches, progress, limits, notes } = options;
   // Metadata are events of system streams, which a filter for events does not match.
-  const selected = filter === null ? { includeSystem: true } : { filter, onWarning: options.onWarning };
+  const selected = filter === null ? { includeSystem: true } : { filter, [ON_FINDINGS]: options.onFindings };
   const selection = { ...(from === null ? {} : { from }), ...selected };
   let count = 0;
   const end = last === null ? 0 : last + 1;

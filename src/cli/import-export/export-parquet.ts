@@ -64,7 +64,7 @@ export async function exportParquet(
         const count = await updateFolder({ folder, source, selects, progress, interrupted, report });
         report(`exported ${counted(count, 'event')} in ${progress.seconds.toFixed(1)} s`);
         if (folder.manifest.isPartial) report(PARTIAL_NOTE);
-        if (flags.archive !== undefined) passesFilter.warnings?.(count === 0).forEach(selection.onWarning);
+        if (flags.archive !== undefined) selection.onFindings(passesFilter.findings?.(), count === 0);
       } finally {
         progress.finish();
         for (const line of lines) stderr.write(`${line}\n`);

@@ -1,7 +1,8 @@
 /**
  * The options of reads, and their request messages. A request can continue an interrupted read.
  */
-import { findingWarnings, holdsAfterMatches, withoutExamples } from '../../domain/query/search-findings.ts';
+import { findingWarnings, skippedWarnings, withoutExamples } from '../../domain/query/search-findings.ts';
+import type { SearchFindings } from '../../domain/query/search-findings.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { queryMessage } from '../../wire/filter.ts';
 import { LIST } from '../../wire/lists/requests.ts';
@@ -100,8 +101,16 @@ export function streamRead(streamId: string, options: ReadStreamOptions): ReadMe
   return { path, request: readStreamRequests(streamId, options), tag: () => LIST.request };
 }
 
+/** Names an option of `readAll` that only exports use. It replaces `onWarning`. */
+export const ON_FINDINGS = Symbol('onFindings');
+
+/** Gets what a search has noticed, when it ends. `isEmpty` says that it had no match. */
+export type OnFindings = (findings: SearchFindings | undefined, isEmpty: boolean) => void;
+
+type AllReadOptions = ReadAllOptions & { readonly [ON_FINDINGS]?: OnFindings | undefined };
+
 /** A read of the whole store. `warn` is the default of `onWarning`. */
-export function allRead(options: ReadAllOptions, warn?: ReadAllOptions['onWarning']): ReadMethod {
+export function allRead(options: AllReadOptions, warn?: ReadAllOptions['onWarning']): ReadMethod {
   const tag = (): number | null => (isOftenShort(options) ? LIST.otherRequest : null);
   const onProgress = (progress: SearchProgress): unknown => options.onProgress?.(progress);
   return {
@@ -110,14 +119,17 @@ export function allRead(options: ReadAllOptions, warn?: ReadAllOptions['onWarnin
     tag,
     onProgress,
     onFindings: (findings, isEmpty) => {
-      const { onWarning, filter } = options;
-      if (onWarning !== undefined) {
+      const { onWarning, filter, [ON_FINDINGS]: onFindings } = options;
+      if (onFindings !== undefined) {
+        onFindings(findings, isEmpty);
+      } else if (onWarning !== undefined) {
         for (const warning of findingWarnings(findings, isEmpty)) onWarning(warning);
       } else if (filter?.kind === 'search') {
         // The client's warnings end up in logs, which no erasure reaches.
-        const warnings = findingWarnings(withoutExamples(findings), isEmpty);
+        const logged = withoutExamples(findings);
         // It is no mistake if an application looks up a value that does not exist.
-        for (const warning of warnings) if (filter.where !== undefined || holdsAfterMatches(warning)) warn?.(warning);
+        const warnings = filter.where === undefined ? skippedWarnings(logged) : findingWarnings(logged, isEmpty);
+        for (const warning of warnings) warn?.(warning);
       }
     },
     reportsPosition: () => options.reportPosition === true,
@@ -128,7 +140,8 @@ export function allRead(options: ReadAllOptions, warn?: ReadAllOptions['onWarnin
  * Returns whether to try the read as a load. Queries and searches for a value are often short, but
  * a load reports no position, progress or findings.
  */
-function isOftenShort({ filter, reportPosition, onProgress, onWarning }: ReadAllOptions): boolean {
+function isOftenShort(options: AllReadOptions): boolean {
+  const { filter, reportPosition, onProgress, onWarning = options[ON_FINDINGS] } = options;
   if (reportPosition === true) return false;
   if (filter?.kind !== 'search') return filter?.kind === 'query';
   return (onProgress ?? onWarning) === undefined && (filter.eventId ?? filter.metadata ?? filter.data) !== undefined;

@@ -36,8 +36,6 @@ export interface SearchFindings {
   readonly samples: NotedValues[];
 }
 
-const SKIPPED = 'A comparison skipped';
-const LEFT_OUT = 'The search left out';
 const NO_FINDINGS: SearchFindings = { unreadable: [], missing: [], hints: [], near: [], samples: [] };
 const NEAR_ADVICE: Readonly<Record<string, string>> = {
   case: 'Case matters, except in a search for text, and so does the Unicode form of an accent.',
@@ -91,9 +89,9 @@ export function withoutExamples(findings: SearchFindings, kept: readonly number[
 
 /** Returns sentences for people. `isEmpty` says that the search is complete, and has no match. */
 export function findingWarnings(findings: SearchFindings | undefined, isEmpty: boolean): string[] {
-  const { unreadable, missing, hints, near, samples } = findings ?? NO_FINDINGS;
+  const { missing, hints, samples } = findings ?? NO_FINDINGS;
   const tested = missing.filter((field) => field.tested);
-  const skipped = [...unreadable.map(unreadableText), ...near.map(nearText)];
+  const skipped = skippedWarnings(findings);
   if (isEmpty) {
     const isExplained = skipped.length > 0 || tested.some((field) => !field.negated);
     const examples = samples.filter(({ example }) => example !== '' && !isExplained);
@@ -105,21 +103,22 @@ export function findingWarnings(findings: SearchFindings | undefined, isEmpty: b
 }
 
 /**
- * Whether a sentence of {@link findingWarnings} still holds if an earlier part had matches.
- * It takes a sentence, because the SDK gives its callers no findings.
+ * Returns those sentences of {@link findingWarnings} that are about skipped values. They hold even
+ * if an earlier search had matches, or if no match was expected.
  */
-export function holdsAfterMatches(warning: string): boolean {
-  return warning.startsWith(SKIPPED) || warning.startsWith(LEFT_OUT);
+export function skippedWarnings(findings: SearchFindings | undefined): string[] {
+  const { unreadable, near } = findings ?? NO_FINDINGS;
+  return [...unreadable.map(unreadableText), ...near.map(nearText)];
 }
 
 function unreadableText(values: NotedValues): string {
   const form = values.expected === 'time' ? 'a time like 2026-01-31T13:45Z' : 'a number like 1234.5';
-  return `${SKIPPED} ${counted(values.count, 'value')} of ${withExample(values)}. It needs ${form}.`;
+  return `A comparison skipped ${counted(values.count, 'value')} of ${withExample(values)}. It needs ${form}.`;
 }
 
 function nearText(values: NotedValues): string {
   const advice = NEAR_ADVICE[values.expected] ?? '';
-  return `${LEFT_OUT} ${counted(values.count, 'value')} of ${withExample(values)}. ${advice}`;
+  return `The search left out ${counted(values.count, 'value')} of ${withExample(values)}. ${advice}`;
 }
 
 function sampleText(values: NotedValues): string {

@@ -4,6 +4,8 @@
  */
 import { StoreChangedError } from '../../client/index.ts';
 import type { GraveyarClient, ReadFilter, ReadLimits, RecordedEvent } from '../../client/index.ts';
+import { ON_FINDINGS } from '../../client/read/read-requests.ts';
+import type { OnFindings } from '../../client/read/read-requests.ts';
 import { isNotice, NOTICE_TYPE } from '../../domain/removal/removal-notice.ts';
 import type { NoticeData } from '../../domain/removal/removal-notice.ts';
 import { isSameStore } from '../../domain/store-identity.ts';
@@ -24,13 +26,13 @@ const NOTICES = {
 interface Selection {
   readonly filter: ReadFilter | null;
   readonly matches?: (event: RecordedEvent) => boolean;
-  readonly onWarning?: (warning: string) => void;
+  readonly onFindings?: OnFindings;
 }
 
 /** Opens the source. Rejects if the server is too old to report erasures. */
 export async function storeSource(
   client: GraveyarClient,
-  { filter, matches, onWarning }: Selection,
+  { filter, matches, onFindings }: Selection,
   limits: ReadLimits,
 ): Promise<ExportSource> {
   const isPartial = !(await hasBackupRight(client, limits));
@@ -71,7 +73,8 @@ export async function storeSource(
     expired: (exported) => expiredEvents(client, exported, options),
     async *events(from, to) {
       if (from >= to) return;
-      for await (const batch of client.readAll({ ...options, from, ...(filter && { filter, onWarning }) }).batches()) {
+      const selected = filter && { filter, [ON_FINDINGS]: onFindings };
+      for await (const batch of client.readAll({ ...options, from, ...selected }).batches()) {
         const events = batch.filter(({ position }) => position < to);
         yield matches === undefined ? events : events.filter(matches).map(detached);
         if (events.length < batch.length) return;

@@ -2,7 +2,7 @@
 import { userInfo } from 'node:os';
 import { describe, expect, it, vi } from 'vitest';
 import { diskFull, notLeader, notServing, permissionDenied, StoreError } from '../../src/domain/errors.ts';
-import { NO_MATCH } from '../../src/domain/removal/erasure-advice.ts';
+import { GENERAL_LIMITS, NO_MATCH } from '../../src/domain/removal/erasure-advice.ts';
 import { parseObject } from '../../src/lib/text/raw-members.ts';
 import type { EventPipeline } from '../../src/pipeline/event-pipeline.ts';
 import { elect, sdk, server } from '../support/grpc/elected-servers.ts';
@@ -56,6 +56,12 @@ describe('a selection of streams that the user may not read', () => {
     const answer = await api.with(basic(OFFICER)).ok('POST /erasures', { streamPrefix: 'acme-', dryRun: true });
     expect(JSON.stringify(answer)).not.toMatch(/no event matches|secret/);
     expect(answer).toMatchObject({ streamIds: [], hasHiddenStreams: true });
+  });
+
+  it('is told from an empty one, whose summary the answer marks', async () => {
+    const { api } = await webOfTest((await withOfficer()).service);
+    const answer = await api.with(basic(OFFICER)).ok('POST /erasures', { streamPrefix: 'acme-x', dryRun: true });
+    expect(answer).toMatchObject({ warnings: [NO_MATCH, GENERAL_LIMITS.conditions], summaryWarnings: 1 });
   });
 
   it('is described by the command', async () => {

@@ -29,6 +29,7 @@ export interface StreamShare {
 /** What is added up of one answer. */
 export interface ErasurePage extends Selected {
   readonly warnings: readonly string[];
+  readonly summaryWarnings?: number | undefined;
   readonly appendedMeanwhile: boolean;
   /** Only a tag or a value has progress. */
   readonly progress?: { readonly findings?: SearchFindings | undefined } | undefined;
@@ -49,10 +50,22 @@ export function selectsNothing({ events, streamIds, hasHiddenStreams, mayHaveEra
   return events === 0 && streamIds.length === 0 && !hasHiddenStreams && !mayHaveErasedMore;
 }
 
+/** A leader of 0.7.0 does not mark its summary. This sentence of it may be false for the sum. */
+const RELEASED_NO_MATCH =
+  'no event matches (case matters, and there are no wildcards), so a wait covers only earlier erasures';
+
+/** The server sees only one attempt, so the sum makes its own summary. */
+function withoutSummary({ warnings, summaryWarnings }: ErasurePage): readonly string[] {
+  if (summaryWarnings !== undefined) return warnings.slice(summaryWarnings);
+  return warnings.filter((warning) => warning !== RELEASED_NO_MATCH);
+}
+
 export class ErasureSum {
   events = 0;
   hasHiddenStreams = false;
   mayHaveErasedMore = false;
+  /** Whether a tag or a value was selected without a scan for near matches. */
+  isUnscanned = false;
   near: NearMatches | undefined = NONE_NEAR;
   /** It covers the streams in {@link streamIds}. */
   readonly share = { selected: 0, events: 0, isUpperBound: false };
@@ -81,9 +94,9 @@ export class ErasureSum {
     this.near = addNear(this.near, page.near);
     this.#findings = addFindings(this.#findings, page.progress?.findings);
     if (page.appendedMeanwhile) this.#warnings.add(APPENDED_MEANWHILE);
-    if (page.progress !== undefined && page.near === undefined) this.#warnings.add(NOT_SCANNED);
-    // The server sees only one attempt, so the sum decides by itself whether nothing matches.
-    for (const warning of page.warnings) if (warning !== NO_MATCH) this.#warnings.add(warning);
+    this.isUnscanned ||= page.progress !== undefined && page.near === undefined;
+    if (this.isUnscanned) this.#warnings.add(NOT_SCANNED);
+    for (const warning of withoutSummary(page)) this.#warnings.add(warning);
     for (const [at, streamId] of page.streamIds.entries()) this.#addStream(streamId, page.shares?.[at]);
     return this;
   }

@@ -109,7 +109,9 @@ function answerOf(
     ],
   };
   // With several pages, only the client knows the sums.
-  return isDone && request.pageToken === '' ? { ...answer, warnings: new ErasureSum().add(answer).warnings } : answer;
+  const isWhole = isDone && request.pageToken === '';
+  const summary = isWhole ? new ErasureSum().add({ ...answer, warnings: [] }).warnings : [];
+  return { ...answer, warnings: [...summary, ...answer.warnings], summaryWarnings: summary.length };
 }
 
 function sharesOf(targets: Found['targets'], streamIds: readonly string[]): StreamShare[] {

@@ -322,6 +322,7 @@ export const fieldComments: Readonly<Record<string, string>> = {
   "EraseMatchingResponse.near": "Add up those of all pages. If a page lacks them, an index has spared the scan, or the leader is older than 0.7.0, and they are unknown. Not set for a stream_prefix.",
   "EraseMatchingResponse.earlierPosition": "On the last page of a dry run: the position that stands for the earlier erasures, if any.",
   "EraseMatchingResponse.hasHiddenStreams": "Whether this page also selects streams that the caller may not read. A selection is empty only if no page has events, stream_ids or this flag. A leader older than 0.8.0 does not set it.",
+  "EraseMatchingResponse.summaryWarnings": "How many of the first warnings only put the other fields into words. A caller that adds up pages or attempts skips them, because they may not hold for the sum. Not set before 0.8.0.",
   "StreamShare.selected": "The selected events.",
   "StreamShare.events": "The events that had content before this page. Take it from the first page with the stream.",
   "StreamShare.isUpperBound": "Whether that count may include erased events, because the stream is too long to be read.",

@@ -8,13 +8,7 @@
  */
 import type { ComponentChildren, VNode } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import {
-  APPENDED_MEANWHILE,
-  describeMatches,
-  LOST_ANSWER,
-  NO_MATCH,
-  NOT_SCANNED,
-} from '../../../domain/removal/erasure-advice.ts';
+import { APPENDED_MEANWHILE, describeMatches, LOST_ANSWER, NO_MATCH } from '../../../domain/removal/erasure-advice.ts';
 import { selectsNothing } from '../../../domain/removal/erasure-sum.ts';
 import { counted } from '../../../lib/text/quantities.ts';
 import { randomId } from '../core/api.ts';
@@ -93,7 +87,7 @@ function SelectionForm(): VNode {
     scanBox?.click();
     scanBox?.form?.requestSubmit();
   };
-  const offer = scanBox && dryRun?.found.warnings.includes(NOT_SCANNED) && (
+  const offer = scanBox && dryRun?.found.isUnscanned && (
     <button type="button" onClick={scan}>
       Scan for near matches
     </button>

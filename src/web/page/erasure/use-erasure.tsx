@@ -14,12 +14,17 @@ import { Text } from '../parts/text.tsx';
 export const STREAMS_MAX = 100_000;
 const INCOMPLETE = 'The erasure may be incomplete, so repeat it';
 
-/** The answer for one page, or the sum of all pages. */
-export interface Matches extends ErasurePage {
+/** The answer for one page. */
+interface Page extends ErasurePage {
   readonly nextPageToken: string;
   readonly position?: number;
   readonly earlierPosition?: number;
   readonly progress?: ErasurePage['progress'] & { examined: number; remaining: number; advice?: string };
+}
+
+/** The sum of all pages. */
+export interface Matches extends Page {
+  readonly isUnscanned: boolean;
 }
 
 interface Runner {
@@ -74,16 +79,16 @@ export function useErasure(dryRun: boolean): Runner {
 async function sumPages(
   request: { readonly dryRun: boolean },
   signal: AbortSignal,
-  show: (page: Matches, events: number) => void,
+  show: (page: Page, events: number) => void,
 ): Promise<Matches> {
   const sum = new ErasureSum(STREAMS_MAX);
   const onDoubt = request.dryRun ? undefined : sum.onDoubt;
-  let page: Matches | undefined;
+  let page: Page | undefined;
   do {
-    page = await send<Matches>('POST', 'erasures', {}, { ...request, pageToken: page?.nextPageToken }, onDoubt);
+    page = await send<Page>('POST', 'erasures', {}, { ...request, pageToken: page?.nextPageToken }, onDoubt);
     show(page, sum.add(page).events);
     signal.throwIfAborted();
   } while (page.nextPageToken !== '');
-  const { events, streamIds, hasHiddenStreams, mayHaveErasedMore, warnings } = sum;
-  return { ...page, events, streamIds, hasHiddenStreams, mayHaveErasedMore, warnings };
+  const { events, streamIds, hasHiddenStreams, mayHaveErasedMore, isUnscanned, warnings } = sum;
+  return { ...page, events, streamIds, hasHiddenStreams, mayHaveErasedMore, isUnscanned, warnings };
 }

@@ -1317,7 +1317,14 @@ export interface EraseMatchingResponse {
    * Whether this page also selects streams that the caller may not read. A selection is empty only
    * if no page has events, stream_ids or this flag. A leader older than 0.8.0 does not set it.
    */
-  hasHiddenStreams?: boolean | undefined;
+  hasHiddenStreams?:
+    | boolean
+    | undefined;
+  /**
+   * How many of the first warnings only put the other fields into words. A caller that adds up
+   * pages or attempts skips them, because they may not hold for the sum. Not set before 0.8.0.
+   */
+  summaryWarnings?: number | undefined;
 }
 
 /** How much of a stream a page selects. */
@@ -6819,6 +6826,7 @@ function createBaseEraseMatchingResponse(): EraseMatchingResponse {
     near: undefined,
     earlierPosition: undefined,
     hasHiddenStreams: undefined,
+    summaryWarnings: undefined,
   };
 }
 
@@ -6856,6 +6864,9 @@ export const EraseMatchingResponse: MessageFns<EraseMatchingResponse> = {
     }
     if (message.hasHiddenStreams !== undefined) {
       writer.uint32(88).bool(message.hasHiddenStreams);
+    }
+    if (message.summaryWarnings !== undefined) {
+      writer.uint32(96).uint32(message.summaryWarnings);
     }
     return writer;
   },
@@ -6959,6 +6970,14 @@ export const EraseMatchingResponse: MessageFns<EraseMatchingResponse> = {
             }
 
             message.hasHiddenStreams = reader.bool();
+            continue;
+          }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.summaryWarnings = reader.uint32();
             continue;
           }
         }

@@ -127,6 +127,8 @@ it('bounds its steps and its report, and returns its memory', async () => {
   await expect(projections.try('p', COUNT, { from: 1002 })).rejects.toMatchObject({ code: 'BEYOND_END' });
   await expect(projections.try('p', COUNT, { limit: 1001 })).rejects.toMatchObject({ field: 'limit' });
   await expect(projections.try('p', '\n)')).rejects.toMatchObject({ field: 'script', line: 2 });
+  // The page of a member before 0.8.0 finds the line only in the message.
+  await expect(projections.try('p', '\n)')).rejects.toThrow(/^script: line 2/);
   // Each step has this text as its state and as its result.
   const large = await projections.try('p', 'fromAll().when({ $any: () => "x".repeat(100_000) })');
   expect(large).toMatchObject({ outcome: 'size-limit', nextPosition: 6 });

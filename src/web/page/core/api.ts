@@ -21,15 +21,24 @@ const ADDRESS = location.host + location.pathname.replace(/\/[^/]*$/, '');
 export let storeName = ADDRESS;
 let renewal: Promise<unknown> = Promise.resolve();
 
+interface Refusal {
+  readonly code: string;
+  readonly message: string;
+  readonly details?: { readonly line?: number };
+}
+
 /** A call has failed. `status` is that of HTTP, or 0 if the member did not answer. */
 export class HttpApiError extends Error {
   readonly status: number;
   readonly code: string;
+  /** The line of a script that is to blame, counted from 1. */
+  readonly line: number | undefined;
 
-  constructor(status: number, code: string, message: string) {
+  constructor(status: number, code: string, message: string, line?: number) {
     super(withLabels(message));
     this.status = status;
     this.code = code;
+    this.line = line;
   }
 }
 
@@ -120,8 +129,8 @@ async function request(url: string, init: RequestInit, given?: string): Promise<
     // Credentials that were refused are not sent again: the server delays those who guess.
     if (authorization !== undefined) setCredentials(null);
   }
-  const { error } = (await response.json().catch(() => ({}))) as { error?: { code: string; message: string } };
-  if (error !== undefined) throw new HttpApiError(response.status, error.code, error.message);
+  const { error } = (await response.json().catch(() => ({}))) as { error?: Refusal };
+  if (error !== undefined) throw new HttpApiError(response.status, error.code, error.message, error.details?.line);
   // The answer is that of a proxy.
   if (response.status === 502 || response.status === 504) noAnswer();
   const advice = response.status === 401 ? ': reload the page to sign in again' : '';

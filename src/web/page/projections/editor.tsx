@@ -7,8 +7,7 @@
 import type { VNode } from 'preact';
 import { useLayoutEffect, useMemo, useRef, useState } from 'preact/hooks';
 import { changesInit, INIT_CHANGED } from '../../../domain/projection-init.ts';
-import { errorMessage } from '../../../lib/error-message.ts';
-import { get, randomId, send, unless } from '../core/api.ts';
+import { get, HttpApiError, randomId, send, unless } from '../core/api.ts';
 import { useSession } from '../core/rights.ts';
 import { go, link } from '../core/route.ts';
 import { useLoad } from '../core/use-load.ts';
@@ -109,7 +108,7 @@ function DraftForm({ name, saved, onDiscard }: DraftFormProps): VNode {
     if (newest.current.script === draft.script) setMarked(line);
   };
   const markError = (error: unknown): never => {
-    const line = SCRIPT_LINE.exec(errorMessage(error))?.[1];
+    const line = error instanceof HttpApiError ? (error.line ?? SCRIPT_LINE.exec(error.message)?.[1]) : undefined;
     if (line !== undefined) mark(Number(line));
     throw error;
   };

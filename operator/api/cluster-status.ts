@@ -163,6 +163,10 @@ export const clusterStatus = z
         'The size that the operator asks for under spec.storage.sizeMax. Not set until it exceeds spec.storage.size.',
       )
       .exactOptional(),
+    lowVolumes: z
+      .array(z.string().max(63))
+      .describe('The members whose volumes were almost full when they last answered. Not set if there is none.')
+      .exactOptional(),
     security: z
       .enum(SECURITY_MODES)
       .describe('The spec.security.mode with which all members run. Not set for Disabled.')

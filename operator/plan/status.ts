@@ -14,6 +14,7 @@ import type { Decision, ReconcileState } from './subreconciler.ts';
 import type { Instances } from './instance.ts';
 import { peerDomainsOf } from './standby/primary.ts';
 import { isCorrectable } from './steps/restore.ts';
+import { lowVolumeStatus } from './volumes/volume-findings.ts';
 import { sizeStatus } from './volumes/volume-size.ts';
 
 /** The schema allows no more items in `status.members`. */
@@ -39,6 +40,7 @@ export function statusOf(
     readyReplicas: readyVoters(state, view),
     selector: clusterSelectorText(resource.name),
     ...sizeStatus(state),
+    ...lowVolumeStatus(state),
     ...securityOf(state),
     ...(certificates === null ? {} : { tls: certificates.status }),
     ...backupStatus(state.observed, view?.leader.instance?.answer),

@@ -5,6 +5,7 @@
  * degrades the cluster. All else is a warning. No message has the free space, which always changes.
  */
 import { describeSlowDisk } from '../../../src/domain/slow-disk.ts';
+import type { ClusterStatus } from '../../api/cluster-status.ts';
 import { claimName } from '../../resources/names.ts';
 import type { Problem } from '../action.ts';
 import type { ClusterView } from '../cluster-view.ts';
@@ -16,6 +17,7 @@ import { resizedMembers } from './volume-size.ts';
 const STUCK = 'VolumeExpansionStuck';
 /** The API server's own words already name the claim. */
 const REQUEST_LINE = /^PATCH \S+ /;
+/** Operators before 0.8.0 find the members with a low volume by these words, so they must stay. */
 const LOW = 'less than a sixth of the usable space is left';
 const OVERDUE =
   'the expansion has not ended for ten minutes; read the events of its claim, and if the driver expands only unused volumes, set spec.hibernate until it has';
@@ -48,12 +50,7 @@ export function volumeWarnings(state: ReconcileState): Problem[] {
     ({ degrades, isRefused }) => !degrades && !(isRefused && growthRefusal !== null),
   );
   const atMaximum = all.filter(({ claim }) => bytesMax > 0 && claim.capacityBytes >= bytesMax);
-  const before = resource.status.conditions?.find(({ type }) => type === 'Warning')?.message ?? '';
-  const wereLow = new RegExp(`([^|:]*): ${LOW}`).exec(before)?.[1]?.trim().split(', ') ?? [];
-  // A member that does not answer has not got more room by that.
-  const low = all.filter((one) =>
-    one.answer.kind === 'unreachable' ? one.pod !== null && wereLow.includes(one.name) : roomOf(one) < GROWS_BELOW / 2,
-  );
+  const low = lowVolumes(state);
   const follows = low.every((one) => one.answer.kind === 'unreachable' || followsClaim(one));
   const obstacle = follows ? '' : '; growth waits until the server reports a file system of the size of its claim';
   const advice = bytesMax === 0 ? '; raise spec.storage.size, or set spec.storage.sizeMax' : obstacle;
@@ -74,6 +71,27 @@ export function volumeWarnings(state: ReconcileState): Problem[] {
   ];
 }
 
+/** Returns the part of the status that remembers which volumes are almost full. */
+export function lowVolumeStatus(state: ReconcileState): Pick<ClusterStatus, 'lowVolumes'> {
+  const names = lowVolumes(state).map(({ name }) => name);
+  return names.length === 0 ? {} : { lowVolumes: names };
+}
+
+function lowVolumes(state: ReconcileState): Sized[] {
+  const { status } = state.observed.resource;
+  const wereLow = status.lowVolumes ?? namedAsLow(status);
+  // A member that does not answer has not got more room by that.
+  return sizedInstances(state).filter((one) =>
+    one.answer.kind === 'unreachable' ? one.pod !== null && wereLow.includes(one.name) : roomOf(one) < GROWS_BELOW / 2,
+  );
+}
+
+/** An operator before 0.8.0 has named the members only in its warning. */
+function namedAsLow({ conditions }: ClusterStatus): string[] {
+  const warning = conditions?.find(({ type }) => type === 'Warning')?.message ?? '';
+  return new RegExp(`([^|:]*): ${LOW}`).exec(warning)?.[1]?.trim().split(', ') ?? [];
+}
+
 function stuckVolumes(state: ReconcileState): { name: string; text: string; degrades: boolean; isRefused: boolean }[] {
   const { lastFailures, resource } = state.observed;
   const planned = resizedMembers(state);
@@ -82,8 +100,10 @@ function stuckVolumes(state: ReconcileState): { name: string; text: string; degr
     const refusal = planned.includes(name) ? failure?.message.replace(REQUEST_LINE, '') : undefined;
     // A request that was taken back stays one byte above the capacity.
     const isOverdue = claim.expansion === 'overdue' && claim.requestedBytes > claim.capacityBytes + 1;
-    const why = refusal ?? claim.resizeError ?? (isOverdue ? OVERDUE : null);
-    const degrades = claim.capacityBytes < resource.storageBytes || (why === OVERDUE && claim.isOwnRequest === true);
+    const error = refusal ?? claim.resizeError;
+    const why = error ?? (isOverdue ? OVERDUE : null);
+    const neverEnds = error === null && isOverdue && claim.isOwnRequest === true;
+    const degrades = claim.capacityBytes < resource.storageBytes || neverEnds;
     return why === null ? [] : { name, text: `${name}: ${why}`, degrades, isRefused: refusal !== undefined };
   });
 }

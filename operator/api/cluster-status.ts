@@ -193,6 +193,10 @@ export const clusterStatus = z
       .string()
       .describe('The last valid spec as JSON, without replicas and access. The operator uses it while spec is invalid.')
       .exactOptional(),
+    awaitsUpgrade: z
+      .boolean()
+      .describe('Set while the operator uses lastValidSpec because the members run a release that is too old for spec.')
+      .exactOptional(),
     members: z
       .array(member)
       .max(16)

@@ -159,7 +159,7 @@ export class Reconciler {
     key: string,
     known: ClusterObjects,
     signal: AbortSignal,
-    { cluster: valid, specError } = validCluster(known.cluster),
+    { cluster: valid, specError, awaitsUpgrade } = validCluster(known.cluster),
   ): Promise<PlannedCluster> {
     const { api, clock, missingPods } = this.#options;
     const optional = await this.#options.optionalSecrets.of(valid, { signal });
@@ -199,6 +199,7 @@ export class Reconciler {
         : planCql(observeCql(cluster, cql, objects, observed, podErrors));
     const status = {
       ...withLastValidSpec(enginePlan.status, cluster),
+      ...(awaitsUpgrade && { awaitsUpgrade }),
       ...optional.status,
       ...(access.hash === null ? {} : { accessHash: access.hash }),
     };

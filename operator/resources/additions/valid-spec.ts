@@ -15,6 +15,8 @@ export interface ValidCluster {
   readonly cluster: GraveyarCluster;
   /** Why the cluster has the last valid spec, or null if it has the current spec. */
   readonly specError: string | null;
+  /** Whether the current spec is valid, but the members are too old for it. */
+  readonly awaitsUpgrade?: true;
 }
 
 /**
@@ -42,6 +44,7 @@ export function validCluster(object: unknown): ValidCluster {
   }
 }
 
+/** The operator of 0.7.0 remembers a held spec only by these words, so they must stay. */
 const NEEDS_UPGRADE =
   'spec.backup.target is on Azure, but members run a release before 0.7.0, which would not start with it; set spec.image.reference to 0.7.0 or later';
 
@@ -55,9 +58,10 @@ export function heldBack(cluster: GraveyarCluster, versions: readonly (string | 
   const before = isOnAzure(spec.backup) ? withRecordedSpec(cluster) : null;
   if (before?.spec.image.reference !== spec.image.reference || isOnAzure(before.spec.backup)) return null;
   // Members that have fallen silent have not been upgraded by that.
-  const wasHeld = status?.conditions?.some(({ message }) => message.includes(NEEDS_UPGRADE)) === true;
-  const isOlder = versions.length === 0 ? wasHeld : versions.some((version = '0.1.0') => /^0\.[0-6]\./.test(version));
-  return isOlder ? { cluster: before, specError: NEEDS_UPGRADE } : null;
+  const wasHeld = status?.awaitsUpgrade ?? status?.conditions?.some(({ message }) => message.includes(NEEDS_UPGRADE));
+  const isOlder =
+    versions.length === 0 ? wasHeld === true : versions.some((version = '0.1.0') => /^0\.[0-6]\./.test(version));
+  return isOlder ? { cluster: before, specError: NEEDS_UPGRADE, awaitsUpgrade: true } : null;
 }
 
 /**

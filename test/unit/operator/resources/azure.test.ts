@@ -46,7 +46,14 @@ describe('a change from S3 to Azure', () => {
   });
 
   it('stays held while no member answers', () => {
-    const message = heldBack(changed, ['0.6.0'])?.specError ?? '';
+    expect(heldBack(changed, ['0.6.0'])?.awaitsUpgrade).toBe(true);
+    expect(heldBack({ ...changed, status: { ...status, awaitsUpgrade: true } }, [])?.awaitsUpgrade).toBe(true);
+  });
+
+  it('is held in the words that the operator of 0.7.0 writes and reads', () => {
+    const message =
+      'spec.backup.target is on Azure, but members run a release before 0.7.0, which would not start with it; set spec.image.reference to 0.7.0 or later';
+    expect(heldBack(changed, ['0.6.0'])?.specError).toBe(message);
     const rest = { reason: 'InvalidObject', lastTransitionTime: '2026-01-01T00:00:00Z', observedGeneration: 1 };
     const conditions = [{ type: 'Degraded', status: 'True', message, ...rest } as const];
     expect(heldBack({ ...changed, status: { ...status, conditions } }, [])?.specError).toContain('before 0.7.0');

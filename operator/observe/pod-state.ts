@@ -189,6 +189,8 @@ function describeEnd(ended: {
 
 /** The exit codes of SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE and SIGSEGV. */
 const CRASHES: ReadonlySet<number> = new Set([132, 133, 134, 135, 136, 139]);
+/** Every progress line has a rate as a column of its own, whatever it counts. */
+const PROGRESS_RATE = / {2}[\d,]+\/s(?: |$)/;
 
 /**
  * The termination message is the end of the log. The reason follows its JSON or progress lines. The
@@ -198,7 +200,7 @@ function causeIn(log: string, exitCode = 0): string {
   const isSignal = exitCode > 128;
   if (isSignal && !CRASHES.has(exitCode)) return 'it was stopped from outside';
   const lines = log.trim().split('\n');
-  const start = lines.findLastIndex((line) => line.startsWith('{') || line.includes(' events restored ')) + 1;
+  const start = lines.findLastIndex((line) => line.startsWith('{') || PROGRESS_RATE.test(line)) + 1;
   return lines.slice(isSignal ? start : Math.min(start, lines.length - 1)).join('\n');
 }
 

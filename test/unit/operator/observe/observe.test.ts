@@ -9,6 +9,7 @@ import { podStateOf, RESUMED_MILLIS } from '../../../../operator/observe/pod-sta
 import { bytesOf } from '../../../../operator/observe/quantity.ts';
 import { resizeErrorOf } from '../../../../operator/observe/observe-claim.ts';
 import { sharedObjects } from '../../../../operator/resources/shared-objects.ts';
+import { CommandProgress } from '../../../../src/cli/progress.ts';
 import { silentLogger } from '../../../../src/telemetry/logger.ts';
 import { clusterWith } from '../../../support/operator/cluster-specs.ts';
 import { ManualClock } from '../../../support/manual-clock.ts';
@@ -113,6 +114,15 @@ describe('a pod', () => {
   ])('quotes only a cause after the exit code %i', (exitCode, message, cause) => {
     const ended = podWith({ state: { terminated: { exitCode, reason: 'Error', message } } });
     expect(podStateOf(ended).error).toBe(`Error (exit code ${exitCode})${cause}`);
+  });
+
+  it.each(['events restored', 'events verified'])('does not quote the progress of %s with the cause', (unit) => {
+    const progress = new CommandProgress({ clock: new ManualClock(), stream: { write: () => undefined }, unit });
+    progress.update(1000, 0.5);
+    const ended = podWith({
+      state: { terminated: { exitCode: 2, reason: 'Error', message: `${progress.line()}\ntoo short` } },
+    });
+    expect(podStateOf(ended).error).toMatch(/\(exit code 2\): too short$/);
   });
 
   it('does not stay young because the clock of its node was ahead', () => {

@@ -4,6 +4,7 @@
  * started.
  */
 import { formatSize } from '../config/size.ts';
+import { SERVING_MESSAGE } from '../lib/serving-message.ts';
 import { MiB } from '../lib/sizes.ts';
 import type { ReplicatedNode } from '../ports/replicated-node.ts';
 import { hasPeerPort } from '../config/advertised.ts';
@@ -177,7 +178,7 @@ export async function startServer(settings: Settings, context: ServerContext): P
     void readiness.follow(node, access);
     void readiness.logCauses(logger, clock);
     const startMillis = Math.round(clock.monotonicMillis() - startedAt);
-    logger.info('serving', { ...BUILD, ...bound, ...describeServing(settings, web, node, memory), startMillis });
+    logger.info(SERVING_MESSAGE, { ...BUILD, ...bound, ...describeServing(settings, web, node, memory), startMillis });
     started.stopWatching = watchStalls(registry, context);
     const isReady = (): boolean => readiness.notReady === null;
     started.stopComparing = watchOlderMembers({ node, pipeline, access, isReady, clock, logger });

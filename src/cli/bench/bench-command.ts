@@ -9,6 +9,7 @@ import type { Command } from 'commander';
 import { GraveyarClient } from '../../client/index.ts';
 import type { ClientOptions } from '../../client/index.ts';
 import { listArgument } from '../../config/warnings/flag-warnings.ts';
+import { SERVING_MESSAGE } from '../../lib/serving-message.ts';
 import { addTlsFlags, readClientTls } from '../client-tls.ts';
 import type { TlsFlags } from '../client-tls.ts';
 import { addressFlag, countArgument, durationArgument } from '../server-address.ts';
@@ -146,7 +147,7 @@ async function bench(flags: BenchFlags, terminal: Terminal): Promise<void> {
 
 async function startOwnServer(directory: string, children: ChildProgram[], terminal: Terminal): Promise<string> {
   const ports = ['--port', '0', '--metrics-port', '0', '--log-format', 'json'];
-  const server = await startChild(['serve', '--data-directory', directory, ...ports], 'serving', terminal.clock);
+  const server = await startChild(['serve', '--data-directory', directory, ...ports], SERVING_MESSAGE, terminal.clock);
   children.push(server);
   return server.address;
 }

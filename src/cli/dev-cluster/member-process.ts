@@ -5,6 +5,7 @@
 import { spawn } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { createInterface } from 'node:readline';
+import { SERVING_MESSAGE } from '../../lib/serving-message.ts';
 
 export interface MemberPlan {
   readonly name: string;
@@ -26,7 +27,7 @@ export interface MemberExit {
 }
 
 /** Marks the log line of a member that serves clients: its message, after the coloured level. */
-const SERVING = '\u001b[0m serving ';
+const SERVING = `\u001b[0m ${SERVING_MESSAGE} `;
 
 export interface MemberProcess {
   readonly pid: number;

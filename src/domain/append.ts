@@ -16,14 +16,44 @@ export type ExpectedVersion =
   | { readonly kind: 'stream-exists'; readonly orMetadata?: boolean }
   | { readonly kind: 'revision'; readonly revision: number };
 
-/** Events for one stream: at least one, and no event id twice. */
-export interface StreamAppend {
+/**
+ * One stream's part of an append. The kinds differ only in their fields, and have no tag, so that
+ * an ordinary append stays an object of three fields.
+ */
+export type StreamAppend = EventsAppend | ImportAppend | MetadataAppend | DeletionAppend | ErasureAppend;
+
+/** Events for one stream: at least one, and no event id twice. Every kind has these fields. */
+export interface BareAppend {
   readonly streamId: string;
   readonly events: readonly ProposedEvent[];
   readonly expectedVersion: ExpectedVersion;
+  /** The store that the expected version was read from. By default, any store is accepted. */
+  readonly store?: StoreIdentity | undefined;
+}
+
+/** An append of any kind, before it gets its expected version. */
+export type UnversionedAppend = WithoutVersion<StreamAppend>;
+type WithoutVersion<Part> = Part extends unknown ? Omit<Part, 'expectedVersion'> : never;
+
+/** A kind has its own fields, and cannot have those of the other kinds. They read as undefined. */
+type Kind<Own> = BareAppend & Own & { readonly [Field in Exclude<KindField, keyof Own>]?: never };
+type KindField = keyof (EventsFields & ImportFields & ErasureFields) | keyof SetFields | keyof DeletionFields;
+
+/** New events of an application, or of the store itself. */
+export type EventsAppend = Kind<EventsFields>;
+
+interface EventsFields {
+  /** Whether the caller asks that a conflict bring the events after the expected version. */
+  readonly missedEvents?: boolean;
+}
+
+/** Events that keep their time or their revisions from another store. */
+export type ImportAppend = Kind<EventsFields & ImportFields>;
+
+interface ImportFields {
   /**
-   * For imports: when the events were created, in microseconds since the epoch. Undefined: now. The
-   * store may take a later or an earlier time, because event times never go back.
+   * When the events were created, in microseconds since the epoch. Undefined: now. The store may
+   * take a later or an earlier time, because event times never go back.
    */
   readonly createdAt?: number | undefined;
   /** Only in a sequence: the revision that the first event must get. See `decide-jump.ts`. */
@@ -32,27 +62,38 @@ export interface StreamAppend {
   readonly leavesEmpty?: boolean;
   /** Set if the caller may not delete. Returns the error for a jump that would remove events. */
   readonly refuseRemoval?: () => StoreError;
-  /** Whether the caller asks that a conflict bring the events after the expected version. */
-  readonly missedEvents?: boolean;
-  /** The store that the expected version was read from. By default, any store is accepted. */
-  readonly store?: StoreIdentity | undefined;
-  /** Set for a metadata stream (`$$<stream>`): what its single event does. */
-  readonly change?: MetadataChange;
+}
+
+/** The single event of a metadata stream (`$$<stream>`), which sets the stream's metadata. */
+export type MetadataAppend = Kind<SetFields>;
+
+interface SetFields extends Pick<ImportFields, 'createdAt'> {
+  readonly change: 'set';
   /**
-   * This applies to `set`. It says that the caller's API shows a deletion inside the metadata
-   * document, so the document may carry an outdated deletion.
+   * Whether the caller's API shows a deletion inside the metadata document, so that the document
+   * may carry an outdated deletion.
    */
   readonly mayBeWrittenBack?: boolean;
+}
+
+/** The single event of a metadata stream, which deletes the stream. See {@link MetadataChange}. */
+export type DeletionAppend = Kind<DeletionFields>;
+
+interface DeletionFields {
+  readonly change: 'delete' | 'tombstone';
   /**
-   * This applies to `delete`. The deletion also clears the stream's metadata, except for its ACL.
-   * If the stream has metadata but no events, that is all it does.
+   * Whether a `delete` also clears the stream's metadata, except for its ACL. If the stream has
+   * metadata but no events, that is all it does.
    */
   readonly clearsMetadata?: boolean;
-  /**
-   * Set for the stream `$erasures`: what its single event erases. The leader fills in the event's
-   * data. The expected version refers to the stream whose events are erased.
-   */
-  readonly erasure?: ErasureRequest;
+}
+
+/** The single event of the stream `$erasures`. The leader fills in the event's data. */
+export type ErasureAppend = Kind<ErasureFields>;
+
+interface ErasureFields {
+  /** What the event erases. The expected version refers to the stream whose events are erased. */
+  readonly erasure: ErasureRequest;
 }
 
 /**
@@ -64,7 +105,7 @@ export interface StreamAppend {
  * - `delete`: deletes the stream until its next append. The expected version refers to the stream.
  * - `tombstone`: deletes the stream permanently. The expected version refers to the stream.
  */
-export type MetadataChange = 'set' | 'delete' | 'tombstone';
+export type MetadataChange = (SetFields | DeletionFields)['change'];
 
 /** Fails the append when an event after `afterPosition` matches `query`. Null: any event counts. */
 export interface AppendCondition {

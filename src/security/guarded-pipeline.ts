@@ -5,7 +5,7 @@
  * A caller without the right to a stream gets the same answer whether or not the stream exists. A
  * session must use one guarded pipeline for all its appends, which then keep their order.
  */
-import type { Append, AppendCondition, AppendResult, StreamAppend } from '../domain/append.ts';
+import type { Append, AppendCondition, AppendResult, ImportAppend, StreamAppend } from '../domain/append.ts';
 import { subjectOfPart } from '../domain/removal/decide-metadata.ts';
 import { isStoreError, StoreError } from '../domain/errors.ts';
 import { limits } from '../domain/limits.ts';
@@ -384,8 +384,8 @@ export class GuardedPipeline implements CallerPipeline {
   }
 }
 
-function mayJump({ firstRevision = 0 }: StreamAppend): boolean {
-  return firstRevision > 0;
+function mayJump(part: StreamAppend): part is ImportAppend & { readonly firstRevision: number } {
+  return (part.firstRevision ?? 0) > 0;
 }
 
 function hiddenMatch({ afterPosition }: AppendCondition, streamId = ''): StoreError {

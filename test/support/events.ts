@@ -1,7 +1,7 @@
 /**
  * Short, deterministic, valid events for tests. Depends only on the domain.
  */
-import type { Append, AppendCondition, ExpectedVersion, StreamAppend } from '../../src/domain/append.ts';
+import type { Append, AppendCondition, BareAppend, ExpectedVersion, StreamAppend } from '../../src/domain/append.ts';
 import type { EventId, ProposedEvent } from '../../src/domain/event.ts';
 
 /** The canonical UUID for a number, always the same. */
@@ -40,7 +40,7 @@ export function at(revision: number): ExpectedVersion {
 }
 
 /** One stream's part of an append, with the events for these numbers. */
-export function part(streamId: string, ids: readonly number[], expectedVersion: ExpectedVersion = ANY): StreamAppend {
+export function part(streamId: string, ids: readonly number[], expectedVersion: ExpectedVersion = ANY): BareAppend {
   return { streamId, events: ids.map((n) => proposed(n)), expectedVersion };
 }
 

@@ -8,7 +8,7 @@
  * The head of a stream is its last record. So a stream that is left empty gets a _placeholder_: an
  * event without content, which the same metadata event removes.
  */
-import type { DecidedAppend, StreamAppend } from '../append.ts';
+import type { DecidedAppend, ImportAppend, StreamAppend } from '../append.ts';
 import type { DecisionPlace, DecisionView } from '../decision-view.ts';
 import { StoreError } from '../errors.ts';
 import type { EventId, ProposedEvent } from '../event.ts';
@@ -24,7 +24,7 @@ export function placeholderAt(revision: number): ProposedEvent {
 }
 
 /** Turns a part without events into one that leaves its stream empty before `next`, from 1 on. */
-export function leavingEmpty(part: StreamAppend, next: number): StreamAppend {
+export function leavingEmpty(part: ImportAppend, next: number): ImportAppend {
   return { ...part, events: [placeholderAt(next - 1)], firstRevision: next - 1, leavesEmpty: true };
 }
 

@@ -2,7 +2,7 @@
  * Validates appends against `limits.ts`. Pure. It runs for every event, so it builds field paths
  * only on failure.
  */
-import type { Append, AppendCondition, ExpectedVersion, StreamAppend } from '../append.ts';
+import type { Append, AppendCondition, BareAppend, ExpectedVersion, MetadataAppend, StreamAppend } from '../append.ts';
 import { subjectOfPart } from '../removal/decide-metadata.ts';
 import { validateMetadataSize } from '../removal/metadata-document.ts';
 import { isMoveStream, METADATA_EVENT_TYPE, subjectOf } from '../removal/stream-metadata.ts';
@@ -52,7 +52,7 @@ export function validateStreamAppend(append: StreamAppend, prefix = '', checked 
  * Validates an append to a metadata stream, which sets the metadata of the stream that it
  * describes. Its only event is the document, as JSON. Throws INVALID_ARGUMENT.
  */
-export function validateMetadataAppend(part: StreamAppend): StreamAppend {
+export function validateMetadataAppend(part: BareAppend): MetadataAppend {
   const { streamId, events, expectedVersion } = part;
   validateUserStreamId(subjectOf(streamId) ?? streamId, () => 'stream_id');
   validateExpectedVersion(expectedVersion, () => 'expected_version.revision');

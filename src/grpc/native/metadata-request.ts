@@ -3,7 +3,7 @@
  * Requests are validated completely. Changes become appends to the metadata stream.
  */
 import { randomUUID } from 'node:crypto';
-import type { Append, AppendResult, ExpectedVersion, StreamAppend } from '../../domain/append.ts';
+import type { Append, AppendResult, BareAppend, DeletionAppend, ExpectedVersion } from '../../domain/append.ts';
 import type { StreamMetadata } from '../../domain/removal/metadata-document.ts';
 import { allLists, givenLists, readDocument, writeDocument } from '../../domain/removal/metadata-document.ts';
 import { givenFields } from '../../domain/removal/metadata-fields.ts';
@@ -86,7 +86,7 @@ export function encodeDeleteStream(results: readonly AppendResult[]): Uint8Array
 }
 
 /** A deletion as a part of an append. In errors, field paths begin with `prefix`. */
-export function deletionPart(request: DeleteStreamRequest, prefix: string): StreamAppend {
+export function deletionPart(request: DeleteStreamRequest, prefix: string): DeletionAppend {
   const expectedVersion = toVersion(request.expectedVersion, `${prefix}expected_version`);
   const store = toStoreIdentity(request.store, `${prefix}store`);
   return { ...deletionOf({ ...request, expectedVersion }, prefix), store };
@@ -103,7 +103,7 @@ export interface Deletion {
 }
 
 /** Validates a deletion, and returns its append. `prefix` precedes field names in errors. */
-export function deletionOf({ streamId, expectedVersion, tombstone, id }: Deletion, prefix: string): StreamAppend {
+export function deletionOf({ streamId, expectedVersion, tombstone, id }: Deletion, prefix: string): DeletionAppend {
   validateUserStreamId(streamId, () => `${prefix}stream_id`);
   const part = changePart(streamId, id, `${prefix}id`, expectedVersion, NO_BYTES);
   return { ...part, change: tombstone ? 'tombstone' : 'delete' };
@@ -115,7 +115,7 @@ function changePart(
   field: string,
   expectedVersion: ExpectedVersion,
   data: Uint8Array,
-): StreamAppend {
+): BareAppend {
   const event = systemEvent(id === '' ? randomUUID() : validateEventId(id, () => field), METADATA_EVENT_TYPE, data);
   return { streamId: metadataStreamOf(streamId), events: [event], expectedVersion };
 }

@@ -6,7 +6,7 @@
  *   events for the last time. So the handler sees the erasure, or the search sees the stream.
  * - All ids are derived from the erasure, so a repeated call completes the work and adds nothing.
  */
-import type { AppendResult, StreamAppend } from '../../domain/append.ts';
+import type { AppendResult, UnversionedAppend } from '../../domain/append.ts';
 import { isStoreError } from '../../domain/errors.ts';
 import type { ProposedEvent } from '../../domain/event.ts';
 import { NO_SNAPSHOT_TYPE } from '../../domain/removal/command-snapshot.ts';
@@ -93,7 +93,7 @@ function erase(streamId: string, ranges: readonly RevisionRange[], eraser: Erase
   return append({ streamId: ERASURES_STREAM, events, erasure: { streamId, ranges, reason: eraser.reason } }, eraser);
 }
 
-async function append(part: Omit<StreamAppend, 'expectedVersion'>, { system, signal }: Eraser): Promise<AppendResult> {
+async function append(part: UnversionedAppend, { system, signal }: Eraser): Promise<AppendResult> {
   const parts = [{ ...part, expectedVersion: { kind: 'any' } } as const];
   return defined((await system.append({ streams: parts, condition: null }, signal))[0], 'a result');
 }

@@ -2,7 +2,7 @@
  * A stepped pipeline whose store honours retentions and erasures, and whose searches wait for the
  * test.
  */
-import type { Append, StreamAppend } from '../../../src/domain/append.ts';
+import type { Append, UnversionedAppend } from '../../../src/domain/append.ts';
 import { erasureEvent, ERASURES_STREAM } from '../../../src/domain/removal/erasure.ts';
 import { decodeRetention, KEEP_ALL, visibleFrom } from '../../../src/domain/removal/retention.ts';
 import type { Retention } from '../../../src/domain/removal/retention.ts';
@@ -20,7 +20,7 @@ let ids = 1_000_000;
 
 export function changeOf(streamId: string, change: Change): Append {
   const data = Buffer.from(JSON.stringify(typeof change === 'string' ? {} : change));
-  const part: Omit<StreamAppend, 'expectedVersion'> =
+  const part: UnversionedAppend =
     change === 'erase'
       ? {
           streamId: ERASURES_STREAM,

@@ -6,7 +6,14 @@
  * `canonical/`. The generated code would also replace invalid UTF-8 silently, and miss a nested
  * message that exceeds its parent.
  */
-import type { Append, AppendCondition, ExpectedVersion, StreamAppend } from '../../../domain/append.ts';
+import type {
+  Append,
+  AppendCondition,
+  EventsAppend,
+  ExpectedVersion,
+  ImportAppend,
+  StreamAppend,
+} from '../../../domain/append.ts';
 import { withoutContent } from '../../../domain/event.ts';
 import type { ProposedEvent, SourcePosition } from '../../../domain/event.ts';
 import { LEVEL_0_5 } from '../../../domain/feature-level.ts';
@@ -73,7 +80,7 @@ export function readStreamAppend(
   end: number,
   prefix: string,
   prepared: PreparedEvents,
-): StreamAppend {
+): EventsAppend | ImportAppend {
   let streamId = '';
   let expectedVersion: ExpectedVersion = any;
   let createdAt: number | undefined;
@@ -128,8 +135,8 @@ function readEmpty(reader: RequestReader, end: number, meaning: ExpectedVersion)
 }
 
 /** Reads an ImportedAppend, like {@link readStreamAppend}. */
-function readImported(reader: RequestReader, end: number, prefix: string, prepared: PreparedEvents): StreamAppend {
-  let part: StreamAppend | undefined;
+function readImported(reader: RequestReader, end: number, prefix: string, prepared: PreparedEvents): ImportAppend {
+  let part: ImportAppend | undefined;
   let firstRevision: number | undefined;
   const sources: SourcePosition[] = [];
   while (reader.pos < end) {

@@ -5,7 +5,7 @@
  * Stream `$groups`: one event for each change of a definition. Stream `$group-<name>`: checkpoints,
  * of which only the newest counts. Stream `$group-<name>-parked`: parked events.
  */
-import type { StreamAppend } from '../../../domain/append.ts';
+import type { DeletionAppend } from '../../../domain/append.ts';
 import { DEFAULT_GROUP_SETTINGS, validateGroupSettings, validateGroupSource } from '../../../domain/consumer-group.ts';
 import type { GroupSettings, GroupSource, LastCheckpoint } from '../../../domain/consumer-group.ts';
 import type { ProposedEvent } from '../../../domain/event.ts';
@@ -139,7 +139,7 @@ function isTexts(value: unknown): value is string[] {
 }
 
 /** An append that deletes a system stream. */
-export function deletion(streamId: string): StreamAppend {
+export function deletion(streamId: string): DeletionAppend {
   const event = { ...jsonEvent(METADATA_EVENT_TYPE, {}), data: NO_BYTES };
   return { streamId: metadataStreamOf(streamId), events: [event], expectedVersion: { kind: 'any' }, change: 'delete' };
 }

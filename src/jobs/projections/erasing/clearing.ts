@@ -4,7 +4,7 @@
  *
  * Invariant: an event that someone else has appended to an output stream stays readable.
  */
-import type { StreamAppend } from '../../../domain/append.ts';
+import type { ErasureAppend, StreamAppend } from '../../../domain/append.ts';
 import type { RecordedEvent } from '../../../domain/event.ts';
 import { limits } from '../../../domain/limits.ts';
 import { ERASURE_EVENT_TYPE, ERASURES_STREAM } from '../../../domain/removal/erasure.ts';
@@ -73,7 +73,7 @@ export function reasonOf(name: string): string {
 }
 
 /** Returns the part that erases events of a stream. Without ranges, it erases all of them. */
-export function erasurePart(origin: Origin, streamId: string, ranges: ErasureRequest['ranges']): StreamAppend {
+export function erasurePart(origin: Origin, streamId: string, ranges: ErasureRequest['ranges']): ErasureAppend {
   const metadata = Buffer.from(JSON.stringify({ requestedBy: '', ...origin }));
   const events = [{ ...jsonEvent(ERASURE_EVENT_TYPE, {}), metadata }];
   const erasure = { streamId, ranges, reason: reasonOf(origin.projection) };

@@ -1,6 +1,6 @@
 // The stream `$audit` is truncated behind the entries that have expired by the store's own time.
 import { expect, it, onTestFinished } from 'vitest';
-import type { StreamAppend } from '../../../../src/domain/append.ts';
+import type { UnversionedAppend } from '../../../../src/domain/append.ts';
 import { jsonEvent } from '../../../../src/jobs/job-events.ts';
 import { createPipeline } from '../../../../src/pipeline/create-pipeline.ts';
 import { truncateAudit } from '../../../../src/server/access/truncate-audit.ts';
@@ -15,7 +15,7 @@ it('removes only expired entries, also if the clock is ahead, and appends nothin
   const store = await MemoryStore.open(clock);
   const pipeline = createPipeline(store, { clock });
   onTestFinished(() => pipeline.stop());
-  const append = (part: Omit<StreamAppend, 'expectedVersion'>) =>
+  const append = (part: UnversionedAppend) =>
     pipeline.append({ streams: [{ ...part, expectedVersion: ANY }], condition: null }, signal);
   await append({ streamId: '$$$audit', events: [jsonEvent('$metadata', { $maxAge: 3 })], change: 'set' });
   for (let entry = 0; entry < 10; entry += 1) {

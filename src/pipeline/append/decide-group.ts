@@ -5,43 +5,27 @@
  */
 import type { Append, AppendResult, DecidedAppend, DecisionFacts } from '../../domain/append.ts';
 import { decide } from '../../domain/decide.ts';
+import type { StoreError } from '../../domain/errors.ts';
 import { FIRST_LEVEL, levelOf } from '../../domain/feature-level.ts';
-import { notServing, StoreError } from '../../domain/errors.ts';
+import { notServing } from '../../domain/errors.ts';
 import { isSystemStream } from '../../domain/removal/stream-metadata.ts';
-import { withSubcode } from '../../domain/subcode.ts';
-import { invalidArgument } from '../../domain/validate/validate-text.ts';
-import { defined } from '../../lib/assert.ts';
-import { MiB } from '../../lib/sizes.ts';
-import { formatEventTime } from '../../lib/text/event-time.ts';
 import type { Store } from '../../ports/store.ts';
 import { END_OF_IMPORT, keepsTime } from '../system/await-import.ts';
+import { decideSequence, refusalOfCopy, refusalOfOtherTime } from './decide-imports.ts';
 import { DecisionOverlay } from './decision-overlay.ts';
-import { AHEAD_MICROS } from '../../lib/checked-clock.ts';
 import type { GroupTime } from './event-clock.ts';
 import type { InFlightState } from './in-flight-state.ts';
 import { locateDuplicate, positionSources } from './locate-duplicate.ts';
-import type { PendingAppend } from './pending-append.ts';
+import type { Answer, PendingAppend } from './pending-append.ts';
 
 /** An append with the answer that its caller gets once the group is durable. */
 export interface AppendDecision {
   readonly pending: PendingAppend;
-  /**
-   * A promise while the positions of duplicate events are looked up. It never rejects with a
-   * StoreError.
-   */
-  readonly answer: readonly AppendResult[] | StoreError | Promise<readonly AppendResult[] | StoreError>;
+  readonly answer: Answer;
 }
-
-type Answer = AppendDecision['answer'];
 
 /** The time 0 stands for a store without events. */
 const EARLIEST_MICROS = 1;
-
-/**
- * A revision jump copies its stream's metadata, which the size of the request does not account for.
- * This limits the bytes that one group copies.
- */
-const COPIED_BYTES_MAX = 4 * MiB;
 
 export interface DecidedGroup {
   /** In the order of the group, without appends that were answered before. */
@@ -71,7 +55,10 @@ export function decideGroup(
   const copies = { bytes: 0 };
   const sources = positionSources(view, inFlight, store);
 
-  /** Returns null if the condition of the append needs a search. */
+  /**
+   * Returns null if the condition of the append needs a search. `pending` is null for the store's
+   * own append that ends an import, which no limit may refuse.
+   */
   const decideOne = (append: Append, pending: PendingAppend | null): Answer | null => {
     const asked = append.streams[0]?.createdAt;
     const isBackdated = keepsTime(append, awaitsImport);
@@ -113,36 +100,6 @@ export function decideGroup(
   return { decisions, accepted, postponed };
 }
 
-/** Decides the parts as single appends until one is refused. Fails only if the first one is. */
-function decideSequence({ streams, level }: Append, decideOne: (append: Append) => Answer | null): Answer {
-  const answers: Answer[] = [];
-  for (const part of streams) {
-    const answer = defined(decideOne({ streams: [part], condition: null, level }), 'an answer without a condition');
-    if (!(answer instanceof StoreError)) answers.push(answer);
-    else if (answers.length === 0) return answer;
-    else break;
-  }
-  return joinAnswers(answers);
-}
-
-async function joinAnswers(answers: readonly Answer[]): Promise<Awaited<Answer>> {
-  const results: AppendResult[] = [];
-  for (const answer of await Promise.all(answers.map((one) => Promise.resolve(one)))) {
-    if (answer instanceof StoreError) return answer;
-    results.push(...answer);
-  }
-  return results;
-}
-
-/** An import must learn that an event cannot have its time before the event is stored. */
-function refusalOfOtherTime(asked: number, possible: number): StoreError | null {
-  if (possible <= asked && asked <= possible + AHEAD_MICROS) return null;
-  const time = formatEventTime(possible);
-  if (asked > possible) return invalidArgument('created_at', `is ahead of the server's clock, ${time}`);
-  const tooOld = invalidArgument('created_at', `is before the time of the newest event, ${time}`);
-  return withSubcode(tooOld, 'TIME_BEFORE_NEWEST');
-}
-
 /** Events with an old time would expire early, or at once, in a stream with a maximum age. */
 function refusalOfOldTime({ streams }: Append, view: DecisionOverlay): StoreError | null {
   const expiring = streams.find(
@@ -164,15 +121,6 @@ function refusalOf(append: Append, bytes: number, store: Store): StoreError | nu
   const isMaintenance = append.streams.every(({ streamId }) => isSystemStream(streamId));
   const overloaded = isErasure ? store.refuseErasure() : null;
   return outdated ?? overloaded ?? store.refuseAppend(bytes, isMaintenance ? 'maintenance' : 'events');
-}
-
-/** Counts the metadata that a jump copies, and refuses the jump if its group has too much. */
-function refusalOfCopy(jump: DecidedAppend | null, copies: { bytes: number }): StoreError | null {
-  if (jump === null) return null;
-  copies.bytes += jump.events[0]?.data.length ?? 0;
-  if (copies.bytes <= COPIED_BYTES_MAX) return null;
-  const message = `appends that skip revisions may copy ${COPIED_BYTES_MAX} bytes of stream metadata at once; nothing was appended: try again`;
-  return new StoreError('OVERLOADED', message, { queue: 'copied stream metadata, in bytes', limit: COPIED_BYTES_MAX });
 }
 
 function acceptedResult(part: DecidedAppend, view: DecisionOverlay): AppendResult {

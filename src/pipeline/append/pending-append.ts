@@ -11,6 +11,12 @@ import type { AppendOutcome, PipelineObserver } from '../../telemetry/pipeline-o
 import type { Clock } from '../../lib/clock.ts';
 import { ConditionProgress } from './conditions/condition-progress.ts';
 
+/**
+ * What the caller of a decided append gets. It is a promise while the positions of duplicate events
+ * are looked up. That promise never rejects with a StoreError.
+ */
+export type Answer = readonly AppendResult[] | StoreError | Promise<readonly AppendResult[] | StoreError>;
+
 export type Resolve = (results: readonly AppendResult[]) => void;
 export type Reject = (error: Error) => void;
 

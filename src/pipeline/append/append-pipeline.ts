@@ -4,8 +4,21 @@
  *
  * Invariants: appends are decided in the order of {@link AppendLanes}; one group is loaded and
  * decided at a time; the groups in flight are bounded, and at most one of them is large; every
- * append gets exactly one answer. After a group has failed, the loop waits until nothing is in
- * flight and starts again from fresh state.
+ * append gets exactly one answer.
+ *
+ * The loop is in one of these states:
+ *
+ * - Fresh (`#inFlight` is null): the next group waits for a grant of the store, and builds the
+ *   in-flight state from it. The loop is then deciding.
+ * - Deciding: it takes groups while there is room in flight. It begins to drain when a group in
+ *   flight fails (`#groups.broken`), or when the epoch ends or a group fails before its commit
+ *   (`#stale`). The first two also end its waits (`#interruption`).
+ * - Draining: it takes no group. When nothing is in flight, it queues the appends that lost their
+ *   race again, and is fresh.
+ * - Failed (`#failure`): the store has failed for good. Any state can lead here, and none follows.
+ *   `#interruption` stays aborted, and appends are refused.
+ *
+ * `#stopping` is independent of the states. With it, the loop ends when no append is left.
  */
 import type { Append, AppendResult } from '../../domain/append.ts';
 import { isStoreError, StoreError } from '../../domain/errors.ts';
@@ -53,7 +66,7 @@ export class AppendPipeline {
    * Aborted when a group in flight has failed, the epoch has ended, or the store has failed for
    * good. Ends the waits of the loop.
    */
-  #over = new AbortController();
+  #interruption = new AbortController();
   #failure: StoreError | null = null;
   #stopping = false;
   /** Null when it must be rebuilt. That requires that nothing is in flight. */
@@ -67,7 +80,7 @@ export class AppendPipeline {
   /** The in-flight state must be rebuilt: a group failed before its commit, or the epoch ended. */
   #stale = false;
   /** Whether large appends wait for `afterLarge`. */
-  #isResting = false;
+  #areLargePaused = false;
   #wake: (() => void) | null = null;
 
   /** Conditions search through `reads`. */
@@ -76,9 +89,9 @@ export class AppendPipeline {
     this.#options = { ...DEFAULT_APPEND_OPTIONS, ...options };
     this.#admission = new Admission(this.#options.admission, this.#options.clock);
     this.#groups = new GroupsInFlight(store, this.#options, (wasLarge) => {
-      if (wasLarge) void this.#rest();
+      if (wasLarge) void this.#pauseLargeAppends();
       // The groups in flight may never be applied now, so end the waits for them.
-      if (this.#groups.broken) this.#over.abort();
+      if (this.#groups.broken) this.#interruption.abort();
       this.#awaken();
     });
     this.#eventClock = new EventClock(this.#options);
@@ -142,7 +155,7 @@ export class AppendPipeline {
    */
   stop(): Promise<void> {
     this.#stopping = true;
-    this.#admission.close(notServing('the server is stopping'));
+    this.#admission.close(appendsRefused('the server is stopping'));
     this.#awaken();
     return this.#finished;
   }
@@ -174,27 +187,27 @@ export class AppendPipeline {
   }
 
   /** Only one large group is in flight, so that other appends wait for at most one. */
-  get #wanted(): Wanted {
-    return this.#groups.hasLarge || (this.#isResting && !this.#stopping) ? 'no-large' : 'any';
+  get #allowedSizes(): Wanted {
+    return this.#groups.hasLarge || (this.#areLargePaused && !this.#stopping) ? 'no-large' : 'any';
   }
 
-  async #rest(): Promise<void> {
+  async #pauseLargeAppends(): Promise<void> {
     const { afterLarge } = this.#options;
     if (afterLarge === null) return;
-    this.#isResting = true;
+    this.#areLargePaused = true;
     await afterLarge();
-    this.#isResting = false;
+    this.#areLargePaused = false;
     this.#awaken();
   }
 
   #mayTake(): boolean {
     const { groupsInFlightMax, extraGroupsMax } = this.#options;
     const limit = groupsInFlightMax + Math.min(extraGroupsMax, this.#groups.extraWanted);
-    return this.#groups.count < limit && this.#admission.lanes.next(this.#wanted) !== null;
+    return this.#groups.count < limit && this.#admission.lanes.next(this.#allowedSizes) !== null;
   }
 
   async #processGroup(): Promise<void> {
-    const group = takeGroup(this.#admission.lanes, this.#options.group, this.#wanted);
+    const group = takeGroup(this.#admission.lanes, this.#options.group, this.#allowedSizes);
     this.#options.observer.queueMeasured(this.#admission.count, this.#admission.bytes, this.#groups.count);
     const need = needOf(group, this.#options.awaitsImport);
     try {
@@ -202,8 +215,8 @@ export class AppendPipeline {
       const refusing = refuseLostRevisions(group, this.#store);
       if (refusing !== null) await refusing;
       inFlight.dropApplied(this.#store.appliedEnd);
-      const facts = await unlessAborted(this.#over.signal, () => this.#store.loadForDecision(need));
-      if (this.#room.isAwaitedBy(group)) await this.#room.wait(this.#over.signal);
+      const facts = await unlessAborted(this.#interruption.signal, () => this.#store.loadForDecision(need));
+      if (this.#room.isAwaitedBy(group)) await this.#room.wait(this.#interruption.signal);
       if (this.#groups.broken) {
         this.#admission.putBack(group);
         return;
@@ -241,7 +254,7 @@ export class AppendPipeline {
       if (condition === null) continue;
       const { isOverdue } = condition;
       if (isOverdue) condition.searchEnd = end;
-      const search = this.#conditions.search(pending, condition, this.#over.signal);
+      const search = this.#conditions.search(pending, condition, this.#interruption.signal);
       if (isOverdue) this.#overdue.set(pending, search);
     }
   }
@@ -270,12 +283,12 @@ export class AppendPipeline {
 
   /** Returns the in-flight state as soon as it has room for another group. */
   async #makeRoom(): Promise<InFlightState> {
-    const { signal } = this.#over;
+    const { signal } = this.#interruption;
     if (this.#inFlight === null) {
       const grant = await this.#store.grant(signal);
       this.#forgetEpoch = onAbort(grant.ended, () => {
         this.#stale = true;
-        this.#over.abort();
+        this.#interruption.abort();
       });
       // Appends that are committed but not applied are neither in the loaded facts nor in the new
       // in-flight state. Wait until they are applied.
@@ -306,16 +319,16 @@ export class AppendPipeline {
     this.#forgetEpoch();
     this.#inFlight = null;
     this.#stale = false;
-    if (this.#failure === null) this.#over = new AbortController();
+    if (this.#failure === null) this.#interruption = new AbortController();
   }
 
   #fail(error: unknown): void {
     const cause = errorMessage(error);
-    const refusal = notServing(`the store failed: ${cause}`);
+    const refusal = appendsRefused(`the store failed: ${cause}`);
     this.#admission.close(refusal);
     this.#admission.failAll(refusal);
     this.#failure = refusal;
-    this.#over.abort(refusal);
+    this.#interruption.abort(refusal);
     this.#awaken();
   }
 
@@ -332,7 +345,7 @@ export class AppendPipeline {
   }
 }
 
-function notServing(reason: string): StoreError {
+function appendsRefused(reason: string): StoreError {
   return new StoreError('NOT_SERVING', `appends are not accepted: ${reason}`, { reason });
 }
 

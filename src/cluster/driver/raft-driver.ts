@@ -10,7 +10,7 @@ import type { Snapshot } from '../../raft/messages.ts';
 import { MessageType, newMessage } from '../../raft/messages.ts';
 import { RawNode } from '../../raft/raw-node.ts';
 import type { StateType } from '../../raft/ready.ts';
-import type { ProposalResult } from '../../raft/results.ts';
+import type { ProposalRefusal, ProposalResult } from '../../raft/results.ts';
 import type { ProgressStatus, Status } from '../../raft/status.ts';
 import type { EncodedGroup } from '../../record/group.ts';
 import type { CommitOutcome } from '../../ports/store.ts';
@@ -257,7 +257,9 @@ export class RaftDriver {
    * Appends the group to the log of this leader. The outcome settles as
    * {@link PendingProposals.add} says. When the core refuses the group, nothing is done.
    */
-  propose(group: EncodedGroup): { readonly outcome: Promise<CommitOutcome> } | { readonly refused: string } {
+  propose(
+    group: EncodedGroup,
+  ): { readonly outcome: Promise<CommitOutcome> } | { readonly refused: ProposalRefusal | 'failed' } {
     const result = this.#loop.input((node) => node.propose(group.bytes));
     if (result === null) return { refused: 'failed' };
     if (!result.ok) return { refused: result.reason };

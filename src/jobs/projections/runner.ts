@@ -1,5 +1,6 @@
 /**
- * Runs one projection on the leader: its rounds, the erasures that concern it, and its resets.
+ * Runs one projection on the leader: its rounds, and the erasures that concern it. It leaves the
+ * steps of a reset or deletion to `erasing/clearing-steps.ts`.
  *
  * Invariants: one step or change runs at a time. Erasures are followed even while the projection is
  * stopped, faulted or behind. A fault is kept only in memory, and the next leader meets it again.
@@ -8,15 +9,13 @@ import { isStoreError } from '../../domain/errors.ts';
 import { LEVEL_0_4, LEVEL_0_5 } from '../../domain/feature-level.ts';
 import { projectionError } from '../../domain/server-projection.ts';
 import type { ServerProjectionImport, ServerProjectionStatus } from '../../domain/server-projection.ts';
-import { defined } from '../../lib/assert.ts';
 import { delay } from '../../lib/clock.ts';
 import { errorMessage } from '../../lib/error-message.ts';
 import { allEnded } from '../../lib/flow/all-ended.ts';
 import { ConcurrencyLimit } from '../../lib/flow/concurrency-limit.ts';
 import { ConditionWaiters } from '../../lib/flow/condition-waiters.ts';
 import { countFailures, FailureLog } from '../../telemetry/keep-trying.ts';
-import { clear, hasManyStates } from './erasing/clearing.ts';
-import type { Removals } from './erasing/clearing.ts';
+import { ClearingSteps } from './erasing/clearing-steps.ts';
 import { followErasures, rebuildErased } from './erasing/erasure-follower.ts';
 import type { FollowerParts } from './erasing/erasure-follower.ts';
 import { checkExposure } from './erasing/exposure.ts';
@@ -25,11 +24,10 @@ import { eraseOutputSnapshots } from './erasing/output-snapshots.ts';
 import { Feed } from './feed.ts';
 import { appendResults, checkImportable, importProgress, stateParts } from './imported-states.ts';
 import { findMissed } from './missed-events.ts';
-import { markedId } from './output.ts';
 import { OwnerRights } from './owner-rights.ts';
 import { Progress } from './progress.ts';
 import { ReadAhead } from './read-ahead.ts';
-import { completeEnd, creationParts, definitionPart, firstCheckpoint, movedTo, withUpstream } from './records.ts';
+import { completeEnd, definitionPart, movedTo, withUpstream } from './records.ts';
 import type { Checkpoint, Definition, StoredProjection } from './records.ts';
 import { LOGS_MAX, Round } from './round.ts';
 import type { Fault } from './round.ts';
@@ -82,7 +80,7 @@ export class Runner {
   readonly #progress: Progress;
   readonly #mutex = new ConcurrencyLimit(1);
   readonly #failureLog: FailureLog;
-  #removals: Removals | null = null;
+  readonly #clearing: ClearingSteps;
   /** Its own erasures below this revision of `$erasures` have reached the snapshots. */
   #snapshotsEnd = 0;
   #tombstoned: string | null = null;
@@ -104,6 +102,19 @@ export class Runner {
     this.#failureLog = new FailureLog(TASK, parts, { projection: stored.definition.name });
     this.states = new States(stored.definition.id, parts.store, parts.cache);
     this.feed = script && new Feed(stored.definition.name, script, parts);
+    this.#clearing = new ClearingSteps(parts, this.#progress, {
+      definition: () => this.definition,
+      feed: () => this.feed,
+      loadFeed: () => this.#loadFeed(),
+      eraseSnapshots: () => this.#eraseSnapshots(),
+      takeNewId: (definition) => {
+        this.definition = definition;
+        this.states = new States(definition.id, parts.store, parts.cache);
+      },
+      markGone: () => {
+        this.isGone = true;
+      },
+    });
   }
 
   get checkpoint(): Checkpoint {
@@ -203,7 +214,7 @@ export class Runner {
         this.feed = new Feed(name, redefined.script, this.#parts);
       }
       this.#busyAt = this.#parts.clock.monotonicMillis();
-      this.#removals = null;
+      this.#clearing.restart();
       this.fault = null;
       this.lastError = null;
       this.isAborted = false;
@@ -260,7 +271,10 @@ export class Runner {
     const { clearing } = this.checkpoint;
     signal.throwIfAborted();
     this.#resumedAt = this.liveFrom;
-    if (clearing !== null) return this.#clear(clearing);
+    if (clearing !== null) {
+      this.logs = [];
+      return this.#clearing.step(clearing);
+    }
     const feed = await this.#loadFeed();
     // Later erasures wait for the next round, so that `$deleted` runs for a stream that is erased.
     const erasuresEnd = this.#parts.erasuresEnd();
@@ -398,57 +412,6 @@ export class Runner {
     const end = this.#parts.erasuresEnd();
     await eraseOutputSnapshots(this.#parts, this.definition.name, from, end);
     return (this.#snapshotsEnd = end);
-  }
-
-  async #clear({ extent, deletes }: NonNullable<Checkpoint['clearing']>): Promise<void> {
-    const { store, cache, erasuresEnd } = this.#parts;
-    this.logs = [];
-    // A reset must work without the script. The first step after it reports a failed load.
-    if (this.#removals === null && extent === 'output') await this.#loadFeed().catch(() => null);
-    if (this.#removals === null && (await hasManyStates(store, this.definition))) await this.#leaveStates(deletes);
-    const refusal = this.#parts.refuseClearing();
-    if (refusal !== null) throw refusal;
-    await this.#progress.advance({ erasuresEnd: await this.#eraseSnapshots() });
-    const { emptyAt, outputPatterns } = this.checkpoint;
-    const script = this.feed?.script.definition ?? null;
-    const removals = this.#removals ?? clear(store, { ...this.definition, emptyAt }, extent, script, outputPatterns);
-    // After a failure, the removals begin again, because their last transaction may not be stored.
-    this.#removals = null;
-    const next = await removals.next();
-    if (next.done !== true) {
-      await this.#progress.commit({}, next.value);
-      this.#removals = removals;
-      return;
-    }
-    cache.clear();
-    if (deletes) {
-      await this.#progress.remove();
-      this.isGone = true;
-    } else {
-      const { isStarted, imported } = this.checkpoint;
-      const fields = { projection: this.definition.name };
-      if (imported !== null)
-        this.#parts.logger.warn('a reset has dropped the imported states of a server projection', fields);
-      await this.#progress.commit(
-        firstCheckpoint({ isStarted, emptyAt: store.appliedEnd, erasuresEnd: erasuresEnd() }, this.definition.version),
-      );
-    }
-  }
-
-  /** Hands the states to a sweep, and takes a new id, under which there are no states. */
-  async #leaveStates(deletes: boolean): Promise<void> {
-    const { sweeps, store, cache } = this.#parts;
-    // The id is part of the names of some result streams, on which subscribers rely.
-    if (!deletes && this.feed?.script.definition.outputsResults !== false) return;
-    const sweep = sweeps.plan(this.definition, this.checkpoint);
-    if (sweep === null) return;
-    const definition = { ...this.definition, id: markedId(this.definition.id) };
-    const parts = [...creationParts(sweep.definition, sweep.checkpoint), definitionPart(definition)];
-    await this.#progress.commit({}, parts, ([revision]) => {
-      this.definition = definition;
-      this.states = new States(definition.id, store, cache);
-      sweeps.start({ ...sweep, revision: defined(revision, 'the revision of the checkpoint of a sweep') });
-    });
   }
 
   #newRound(feed: Feed, from: number, committing?: Transaction): Round {

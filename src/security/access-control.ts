@@ -3,16 +3,12 @@
  * pipeline. Protocols (gRPC) call it for every call of a client.
  */
 import { isStoreError, notServing, permissionDenied, StoreError } from '../domain/errors.ts';
-import type { RecordedEvent } from '../domain/event.ts';
 import type { Clock } from '../lib/clock.ts';
 import { unlessAborted, withDeadline } from '../lib/flow/deadline.ts';
 import type { ComposedPipeline } from '../pipeline/create-pipeline.ts';
 import type { CallerPipeline } from '../pipeline/event-pipeline.ts';
-import type { SystemStream } from '../pipeline/system/system-stream.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import { RepeatedWarnings } from '../telemetry/repeated-warnings.ts';
-import { ACCESS_STREAMS, decodeChange } from './access-events.ts';
-import type { AccessStream } from './access-events.ts';
 import { Accounts } from './accounts/accounts.ts';
 import { Audit } from './audit/audit.ts';
 import type { AuditScope } from './audit/audit.ts';
@@ -28,6 +24,7 @@ import type { Rights } from './decide.ts';
 import { AccessDirectory, isBuiltIn } from './directory.ts';
 import { FirstAdministrator } from './accounts/first-administrator.ts';
 import { ConsumerGroupGuard } from './consumer-group-guard.ts';
+import { FollowedUsers } from './followed-users.ts';
 import { GuardedPipeline } from './guarded-pipeline.ts';
 import type { GuardedCaller, GuardParts } from './guarded-pipeline.ts';
 import { IssuerKeys } from './authentication/jwt/issuer-keys.ts';
@@ -36,7 +33,6 @@ import type { JwtIdentity, JwtRules } from './authentication/jwt/jwt-verifier.ts
 import type { KeySource } from './authentication/jwt/key-source.ts';
 import { callerRights, jobRights } from './move-refusals.ts';
 import { OpenOperations } from './open-operations.ts';
-import type { CatchUp } from './open-operations.ts';
 import type { OperatorToken } from './authentication/operator-token.ts';
 import { PasswordHasher } from './authentication/password-hasher.ts';
 import { NO_OWNER, ownerOf, rightsOfOwner } from './owner.ts';
@@ -124,7 +120,6 @@ export interface ProjectionGuard {
 
 /** How long a call waits until this member has read the users, or has learned the newest ones. */
 const CATCH_UP_MILLIS = 5_000;
-const UNUSED_USERS = 'users and roles have no effect without --authentication: every client has full access';
 
 export class AccessControl {
   readonly required: boolean;
@@ -135,7 +130,7 @@ export class AccessControl {
   readonly #ignoredMatch: GuardParts['ignoredMatch'];
   readonly #pipeline: ComposedPipeline;
   readonly #directory = new AccessDirectory();
-  readonly #streams: Readonly<Record<AccessStream, SystemStream>>;
+  readonly #users: FollowedUsers;
   /** The JWT issuer's keys. Null: no JWTs are accepted. */
   readonly #keys: IssuerKeys | null;
   readonly #jwtRules: JwtRules | null;
@@ -147,17 +142,9 @@ export class AccessControl {
   #firstCreated = Promise.resolve();
   readonly #mayBootstrap: boolean;
   readonly #isCopying: () => boolean;
-  /** Why streams cannot be followed. */
-  readonly #problems = new Map<AccessStream, string>();
-  #problemChanges = 0;
-  #onProblem: () => void = () => undefined;
   readonly #limits: UserLimits;
   readonly #clock: Clock;
   readonly #stopped = new AbortController();
-  /** Resolves when the users, roles and tokens in this member's store are read. Null: they are. */
-  #reading: Promise<unknown> | null = null;
-  /** Whether this member has folded what its cluster decided while it was away. */
-  #isCurrent = false;
 
   /** Follows the store until {@link stop}. The caller owns the pipeline. */
   constructor({ pipeline, clock, logger, auditLogger = logger, required, ...options }: AccessControlOptions) {
@@ -178,22 +165,17 @@ export class AccessControl {
     };
     this.trail = new AuditTrail({ pipeline, clock, logger: auditLogger, stream: options.auditStream ?? null });
     this.audit = new Audit(auditLogger, clock, options.auditScope ?? 'administration', this.trail);
-    const fold = (event: RecordedEvent): void => {
-      this.#first.stepDown();
-      const change = decodeChange(event);
-      if (!required && change?.kind === 'user') warnings.warn('users', UNUSED_USERS, {});
-      if (change !== null) directory.fold(change, event.createdAt, event.id);
-    };
-    const follow = (name: AccessStream): SystemStream =>
-      pipeline.follow(name, fold, (problem) => this.#noteProblem(name, problem));
     const first = { password: adminPassword, joins: options.joins ?? false };
     this.#first = new FirstAdministrator({ pipeline, directory, hasher, clock, logger, ...first });
-    this.#streams = Object.fromEntries(ACCESS_STREAMS.map((name) => [name, follow(name)])) as Record<
-      AccessStream,
-      SystemStream
-    >;
+    this.#users = new FollowedUsers({
+      pipeline,
+      directory,
+      warnings,
+      required,
+      beforeFold: () => this.#first.stepDown(),
+    });
     this.accounts = new Accounts(
-      { pipeline, directory, streams: this.#streams, hasher, clock, logger, stopped: this.stopped },
+      { pipeline, directory, streams: this.#users.streams, hasher, clock, logger, stopped: this.stopped },
       options.minPasswordLength,
     );
     this.#keys = required && jwt !== null ? new IssuerKeys(jwt.keys, clock, logger) : null;
@@ -201,28 +183,22 @@ export class AccessControl {
     this.#jwtRules = jwt?.rules ?? null;
     this.#authenticator = new Authenticator(directory, hasher, clock, jwts);
     this.#operatorToken = operatorToken;
-    const version = (): number => directory.version + pipeline.acls.version + this.#problemChanges;
-    this.#operations = new OpenOperations(clock, version, this.#catchUp);
+    const version = (): number => directory.version + pipeline.acls.version + this.#users.problemChanges;
+    this.#operations = new OpenOperations(clock, version, this.#users.catchUp);
     this.#start(adminPassword !== null);
   }
 
   /** A password creates the administrator without authentication too, which may come later. */
   #start(hasPassword: boolean): void {
-    if (this.required || hasPassword) this.#firstCreated = this.#first.create(this.#streams.$users);
-    if (!this.required) return;
-    this.#pipeline.move.onChange(() => this.#operations.checkNow());
-    this.#reading = this.#settled().then(() => {
-      this.#reading = null;
-    });
-    // The streams report their own failures, and the calls that wait get the error.
-    this.#reading.catch(() => undefined);
+    if (this.required || hasPassword) this.#firstCreated = this.#first.create(this.#users.streams.$users);
+    if (this.required) this.#pipeline.move.onChange(() => this.#operations.checkNow());
   }
 
   /**
    * Why this member refuses users because their rights may be outdated, or null if it accepts them.
    */
   get problem(): string | null {
-    return this.#problems.size === 0 ? null : (this.#problems.values().next().value ?? null);
+    return this.#users.problem;
   }
 
   /** Whether a role relies on `match-hidden`. Administrators see all streams in every release. */
@@ -236,19 +212,7 @@ export class AccessControl {
 
   /** Sets what is called when {@link problem} has changed. */
   onProblem(listener: () => void): void {
-    this.#onProblem = listener;
-  }
-
-  #noteProblem(stream: AccessStream, problem: string | null): void {
-    if (!this.required) return;
-    if (problem === null) this.#problems.delete(stream);
-    else this.#problems.set(stream, problem);
-    this.#problemChanges += 1;
-    this.#onProblem();
-  }
-
-  #assertFollowing(): void {
-    if (this.problem !== null) throw notServing(`this member ${this.problem}`);
+    this.#users.onProblem(listener);
   }
 
   /**
@@ -258,8 +222,9 @@ export class AccessControl {
   authenticate(credentials: CallerCredentials): Caller | Promise<Caller> {
     const operator = this.#operatorToken?.recognize(credentials) ?? null;
     if (operator !== null) return operator;
-    this.#assertFollowing();
-    if (this.#reading !== null) return this.#afterReading(this.#reading, credentials);
+    this.#users.assertFollowing();
+    const { reading } = this.#users;
+    if (reading !== null) return this.#afterReading(reading, credentials);
     this.#first.check();
     if (this.#isCopying() && hasAny(credentials)) {
       return this.#learnNewest().then(() => this.#authenticator.authenticate(credentials));
@@ -304,7 +269,7 @@ export class AccessControl {
     const late = (): Error => notServing('this member cannot reach its cluster to verify the credentials');
     await withDeadline(this.#clock, CATCH_UP_MILLIS, this.#stopped.signal, late, async (signal) => {
       await this.accounts.current(signal);
-      if (!this.#streams.$users.isEmpty) return;
+      if (!this.#users.streams.$users.isEmpty) return;
       // A new cluster has a leader a moment before it has its administrator.
       await unlessAborted(signal, () => this.#firstCreated);
     });
@@ -400,14 +365,14 @@ export class AccessControl {
     if (!this.required) return null;
     const refuse: GuardedCaller['refuse'] = (...refused) => permissionDenied(owner.user, ...refused);
     const current = (): Rights => {
-      this.#assertFollowing();
+      this.#users.assertFollowing();
       const rights = rightsOfOwner(owner, this.#directory, this.#jwtRules);
       if (typeof rights !== 'string') return jobRights(rights, this.#pipeline.move.state);
       throw new StoreError('PERMISSION_DENIED', rights, permissionDenied(owner.user, 'read', 'any stream').details);
     };
     const caller = { expiresAt: Infinity, rights: current, spend: () => undefined, refuse };
     const rights = async (): Promise<Rights> => {
-      await this.#catchUp(this.#stopped.signal);
+      await this.#users.catchUp(this.#stopped.signal);
       return current();
     };
     return { rights, pipeline: this.#guarded(caller), groups: this.#groupGuard(caller) };
@@ -415,7 +380,7 @@ export class AccessControl {
 
   #groupGuard(caller: GuardedCaller): ConsumerGroupGuard {
     const { visibility } = this.#guarded(caller);
-    const caughtUp = (): Promise<void> | null => this.#catchUp(this.#stopped.signal);
+    const caughtUp = (): Promise<void> | null => this.#users.catchUp(this.#stopped.signal);
     const parts = { acls: this.#pipeline.acls, operations: this.#operations, visibility, caughtUp };
     return new ConsumerGroupGuard(parts, caller);
   }
@@ -423,7 +388,7 @@ export class AccessControl {
   #guarded(caller: GuardedCaller): GuardedPipeline {
     const pipeline = this.#pipeline;
     const operations = this.#operations;
-    const caughtUp = this.#catchUp;
+    const caughtUp = this.#users.catchUp;
     const parts = { pipeline, acls: pipeline.acls, operations, caughtUp, ignoredMatch: this.#ignoredMatch };
     return new GuardedPipeline(parts, caller);
   }
@@ -444,31 +409,14 @@ export class AccessControl {
     this.audit.stop();
     this.trail.stop();
     this.#keys?.stop();
-    for (const stream of Object.values(this.#streams)) stream.stop();
+    this.#users.stop();
   };
-
-  readonly #catchUp: CatchUp = (signal) => {
-    const away = this.#pipeline.reads.catchUp(signal);
-    if (away === null && this.#isCurrent) return null;
-    this.#isCurrent = false;
-    const fold = async (): Promise<void> => {
-      await away;
-      await unlessAborted(signal, () => this.#settled());
-      this.#isCurrent = true;
-    };
-    return fold();
-  };
-
-  /** Resolves when everything that this member has applied is folded. */
-  async #settled(): Promise<void> {
-    await Promise.all([...Object.values(this.#streams), this.#pipeline.move.stream].map((stream) => stream.settled()));
-  }
 
   /** What the caller may do now. Throws when its credentials have expired or were revoked. */
   rightsOf(caller: Caller): Rights {
     const { user, by, jwt } = caller;
     if (by === 'operator-token' && this.#operatorToken !== null) return this.#operatorToken.rights;
-    this.#assertFollowing();
+    this.#users.assertFollowing();
     if (this.#authenticator.isValid(caller)) {
       const rights = jwt === undefined ? this.#directory.rightsOf(user) : this.#directory.rightsWith(jwt);
       if (rights !== null) return rights;

@@ -36,7 +36,7 @@ export function observeSecurity(
 ): Pick<Observed, 'secretTasks' | 'lacksSecrets' | 'secretProblem' | 'certificates' | 'hasNewAuthority'> {
   const { status = {} } = cluster;
   const hosts = issuesCertificates(cluster) ? certificateHosts(cluster) : null;
-  const refusal = secrets === null ? null : refusalOf(cluster, objects, secrets);
+  const refusal = secrets === null ? null : problemWithSecrets(cluster, objects, secrets);
   const lacks = secrets === null ? isSecured(cluster) : refusal !== null || lacksSecrets(secrets, hosts);
   const recorded = status.clusterId === undefined ? undefined : status.tls;
   const wanted = wantedSecrets(cluster);
@@ -64,7 +64,11 @@ function hasNewAuthority({ metadata }: GraveyarCluster, own: ObservedSecrets | n
 }
 
 /** Returns why no pod may start with the Secrets, or null if pods may start. */
-function refusalOf(cluster: GraveyarCluster, objects: ClusterObjects, secrets: ObservedSecrets): Problem | null {
+function problemWithSecrets(
+  cluster: GraveyarCluster,
+  objects: ClusterObjects,
+  secrets: ObservedSecrets,
+): Problem | null {
   const { name } = cluster.metadata;
   const names = secretNames(name);
   const mounted = mountedSecrets(cluster, objects);

@@ -133,14 +133,17 @@ export class EarlyAcls {
     this.#lines?.set(stream, { ...last, isHandled: true });
     const { keepTimes: backdated } = this.#options;
     // Even a refused change has an audit entry, whose time would stop the import.
-    if (backdated && (await (this.#backdates ??= this.#client[BACKDATES]().catch(refusalOf))) !== true) return 'open';
+    if (backdated && (await (this.#backdates ??= this.#client[BACKDATES]().catch(lastingErrorOf))) !== true)
+      return 'open';
     // No metadata has this version, so only a repetition of an imported line succeeds.
     const probe = { id: last.id, expectedVersion: Number.MAX_SAFE_INTEGER, backdated };
-    const answer = await this.#client.setStreamMetadata(stream, { acl: { read: last.read } }, probe).catch(refusalOf);
+    const answer = await this.#client
+      .setStreamMetadata(stream, { acl: { read: last.read } }, probe)
+      .catch(lastingErrorOf);
     if (typeof answer === 'number') return 'unchanged';
     if (answer instanceof PermissionDeniedError) return answer;
     if (!(answer instanceof WrongExpectedVersionError)) return 'open';
-    const outcome = await this.#join(stream, last.read, answer.actualRevision !== null).catch(refusalOf);
+    const outcome = await this.#join(stream, last.read, answer.actualRevision !== null).catch(lastingErrorOf);
     return outcome instanceof Error ? 'open' : outcome;
   }
 
@@ -168,7 +171,7 @@ function metadataAt(parser: LineParser, batch: LineBatch, at: number): MetadataL
 }
 
 /** Throws an error that does not concern the stream. */
-function refusalOf(error: unknown): GraveyarError {
+function lastingErrorOf(error: unknown): GraveyarError {
   if (error instanceof GraveyarError && !isTemporary(error)) return error;
   throw error;
 }

@@ -44,7 +44,7 @@ export async function syncObject(
   account: Account | undefined,
 ): Promise<SyncResult> {
   const { adapter, spec, key } = declared;
-  const refusal = refusalOf(sync, declared);
+  const refusal = missingAccess(sync, declared);
   if (refusal !== null) return { reason: 'NotAllowed', message: refusal };
   if (account === undefined) {
     return {
@@ -77,7 +77,7 @@ export async function deleteObject(sync: ObjectSyncContext, declared: Declared):
   if (saved === null) return released('was left alone, because this resource has not saved it');
   const successor = sync.successorOf(key);
   if (successor !== undefined) return released(`was kept for ${key.kind} ${successor}, which adopts it`);
-  const refusal = refusalOf(sync, declared);
+  const refusal = missingAccess(sync, declared);
   if (refusal !== null) return released(`was kept, because ${refusal}`);
   const found = await adapter.find(targetOf(sync, key));
   if (found !== null) {
@@ -170,7 +170,7 @@ function isCurrent(found: StoredObject, spec: ObjectSpec, { name }: Account): bo
 }
 
 /** Says what `spec.access` of the cluster lacks for the resource, or returns null. */
-export function refusalOf({ cluster }: SyncContext, { adapter, spec, key }: Declared): string | null {
+export function missingAccess({ cluster }: SyncContext, { adapter, spec, key }: Declared): string | null {
   const missing = adapter.missingRight(spec, key.name, rulesOf(cluster.spec.access ?? [], key.namespace));
   return missing === null ? null : `${policyOf(cluster)} lacks ${missing} for the namespace ${key.namespace}`;
 }

@@ -19,7 +19,7 @@ import { hasOwned, OwnershipRecords } from './ownership.ts';
 import { groupAdapter } from './group-adapter.ts';
 import { indexAdapter } from './index-adapter.ts';
 import { projectionAdapter } from './projection-adapter.ts';
-import { checkAgainAt, deleteObject, refusalOf, syncObject, targetOf } from './sync-object.ts';
+import { checkAgainAt, deleteObject, missingAccess, syncObject, targetOf } from './sync-object.ts';
 import type { Declared, ObjectSyncContext } from './sync-object.ts';
 
 const ADAPTERS: readonly Adapter[] = [groupAdapter, projectionAdapter, indexAdapter];
@@ -79,7 +79,7 @@ export async function syncObjects(
 export function checkObject(sync: SyncContext, object: UserObject): SyncResult | null {
   const declared = parse(object);
   if ('reason' in declared) return declared;
-  const message = refusalOf(sync, declared);
+  const message = missingAccess(sync, declared);
   return message === null ? null : { reason: 'NotAllowed', message };
 }
 

@@ -72,7 +72,7 @@ export async function onceCaughtUp(
   let line: StatusLine | null = null;
   try {
     for (;;) {
-      const refusal = await refusalOf(change({ signal }));
+      const refusal = await membershipRefusalOf(change({ signal }));
       if (refusal === null) return;
       const members = await cluster.members({ signal });
       const now = standingOf(members, learner);
@@ -118,7 +118,7 @@ export function nameOf({ name, id }: Pick<ClusterMember, 'id' | 'name'>): string
   return `${name} (${id})`;
 }
 
-async function refusalOf(change: Promise<void>): Promise<GraveyarError | null> {
+async function membershipRefusalOf(change: Promise<void>): Promise<GraveyarError | null> {
   try {
     await change;
     return null;

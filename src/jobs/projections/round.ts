@@ -213,7 +213,7 @@ export class Round implements Reading {
   /** Adds the result, or returns why it cannot be stored. */
   async #publish(result: Output | null): Promise<StoreError | null> {
     if (result === null) return null;
-    const refusal = await this.#refusalOf([result]);
+    const refusal = await this.#refusalOfOutput([result]);
     if (refusal === null) this.transaction.add(result);
     return refusal;
   }
@@ -230,7 +230,7 @@ export class Round implements Reading {
         if (this.isFull) return this.#endBefore(input, null);
         const before = this.#stateOf(step.partition);
         const output = this.#outputOf(step, before, input).filter((one) => this.#isNew(one, input));
-        const refusal = output.length === 0 ? null : await this.#refusalOf(output);
+        const refusal = output.length === 0 ? null : await this.#refusalOfOutput(output);
         if (refusal !== null) return this.#endBefore(input, { message: refusal.message, line: null, logs: step.logs });
         this.#take(step, before, input, output);
       }
@@ -386,7 +386,7 @@ export class Round implements Reading {
   }
 
   /** Returns why the output of one event cannot be stored, or null if it can. */
-  async #refusalOf(output: readonly Output[]): Promise<StoreError | null> {
+  async #refusalOfOutput(output: readonly Output[]): Promise<StoreError | null> {
     const { definition, rights, tombstoned, observer, store } = this.#parts;
     try {
       for (const [index, { streamId, event, listedIn }] of output.entries()) {

@@ -73,7 +73,7 @@ export function decideGroup(
     const refusal =
       (time.clock.isHeld ? refusalOfOldTime(append, view) : null) ??
       (pending?.append.isSequence === true ? refusalOfOtherTime(asked ?? createdAt, createdAt) : null) ??
-      (pending === null ? null : refusalOf(append, pending.bytes, store)) ??
+      (pending === null ? null : refusalByStore(append, pending.bytes, store)) ??
       refusalOfCopy(jump, copies);
     if (refusal !== null) return refusal;
     for (const part of jump === null ? parts : [jump, ...parts]) {
@@ -114,7 +114,7 @@ function refusalOfOldTime({ streams }: Append, view: DecisionOverlay): StoreErro
 }
 
 /** Why an append that is otherwise accepted must wait; null: it need not. */
-function refusalOf(append: Append, bytes: number, store: Store): StoreError | null {
+function refusalByStore(append: Append, bytes: number, store: Store): StoreError | null {
   const level = levelOf(append);
   const outdated = level === FIRST_LEVEL ? null : store.refusalAtLevel(level);
   const isErasure = append.streams.some(({ erasure }) => erasure !== undefined);

@@ -36,7 +36,7 @@ const WITHOUT_IDS = '; the events had no ids, so sending them again may append t
  * Converts a failure to an HTTP refusal. `madeIds` says whether the server has chosen the ids of
  * the request's events.
  */
-export function refusalOf({ code: canonical, message, status }: EncodedFailure, madeIds = false): HttpRefusal {
+export function toHttpRefusal({ code: canonical, message, status }: EncodedFailure, madeIds = false): HttpRefusal {
   const info = readErrorInfo(status) ?? { code: Code[canonical], retryable: false, details: undefined };
   const { code, details } = info;
   const isUnsafe = madeIds && UNCERTAIN.has(code);

@@ -18,7 +18,7 @@ import { writeMessage } from '../json/write-message.ts';
 import { POLLING } from '../../lib/page-headers.ts';
 import { refuse, sendJson } from '../refusal.ts';
 import { answerPage } from './event-page.ts';
-import { inHttpTerms, refusalOf } from './failures.ts';
+import { inHttpTerms, toHttpRefusal } from './failures.ts';
 import { answerRevision } from './find-revision.ts';
 import { findRoute } from './find-route.ts';
 import { HttpCall } from './http-call.ts';
@@ -70,7 +70,7 @@ export class HttpApi {
       }
     } catch (error) {
       const failure = this.#handlers.context.failures.report(error, 'HTTP', request.socket.remoteAddress ?? '');
-      refuse(response, inHttpTerms(refusalOf(failure, notes.madeIds), error));
+      refuse(response, inHttpTerms(toHttpRefusal(failure, notes.madeIds), error));
     }
   }
 

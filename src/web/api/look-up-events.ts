@@ -9,7 +9,7 @@ import { PassedOnFailure } from '../../wire/status.ts';
 import { messageType } from '../json/descriptors.ts';
 import { writeMessage } from '../json/write-message.ts';
 import { sendJson } from '../refusal.ts';
-import { refusalOf } from './failures.ts';
+import { toHttpRefusal } from './failures.ts';
 import { readOne } from './find-revision.ts';
 import { LOOKUP_EVENTS_MAX } from './parameters.ts';
 import type { ServedRequest } from './served-request.ts';
@@ -43,6 +43,6 @@ function parseName(name: string): { streamId: string; revision: number } {
 }
 
 function unlessGone(error: unknown): undefined {
-  if (error instanceof PassedOnFailure && STREAM_IS_GONE.includes(refusalOf(error.failure, false).code)) return;
+  if (error instanceof PassedOnFailure && STREAM_IS_GONE.includes(toHttpRefusal(error.failure, false).code)) return;
   throw error;
 }

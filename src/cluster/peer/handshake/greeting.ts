@@ -84,7 +84,7 @@ export async function answerGreeting(
   signal: AbortSignal,
 ): Promise<Greeting> {
   const message = decodeRequest(Hello, hello);
-  const refusal = refusalOf(message, self);
+  const refusal = refusalOfHello(message, self);
   if (refusal !== null) throw refusal;
   const { credentials, introduction } = self;
   const { startId } = introduction;
@@ -111,7 +111,7 @@ const NO_PROOF = Buffer.alloc(0);
  * Returns why a Hello is refused before any proof, or null when the caller may prove that it knows
  * the key.
  */
-export function refusalOf(hello: Hello, { introduction, credentials }: TransportSelf): StoreError | null {
+export function refusalOfHello(hello: Hello, { introduction, credentials }: TransportSelf): StoreError | null {
   const { purpose, clusterId, from, to, startId, peerAddress, nonce } = hello;
   const own = introduction.member.id;
   const problem = windowProblem(hello);

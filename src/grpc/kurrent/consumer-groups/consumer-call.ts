@@ -203,7 +203,7 @@ class ConsumerCall extends ConsumingCall {
     }
     const deliveries = this.#take(consumer, ids);
     const text = reason.slice(0, REASON_LENGTH_MAX).toWellFormed();
-    for (const delivery of deliveries) consumer.refuse(delivery, refusalOf(action), text);
+    for (const delivery of deliveries) consumer.refuse(delivery, refusalOfNack(action), text);
     if (deliveries.length > 0) consumer.request(deliveries.length);
   }
 
@@ -223,7 +223,7 @@ class ConsumerCall extends ConsumingCall {
   #expire(consumer: GuardedConsumer): void {
     const expired = this.#held.expire(this.context.clock.monotonicMillis());
     for (const delivery of expired)
-      consumer.refuse(delivery, refusalOf(Action.Retry), 'the consumer did not settle it in time');
+      consumer.refuse(delivery, refusalOfNack(Action.Retry), 'the consumer did not settle it in time');
     if (expired.length > 0) consumer.request(expired.length);
   }
 }
@@ -234,7 +234,7 @@ function confirmation(subscriptionId: string): Uint8Array {
   return ReadResp.encode({ content }).finish();
 }
 
-function refusalOf(action: Nack['action']): DeliveryRefusal {
+function refusalOfNack(action: Nack['action']): DeliveryRefusal {
   switch (action) {
     case Action.Park:
       return { kind: 'park' };

@@ -200,7 +200,8 @@ class Output {
       isWrittenSince: loss.isWrittenSince,
       isOrderUnsure: loss.isOrderUnsure,
     };
-    // Whoever sets a wrong limit often drops the rest of the metadata. Only then does that return.
+    // Somebody who sets a wrong limit often overwrites the rest of the metadata by mistake. So the
+    // old ACL and custom metadata are put back, but only if the stream has none now.
     const old =
       replaced.acl === undefined
         ? await this.#restricted(found, withAcl(document, found.lastAcl))

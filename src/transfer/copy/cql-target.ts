@@ -111,7 +111,10 @@ async function claimStore(control: ControlTable, ask: Ask, purpose: CopyPurpose)
   return { identity: { clusterId: record.clusterId, lineage: record.lineage }, epoch, verified, claim };
 }
 
-/** Servers of the keyspace's former store still write their heartbeats, and 0.2.0 still serves. */
+/**
+ * Refuses a keyspace that servers of its former store still use. They would write their heartbeats
+ * into the new store, and a server of 0.2.0 would also go on serving clients.
+ */
 async function refuseServers(control: ControlTable, ask: Ask): Promise<void> {
   const running = (await ask(() => control.nodes())).filter(({ shown }) => shown !== LEFT);
   if (running.length === 0) return;

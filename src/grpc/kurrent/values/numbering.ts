@@ -18,7 +18,10 @@ interface Section {
 
 const FIRST: Section = { from: -1, shift: 0 };
 
-/** The numbers of one store's positions. `named` is a client's number less one. */
+/**
+ * Converts between the positions of one store and those that KurrentDB clients see. A parameter
+ * `named` is the position that a client has sent, minus one.
+ */
 export class Numbering {
   readonly #sections: readonly Section[];
 

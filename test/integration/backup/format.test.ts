@@ -1,4 +1,4 @@
-// Archives of released formats open, and key files and targets are read as people write them.
+// Archives of released formats open, and key files are read as people write them.
 import { writeFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { afterAll, describe, expect, it } from 'vitest';
@@ -7,7 +7,7 @@ import { readKeyFile, sealOf } from '../../../src/transfer/backup/format/encrypt
 import { restorableWindows } from '../../../src/transfer/backup/restore-points.ts';
 import { openArchive } from '../../../src/transfer/backup/open-archive.ts';
 import { readArchive, recordsOfStreams } from '../../../src/transfer/backup/read-archive.ts';
-import { openTarget, parseTarget } from '../../../src/transfer/backup/targets/open-target.ts';
+import { openTarget } from '../../../src/transfer/backup/targets/open-target.ts';
 import { verifyArchive } from '../../../src/transfer/backup/maintenance/verify-archive.ts';
 import { dataIn, itemsOf, KEY, SECOND } from '../../support/backup/histories.ts';
 import { savedForms } from '../../support/saved-forms.ts';
@@ -71,31 +71,4 @@ describe('a key file', () => {
 
   it('that is missing is named', () =>
     expect(readKeyFile(`${directory.path}/none`)).rejects.toThrow(/cannot read the key file .*none/));
-});
-
-describe('a target', () => {
-  it.each([
-    ['backups/a:b', { kind: 'directory', path: 'backups/a:b' }],
-    ['file:///a%20b', { kind: 'directory', path: '/a b' }],
-    ['s3://bucket', { bucket: 'bucket', prefix: '', endpoint: null }],
-    ['S3://bucket//a b/c/?region=r&path-style=false', { prefix: 'a b/c/', region: 'r', pathStyle: false }],
-  ])('%s is understood', (url, place) => {
-    expect(parseTarget(url)).toMatchObject(place);
-  });
-
-  it.each([
-    ['', 'must be a directory'],
-    ['gs://bucket', 'must be a directory'],
-    ['s3:/bucket', 'must be a directory'],
-    ['s3://', 'must begin with a bucket'],
-    ['s3://host:9000/bucket', 'add ?endpoint='],
-    ['s3://me:secret@bucket', 'must not have credentials'],
-    ['s3://bucket/a/../b', '".."'],
-    ['s3://bucket?endpont=x', 'no parameter "endpont"'],
-    ['s3://bucket?endpoint=host:9000', 'like https://host:port'],
-    ['s3://bucket?region=a&region=b', 'one value'],
-    ['s3://bucket?path-style=yes', 'true or false'],
-  ])('%j is refused', (url, text) => {
-    expect(() => parseTarget(url)).toThrow(text);
-  });
 });

@@ -21,7 +21,10 @@ import { hashOf } from '../resources/template-hash.ts';
 import type { HeldToken } from './user-secret.ts';
 
 const CLUSTER_PREFIX = 'k8s-cluster.';
-/** Begins the description of the operator's tokens. */
+/**
+ * Begins the description of the operator's tokens. Operators of all releases read the descriptions
+ * that the others have stored, so this text and the next must not change.
+ */
 const ISSUER = 'GraveyarUser ';
 /** The store shows no password, so a token's description says which one was set before it. */
 const PASSWORD_NOTE = ', password hash ';

@@ -193,6 +193,13 @@ describe('a password', () => {
     return scene;
   }
 
+  it('is noted in its token in the form that operators of every release read', async () => {
+    const tokens = await (await withPassword()).client().access.tokens();
+    expect(tokens.map(({ description }) => description)).toContainEqual(
+      expect.stringMatching(/^GraveyarUser [^\s,]+, for 1000 s, password hash \S+$/),
+    );
+  });
+
   it('comes with a connection string, and outlasts the token and a restore', async () => {
     const scene = await withPassword();
     const { username, password } = scene.secret('billing') ?? {};

@@ -5,9 +5,9 @@
 #           by --tls-directory.
 # Operator: the same image with the command `node /app/dist/operator/main.js`, which its chart sets.
 #
-# The builder is BuildKit or Buildah. BUILD_IMAGE needs Node 24, npm and apt. BASE_IMAGE is the base
-# of the final image. It needs only glibc 2.36 or later and libstdc++, as in a slim Debian. The build
-# runs no command in it, so it needs no shell.
+# BUILD_IMAGE needs Node 24, npm and apt. BASE_IMAGE is the base of the final image. It needs only
+# glibc 2.36 or later and libstdc++, as in a slim Debian. The build runs no command in it, so it
+# needs no shell.
 ARG BUILD_IMAGE=node:24-bookworm-slim
 ARG BASE_IMAGE=debian:bookworm-slim
 
@@ -22,7 +22,8 @@ RUN apt-get update \
   && ln --symbolic /app/dist/src/main.js /system/usr/local/bin/graveyar
 
 # Stages that run Node use the builder's own platform, because Node may crash or hang under QEMU.
-FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS build
+# Docker's legacy builder and Buildah 1.28 do not name that platform, so they work only on x64.
+FROM --platform=${BUILDPLATFORM:-linux/amd64} ${BUILD_IMAGE} AS build
 WORKDIR /app
 COPY package.json package-lock.json ./
 # The build only needs the compiler and the bundler, so no install scripts have to run.
@@ -40,14 +41,14 @@ RUN sed --in-place '1c #!/usr/local/bin/node' dist/src/main.js && chmod 755 dist
 ARG COMMIT=""
 RUN node src/build/stamp-commit.ts "${COMMIT}"
 
-FROM --platform=$BUILDPLATFORM ${BUILD_IMAGE} AS dependencies
+FROM --platform=${BUILDPLATFORM:-linux/amd64} ${BUILD_IMAGE} AS dependencies
 WORKDIR /app
 COPY package.json package-lock.json ./
 # Native modules come with prebuilt binaries, so nothing is compiled. Binaries for other platforms,
 # type declarations and source maps are removed.
 ARG TARGETARCH
 RUN npm ci --omit=dev --ignore-scripts \
-  && own="linux-$(echo "$TARGETARCH" | sed s/amd64/x64/)" \
+  && own="linux-$(echo "${TARGETARCH:-amd64}" | sed s/amd64/x64/)" \
   && test -d "node_modules/rocksdb-native/prebuilds/$own" \
   && find node_modules -path '*/prebuilds/*' -prune ! -name "$own" -exec rm -r {} + \
   && find node_modules -type f \( -name '*.d.ts' -o -name '*.d.cts' -o -name '*.d.mts' -o -name '*.map' \) -delete

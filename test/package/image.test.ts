@@ -32,13 +32,16 @@ it('the health check follows /readyz, and uses no proxy', async () => {
 
 it('runs Node in no emulated stage, and so needs the same packages on each platform', () => {
   const stages = dockerfile.split(/^FROM /m).filter((stage) => /^RUN (.*(&& |\$\())?(node|npm) /m.test(stage));
-  expect(new Set(stages.map((stage) => stage.split(' ', 1)[0]))).toEqual(new Set(['--platform=$BUILDPLATFORM']));
+  expect(new Set(stages.map((stage) => stage.split(' ', 1)[0]))).toEqual(
+    new Set(['--platform=${BUILDPLATFORM:-linux/amd64}']),
+  );
   const { packages } = JSON.parse(readFileSync(join(ROOT, 'package-lock.json'), 'utf8')) as Record<string, object>;
   expect(Object.values(packages ?? {}).filter((entry: object) => 'cpu' in entry && !('dev' in entry))).toEqual([]);
 });
 
 it.each([
   ['amd64', 'linux-x64'],
+  ['', 'linux-x64'],
   ['arm64', 'linux-arm64'],
   ['s390x', null],
 ])('keeps the binaries for the target %s, or fails without them', async (TARGETARCH, kept) => {

@@ -8,9 +8,9 @@ import { onAbort } from './abort.ts';
 /**
  * Runs `work` with a signal that is aborted as soon as one of `signals` is, with the same reason.
  *
- * This replaces `AbortSignal.any`, which holds its sources weakly. A combined signal without
- * listeners misses the abort of a source that is garbage-collected first. A combined signal whose
- * listener is never removed leaks, with everything it references.
+ * This replaces `AbortSignal.any`, which holds its sources weakly. On Node 24.21 and before, a
+ * combined signal without listeners misses the abort of a source that is garbage-collected first. A
+ * combined signal whose listener is never removed leaks, with everything it references.
  */
 export async function withAnySignal<T>(
   signals: readonly AbortSignal[],

@@ -54,22 +54,19 @@ describe('a combined signal', () => {
 
   it('reports an abort even if its source was garbage-collected before', async () => {
     const seen: AbortSignal[] = [];
-    const anys: AbortSignal[] = [];
+    const sources: WeakRef<AbortController>[] = [];
     (() => {
-      const [source, another] = [new AbortController(), new AbortController()];
-      anys.push(AbortSignal.any([another.signal]));
+      const source = new AbortController();
+      sources.push(new WeakRef(source));
       void withAnySignal([source.signal], (signal) => {
         seen.push(signal);
         return new Promise(() => undefined);
       });
-      source.abort();
-      another.abort();
+      source.abort('over');
     })();
     await collectGarbage();
     expect(seen[0]?.aborted).toBe(true);
-    // This is why the project does not use AbortSignal.any of the runtime. Once this assertion
-    // fails, it can.
-    expect(anys[0]?.aborted).toBe(false);
+    expect(sources.map((source) => source.deref())).toEqual([undefined]);
   });
 
   it('keeps no waiting work alive once no code can abort it', async () => {

@@ -14,7 +14,7 @@ const NO_LOOKS = { lookMillis: 1e9 };
 /** A server with two events, whose tables are replaced by a change of `keyspace`. */
 async function running(options: Partial<CqlStoreOptions> = {}) {
   const keyspace = memoryTables();
-  const current = <K extends keyof CqlTables>(table: K): CqlTables[K] =>
+  const current = <K extends 'log' | 'state' | 'control'>(table: K): CqlTables[K] =>
     new Proxy(keyspace[table], {
       get: (_, name) => {
         const member: unknown = Reflect.get(keyspace[table], name);

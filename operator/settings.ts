@@ -4,7 +4,7 @@
  * configuration file.
  */
 import { Command } from 'commander';
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   durationSetting,
   flagOf,

@@ -2,7 +2,7 @@
  * `spec.backup` and `spec.bootstrap.fromBackup` of a GraveyarCluster, which name an archive in the
  * same way. The patterns admit no `$`, because Kubernetes expands `$(NAME)` in arguments.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { secretName } from './kubernetes-fields.ts';
 
 const S3_TARGET = /^s3:\/\/[-A-Za-z0-9._]+(\/[-A-Za-z0-9_=][-A-Za-z0-9._=]*)*\/?$/;

@@ -4,7 +4,7 @@
  * Invariant: once the operator has begun with a source, the API server accepts no other one,
  * because it would have no effect. The exception is a restore that fails, which begins again.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { fromBackup } from './backup.ts';
 import { rules } from './member-settings.ts';
 

@@ -8,7 +8,7 @@
  * The default of an object is complete, because the API server validates it before it fills in
  * missing fields.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { backup } from './backup.ts';
 import { bootstrap } from './bootstrap.ts';
 import { CQL_SERVERS_MAX, cqlStorage } from './cql-storage.ts';

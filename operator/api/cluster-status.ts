@@ -3,7 +3,7 @@
  *
  * Ids of members are strings, because many JSON parsers round large numbers.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { bootstrapSource } from './bootstrap.ts';
 import { SECURITY_MODES, tlsStatus } from './security.ts';
 import { standbyStatus } from './standby.ts';

@@ -1,7 +1,7 @@
 /**
  * `spec.storage.cql` of a GraveyarCluster: the ScyllaDB or Cassandra database that has its data.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { secretName } from './kubernetes-fields.ts';
 import { rules } from './member-settings.ts';
 

@@ -2,7 +2,7 @@
  * The custom resource GraveyarCluster, `graveyar.dev/v1alpha1`: its names in the API and its
  * TypeScript type.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { clusterSpec } from './cluster-spec.ts';
 import { clusterStatus } from './cluster-status.ts';
 

@@ -3,7 +3,7 @@
  * with the field names of `core/v1` (k8s.io/api/core/v1/types.go). Only their structure is
  * validated here; Kubernetes validates the rest.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** The syntax of k8s.io/apimachinery/pkg/api/resource/quantity.go. */
 const QUANTITY = /^\+?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE][+-]?[0-9]+))?$/;

@@ -2,7 +2,7 @@
  * The settings of members in the spec of a GraveyarCluster, and schema helpers that the rest of the
  * spec shares. A new setting gets no field here, because `spec.config` passes it on.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** A CEL rule of the API server. */
 export interface Rule {

@@ -2,7 +2,7 @@
  * The parts of a GraveyarCluster that shape its objects: their metadata, the Services, the claims
  * and the pods.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { labelMap, labelSelector, textMap } from './kubernetes-fields.ts';
 import { rules } from './member-settings.ts';
 import type { Rule } from './member-settings.ts';

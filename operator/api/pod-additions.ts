@@ -3,7 +3,7 @@
  * field names of `core/v1`. There are no volumes of the node: the right to write a GraveyarCluster
  * must not give access to it.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { quantityText, secretName, textMap } from './kubernetes-fields.ts';
 import { rules } from './member-settings.ts';
 import { VARIABLE_RULE } from './server-config.ts';

@@ -2,7 +2,7 @@
  * Builds a CustomResourceDefinition from the schemas of a kind, as a structural OpenAPI v3 schema
  * (kubernetes.io/docs/tasks/extend-kubernetes/custom-resources/custom-resource-definitions).
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { API_GROUP, API_VERSION } from './graveyar-cluster.ts';
 
 /** A part of a definition, as JSON. */

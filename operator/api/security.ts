@@ -4,7 +4,7 @@
  * `Preferred` is the intermediate step. The operator does not take both steps by itself, because
  * only users know when their clients have credentials.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Rule } from './member-settings.ts';
 
 /** The modes, from the least secure to the most secure. */

@@ -3,7 +3,7 @@
  * file. The keys come from the server's own table, so a new setting needs no change here. The API
  * server checks the keys, and the operator the values (`resources/additions/check-additions.ts`).
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { variableOf } from '../../src/config/setting.ts';
 import { SETTING_KEYS, settingOf } from '../../src/config/settings.ts';
 import type { SettingKey } from '../../src/config/settings.ts';

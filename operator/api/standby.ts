@@ -4,7 +4,7 @@
  * Invariant: only `standby.promote` ends a standby, and a cluster never becomes one. So a reverted
  * or repeated spec neither begins a promotion nor undoes it.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { HAS_BEGUN, inStatus } from './bootstrap.ts';
 
 const LABEL = '[a-z0-9]([-a-z0-9]*[a-z0-9])?';

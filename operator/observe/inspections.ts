@@ -1,7 +1,7 @@
 /**
  * Translates the inspectors of volumes and their pods for the plan. Pure.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { GraveyarCluster } from '../api/graveyar-cluster.ts';
 import type { ObservedInspection, VolumeContent } from '../plan/fork/inspection.ts';
 import { CLAIM_ANNOTATION, inspector, INSPECTOR_LABEL } from '../resources/inspector.ts';

@@ -16,7 +16,7 @@ const PROGRAM = join(ROOT, 'src/cli/program.ts');
 
 /** These stay in `node_modules`, and the server loads them only when it needs them. */
 const INSTALLED = ['@aws-sdk/client-s3', 'cassandra-driver', 'fs-native-extensions'];
-/** These are loaded from `dist`: the first is a bundle already, and only a checkout runs the second. */
+/** These stay in `dist`: the first is a bundle already, and only a checkout runs the second. */
 const BUILT = /\/(?:azure-library|build-page)\.ts$/;
 
 /**

@@ -6,7 +6,7 @@
  * Invariant: data is never discarded without an invitation, nor by itself when it may contain
  * acknowledged events that the other members lack (`diverged-log`).
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { decodeChecked, encodeChecked } from '../lib/text/checked-json.ts';
 import type { Logger } from '../telemetry/logger.ts';
 import type { RaftDriver } from './driver/raft-driver.ts';

@@ -1,7 +1,7 @@
 /**
  * Settings that hold member addresses, alone or in lists.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { parseDestination, parseSubnet } from '../net/destinations.ts';
 import { parseHostPort } from '../net/host-port.ts';
 import { joinLists } from './setting.ts';

@@ -1,7 +1,7 @@
 /**
  * A setting that translates what other systems call a user's groups into roles.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Setting } from './setting.ts';
 
 /** A group or role at the issuer, and the store role that it maps to. */

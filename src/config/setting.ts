@@ -3,7 +3,7 @@
  * follow from the key: `dataDirectory` is `--data-directory` and `GRAVEYAR_DATA_DIRECTORY`.
  */
 import { Option } from 'commander';
-import { z } from 'zod';
+import * as z from 'zod';
 import { formatDuration, parseDuration } from './duration.ts';
 import { listArgument } from './warnings/flag-warnings.ts';
 import type { Warn } from './warnings/flag-warnings.ts';

@@ -1,7 +1,7 @@
 /**
  * Grants, as a GraveyarUser asks for them and as `spec.access` of a GraveyarCluster allows them.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 
 /**
  * The actions of the server, without `users` and `cluster-admin`: their holders can become

@@ -1,7 +1,7 @@
 /**
  * The custom resource GraveyarUser: its names in the API, its schema and its TypeScript type.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { clusterStatus } from '../cluster-status.ts';
 import { secretName } from '../kubernetes-fields.ts';
 import { rules } from '../member-settings.ts';

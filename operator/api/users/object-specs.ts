@@ -2,7 +2,7 @@
  * The schemas of the custom resources that declare an object of the store: a consumer group, a
  * server projection or an index.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import {
   DELAY_MILLIS_MAX,
   GROUP_NAME_BYTES_MAX,

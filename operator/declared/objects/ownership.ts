@@ -6,7 +6,7 @@
  * used because no GraveyarUser can change them, and because servers of every release keep them.
  * The records are a stored format, which `../FORMAT.md` describes.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { AccessClient, Role } from '../../../src/client/access-client.ts';
 import { invalid } from '../../../src/client/arguments.ts';
 import type { CallOptions } from '../../../src/client/client-options.ts';

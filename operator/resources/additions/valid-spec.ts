@@ -2,7 +2,7 @@
  * The spec that the operator works with. An invalid one is not rolled out, not even in part, but it
  * must not stop repairs and renewals either. So the status records the last valid one. Pure.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { isOnAzure } from '../../api/backup.ts';
 import type { ClusterStatus } from '../../api/cluster-status.ts';
 import { InvalidCluster, parseGraveyarCluster } from '../../api/graveyar-cluster.ts';

@@ -5,7 +5,7 @@
 import { readFileSync } from 'node:fs';
 import { format } from 'oxfmt';
 import { parse } from 'yaml';
-import { z } from 'zod';
+import * as z from 'zod';
 import { customResourceDefinition } from '../../../operator/api/custom-resource-definition.ts';
 import { OBJECT_RESOURCES, objectDefinition } from '../../../operator/api/users/object-definitions.ts';
 import { userDefinition } from '../../../operator/api/users/user-definition.ts';

@@ -3,7 +3,7 @@
  * that charts usually have for images. Its values.schema.json and the table in its README are
  * generated from this.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { clusterSpec } from '../../../operator/api/cluster-spec.ts';
 import { CQL_SERVERS_MAX } from '../../../operator/api/cql-storage.ts';
 import { CLUSTER_NAME_MAX } from '../../../operator/api/custom-resource-definition.ts';

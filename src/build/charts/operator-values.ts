@@ -2,7 +2,7 @@
  * The values of the chart `graveyar-db-operator`. Its values.schema.json and the table in its
  * README are generated from this.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { affinity, textMap, toleration, topologySpreadConstraint } from '../../../operator/api/kubernetes-fields.ts';
 import { podSecurityContext } from '../../../operator/api/pod-additions.ts';
 import {

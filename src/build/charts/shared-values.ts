@@ -1,7 +1,7 @@
 /**
  * Schemas that the values of both charts share.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { labelMap, quantityText, textMap } from '../../../operator/api/kubernetes-fields.ts';
 
 /** `imagePullSecrets` of a pod. */

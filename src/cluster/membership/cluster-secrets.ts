@@ -6,7 +6,7 @@
  * Pure: decides about invitations, and must not know how the configuration changes.
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** Lets one process join, once. */
 export interface Invitation {

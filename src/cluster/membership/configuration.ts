@@ -7,7 +7,7 @@
  *
  * It is one value, because roles, members and the cluster id change together.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { StoreError } from '../../domain/errors.ts';
 import type { MemberInfo } from '../../ports/cluster-admin.ts';
 import type { ConfState } from '../../raft/messages.ts';

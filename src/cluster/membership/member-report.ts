@@ -7,7 +7,7 @@
  * `assemble-member.ts` calls {@link MemberReports.reportAs}. A field needs a default, because
  * members of an earlier version do not send it.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { FIRST_LEVEL } from '../../domain/feature-level.ts';
 import { DISK_LEVELS, QUARANTINE_KINDS } from '../../ports/member-health.ts';
 import type { QuarantineKind } from '../../ports/member-health.ts';

@@ -5,7 +5,7 @@
  * Format: JSON, because the message is small and rare. Unknown fields are ignored, so that later
  * versions can add some.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { StoreError } from '../../domain/errors.ts';
 import { MEMBERS_MAX } from '../membership/member.ts';
 import { MEMBER_REPORT } from '../membership/member-report.ts';

@@ -7,7 +7,7 @@
  * places are exact in memory, and a few seconds old on disk. A damaged file tells nothing, because
  * one record is enough to quarantine a member. Must not know how the records are judged.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { FIRST_LEVEL } from '../../domain/feature-level.ts';
 import type { Message } from '../../raft/messages.ts';
 import { MessageType } from '../../raft/messages.ts';

@@ -3,7 +3,7 @@
  *
  * Invariant: the checkpoints of all releases stay valid, so a new member must be optional.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { TimeChanges } from '../event-times.ts';
 import type { Finding } from './findings.ts';
 

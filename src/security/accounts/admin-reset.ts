@@ -7,7 +7,7 @@
  * leader compares their times, because its member may have been stopped for long.
  */
 import { constants, lstat, open, rm } from 'node:fs/promises';
-import { z } from 'zod';
+import * as z from 'zod';
 import { isStoreError } from '../../domain/errors.ts';
 import { invalidArgument } from '../../domain/validate/validate-text.ts';
 import { delay } from '../../lib/clock.ts';

@@ -6,7 +6,7 @@
  */
 import { request } from 'node:https';
 import type { RequestOptions } from 'node:https';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { Clock } from '../../lib/clock.ts';
 import { withDeadline } from '../../lib/flow/deadline.ts';
 import { describeDuration } from '../../lib/text/quantities.ts';

@@ -2,7 +2,7 @@
  * The two ends of a copy, independent of their engines, and the note that marks a target as
  * incomplete.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { decodeChecked, encodeChecked } from '../../lib/text/checked-json.ts';
 import { corruption } from '../../record/corruption.ts';

@@ -7,7 +7,7 @@
  * directory. To finish an interrupted fork, run it again.
  */
 import { randomUUID } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import { StoreError } from '../../domain/errors.ts';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { assert, defined } from '../../lib/assert.ts';

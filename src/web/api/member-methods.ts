@@ -2,7 +2,7 @@
  * The methods that only the HTTP API has: the caller, this member, and its last hour. They are
  * bound like those of gRPC, so the same gate admits their calls. Their messages are JSON.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { StoreIdentity } from '../../domain/store-identity.ts';
 import { METHOD_RULES } from '../../grpc/access/method-rules.ts';
 import { bindMethods } from '../../grpc/calls/bind-methods.ts';

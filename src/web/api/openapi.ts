@@ -2,7 +2,7 @@
  * The OpenAPI 3.1 description, generated from the routes and the descriptors that the server uses.
  */
 import type { DescField, DescMessage } from '@bufbuild/protobuf';
-import { z } from 'zod';
+import * as z from 'zod';
 import { defined } from '../../lib/assert.ts';
 import { BUILD } from '../../lib/build-info.ts';
 import { messageType, methodAt } from '../json/descriptors.ts';

@@ -4,7 +4,7 @@
  * Invariant: settings that cannot be understood admit only administrators. A view whose ACL stays
  * behind shows a user only the events that the user may read in their own streams.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { limits } from '../../../domain/limits.ts';
 import { ACL_MEMBERS, readDocument } from '../../../domain/removal/metadata-document.ts';
 import { metadataStreamOf, subjectOf } from '../../../domain/removal/stream-metadata.ts';

@@ -2,7 +2,7 @@
  * Reads what KurrentDB stores of its projections: definitions, checkpoints, states and results. Its
  * gRPC API returns no scripts, and lists no partitions.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import type { RecordedEvent, SourcePosition } from '../../../domain/event.ts';
 import type { ServerProjectionImport } from '../../../domain/server-projection.ts';
 import { isAfter } from '../../source/source-store.ts';

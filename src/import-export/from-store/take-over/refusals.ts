@@ -1,7 +1,7 @@
 /**
  * Keeps an object that this store does not accept from failing the whole move.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { GraveyarError } from '../../../client/index.ts';
 import { isStoreError } from '../../../domain/errors.ts';
 import { CompatibleError } from '../../../grpc/kurrent/compatible-error.ts';

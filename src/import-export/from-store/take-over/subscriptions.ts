@@ -2,7 +2,7 @@
  * Takes over the persistent subscriptions of KurrentDB as consumer groups. One that has been used
  * in this store stays as it is.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { GroupExistsError } from '../../../client/index.ts';
 import { validateGroupSettings, validateGroupSource } from '../../../domain/consumer-group.ts';
 import type { GroupSource } from '../../../domain/consumer-group.ts';

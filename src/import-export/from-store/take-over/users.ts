@@ -5,7 +5,7 @@
  * that was created, changed or removed in this store stays as it is.
  */
 import { hash } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import { isAfter } from '../../source/source-store.ts';
 import type { SourceEvent } from '../../source/source-store.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';

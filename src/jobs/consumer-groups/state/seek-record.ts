@@ -1,7 +1,7 @@
 /**
  * What the definition of a consumer group keeps of its seeks.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 
 const count = z.int().nonnegative();
 

@@ -1,7 +1,7 @@
 /**
  * The webhook in the definition of a consumer group, and a request to change it. Pure.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 
 /** Whoever may read `$groups` sees this, so every secret is inside `sealed`. */
 export const STORED_WEBHOOK = z.object({

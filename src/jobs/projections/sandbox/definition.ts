@@ -1,7 +1,7 @@
 /**
  * Checks the calls of a script's top level, and turns them into its definition. Pure.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { compileFilter } from '../../../domain/query/compiled-filter.ts';
 import { derivedFilter } from '../../../domain/query/derived-stream.ts';
 import type { Filter } from '../../../domain/query/filter.ts';

@@ -7,7 +7,7 @@
 import { readFile } from 'node:fs/promises';
 import http from 'node:http';
 import https from 'node:https';
-import { z } from 'zod';
+import * as z from 'zod';
 import { secretText } from '../../../lib/text/secret-text.ts';
 import { certificatesOf } from '../../../net/tls/pem.ts';
 import { systemAuthorities } from '../../../net/tls/system-authorities.ts';

@@ -8,7 +8,7 @@
  * Invariant: a leader writes the entry, then checks that it still leads, and only then acts. So a
  * later leader finds all that an earlier one can still do, however late its writes arrive.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import { corruption } from '../../../record/corruption.ts';
 import { writeU64 } from '../../../lib/big-endian.ts';

@@ -4,7 +4,7 @@
  * directory is complete. Layout: src/storage/FORMAT.md, section "Data directory". Must not know
  * where the file is.
  */
-import { z } from 'zod';
+import * as z from 'zod';
 
 import { StoreError } from '../../../domain/errors.ts';
 import { encodeChecked, textChecksum } from '../../../lib/text/checked-json.ts';

@@ -4,7 +4,7 @@
  * src/transfer/backup/FORMAT.md. Pure.
  */
 import { createHmac } from 'node:crypto';
-import { z } from 'zod';
+import * as z from 'zod';
 import type { StoreIdentity } from '../../../domain/store-identity.ts';
 import { parseObject } from '../../../lib/text/raw-members.ts';
 import { BackupError } from '../backup-error.ts';

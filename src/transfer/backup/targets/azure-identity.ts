@@ -10,7 +10,7 @@ import { readFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { json } from 'node:stream/consumers';
-import { z } from 'zod';
+import * as z from 'zod';
 import { errorMessage } from '../../../lib/error-message.ts';
 import { withDeadline } from '../../../lib/flow/deadline.ts';
 import { BackupError } from '../backup-error.ts';

@@ -27,11 +27,12 @@ export class Leadership {
   get hint(): LeaderHint {
     const { id, leaderId, deciding, configuration } = this.#driver;
     const leader = configuration.members.find((member) => member.id === leaderId);
-    return {
+    const hint = {
       leaderId: leaderId === 0 ? null : leaderId,
       endpoint: leader === undefined || leader.clientAddress === '' ? null : leader.clientAddress,
       self: leaderId === id && deciding && !this.#transferring,
     };
+    return leaderId === id && !deciding ? { ...hint, isTakingOver: true } : hint;
   }
 
   /** Throws NOT_LEADER unless this member may decide now. */

@@ -72,6 +72,15 @@ export class Forwarder {
   }
 
   /**
+   * Whether this member leads, or is taking over. The old leader sends its clients here at once,
+   * and a relay would refuse their sessions with this member's own address.
+   */
+  get takesAppends(): boolean {
+    const leader = this.#leaders.leader();
+    return leader.self || leader.isTakingOver === true;
+  }
+
+  /**
    * Resolves to the response as bytes, or to the result of `local`. Rejects with NOT_LEADER when no
    * leader was found in time, with the leader's error, with OUTCOME_UNKNOWN, or with the signal's
    * reason.

@@ -125,7 +125,7 @@ function appends(pipelineOf: PipelineOf, forwarder: Forwarder | null): Appends {
   const session = (ordered: boolean, path: string): CallFactory => {
     const definition = { run: runWith(MISSED_BYTES_MAX.inAnswer), bounds: sessionBounds, ordered };
     return (base, context, name) =>
-      forwarder === null || forwarder.leads
+      forwarder === null || forwarder.takesAppends
         ? new SessionCall(base, context, name, definition)
         : new SessionRelay(base, context, name, path, forwarder);
   };

@@ -115,6 +115,17 @@ describe('an append at a follower', () => {
     expect(failure(ended)).toMatchObject({ info: { code: 'NOT_LEADER' } });
   });
 
+  it('stays with a member that has won an election, if its session begins before that member may decide', async () => {
+    const elected = await server();
+    elected.hint = { leaderId: 1, endpoint: elected.address, self: false, isTakingOver: true };
+    const same = (bytes: Buffer): Buffer => bytes;
+    const path = '/graveyar.v1.EventStore/AppendUnordered';
+    const session = elected.raw().client.makeBidiStreamRequest(path, same, same, requiringLeader());
+    session.end(Buffer.from(AppendSessionRequest.encode({ correlationId: 1, append, appends: [] }).finish()));
+    await session.toArray();
+    expect(elected.appends).toBe(1);
+  });
+
   it('is forwarded only once, even if two members take each other for the leader', async () => {
     const [a, b] = [await server(), await server()];
     a.hint = { leaderId: 2, endpoint: b.address, self: false };
